@@ -1,4 +1,4 @@
-"""The innermost frame of the application's own code in the text of a stack trace.
+"""The frames in the text of a stack trace, and the innermost one of the application's own code.
 
 `exception.stacktrace` holds the language's own format (OpenTelemetry, semantic conventions for
 exceptions): that of Python's `traceback`, Java's `Throwable.printStackTrace`, V8's `Error.stack`,
@@ -38,17 +38,37 @@ def find_application_frame(text: str) -> Frame | None:
     """None if the format is unknown, or if every frame with a file and a line is a library's."""
     if len(text) > 2 * _END_MAX:
         text = text[:_END_MAX].rpartition("\n")[0] + "\n\n" + text[-_END_MAX:].partition("\n")[2]
-    lines = (line.removesuffix("\r") for line in text.split("\n"))
-    text = "\n".join(line if len(line) <= _LINE_MAX else "" for line in lines)
+    text = _blank_long_lines(text)
     for form in _FORMATS:
         for found in form.order(text, re.compile(form.frame, re.MULTILINE)):
-            file, function = found["file"], found["function"] or ""
-            if not (
-                re.search(form.library_file, file.replace("\\", "/"))
-                or re.match(form.library_function, function)
-            ):
-                return Frame(file, int(found["line"]), function)
+            frame, is_library = _read_frame(found, form)
+            if not is_library:
+                return frame
     return None
+
+
+def list_frames(text: str) -> list[tuple[int, Frame, bool]]:
+    """As they are written: (the number of its first line, a frame, whether it is a library's)."""
+    text = _blank_long_lines(text[:_END_MAX])
+    frames = {
+        text.count("\n", 0, found.start()): _read_frame(found, form)
+        for form in reversed(_FORMATS)
+        for found in re.finditer(form.frame, text, re.MULTILINE)
+    }
+    return [(row, *frames[row]) for row in sorted(frames)]
+
+
+def _blank_long_lines(text: str) -> str:
+    lines = (line.removesuffix("\r") for line in text.split("\n"))
+    return "\n".join(line if len(line) <= _LINE_MAX else "" for line in lines)
+
+
+def _read_frame(found: re.Match[str], form: _Format) -> tuple[Frame, bool]:
+    frame = Frame(found["file"], int(found["line"]), found["function"] or "")
+    is_library = re.search(form.library_file, frame.file.replace("\\", "/")) or re.match(
+        form.library_function, frame.function
+    )
+    return frame, bool(is_library)
 
 
 def _order_as_written(text: str, frame: re.Pattern[str]) -> Iterator[re.Match[str]]:
@@ -106,7 +126,7 @@ _FORMATS: Final = (
         _order_as_written,
     ),
     _Format(  # Go: a line for the function, then one for the place
-        rf"^(?P<function>\S+?)(?:\([^()\n]*\))?\n\t(?P<file>.+\.go):{_LINE}(?=[ \n])",
+        rf"^(?P<function>\S+?)(?:\([^()\n]*\))?\n(?:\t|  )(?P<file>.+\.go):{_LINE}(?=[ \n])",
         r"/pkg/mod/|(?:^|/)vendor/|@v\d|^/usr/(?:local|lib)/go[^/]*/src/",
         r"(?:runtime|reflect|sync|testing|net|database|encoding|crypto|io|os|context)[./]",
         _order_go,

@@ -40,6 +40,7 @@ def describe_outcome(report: Report, described: DescribedFindings) -> Findings:
         diagrams=described.diagrams,
         hides_minor=report.hides_minor,
         most_time=printable(report.most_time(), MESSAGE_MAX),
+        verdict=groups.outcome(report),
     )
 
 

@@ -96,7 +96,11 @@ class Consequence(Struct, frozen=True):
 
 
 class Card(Struct, frozen=True):
-    """One fault. `culprit` is the span to open, and `ignore` the lines for `spanproof.toml`."""
+    """One fault. `culprit` is the span to open, and `ignore` the lines for `spanproof.toml`.
+
+    A list shows its `title`, `gist` and `statement`. `flag` names its kind, as at its spans.
+    It has `n_affected` of `n_requests`, which on a server are those of its latest window.
+    """
 
     id: str
     code: str
@@ -121,7 +125,19 @@ class Card(Struct, frozen=True):
     harm: HarmName = "hygiene"
     rate: str = ""  # "3 % of 2,400 requests"
     state: State = "open"
-    state_reason: str = ""  # only a server has one
+    state_reason: str = ""  # only a server has one, and the two counts below
+    clean_requests: int = 0
+    clean_requests_needed: int = 0
+    title: str = ""
+    gist: str = ""
+    statement: str = ""  # a query, a call, or the text of an error
+    flag: str = ""
+    service: str = ""  # the one to fix
+    operation: str = ""
+    cost_ns: int = 0
+    n_affected: int = 0
+    n_requests: int = 0
+    is_slowdown: bool = False  # an incident in which no more requests fail
 
 
 class Caveat(Struct, frozen=True):
@@ -148,6 +164,7 @@ class Findings(Struct, frozen=True):
     diagrams: list[Diagram] = []  # of threads, if they are on no card
     is_empty: bool = False
     hides_minor: bool = False
+    verdict: str = ""  # only a report has one, such as "passed with warnings"
 
 
 class Mark(Struct, frozen=True):

@@ -14,6 +14,8 @@ class TraceSummary(Struct, frozen=True, omit_defaults=True):
     duration_ns: int | None  # from the first start to the last end, as recorded
     is_partial: bool
     n_logs: int | None = None  # only if asked for
+    root_id: str = ""  # of its longest root, if it has one
+    request: str = ""  # that root's label
 
 
 class Hit(Struct, frozen=True):

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from spanproof.drawing.names import service_name
 from spanproof.findings.durations import roughly
-from spanproof.findings.faults import Fault, NamedFinding, write_help
+from spanproof.findings.faults import Fault, NamedFinding, name_flag, write_help
 from spanproof.findings.printable import label, printable, words
 from spanproof.page.documents.findings import (
     MESSAGE_MAX,
@@ -25,6 +25,7 @@ from spanproof.page.documents.pictures import Diagram
 from spanproof.page.faults.ignoring import choose_services, write_ignore
 from spanproof.page.faults.sketches import draw_sketches
 from spanproof.page.faults.spans import RecordedSpans, list_spans
+from spanproof.page.faults.titles import write_title
 from spanproof.topics.registry import BUILT_IN
 
 _SPANS_MAX: Final = 20
@@ -45,6 +46,7 @@ def outline_card(fault: Fault) -> Card:
     """The card without pictures and evidence."""
     finding, code = fault.example, fault.example.about
     culprit = list_spans(finding, finding.culprit + 1)[-1:]
+    title, (n_affected, n_requests) = write_title(finding), finding.rate or (0, 0)
     return Card(
         id=fault.id,
         code=printable(finding.code),
@@ -68,6 +70,15 @@ def outline_card(fault: Fault) -> Card:
         location=printable(str(finding.source or ""), MESSAGE_MAX),
         harm=name_harm(finding.harm),
         rate=str(finding.rate) if finding.rate and finding.rate.n_requests > 1 else "",
+        title=title.text,
+        gist=title.gist,
+        statement=title.statement,
+        flag=name_flag(finding.code, code),
+        service=title.service,
+        operation=title.operation,
+        cost_ns=min(sum(one.impact.cost_ns for one in fault.own), _MOMENT_NS),
+        n_affected=n_affected,
+        n_requests=n_requests,
     )
 
 

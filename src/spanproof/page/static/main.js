@@ -1,15 +1,24 @@
-// The page: its header, and the view that the address names.
+// The page: its frame, and the view that the address names.
 
+import { Feed } from "./data/feed.js";
 import { Report } from "./data/report.js";
 import { Server } from "./data/server.js";
-import { addressOf, navigate, readAddress, takeNavigation } from "./kit/address.js";
+import { showFinding } from "./findings/detail.js";
+import { showFindings } from "./findings/list.js";
+import { navigate, readAddress, takeNavigation, updateAddress } from "./kit/address.js";
 import { fill, h } from "./kit/dom.js";
+import { messages } from "./kit/messages.js";
 import { drawError, drawWaiting } from "./kit/parts.js";
+import { createHeader } from "./shell/header.js";
+import { bindPageKeys } from "./shell/keys.js";
+import { createNavigation } from "./shell/navigation.js";
 import { showComparison } from "./trace/comparison.js";
 import { showTrace } from "./trace/view.js";
-import { showFindings } from "./views/findings.js";
-import { createImporter } from "./views/importing.js";
-import { showSearch } from "./views/search.js";
+import { showEndpoint } from "./views/endpoint.js";
+import { showEndpoints } from "./views/endpoints.js";
+import { showLogs } from "./views/logs.js";
+import { showMetrics } from "./views/metrics.js";
+import { showRequests } from "./views/requests.js";
 import { showServices } from "./views/services.js";
 import { showStatus } from "./views/status.js";
 import { showWhy } from "./views/why.js";
@@ -17,51 +26,46 @@ import { showWhy } from "./views/why.js";
 /**
  * @typedef {object} Context
  * @property {Server | Report} source
+ * @property {Feed} feed
  * @property {URLSearchParams} parameters
  * @property {HTMLElement} root what the view fills
  * @property {AbortSignal} signal aborted when the view is left
  * @property {boolean} isReturn whether Back or Forward led here
+ * @property {(search: string) => boolean} [answers] set by a view that can answer some searches
  */
 
-/** @type {Record<string, [string, (context: Context) => Promise<void>]>} */
+/** A title, the tab that it belongs to, and what shows it.
+ * @type {Record<string, [string, string, (context: Context) => Promise<void>]>} */
 const VIEWS = {
-  findings: ["Findings", showFindings],
-  why: ["Why", showWhy],
-  services: ["Services", showServices],
-  search: ["Search", showSearch],
-  status: ["Status", showStatus],
-  trace: ["Trace", showTrace],
-  compare: ["Two traces", showComparison],
+  findings: ["Findings", "findings", showFindings],
+  finding: ["Finding", "findings", showFinding],
+  why: ["Why", "why", showWhy],
+  requests: ["Requests", "requests", showRequests],
+  search: ["Requests", "requests", showRequests], // for addresses that were shared under this name
+  trace: ["Trace", "requests", showTrace],
+  compare: ["Two traces", "requests", showComparison],
+  endpoints: ["Endpoints", "endpoints", showEndpoints],
+  endpoint: ["Endpoint", "endpoints", showEndpoint],
+  logs: ["Logs", "logs", showLogs],
+  metrics: ["Metrics", "metrics", showMetrics],
+  services: ["Services", "services", showServices],
+  status: ["Status", "status", showStatus],
 };
 
 const embedded = document.getElementById("documents");
 const source = embedded ? new Report(JSON.parse(embedded.textContent)) : new Server();
-const tabs = listTabs();
-const links = tabs.map((view) => h("a", { href: addressOf(view) }, VIEWS[view][0]));
-const title = document.title;
+const [feed, tabs, title] = [new Feed(source), source.listViews(), document.title];
+const navigation = createNavigation(
+  tabs.map((view) => [view, VIEWS[view][0]]),
+  feed,
+);
+const header = createHeader(source, feed, (search) => context?.answers?.(search) ?? false);
 const main = h("main");
 /** How far each address was scrolled when it was left. @type {Map<string, number>} */
 const positions = new Map();
 let visit = new AbortController();
-
-function listTabs() {
-  if (source instanceof Server) return ["findings", "services", "search", "status"];
-  const { findings, why, services, excerpt: search, coverage: status } = source.documents;
-  const parts = Object.entries({ findings, why, services, search, status });
-  return parts.filter(([, part]) => part).map(([view]) => view);
-}
-
-function drawLookup() {
-  const field = h("input", { type: "search", "aria-label": "Trace id", placeholder: "Trace id" });
-  field.addEventListener("keydown", (event) => {
-    const text = field.value.trim();
-    if (event.key !== "Enter" || !text) return;
-    // A traceparent header or another viewer's address has the id inside.
-    navigate(addressOf("trace", { id: /\b[0-9a-f]{32}\b/i.exec(text)?.[0] ?? text }));
-    field.value = "";
-  });
-  return field;
-}
+/** @type {Context | null} */
+let context = null;
 
 /** @param {HashChangeEvent} [event] */
 async function openView(event) {
@@ -69,33 +73,32 @@ async function openView(event) {
   visit.abort();
   visit = new AbortController();
   const { signal } = visit;
+  if (!readAddress().view) updateAddress({}, tabs[0]);
   const { view: named, parameters } = readAddress();
-  const isReturn = event !== undefined && !takeNavigation();
   const view = named || tabs[0];
+  const isReturn = event !== undefined && !takeNavigation();
+  const control = main.querySelector(":focus")?.getAttribute("aria-label");
   const root = h("div", { class: "view", tabindex: -1 }, drawWaiting("Loading"));
   fill(main, root).setAttribute("aria-busy", "true");
-  if (event) root.focus({ preventScroll: true });
-  links.forEach((link, i) => {
-    link.setAttribute("aria-current", tabs[i] === view ? "page" : "false");
-  });
+  if (event && !header.isTyping()) root.focus({ preventScroll: true });
+  context = { source, feed, parameters, root, signal, isReturn };
   try {
-    if (!Object.hasOwn(VIEWS, view)) throw new Error("There is no view at this address.");
-    document.title = `${VIEWS[view][0]} · ${title}`;
-    await VIEWS[view][1]({ source, parameters, root, signal, isReturn });
+    const [name, tab, show] = Object.hasOwn(VIEWS, view) ? VIEWS[view] : [];
+    navigation.show(tab);
+    header.show();
+    if (!show) throw new Error("There is no view at this address.");
+    document.title = `${name} · ${title}`;
+    await show(context);
   } catch (error) {
     if (error instanceof TypeError || error instanceof RangeError) console.error(error);
-    const retry = h("button", { click: () => openView() }, "Try again");
-    fill(
-      root,
-      h("h1", "", "This cannot be shown"),
-      drawError(error),
-      source instanceof Server && retry,
-    );
+    const retry = source instanceof Server && h("button", { click: () => openView() }, "Try again");
+    fill(root, h("div", "empty", h("h1", "", "This cannot be shown"), drawError(error), retry));
   }
   if (signal.aborted) return;
   main.removeAttribute("aria-busy");
-  const position = positions.get(location.href);
-  if (isReturn && position) scrollTo(0, position);
+  const selects = [...root.querySelectorAll("select")];
+  selects.find((select) => select.ariaLabel === control)?.focus();
+  scrollTo(0, (isReturn && positions.get(location.href)) || 0);
 }
 
 /** In a notebook's frame, a browser would resolve our links against the notebook. @param {MouseEvent} event */
@@ -107,17 +110,8 @@ function followLink(event) {
   navigate(address);
 }
 
-const importer = source instanceof Server ? createImporter(source) : null;
-const nav = h("nav", { "aria-label": "Views" }, links);
-const bar = h(
-  "div",
-  "top",
-  h("b", "", "spanproof"),
-  nav,
-  tabs.includes("search") && drawLookup(),
-  importer?.button,
-);
-fill(document.body, h("header", "", bar, importer?.messages), main);
+fill(document.body, header.element, navigation.element, main, messages);
+bindPageKeys(navigation.links, header);
 history.scrollRestoration = "manual";
 addEventListener("click", followLink);
 addEventListener("hashchange", openView);

@@ -22,6 +22,7 @@ from spanproof.order.names import Names
 from spanproof.order.tree import reading_order
 from spanproof.page.documents import trace as documents
 from spanproof.page.documents.findings import Mark
+from spanproof.page.stacks import add_stacks
 from spanproof.page.trace.logs import describe_logs
 from spanproof.page.trace.ordering import describe_messages, describe_order
 from spanproof.page.trace.texts import Texts
@@ -86,7 +87,7 @@ def describe_traces(
     has_real_time = recording.order.precedence is not None
     clock = same_resource(table)[identity.resource] if has_real_time else None
     owner = table.numbers("events", "parent_id")
-    return documents.Traces(
+    traces = documents.Traces(
         traces=heads,
         processes=processes,
         spans=_describe_spans(recording, texts, walk, depth, process, axis),
@@ -113,6 +114,7 @@ def describe_traces(
         encoded=texts.list_encoded(),
         texts=texts.to_list(),  # last, when all have been added
     )
+    return add_stacks(traces)
 
 
 class _Axis:

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from spanproof.arrays import Int32
 from spanproof.drawing.names import service_name
 from spanproof.findings import Harm
+from spanproof.findings.faults import name_flag
 from spanproof.findings.printable import printable
 from spanproof.page.documents.findings import (
     MESSAGE_MAX,
@@ -102,10 +103,12 @@ def _draw_card(name: str, trouble: Trouble, summary: Summary) -> Card:
         *(f"It explains: {consequence}" for consequence in suspect.consequences),
     ]
     if (bad := suspect.bad) and suspect.path:
-        service, operation = suspect.path[-1]
+        last, operation = suspect.path[-1]
         culprit = SpanReference(
-            bad.trace_id, bad.span_id, service_name(service), printable(operation), None
+            bad.trace_id, bad.span_id, service_name(last), printable(operation), None
         )
+    service = next(iter(summary.services), "")
+    kind = "Failures" if suspect.failure_share else "Slowdown"
     return Card(
         id=name,
         code=INCIDENT,
@@ -126,4 +129,9 @@ def _draw_card(name: str, trouble: Trouble, summary: Summary) -> Card:
         explains=[],
         ignore=f'[check]\nignore = ["{INCIDENT}"]\n',
         harm=name_harm(Harm.ERROR),
+        title=f"{kind} in {service}" if service else kind,
+        gist=printable(suspect.summary, MESSAGE_MAX),
+        flag=name_flag(INCIDENT, about),
+        service=service,
+        is_slowdown=not suspect.failure_share,
     )

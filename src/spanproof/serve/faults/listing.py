@@ -14,9 +14,11 @@ from msgspec.structs import replace
 from spanproof.arrays import Numbers
 from spanproof.findings import Harm
 from spanproof.findings.durations import moment
+from spanproof.findings.faults import name_flag
 from spanproof.findings.printable import printable
 from spanproof.page.documents.findings import MESSAGE_MAX, Card, Location, name_harm
 from spanproof.page.faults.timelines import add_timeline
+from spanproof.page.faults.titles import name_kind
 from spanproof.serve.faults import tables
 from spanproof.serve.faults.cases import CASE, spell_ids
 from spanproof.serve.faults.decisions import Decided
@@ -25,6 +27,7 @@ from spanproof.serve.faults.occurrences import FOLDED, NO_CASES, NO_EVIDENCE
 from spanproof.serve.faults.outcome import ACTIVE, Listing
 from spanproof.serve.faults.states import find_state
 from spanproof.serve.faults.tables import StoredFault
+from spanproof.topics.registry import BUILT_IN
 
 CARDS_MAX: Final = 100
 CARD_BYTES_MAX: Final = 1 << 20  # of all cards, but for the last
@@ -126,7 +129,14 @@ def _update_card(card: Card, fault: StoredFault, snapshot: Snapshot, *, is_refut
         n_instances=max(card.n_instances, summary.n_unexplained),
         state=finding.state,
         state_reason=finding.state_reason,
+        clean_requests=finding.clean_requests,
+        clean_requests_needed=finding.clean_requests_needed,
+        cost_ns=finding.cost_ns,
     )
+    if not card.title:  # an earlier version drew it
+        about, service = BUILT_IN.about(card.code), next(iter(card.services), "")
+        flag = name_flag(card.code, about)
+        card = replace(card, title=name_kind(about), gist=card.message, flag=flag, service=service)
     notes = _describe_gaps(fault, 0, snapshot)
     return add_timeline(card, summary.times, snapshot.overview.period, notes)
 
@@ -140,6 +150,7 @@ def _drop_example(card: Card, fault: StoredFault) -> Card:
     return replace(
         card,
         message=fault.summary.description.any_case,
+        gist="",
         details=[NO_EVIDENCE],
         culprit=culprit,
         sketches=[],

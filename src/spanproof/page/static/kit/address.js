@@ -2,6 +2,7 @@
 
 /** @typedef {Record<string, string | number | false | null | undefined>} Values */
 
+const PERIOD = ["last", "start", "end"];
 let isNavigating = false;
 
 export function readAddress() {
@@ -16,12 +17,24 @@ export function toQuery(values) {
 }
 
 /**
+ * It keeps the period of the open view, unless the values name a part of one.
  * @param {string} view
  * @param {Values} values
  */
 export function addressOf(view, values = {}) {
-  const query = String(toQuery(values));
+  const { parameters } = readAddress();
+  const kept = PERIOD.some((name) => name in values) ? [] : PERIOD;
+  const period = Object.fromEntries(kept.map((name) => [name, parameters.get(name)]));
+  const query = String(toQuery({ ...values, ...period }));
   return `#/${view}${query && `?${query}`}`;
+}
+
+/**
+ * The address of the open view with other values. Null removes one.
+ * @param {Values} values
+ */
+export function changeAddress(values, view = readAddress().view) {
+  return addressOf(view, { ...Object.fromEntries(readAddress().parameters), ...values });
 }
 
 /** @param {{ trace_id: string, span_id?: string }} span */
@@ -49,10 +62,13 @@ export function takeNavigation() {
   return answer;
 }
 
-/** Records the state of the open view, without a step for Back. @param {Values} values */
-export function updateAddress(values) {
-  const { view, parameters } = readAddress();
-  const address = addressOf(view, { ...Object.fromEntries(parameters), ...values });
+/**
+ * Records the state of the open view, without a step for Back.
+ * @param {Values} values
+ * @param {string} [view]
+ */
+export function updateAddress(values, view) {
+  const address = changeAddress(values, view);
   try {
     history.replaceState(history.state, "", location.href.split("#")[0] + address);
   } catch {

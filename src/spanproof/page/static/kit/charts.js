@@ -1,36 +1,36 @@
 // Scales, axes and bars for charts that the user zooms. Their style is that of drawing/charts.
 
 import { svg } from "./dom.js";
-import { formatDuration, formatIso } from "./format.js";
+import { formatDuration, formatLocal, measureZone } from "./format.js";
 import { clamp } from "./lists.js";
 
 /** @typedef {[number, number]} Interval */
 /** @typedef {(value: number) => number} Scale */
 /** @typedef {[number, string]} Tick */
 
-const N_COLOURS = 9;
+const HUES = [0, 2, 6, 1, 3, 4, 5, 7];
+const SHADES = ["", " deep", " faint"];
 const STEPS_NS = [
   ...[0, 1, 2, 3, 4, 5, 6, 7, 8, 9].flatMap((power) => [1, 2, 5].map((n) => n * 10 ** power)),
   ...[10, 20, 30, 60, 120, 300, 600, 1200, 1800, 3600, 7200, 21600, 43200].map((s) => s * 1e9),
   ...[0, 1, 2, 3, 4, 5].flatMap((power) => [1, 2, 5].map((n) => n * 10 ** power * 864e11)),
 ];
-/** @type {Map<string, number>} */
-const colours = new Map();
-const taken = new Set();
 
-/** The class of a service's colour: by its name, or else the next free one. @param {string} service */
+/**
+ * The classes of a service's colour. It follows from the name alone (FNV-1a), so it is the same in
+ * every view and on every visit.
+ * @param {string} service
+ */
 export function colourOf(service) {
-  let colour = colours.get(service);
-  if (colour === undefined) {
-    if (taken.size === N_COLOURS) taken.clear();
-    colour =
-      [...service].reduce((hash, letter) => (31 * hash + letter.charCodeAt(0)) % 65521, 0) %
-      N_COLOURS;
-    while (taken.has(colour)) colour = (colour + 1) % N_COLOURS;
-    colours.set(service, colour);
-    taken.add(colour);
-  }
-  return `c${colour}`;
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < service.length; i++)
+    hash = Math.imul(hash ^ service.charCodeAt(i), 0x1000193);
+  return colourAt((hash >>> 8) % (HUES.length * SHADES.length));
+}
+
+/** The classes of the nth of several series. @param {number} n */
+export function colourAt(n) {
+  return `c${HUES[n % HUES.length]}${SHADES[Math.floor(n / HUES.length) % SHADES.length]}`;
 }
 
 /**
@@ -95,8 +95,10 @@ export function listTimeTicks(interval, nMost) {
   const step = Math.max(chooseStep(1000 * (interval[1] - interval[0]), nMost) / 1000, 1000);
   const from = step >= 864e8 ? 0 : step >= 216e8 ? 5 : 11;
   const to = step >= 864e8 ? 10 : step >= 6e7 ? 16 : step >= 1e6 ? 19 : 23;
-  const spell = (/** @type {number} */ us) => formatIso(us).slice(from, to).replace("T", " ");
-  return listMultiples(interval, step).map((us) => [us, spell(us)]);
+  const spell = (/** @type {number} */ us) => formatLocal(us).slice(from, to).replace("T", " ");
+  const zone = measureZone(interval[0]);
+  const ticks = listMultiples([interval[0] + zone, interval[1] + zone], step);
+  return ticks.map((us) => [us - zone, spell(us - zone)]);
 }
 
 /**

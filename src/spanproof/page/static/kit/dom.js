@@ -109,14 +109,17 @@ export function watchWidth(element, draw) {
 }
 
 /**
- * Runs an action for each of these keys, unless it is typed with a modifier or into a field.
+ * Runs an action for each of these keys, unless it has a modifier, is typed into a field, or an
+ * inner element has taken it.
  * @param {HTMLElement} element
  * @param {Record<string, () => unknown>} actions
  */
 export function bindKeys(element, actions) {
   element.addEventListener("keydown", (event) => {
-    const isTyped = event.target instanceof Element && event.target.matches("input, select");
-    if (isTyped || event.ctrlKey || event.metaKey || event.altKey || !actions[event.key]) return;
+    const isTyped =
+      event.target instanceof Element && event.target.matches("input:not([type=checkbox]), select");
+    const isTaken = isTyped || event.defaultPrevented;
+    if (isTaken || event.ctrlKey || event.metaKey || event.altKey || !actions[event.key]) return;
     event.preventDefault();
     actions[event.key]();
   });

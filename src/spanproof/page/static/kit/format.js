@@ -1,4 +1,6 @@
-// Numbers to three significant digits, counts, and times in UTC, as findings/durations.py has them.
+// Numbers to three significant digits and counts, as findings/durations.py has them; and times.
+
+import { preferences } from "./preferences.js";
 
 /** @type {Record<string, number>} */
 const UNITS_NS = { d: 864e11, h: 36e11, min: 6e10, s: 1e9, ms: 1e6, µs: 1e3, ns: 1 };
@@ -9,6 +11,12 @@ const ROUNDED = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3 });
 /** @param {number | null} value */
 export function formatNumber(value) {
   return value === null ? "–" : ROUNDED.format(value);
+}
+
+/** @param {number | null} perSecond */
+export function formatRate(perSecond) {
+  if (!perSecond) return perSecond === null ? "–" : "0/s";
+  return perSecond < 0.01 ? "< 0.01/s" : `${formatNumber(Number(perSecond.toFixed(2)))}/s`;
 }
 
 /** Exact below a million. @param {number} n */
@@ -84,19 +92,47 @@ export function parseDuration(text) {
   return Math.round(ns);
 }
 
-/** "2026-03-01T14:05:00.000". @param {number} us */
+/** "2026-03-01T14:05:00.000", in UTC. @param {number} us */
 export function formatIso(us) {
   return new Date(Math.floor(us / 1000)).toISOString().slice(0, -1);
 }
 
-/** "14:05:00.000". @param {number} us */
-export function formatClock(us) {
-  return formatIso(us).slice(11);
+/** By how many microseconds the user's clock is ahead of UTC. @param {number} us */
+export function measureZone(us) {
+  return preferences.clock === "utc" ? 0 : -6e7 * new Date(us / 1000).getTimezoneOffset();
 }
 
-/** "2026-03-01 14:05:00 UTC". @param {number} us */
+/** As `formatIso`, on the user's clock. @param {number} us */
+export function formatLocal(us) {
+  return formatIso(us + measureZone(us));
+}
+
+/** The inverse of that. @param {string} text */
+export function parseLocal(text) {
+  return 1000 * Date.parse(preferences.clock === "utc" ? `${text}Z` : text);
+}
+
+/** "14:05:00.000". @param {number} us */
+export function formatClock(us) {
+  return formatLocal(us).slice(11);
+}
+
+/** "2026-03-01 14:05:00 UTC+1". @param {number} us */
 export function formatMoment(us) {
-  return `${formatIso(us).slice(0, 19).replace("T", " ")} UTC`;
+  const minutes = Math.round(measureZone(us) / 6e7);
+  const [hours, rest] = [Math.floor(Math.abs(minutes) / 60), Math.abs(minutes) % 60];
+  const zone = minutes ? `${minutes > 0 ? "+" : "−"}${hours}${rest ? `:${rest}` : ""}` : "";
+  return `${formatLocal(us).slice(0, 19).replace("T", " ")} UTC${zone}`;
+}
+
+/** "2 min ago"; or the date, if it is long ago or yet to come. @param {number} us */
+export function formatAgo(us) {
+  const seconds = Date.now() / 1000 - us / 1e6;
+  if (seconds < -60 || seconds >= 864e2) return formatLocal(us).slice(0, 10);
+  if (seconds < 60) return seconds < 10 ? "just now" : `${10 * Math.floor(seconds / 10)} s ago`;
+  return seconds < 3600
+    ? `${Math.floor(seconds / 60)} min ago`
+    : `${Math.floor(seconds / 3600)} h ago`;
 }
 
 /**

@@ -1,7 +1,7 @@
 // Small pieces that several views show.
 
 import { colourOf } from "./charts.js";
-import { h } from "./dom.js";
+import { fill, h } from "./dom.js";
 
 /** @import { Children } from "./dom.js" */
 
@@ -14,6 +14,16 @@ export function drawChip(tone, text) {
 }
 
 /**
+ * @param {Doc.LogEntry["level"]} level
+ * @param {string} severity the sender's own word for it
+ */
+export function drawLevel(level, severity) {
+  const tone =
+    level === "error" || level === "fatal" ? "error" : level === "warn" ? "warning" : "plain";
+  return (level || severity) && drawChip(tone, level ?? severity);
+}
+
+/**
  * "● service · operation".
  * @param {string} service
  * @param {string} name
@@ -22,7 +32,7 @@ export function drawChip(tone, text) {
 export function drawName(service, name = "", isBrief = false) {
   const rest = name && ` · ${name}`;
   const dot = h("i", `dot ${colourOf(service)}`);
-  const words = isBrief ? name : [h("b", "", service), rest];
+  const words = isBrief ? name : [h("span", "service", service), rest];
   return h("span", { class: "name", title: service + rest }, dot, words);
 }
 
@@ -61,9 +71,13 @@ export function drawCode(text) {
   const lines = h("pre", "", text);
   const click = () => {
     getSelection()?.selectAllChildren(lines);
-    navigator.clipboard?.writeText(lines.textContent).catch(() => {});
+    navigator.clipboard?.writeText(lines.textContent).then(
+      () => fill(button, "Copied"),
+      () => {},
+    );
   };
-  return h("div", "code", lines, h("button", { click }, "Copy"));
+  const button = h("button", { click }, "Copy");
+  return h("div", "code", lines, button);
 }
 
 /**
@@ -81,10 +95,37 @@ export function drawSelect(label, options, chosen, choose) {
   return select;
 }
 
-/** @param {unknown} error */
-export function drawError(error) {
-  const text = error instanceof Error ? error.message : String(error);
-  return h("p", { class: "notice error", role: "alert" }, text);
+/**
+ * @param {string} label
+ * @param {Children} value
+ */
+export function drawFigure(label, value) {
+  return h("div", "", h("b", "", value), h("span", "soft small", label));
+}
+
+/**
+ * A share from 0 to 1 as a bar behind its text.
+ * @param {number} share
+ * @param {string} colour
+ * @param {Children} text
+ */
+export function drawShare(share, colour, text) {
+  return h("span", { class: `share ${colour}`, style: { "--share": `${100 * share}%` } }, text);
+}
+
+/**
+ * In place of a view that has no data at all.
+ * @param {string} title
+ * @param {Children[]} content
+ */
+export function drawEmpty(title, ...content) {
+  return h("div", "empty", h("h2", "", title), ...content);
+}
+
+/** What went wrong with the page, which is no failure of the user's system. @param {unknown} error */
+export function drawError(error, lead = "") {
+  const text = lead + (error instanceof Error ? error.message : String(error));
+  return h("p", { class: "notice warning", role: "alert" }, text[0].toUpperCase() + text.slice(1));
 }
 
 /** @param {string} text */

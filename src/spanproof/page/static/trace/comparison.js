@@ -43,20 +43,20 @@ export async function showComparison({ source, parameters, root, signal }) {
       return "–";
     return h(
       "span",
-      isLarge(pair) ? `toned ${changeOf(pair) > 0 ? "error" : "passed"}` : "soft",
+      isLarge(pair) ? `toned ${changeOf(pair) > 0 ? "warning" : "passed"}` : "soft",
       formatChange(changeOf(pair)),
     );
   };
   /** @type {import("../kit/table.js").Column<Pair>[]} */
   const columns = [
     {
-      name: "span",
+      name: "Span",
       key: (pair) => pair.number,
       draw: drawLabel,
     },
     { name: "A", draw: ({ sides }) => drawSide(a, sides[0], length) },
     { name: "B", draw: ({ sides }) => drawSide(b, sides[1], length) },
-    { name: "change", width: 5, key: changeOf, draw: drawChange },
+    { name: "Change", width: 5, key: changeOf, draw: drawChange },
   ];
   const choose = (/** @type {string | null} */ only) => (only ? pairs.filter(differs) : pairs);
   const table = createTable("spans", columns, choose(parameters.get("only")), { order: "span" });
@@ -94,7 +94,14 @@ export async function showComparison({ source, parameters, root, signal }) {
   });
   fill(
     root,
-    h("div", "tools", h("h1", "", "Two traces"), h("span", "grow", counts), filter, swap),
+    h(
+      "div",
+      "tools heading",
+      h("h1", "", "Two traces"),
+      h("span", "grow soft", counts),
+      filter,
+      swap,
+    ),
     h("div", "halves", heads),
     h("div", "card comparison", table.element),
     drawNotes([
@@ -118,7 +125,7 @@ function drawSide(trace, spans, length) {
   const [{ id, label, service, failed, duration }] = spans;
   const bars = new Bars(linearScale([0, length], [0, WIDTH]), [0, WIDTH]);
   for (const { start, end } of spans) if (start !== null) bars.add(start, end);
-  const look = classes("bar", colourOf(service), failed && "failed", duration === null && "open");
+  const look = classes("bar", failed ? "error" : colourOf(service), duration === null && "open");
   const frame = { height: 10, viewBox: `0 0 ${WIDTH} 10`, preserveAspectRatio: "none" };
   const text = spans.length > 1 ? trace.format(addDurations(spans)) : trace.formatSpan(spans[0]);
   return h(

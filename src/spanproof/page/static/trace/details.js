@@ -1,10 +1,13 @@
-// The panel of the chosen span; without one, the trace's log records and the keys.
+// The panel of the chosen span; without one, the trace's log records.
 
+import { listSpellings } from "../data/language.js";
 import { addressOf, addressOfSpan } from "../kit/address.js";
+import { drawAttributes } from "../kit/attributes.js";
 import { fill, h } from "../kit/dom.js";
 import { formatChange, formatClock, formatCount, plural, roundDurations } from "../kit/format.js";
 import { findExtent } from "../kit/lists.js";
-import { drawChip, drawDisclosure, drawFacts, drawName } from "../kit/parts.js";
+import { drawDisclosure, drawFacts, drawLevel, drawName } from "../kit/parts.js";
+import { drawSource } from "../kit/source.js";
 import { listAttributes, listLogs, listOwned } from "./contents.js";
 
 /** @import { Children } from "../kit/dom.js" */
@@ -12,15 +15,6 @@ import { listAttributes, listLogs, listOwned } from "./contents.js";
 /** @import { TraceState } from "./state.js" */
 
 const ITEMS_AT_ONCE = 100;
-const KEYS = {
-  "↑ ↓": "choose a span",
-  "← →": "collapse, expand",
-  "+ − 0": "zoom in, out, reset; or drag over an axis, or Ctrl and the wheel",
-  "a d": "move earlier, later",
-  z: "zoom to the span; or double-click",
-  "/": "find; Enter goes to the next match",
-  Esc: "choose nothing",
-};
 
 /** @param {TraceState} state */
 export function createDetails(state) {
@@ -32,10 +26,10 @@ export function createDetails(state) {
   });
   const logs = listLogs(trace);
   const draw = () => {
-    const help = [h("h2", "", "Choose a span"), drawFacts(Object.entries(KEYS))];
+    const help = h("p", "soft", "Choose a span to see its attributes.");
     const content = state.selected
       ? drawSpan(state, state.selected, logs)
-      : [help, drawLogs(trace, logs)];
+      : [drawLogs(trace, logs), help];
     if (element.contains(document.activeElement)) element.focus();
     fill(element, ...content).scrollTop = 0;
   };
@@ -58,7 +52,7 @@ function drawSpan(state, span, logs) {
   const parentId = texts[spans.parent_id[row]] + (span.isOrphan ? " (missing)" : "");
   const critical = span.critical.reduce((sum, [from, to]) => sum + to - from, 0);
   const shift = state.isCorrected ? trace.measureShift(span) : 0;
-  const clock = span.startUs === null ? "" : `, at ${formatClock(span.startUs + shift / 1000)} UTC`;
+  const clock = span.startUs === null ? "" : `, at ${formatClock(span.startUs + shift / 1000)}`;
   const repeats = state.rows[state.findCursor()]?.repeats;
   const durations = repeats && findExtent(repeats.map((one) => one.duration)).map(trace.format);
   const drawEvent = (/** @type {number} */ i) => {
@@ -68,28 +62,26 @@ function drawSpan(state, span, logs) {
       "soft",
       after === null ? " no time" : ` ${trace.format(after)} into the span`,
     );
-    return [h("b", "", texts[events.name[i]]), time, drawAttributes(trace, events.attributes, i)];
+    return [h("b", "", texts[events.name[i]]), time, drawOwned(trace, events.attributes, i)];
   };
   const drawLink = (/** @type {number} */ i) => {
     const target = { trace_id: texts[links.trace_id[i]], span_id: texts[links.span_id[i]] };
     const text = `span ${target.span_id} of ${target.trace_id === trace.head.id ? "this trace" : `trace ${target.trace_id}`}`;
-    return [
-      h("a", { href: addressOfSpan(target) }, text),
-      drawAttributes(trace, links.attributes, i),
-    ];
+    return [h("a", { href: addressOfSpan(target) }, text), drawOwned(trace, links.attributes, i)];
   };
-  const attributes = drawAttributes(trace, spans.attributes, row);
+  const attributes = drawOwned(trace, spans.attributes, row);
   return [
     h("h2", "", drawName(span.service, span.name)),
     span.failed && h("p", "notice error", message || "The span failed."),
-    span.marks.map(({ severity, finding, code, message }) =>
+    span.marks.map((mark) =>
       h(
         "p",
-        `notice ${severity}`,
-        h("a", { href: addressOf("findings", { id: finding }) }, code),
-        `: ${roundDurations(message)}`,
+        `notice ${trace.toneOf(mark)}`,
+        h("a", { href: addressOf("finding", { id: mark.finding }) }, mark.flag),
+        `: ${roundDurations(mark.message)}`,
       ),
     ),
+    drawPlace(listAttributes(trace, spans.attributes, row)),
     drawFacts([
       [
         "repeats",
@@ -126,7 +118,7 @@ function drawSpan(state, span, logs) {
       trace,
       logs.filter((i) => trace.data.logs.span_id[i] === spans.id[row]),
     ),
-    drawDisclosure("Resource", drawAttributes(trace, resources, scopes.resource[scope])),
+    drawDisclosure("Resource", drawOwned(trace, resources, scopes.resource[scope])),
   ];
 }
 
@@ -135,14 +127,17 @@ function drawSpan(state, span, logs) {
  * @param {Doc.Attributes} attributes
  * @param {number} owner
  */
-function drawAttributes(trace, attributes, owner) {
-  const pairs = listAttributes(trace, attributes, owner);
-  return drawFacts(
-    pairs.map(([key, value]) => [
-      key,
-      value.includes("\n") ? h("pre", "", value) : value || h("i", "soft", "empty"),
-    ]),
+function drawOwned(trace, attributes, owner) {
+  const view = attributes === trace.data.logs.attributes ? "logs" : "requests";
+  return drawAttributes(listAttributes(trace, attributes, owner), view);
+}
+
+/** The line that made a span, by the current or the older keys. @param {[string, string][]} pairs */
+function drawPlace(pairs) {
+  const [file, line] = ["code.file.path", "code.line.number"].map(
+    (key) => pairs.find(([own]) => listSpellings(key).includes(own))?.[1],
   );
+  return file && h("p", "", drawSource(line ? `${file}:${line}` : file, 3));
 }
 
 /**
@@ -152,17 +147,16 @@ function drawAttributes(trace, attributes, owner) {
 function drawLogs(trace, numbers) {
   const { logs, texts } = trace.data;
   return drawItems("log record", numbers, (i) => {
-    const severity = texts[logs.severity[i]];
-    const tone = /^(err|fatal|crit)/i.test(severity)
-      ? "error"
-      : /^warn/i.test(severity)
-        ? "warning"
-        : "plain";
-    const attributes = drawAttributes(trace, logs.attributes, i);
+    const attributes = drawOwned(trace, logs.attributes, i);
     return [
-      severity && drawChip(tone, severity),
-      h("span", "soft", logs.time_us[i] ? ` ${formatClock(logs.time_us[i])} ` : " "),
-      texts[logs.body[i]],
+      h(
+        "div",
+        "tools small",
+        drawLevel(logs.level[i], texts[logs.severity[i]]),
+        drawName(texts[logs.service[i]]),
+        logs.time_us[i] > 0 && h("span", "soft", formatClock(logs.time_us[i])),
+      ),
+      h("code", "", texts[logs.body[i]]),
       attributes && drawDisclosure("attributes", attributes),
     ];
   });

@@ -4,7 +4,7 @@ import { addBrush, Bars, colourOf, linearScale } from "../kit/charts.js";
 import { fill, h, svg, watchWidth } from "../kit/dom.js";
 import { groupBy } from "../kit/lists.js";
 
-const HEIGHT_PX = 44;
+const HEIGHT_PX = 32;
 
 /** @param {import("./state.js").TraceState} state */
 export function createMinimap(state) {

@@ -58,6 +58,8 @@ export class Trace {
   /** @type {Map<number, Span>} */
   byRow = new Map();
   length = 1;
+  /** The colour of a finding at its spans. @type {(mark: Doc.Mark) => Doc.Tone} */
+  toneOf = (mark) => mark.severity;
 
   /**
    * @param {Doc.Traces} data

@@ -202,8 +202,7 @@ function drawSpans({ selected, relate, window }, { lines, tops }, x) {
     return bars.draw(`bar ${look}`, top, BAR_PX);
   };
   const lookOf = (/** @type {Span} */ span) =>
-    (selected ? relate(span) || "unordered" : colourOf(span.service)) +
-    (span.failed ? " failed" : "");
+    span.failed ? "error" : selected ? relate(span) || "unordered" : colourOf(span.service);
   const lanes = lines.flatMap((line) => line.lanes);
   return [
     lanes.flatMap(({ top, spans }) =>

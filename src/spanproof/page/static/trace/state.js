@@ -57,7 +57,7 @@ export class TraceState {
     this.zoomTo(parseInterval(read("zoom")) ?? [0, trace.length]);
     this.filter({});
     const mark = trace.head.marks.find((one) => one.finding === read("finding"));
-    this.select(trace.findSpan(parameters.get("span") ?? mark?.span_ids[0] ?? null));
+    this.reveal(trace.findSpan(parameters.get("span") ?? mark?.span_ids[0] ?? null));
   }
 
   toParameters() {
@@ -138,6 +138,14 @@ export class TraceState {
       if (this.findCursor() < 0) this.filter({ find: "", only: "" });
     }
     this.announce("selection");
+  }
+
+  /** As `select`; but if a finding concerns a run of equal spans, it stays one row. @param {Span | null} span */
+  reveal(span) {
+    const row = this.rows.find(({ repeats }) => span && repeats?.includes(span));
+    const isWhole = row?.repeats?.filter((one) => one.marks.length).length;
+    if (span?.marks.length && (isWhole ?? 0) > 1) this.selectRow(row);
+    else this.select(span);
   }
 
   /** @param {Row | null | undefined} row */

@@ -1,14 +1,21 @@
-// One trace: its tools, the waterfall, the space-time diagram and the chosen span.
+// One trace: its exception, the waterfall, the space-time diagram and the chosen span.
 
-import { addressOf, updateAddress } from "../kit/address.js";
+import { judge } from "../findings/standing.js";
+import { addressOf, navigate, updateAddress } from "../kit/address.js";
 import { bindKeys, fill, h } from "../kit/dom.js";
 import { formatMoment, plural, roundDurations } from "../kit/format.js";
+import { drawIcon } from "../kit/icons.js";
 import { groupBy } from "../kit/lists.js";
-import { drawError, drawName, drawNotes, drawSelect } from "../kit/parts.js";
+import { createMenu, drawChoice } from "../kit/menu.js";
+import { showMessage } from "../kit/messages.js";
+import { drawCode, drawError, drawName, drawNotes } from "../kit/parts.js";
+import { listLogs } from "./contents.js";
 import { createDetails } from "./details.js";
+import { createException } from "./exception.js";
 import { createMinimap } from "./minimap.js";
 import { createSpaceTime } from "./spacetime.js";
 import { TraceState } from "./state.js";
+import { createTools } from "./tools.js";
 import { createWaterfall } from "./waterfall.js";
 
 /** @import { Trace } from "./model.js" */
@@ -23,16 +30,23 @@ const RELATIONS = {
 };
 
 /** @param {import("../main.js").Context} context */
-export async function showTrace({ source, parameters, root, signal }) {
-  const trace = await source.readTrace(parameters.get("id") ?? "", signal);
+export async function showTrace({ source, feed, parameters, root, signal }) {
+  const [trace] = await Promise.all([
+    source.readTrace(parameters.get("id") ?? "", signal),
+    feed.refresh(),
+  ]);
   signal.throwIfAborted();
+  trace.toneOf = ({ finding, severity }) => {
+    const card = feed.findCard(finding);
+    return card ? judge({ ...card, state: "open" }).tone : severity;
+  };
   const state = new TraceState(trace, parameters);
   const { id, marks } = trace.head;
-  const { service, name, title } = trace.roots[0];
-  const [summary, notes] = [h("span", "soft small grow"), h("div")];
+  const { service, label, title } = trace.roots[0];
+  const [summary, notes] = [h("p", "soft small about"), h("div")];
   const isLost = parameters.get("span") && !state.selected;
   const describe = () => {
-    fill(summary, summarise(trace), " ", h("code", "", id));
+    fill(summary, summarise(trace), " · ", h("code", "", id));
     const clocks = state.isCorrected ? trace.data.clock_notes.map(roundDurations) : [];
     fill(
       notes,
@@ -51,45 +65,60 @@ export async function showTrace({ source, parameters, root, signal }) {
   const findings = [...groupBy(marks, (mark) => mark.flag).values()].map((alike) =>
     drawFlag(state, alike),
   );
-  const compare = h(
+  const nLogs = listLogs(trace).length;
+  const logs = h(
     "a",
-    { class: "button", href: addressOf("search", { service, operation: name, compare: id }) },
-    "Compare…",
+    { class: "button", href: addressOf("logs", { trace: id, start: null }) },
+    drawIcon("logs"),
+    plural(nLogs, "log"),
   );
+  const share = () => {
+    updateAddress(state.toParameters());
+    const offer = () => showMessage(drawCode(location.href), true);
+    (navigator.clipboard?.writeText(location.href) ?? Promise.reject()).then(
+      () => showMessage("The link was copied."),
+      offer,
+    );
+  };
+  const more = createMenu({ "aria-label": "More about this trace" }, drawIcon("more"), (close) => {
+    /** @type {(view: string, values: import("../kit/address.js").Values) => () => void} */
+    const open = (view, values) => () =>
+      navigate(addressOf(view, { service, operation: label, ...values }));
+    return [
+      source.listViews().includes("endpoints") &&
+        drawChoice("Its endpoint", "", open("endpoint", {})),
+      drawChoice("Compare with another…", "", open("requests", { compare: id })),
+      drawChoice("Download OTLP", "", () => [close(), download()]),
+    ];
+  });
   const waterfall = createWaterfall(state);
   const tools = createTools(state, waterfall.tree);
+  const diagram = h("div", "card", createSpaceTime(state), drawLegend(RELATIONS));
+  const legend = drawLegend({ critical: "critical path", error: "failed", event: "event" });
   root.classList.add("trace");
-  document.body.classList.add("tracing");
-  signal.addEventListener("abort", () => document.body.classList.remove("tracing"));
   fill(
     root,
     h(
       "div",
-      "tools",
+      "tools heading",
       h("h1", "", drawName(service, title)),
-      findings,
-      summary,
-      compare,
-      h("button", { click: download }, "Download OTLP"),
+      h("span", "grow flags", findings),
+      nLogs > 0 && logs,
+      h("button", { click: share }, "Copy link"),
+      more.element,
     ),
-    tools.element,
+    summary,
     notes,
     h(
       "div",
       "panes",
       h(
         "div",
-        "card waterfall",
-        createMinimap(state),
-        waterfall.element,
-        drawLegend({ critical: "critical path", failed: "error", event: "event" }),
+        "pane",
+        createException(state),
+        h("div", "card waterfall", tools.element, createMinimap(state), waterfall.element, legend),
       ),
-      h(
-        "div",
-        "side",
-        h("div", "card", createSpaceTime(state), drawLegend(RELATIONS)),
-        createDetails(state),
-      ),
+      h("div", "pane side", createDetails(state), hasSeveralLanes(trace) && diagram),
     ),
   );
   describe();
@@ -116,16 +145,25 @@ export async function showTrace({ source, parameters, root, signal }) {
   waterfall.tree.focus({ preventScroll: true });
 }
 
+/** With one process, the space-time diagram would only repeat the waterfall. @param {Trace} trace */
+function hasSeveralLanes({ spans }) {
+  return spans.some((span) => span.process !== spans[0].process);
+}
+
 /**
  * Each click chooses the span of the next of these findings.
  * @param {TraceState} state
  * @param {Doc.Mark[]} marks
  */
 function drawFlag(state, marks) {
-  const [{ severity, flag, message }] = marks;
+  const [{ flag, message }] = marks;
   let next = 0;
-  const click = () => state.select(state.trace.findSpan(marks[next++ % marks.length].span_ids[0]));
-  const properties = { class: `chip ${severity}`, title: roundDurations(message), click };
+  const click = () => state.reveal(state.trace.findSpan(marks[next++ % marks.length].span_ids[0]));
+  const properties = {
+    class: `chip ${state.trace.toneOf(marks[0])}`,
+    title: roundDurations(message),
+    click,
+  };
   return h("button", properties, marks.length > 1 ? `${marks.length} × ${flag}` : flag);
 }
 
@@ -140,75 +178,6 @@ export function summarise({ spans, head, length, format }) {
   return [format(length), plural(spans.length, "span"), plural(nServices, "service"), start].join(
     " · ",
   );
-}
-
-/**
- * @param {TraceState} state
- * @param {HTMLElement} tree
- */
-function createTools(state, tree) {
-  const { trace, options } = state;
-  const field = h("input", {
-    type: "search",
-    class: "grow",
-    "aria-label": "Find spans",
-    placeholder: "Find: name, id, key=value",
-    value: options.find,
-  });
-  field.addEventListener("input", () => state.filter({ find: field.value }));
-  field.addEventListener("keydown", (event) => {
-    if (event.key === "Enter") state.selectMatch(event.shiftKey ? -1 : 1);
-    if (event.key === "ArrowDown") tree.focus();
-  });
-  /** @type {(label: string, name: "only" | "sort" | "repeats", choices: Record<string, string>) => HTMLSelectElement} */
-  const drawOption = (label, name, choices) =>
-    drawSelect(label, Object.entries(choices), options[name], (value) =>
-      state.filter({ [name]: value }),
-    );
-  const only = drawOption("Spans to show", "only", {
-    "": "All spans",
-    critical: "Critical path",
-    faults: "Errors, findings",
-  });
-  const isShifted = new Set(trace.spans.map((span) => trace.measureShift(span))).size > 1;
-  const clocks = h("input", { type: "checkbox", role: "switch", checked: state.isCorrected });
-  clocks.addEventListener("change", () => state.setClocks(clocks.checked));
-  const { classList } = document.body;
-  const change = () => classList.toggle("wide");
-  const wide = h("input", {
-    type: "checkbox",
-    role: "switch",
-    checked: classList.contains("wide"),
-    change,
-  });
-  state.listeners.push(() => {
-    field.value = options.find;
-    only.value = options.only;
-  });
-  const element = h(
-    "div",
-    "tools",
-    field,
-    only,
-    drawOption("Order of siblings", "sort", { "": "By start", duration: "Longest first" }),
-    drawOption("Repeated spans", "repeats", { "": "Fold repeats", list: "List repeats" }),
-    h(
-      "div",
-      "buttons",
-      h("button", { click: () => state.collapseAll(true) }, "Collapse"),
-      h("button", { click: () => state.collapseAll(false) }, "Expand"),
-    ),
-    h(
-      "div",
-      "buttons",
-      h("button", { "aria-label": "Zoom in", click: () => state.zoomBy(0.5) }, "+"),
-      h("button", { "aria-label": "Zoom out", click: () => state.zoomBy(2) }, "−"),
-      h("button", { click: () => state.zoomTo([0, trace.length]) }, "Fit"),
-    ),
-    h("label", isShifted ? "button toned warning" : "button", clocks, "Corrected clocks"),
-    h("label", "button widening", wide, "Wide"),
-  );
-  return { element, field };
 }
 
 /** @param {Record<string, string>} keys */

@@ -18,7 +18,6 @@ import { listOwned } from "./contents.js";
 /** @import { Row, TraceState } from "./state.js" */
 
 const ROW_PX = 24;
-const CHARACTER_PX = 6.3;
 
 /** @param {TraceState} state */
 export function createWaterfall(state) {
@@ -94,7 +93,7 @@ export function createWaterfall(state) {
 
 /** Moves the border between the names and the bars. */
 function createDivider() {
-  let percent = 50;
+  let percent = 46;
   const properties = {
     class: "divider",
     role: "separator",
@@ -161,9 +160,9 @@ function drawRow(state, index, width) {
   const marks = spans.flatMap((one) =>
     isOpen === false && one.markBelow ? [...one.marks, one.markBelow] : one.marks,
   );
-  const flags = new Map(marks.map((mark) => [mark.flag, mark.severity]));
-  if (span.isOrphan && !flags.has("parent missing")) flags.set("parent missing", "note");
-  const [worst] = flags;
+  const flags = new Map(marks.map((mark) => [mark.flag, state.trace.toneOf(mark)]));
+  if (span.isOrphan && !flags.has("parent missing")) flags.set("parent missing", "plain");
+  const [worst] = above?.repeats ? [] : flags; // the row of the repeats has them
   const error = span.failed ? "error" : isOpen === false && span.hasErrorBelow && "error below";
   const relations = new Set(spans.map(state.relate));
   const relation = relations.size === 1 ? [...relations][0] : "";
@@ -192,7 +191,11 @@ function drawRow(state, index, width) {
     "aria-selected": String(state.isSelected(row)),
     "aria-expanded": isOpen !== null && String(isOpen),
   };
-  return h("div", properties, label, h("div", "track", drawBars(state, row, width)));
+  const total = spans.reduce((sum, one) => sum + (one.duration ?? 0), 0);
+  const amount =
+    repeats && span.duration !== null ? state.trace.format(total) : state.trace.formatSpan(span);
+  const time = h("span", { class: "amount", title: repeats ? "In all" : amount }, amount);
+  return h("div", properties, label, h("div", "track", drawBars(state, row, width)), time);
 }
 
 /**
@@ -211,42 +214,22 @@ function drawBars(state, row, width) {
     const after = trace.data.events.after_ns[i];
     if (after !== null && span.start !== null) ticks.add(span.start + after, span.start + after);
   }
-  let total = 0;
-  for (const { start, end, duration, index, size } of spans) {
+  for (const { start, end, index, size } of spans) {
     if (start !== null) bars.add(start, end);
-    total += duration ?? 0;
     for (let i = index; i < index + (isClosed ? size : 1); i++) {
       for (const [from, to] of trace.spans[i].critical) path.add(from, to);
     }
   }
-  const left = x(findExtent(spans.map((one) => one.start))[0]);
-  const right = span.start === null ? 0 : x(findExtent(spans.map((one) => one.end))[1]);
-  const amount =
-    repeats && span.duration !== null
-      ? `${trace.format(total)}${width > 250 ? " in all" : ""}`
-      : trace.formatSpan(span);
-  const text = `${right < 0 ? "← " : ""}${amount}${left > width + 1 ? " →" : ""}`;
-  const room = CHARACTER_PX * text.length + 4;
-  const isInside = right + room >= width && left <= room;
-  /** @type {Record<string, string>} */
-  const style =
-    right + room < width
-      ? { left: `${Math.max(right, 0) + 3}px` }
-      : { right: `${width - Math.min(isInside ? width : left, width) + 2}px` };
   const look = classes(
     "bar",
-    colourOf(span.service),
-    span.failed && "failed",
+    span.failed ? "error" : colourOf(span.service),
     span.duration === null && "open",
   );
-  return [
-    svg(
-      "svg",
-      { height: ROW_PX, "aria-hidden": true },
-      bars.draw(look, 5, 14),
-      path.draw("critical", 10.5, 3),
-      ticks.draw("event", 2, 20),
-    ),
-    h("span", { class: classes("amount", isInside && "inside"), style }, text),
-  ];
+  return svg(
+    "svg",
+    { height: ROW_PX, "aria-hidden": true },
+    bars.draw(look, 6, 12),
+    path.draw("critical", 11, 2),
+    ticks.draw("event", 3, 18),
+  );
 }

@@ -1,18 +1,20 @@
-// The list of traces that a search has found.
+// The table of requests.
 
 import { Server } from "../data/server.js";
+import { judge } from "../findings/standing.js";
 import { addressOf, addressOfHit } from "../kit/address.js";
 import { fill, h } from "../kit/dom.js";
 import {
+  formatAgo,
   formatClock,
   formatCount,
   formatDuration,
-  formatIso,
+  formatLocal,
   formatMoment,
   plural,
 } from "../kit/format.js";
 import { findExtent } from "../kit/lists.js";
-import { drawChip, drawName } from "../kit/parts.js";
+import { drawChip, drawName, drawShare } from "../kit/parts.js";
 import { createTable } from "../kit/table.js";
 
 /** @import { Children } from "../kit/dom.js" */
@@ -21,18 +23,17 @@ import { createTable } from "../kit/table.js";
 
 const SUMMARIES_MAX = 50; // in one request
 const LONGER = 1.05; // from here on, a trace's length is shown under its span's
+const GROWING_US = 9e7; // for so long after its start, a trace may get more spans
 
 /**
- * The table of hits, in which two can be chosen for a comparison.
+ * Two of its rows can be chosen for a comparison.
  * @param {Context} context
- * @param {Doc.Card[]} cards
  * @param {typeof import("../kit/address.js").updateAddress} remember
  */
-export function createList(context, cards, remember) {
+export function createList(context, remember) {
   let chosen = context.parameters.get("compare")?.split(",") ?? [];
-  let showsDates = false;
-  const drawLazily = createLazyCells(context);
-  const byId = new Map(cards.map((card) => [card.id, card]));
+  let [showsDates, longest] = [false, 1];
+  const { drawLazily, renew } = createLazyCells(context);
   const comparison = h("span");
   const drawComparison = () => {
     const [a, b] = chosen;
@@ -41,7 +42,7 @@ export function createList(context, cards, remember) {
       { class: "button primary", href: addressOf("compare", { a, b }) },
       "Compare the two",
     );
-    fill(comparison, b ? link : a && drawChip("note", "Tick a second trace to compare"));
+    fill(comparison, b ? link : a && drawChip("note", "Tick a second request to compare"));
   };
   const drawChoice = (/** @type {Doc.Hit} */ { trace_id: id }) => {
     const change = () => {
@@ -53,120 +54,123 @@ export function createList(context, cards, remember) {
       remember({ compare: chosen.join() });
       drawComparison();
     };
+    const name = `Compare trace ${id}`;
     return h("input", {
       type: "checkbox",
       value: id,
       checked: chosen.includes(id),
-      "aria-label": `Compare trace ${id}`,
+      "aria-label": name,
+      title: "Compare",
       change,
     });
   };
-  /** @type {(name: string, field: "n_spans" | "n_services") => Column<Doc.Hit>} */
-  const createCountColumn = (name, field) => ({
-    name,
-    width: 3.4,
-    isOptional: true,
-    draw: (hit) =>
-      drawLazily(hit, ({ summary }) =>
-        summary ? markPartial(summary, formatCount(summary[field])) : "–",
-      ),
-  });
+  const drawTime = (/** @type {Doc.Hit} */ { start_us: us }) => {
+    if (!us) return "–";
+    const date = showsDates && h("div", "", formatLocal(us).slice(0, 10));
+    return h(
+      "div",
+      { class: "soft", title: `${formatMoment(us)}, ${formatAgo(us)}` },
+      date,
+      formatClock(us),
+    );
+  };
   /** @type {Column<Doc.Hit>[]} */
   const columns = [
     {
-      name: "span",
+      name: "Request",
       key: (hit) => `${hit.service} ${hit.name}`,
       draw: (hit) => [
         drawChoice(hit),
-        h("a", { class: "quiet", href: addressOfHit(hit) }, drawName(hit.service, hit.name)),
-        drawLazily(hit, drawErrors),
+        h(
+          "a",
+          { class: "quiet covering", href: addressOfHit(hit), "data-row": true },
+          drawName(hit.service, hit.name),
+        ),
+        drawLazily(hit, drawContext),
+        ...drawFindings(context, hit),
       ],
     },
     {
-      name: "findings",
+      name: "Spans",
+      width: 3.4,
       isOptional: true,
-      key: (hit) => -hit.findings.length,
       draw: (hit) =>
-        hit.findings
-          .slice(0, 3)
-          .map((id) =>
-            drawChip(byId.get(id)?.severity ?? "plain", byId.get(id)?.code ?? "finding"),
-          ),
+        drawLazily(hit, ({ summary }) =>
+          summary ? markPartial(summary, formatCount(summary.n_spans)) : "–",
+        ),
     },
-    createCountColumn("spans", "n_spans"),
-    createCountColumn("services", "n_services"),
     {
-      name: "duration",
-      width: 6.4,
+      name: "Duration",
+      width: 7,
       key: (hit) => hit.duration_ns,
-      draw: (hit) => drawLazily(hit, drawDurations),
+      draw: (hit) =>
+        drawShare(
+          (hit.duration_ns ?? 0) / longest,
+          hit.failed ? "error" : "note",
+          drawLazily(hit, drawDurations),
+        ),
     },
-    {
-      name: "start",
-      width: 6.4,
-      key: (hit) => hit.start_us,
-      draw: ({ start_us: us }) =>
-        us
-          ? h(
-              "div",
-              { title: formatMoment(us) },
-              showsDates && h("div", "soft", formatDate(us)),
-              formatClock(us),
-            )
-          : "–",
-    },
-    {
-      name: "trace",
-      width: 5,
-      isOptional: true,
-      draw: drawId,
-    },
+    { name: "Start", width: 5.8, key: (hit) => hit.start_us, draw: drawTime },
+    { name: "Trace", width: 5, isOptional: true, draw: drawId },
   ];
-  const table = createTable("traces", columns, [], { order: "-start", rowHeight: 34 });
+  const table = createTable("requests", columns, [], {
+    order: "-start",
+    idOf: (hit) => hit.trace_id,
+  });
   drawComparison();
   const show = (/** @type {Doc.Hit[]} */ hits) => {
-    const [first, last] = findExtent(hits.map((hit) => hit.start_us || null));
-    showsDates = first < last && formatDate(first) !== formatDate(last);
+    const days = findExtent(hits.map((hit) => hit.start_us || null)).map((us) =>
+      formatLocal(us).slice(0, 10),
+    );
+    showsDates = days[0] !== days[1];
+    longest = findExtent(hits.map((hit) => hit.duration_ns))[1] || 1;
     table.show(hits);
   };
-  return { element: table.element, show, comparison };
+  return { element: table.element, show, comparison, renew };
 }
 
-/** @param {number} us */
-function formatDate(us) {
-  return formatIso(us).slice(0, 10);
+/**
+ * One link for each kind of finding about the system.
+ * @param {Context} context
+ * @param {Doc.Hit} hit
+ */
+function drawFindings({ feed }, hit) {
+  const cards = hit.findings
+    .flatMap((id) => feed.findCard(id) ?? [])
+    .filter((card) => card.harm !== "minor");
+  const kinds = cards.filter((card, i) => cards.findIndex(({ code }) => code === card.code) === i);
+  return kinds.slice(0, 3).map((card) => {
+    const href = addressOf("finding", { id: card.id });
+    const tone = judge(card).tone === "passed" ? "plain" : judge(card).tone;
+    return h("a", { class: `chip ${tone}`, href, title: card.title }, card.flag);
+  });
 }
 
 /** Its text is the whole id, so that a copy can be looked up. @param {Doc.Hit} hit */
 function drawId({ trace_id: id }) {
-  const style = {
-    display: "block",
-    width: "var(--width)",
-    overflow: "hidden",
-    "text-overflow": "ellipsis",
-    "user-select": "all",
-  };
-  return h("code", { class: "soft", title: id, style }, id.replace(/^(0{8})+(?=.{8})/, ""));
+  return h("code", { class: "soft id", title: id }, id.replace(/^(0{8})+(?=.{8})/, ""));
 }
 
-/** @param {Doc.Hit} hit */
-function drawErrors({ failed, summary }) {
-  if (!summary?.n_errors) return failed && drawChip("error", "error");
-  return drawChip("error", markPartial(summary, plural(summary.n_errors, "error")));
+/** The request of a span that a search has found, and its errors. @param {Doc.Hit} hit */
+function drawContext({ failed, summary, span_id }) {
+  const isInner = summary?.request && summary.root_id !== span_id;
+  const errors = summary?.n_errors
+    ? markPartial(summary, plural(summary.n_errors, "error"))
+    : failed && "error";
+  return [
+    isInner && h("span", "soft within", `in ${summary.request}`),
+    errors && drawChip("error", errors),
+  ];
 }
 
 /** @param {Doc.Hit} hit */
 function drawDurations({ duration_ns: own, summary }) {
   const whole = summary?.duration_ns ?? 0;
+  const text =
+    summary && whole > LONGER * (own ?? 0) && `of ${markPartial(summary, formatDuration(whole))}`;
   return [
     h("div", "", formatDuration(own)),
-    summary &&
-      whole > LONGER * (own ?? 0) &&
-      h(
-        "div",
-        { class: "soft", title: "The whole trace" },
-        `of ${markPartial(summary, formatDuration(whole))}`,
-      ),
+    text && h("div", { class: "soft small", title: "The whole trace" }, text),
   ];
 }
 
@@ -180,13 +184,14 @@ function markPartial({ is_partial }, figure) {
 
 /**
  * Draws cells, and again when the server has summarised their traces. It asks for the rows that
- * exist, one request at a time.
+ * exist, one request at a time. After `renew`, it asks again for those that may have grown.
  * @param {Context} context
- * @returns {(hit: Doc.Hit, draw: (hit: Doc.Hit) => Children) => HTMLElement}
  */
 function createLazyCells({ source, signal }) {
   /** @type {{ hit: Doc.Hit, cell: HTMLElement, draw: (hit: Doc.Hit) => Children }[]} */
   let waiting = [];
+  /** @type {WeakSet<Doc.Hit>} */
+  let current = new WeakSet();
 
   /** @param {Server} server */
   async function load(server) {
@@ -196,19 +201,28 @@ function createLazyCells({ source, signal }) {
       const query = new URLSearchParams(hits.map((hit) => ["trace", hit.trace_id]));
       // After a failure the cells keep their dash, until they are drawn anew.
       const summaries = await server.read(`view/summaries?${query}`, signal).catch(() => []);
-      for (const [i, hit] of hits.entries()) hit.summary = summaries[i] ?? null;
+      for (const [i, hit] of hits.entries()) {
+        hit.summary = summaries[i] ?? hit.summary;
+        current.add(hit);
+      }
       for (const { hit, cell, draw } of waiting) fill(cell, draw(hit));
       waiting = waiting.filter(({ hit }) => !hits.includes(hit));
     }
     waiting = [];
   }
 
-  return (hit, draw) => {
-    const cell = h("div", "", draw(hit));
-    if (!hit.summary && source instanceof Server) {
+  /** @type {(hit: Doc.Hit, draw: (hit: Doc.Hit) => Children) => HTMLElement} */
+  const drawLazily = (hit, draw) => {
+    const cell = h("div", "lazy", draw(hit));
+    const mayHaveGrown = !current.has(hit) && 1000 * Date.now() - (hit.start_us ?? 0) < GROWING_US;
+    if ((!hit.summary || mayHaveGrown) && source instanceof Server) {
       if (!waiting.length) setTimeout(() => load(source));
       waiting.push({ hit, cell, draw });
     }
     return cell;
   };
+  const renew = () => {
+    current = new WeakSet();
+  };
+  return { drawLazily, renew };
 }

@@ -15,9 +15,9 @@ import { clamp, findExtent, groupBy } from "../kit/lists.js";
 
 /** @import { Interval } from "../kit/charts.js" */
 
-const [LEFT, TOP, BOTTOM] = [60, 20, 190];
+const [LEFT, TOP, BOTTOM] = [56, 8, 104];
 const SLIDER_STEPS = 200;
-const KINDS = { c0: "trace", warning: "with a finding", error: "failed" };
+const KINDS = { c0: "request", warning: "with a finding", error: "failed" };
 
 export class Scatter {
   /** @type {Doc.Hit[]} */
@@ -31,8 +31,12 @@ export class Scatter {
   width = 0;
   chart = h("div", "scatter");
 
-  /** @param {(stretch: Interval | null) => void} select */
-  constructor(select) {
+  /**
+   * @param {(stretch: Interval | null) => void} select
+   * @param {(hit: Doc.Hit) => boolean} hasFinding
+   */
+  constructor(select, hasFinding) {
+    this.hasFinding = hasFinding;
     /** @type {(range: Interval, places: number[]) => void} */
     const selectBetween = (range, places) => {
       const scale = linearScale(range, this.period);
@@ -76,12 +80,8 @@ export class Scatter {
     const keys = Object.entries(KINDS).map(([kind, text]) =>
       h("span", "", h("i", `dot ${kind}`), text),
     );
-    this.element = h(
-      "div",
-      "",
-      h("div", "legend", keys),
-      h("div", "pad", this.chart, h("div", "sliders", this.sliders)),
-    );
+    this.legend = h("div", "legend", keys);
+    this.element = h("div", "plot", this.chart, h("div", "sliders", this.sliders));
   }
 
   /**
@@ -116,14 +116,14 @@ export class Scatter {
       y: Math.round(y(hit.duration_ns ?? 0)),
     }));
     const byKind = groupBy(this.dots, ({ hit }) =>
-      hit.failed ? "error" : hit.findings.length ? "warning" : "c0",
+      hit.failed ? "error" : this.hasFinding(hit) ? "warning" : "c0",
     );
     const dots = /** @type {const} */ (["c0", "warning", "error"]).map((kind) => {
       const places = new Set(byKind.get(kind)?.map((dot) => `M${dot.x} ${dot.y}h0`));
       return svg("path", {
         class: `dots ${kind}`,
         d: [...places].join(""),
-        "stroke-width": hits.length > 1000 ? 3 : 7,
+        "stroke-width": hits.length > 1000 ? 3 : 6,
       });
     });
     const bands = stretches.map((stretch, i) => {
@@ -140,7 +140,7 @@ export class Scatter {
           svg("text", { class: "dim", x: left + 6, y: 14 }, i ? "before" : "selected"),
       ];
     });
-    const levels = listLogTicks(durations, 7).map(([ns, text]) => [
+    const levels = listLogTicks(durations, 4).map(([ns, text]) => [
       svg("path", { class: "grid", d: `M${LEFT} ${y(ns)}H${width}` }),
       svg("text", { class: "dim", x: LEFT - 6, y: y(ns) + 4, "text-anchor": "end" }, text),
     ]);
@@ -150,12 +150,12 @@ export class Scatter {
       label: BOTTOM + 16,
       width,
     });
-    const label = `Durations of ${plural(this.hits.length, "trace")} over time, from ${formatDuration(shortest)} to ${formatDuration(longest)}`;
+    const label = `Durations of ${plural(this.hits.length, "request")} over time, from ${formatDuration(shortest)} to ${formatDuration(longest)}`;
     fill(
       this.chart,
       svg(
         "svg",
-        { class: "chart", role: "img", "aria-label": label, height: 212 },
+        { class: "chart", role: "img", "aria-label": label, height: BOTTOM + 22 },
         bands,
         levels,
         ticks,

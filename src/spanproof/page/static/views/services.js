@@ -1,136 +1,105 @@
 // Who calls whom, how often and how fast, and where the time of requests goes.
 
 import { Server } from "../data/server.js";
-import { addressOf, navigate } from "../kit/address.js";
+import { addressOf } from "../kit/address.js";
 import { colourOf } from "../kit/charts.js";
 import { fill, h } from "../kit/dom.js";
+import { formatPeriod, formatShare, plural } from "../kit/format.js";
 import {
-  formatCount,
-  formatDuration,
-  formatNumber,
-  formatPeriod,
-  formatShare,
-  plural,
-} from "../kit/format.js";
-import {
-  drawChip,
   drawDisclosure,
+  drawEmpty,
+  drawError,
   drawName,
   drawNotes,
   drawSection,
+  drawShare,
   drawWaiting,
 } from "../kit/parts.js";
+import { hasPeriod, readPeriodOrAll } from "../kit/period.js";
 import { createTable } from "../kit/table.js";
+import { listTrafficColumns } from "../kit/traffic.js";
 import { drawFlame, drawGraph } from "./graph.js";
 
 /** @import { Column } from "../kit/table.js" */
 
-const PERIODS = { "5m": "5 min", "15m": "15 min", "1h": "1 h", "24h": "1 d", all: "All" };
-
-/** @type {Column<{ traffic: Doc.Traffic }>[]} */
-const TRAFFIC = [
-  measure("calls", (traffic) => traffic.calls, formatCount),
-  { ...measure("calls/s", (traffic) => traffic.rate, formatNumber), isOptional: true },
-  measure(
-    "errors",
-    (traffic) => traffic.errors / (traffic.calls || 1),
-    (share) => h("span", share ? "toned error" : "soft", formatShare(share)),
-  ),
-  { ...measure("p50", (traffic) => traffic.p50_ns, formatDuration), isOptional: true },
-  measure("p99", (traffic) => traffic.p99_ns, formatDuration),
-];
-
-/**
- * @template {number | null} T
- * @param {string} name
- * @param {(traffic: Doc.Traffic) => T} read
- * @param {(value: T) => Node | string} format
- * @returns {Column<{ traffic: Doc.Traffic }>}
- */
-function measure(name, read, format) {
-  return {
-    name,
-    width: 4.2,
-    key: (row) => read(row.traffic),
-    draw: (row) => format(read(row.traffic)),
-  };
-}
+const TRAFFIC = listTrafficColumns("Calls");
 
 /** @param {import("../main.js").Context} context */
 export async function showServices({ source, parameters, root, signal }) {
-  const [start, end] = [parameters.get("start"), parameters.get("end")];
-  const lookback = start || end ? null : (parameters.get("lookback") ?? "15m");
-  const choices = Object.entries(PERIODS).map(([value, text]) => {
-    const click = () => navigate(addressOf("services", { lookback: value }));
-    return h("button", { click, "aria-pressed": String(value === lookback) }, text);
-  });
-  const period = h("span", "soft small grow");
-  const chooser = h(
-    "div",
-    { class: "buttons", role: "group", "aria-label": "Period up to the newest span" },
-    choices,
-  );
-  const head = h(
-    "div",
-    "tools",
-    h("h1", "", "Services"),
-    period,
-    source instanceof Server && chooser,
-  );
-  fill(root, head, drawWaiting("Reading the spans of this period"));
-  const { start_us, end_us, graph, services, calls, operations, flame, notes, is_estimate } =
-    await source.readServices({ lookback, start, end }, signal);
-  if (start_us !== null && end_us !== null) fill(period, formatPeriod(start_us, end_us));
+  const lookback = parameters.get("lookback"); // of addresses that were shared earlier
+  const period = lookback && !hasPeriod() ? { lookback } : readPeriodOrAll();
+  const first = await source.readServices({ ...period, part: "counts" }, signal);
+  const { start_us: start, end_us: end, graph, services, calls } = first;
+  const [paths, notes] = [h("div"), h("footer", "", drawNotes(first.notes))];
+  const times = start !== null && end !== null && formatPeriod(start, end);
   fill(
     root,
-    head,
+    h("div", "tools heading", h("h1", "", "Services"), h("span", "soft grow", times)),
     !graph &&
-      !operations.length &&
-      h("p", "card pad", `There are no ${notes.length ? "figures" : "spans"} for this period.`),
-    is_estimate && drawChip("unknown", "estimated from a sample"),
-    drawNotes(notes),
-    graph &&
-      drawSection(
-        "Calls",
-        "arrows lead from caller to callee; dashed ones are messages; colour marks findings",
-        drawGraph(graph),
-        drawDisclosure("As tables", drawTraffic(services, calls)),
+      !first.operations.length &&
+      drawEmpty(`No ${first.notes.length ? "figures" : "spans"} in this period`),
+    graph && [
+      h("div", "card", drawGraph(graph)),
+      h(
+        "div",
+        "card folds",
+        drawServices(services),
+        calls.length > 0 && drawDisclosure("Calls between services", drawCalls(calls)),
       ),
-    operations.length > 0 &&
-      drawSection(
-        "Operations",
-        "“path” is the share of the critical paths, without the time in calls",
-        drawOperations(operations),
-      ),
-    flame && drawSection("Critical paths", flame.caption, drawFlame(flame)),
+    ],
+    paths,
+    notes,
   );
+  const show = (/** @type {Doc.Services} */ { flame, operations, notes: all }) => {
+    fill(
+      paths,
+      flame && drawSection("Critical paths", flame.caption, drawFlame(flame)),
+      operations.length > 0 &&
+        drawSection(
+          "Operations",
+          "“Path” is the share of the critical paths, without the time in calls",
+          drawOperations(operations),
+        ),
+    );
+    fill(notes, drawNotes(all));
+  };
+  if (first.flame || !first.operations.length || !(source instanceof Server)) return show(first);
+  fill(paths, drawWaiting("Reading the critical paths"));
+  source.readServices(period, signal).then(show, (error) => fill(paths, drawError(error)));
 }
 
-/**
- * @param {Doc.ServiceRow[]} services
- * @param {Doc.CallRow[]} calls
- */
-function drawTraffic(services, calls) {
-  /** @type {(name: string, rows: Doc.ServiceRow[]) => HTMLElement} */
-  const drawTable = (name, rows) => {
-    const draw = (/** @type {Doc.ServiceRow} */ { service, findings }) => [
-      h("span", { class: "name", title: service }, service),
-      findings.length > 0 &&
-        h(
+/** @param {string[]} ids */
+function drawFindings(ids) {
+  const href = addressOf("findings", { id: ids.join() });
+  return ids.length > 0 && h("a", { class: "chip plain", href }, plural(ids.length, "finding"));
+}
+
+/** @param {Doc.ServiceRow[]} services */
+function drawServices(services) {
+  const draw = (/** @type {Doc.ServiceRow} */ { service, findings, is_inferred }) => [
+    is_inferred
+      ? [drawName(service), h("span", "soft", "as its callers saw it")]
+      : h(
           "a",
-          { href: addressOf("findings", { id: findings.join() }) },
-          plural(findings.length, "finding"),
+          { class: "quiet covering", href: addressOf("endpoints", { service }), "data-row": true },
+          drawName(service),
         ),
-    ];
-    return createTable(`${name}s`, [{ name, key: (row) => row.service, draw }, ...TRAFFIC], rows)
-      .element;
-  };
-  const pairs = calls.map((call) => ({
-    ...call,
-    is_inferred: false,
-    service: `${call.caller} → ${call.callee}`,
-  }));
-  return [drawTable("service", services), pairs.length > 0 && drawTable("call", pairs)];
+    drawFindings(findings),
+  ];
+  /** @type {Column<Doc.ServiceRow>[]} */
+  const columns = [{ name: "Service", key: (row) => row.service, draw }, ...TRAFFIC];
+  return createTable("services", columns, services).element;
+}
+
+/** @param {Doc.CallRow[]} calls */
+function drawCalls(calls) {
+  const draw = (/** @type {Doc.CallRow} */ { caller, callee, findings }) => [
+    h("span", "name", `${caller} → ${callee}`),
+    drawFindings(findings),
+  ];
+  /** @type {Column<Doc.CallRow>[]} */
+  const columns = [{ name: "Call", key: (row) => `${row.caller} ${row.callee}`, draw }, ...TRAFFIC];
+  return createTable("calls", columns, calls).element;
 }
 
 /** @param {Doc.OperationRow[]} operations */
@@ -138,30 +107,29 @@ function drawOperations(operations) {
   /** @type {Column<Doc.OperationRow>[]} */
   const columns = [
     {
-      name: "operation",
+      name: "Operation",
       key: (row) => `${row.service} ${row.operation}`,
-      draw: ({ service, operation, start_us: start, end_us: end }) =>
-        h(
+      draw: ({ service, operation, start_us: start, end_us: end }) => {
+        const href = addressOf("requests", {
+          service,
+          operation,
+          match: "label",
+          ...(hasPeriod() && { start, end }),
+        });
+        return h(
           "a",
-          {
-            class: "quiet",
-            href: addressOf("search", { service, operation, match: "label", start, end }),
-          },
+          { class: "quiet covering", href, "data-row": true },
           drawName(service, operation),
-        ),
+        );
+      },
     },
     ...TRAFFIC,
     {
-      name: "path",
+      name: "Path",
       width: 4.4,
       key: (row) => row.share,
-      draw: ({ service, share }) =>
-        h(
-          "span",
-          { class: `share ${colourOf(service)}`, style: { "--share": `${100 * share}%` } },
-          formatShare(share),
-        ),
+      draw: ({ service, share }) => drawShare(share, colourOf(service), formatShare(share)),
     },
   ];
-  return createTable("operations", columns, operations, { order: "-path", rowHeight: 34 }).element;
+  return createTable("operations", columns, operations, { order: "-path" }).element;
 }

@@ -1,20 +1,26 @@
 // What was received, stored and checked: by the server, or for a report.
 
-import { poll, Server } from "../data/server.js";
+import { follow, Server } from "../data/server.js";
 import { fill, h, patch } from "../kit/dom.js";
 import { formatBytes, formatCount, formatDuration, formatMoment, plural } from "../kit/format.js";
-import { drawChip, drawError, drawFacts, drawSection } from "../kit/parts.js";
+import { drawChip, drawError, drawFacts, drawFigure, drawSection } from "../kit/parts.js";
 
 const SIGNALS = Object.entries({ traces: "spans", logs: "log records", metrics: "data points" });
 
 /** @param {import("../main.js").Context} context */
-export async function showStatus({ source, root, signal }) {
-  const title = h("div", "tools", h("h1", "", "Status"));
+export async function showStatus(context) {
+  const { source, root, signal } = context;
+  const title = h("div", "tools heading", h("h1", "", "Status"));
   if (source instanceof Server) {
     const status = await source.readStatus(signal);
-    const page = drawStatus(status, null);
+    const page = drawStatus(status);
     fill(root, title, page);
-    poll(status, source.readStatus, (...latest) => patch(page, drawStatus(...latest)), signal);
+    follow(
+      context,
+      status,
+      () => source.readStatus(signal),
+      (latest) => patch(page, drawStatus(latest)),
+    );
   } else {
     fill(root, title, source.documents.coverage && drawCoverage(source.documents.coverage));
   }
@@ -25,23 +31,20 @@ export async function showStatus({ source, root, signal }) {
  * @param {string} value
  * @param {unknown} [isBad]
  */
-function drawFigure(label, value, isBad) {
-  return h("div", "", h("b", isBad ? "toned warning" : "", value), h("span", "soft small", label));
+function drawGauge(label, value, isBad) {
+  return drawFigure(label, h("span", isBad ? "toned warning" : "", value));
 }
 
-/**
- * @param {Doc.Status} status
- * @param {unknown} error
- */
-function drawStatus({ received, stored, checking }, error) {
+/** @param {Doc.Status} status */
+function drawStatus({ received, stored, checking, failures }) {
   /** @type {(label: string, n?: number) => HTMLElement} */
-  const drawLoss = (label, n = 0) => drawFigure(label, formatCount(n), n);
+  const drawLoss = (label, n = 0) => drawGauge(label, formatCount(n), n);
   const refused = Object.entries(received.refused_requests).filter(([, n]) => n);
   const evicted = stored.evicted_until && formatMoment(1000 * Date.parse(stored.evicted_until));
   return h(
     "div",
     "",
-    Boolean(error) && drawError(error),
+    Object.entries(failures).map(([part, cause]) => drawError(cause, `${part}: `)),
     stored.problem && drawError(`Telemetry cannot be stored: ${stored.problem}`),
     [...stored.damage, ...received.import_gaps].map((line) => h("p", "notice warning", line)),
     drawSection(
@@ -51,7 +54,7 @@ function drawStatus({ received, stored, checking }, error) {
         "div",
         "figures",
         SIGNALS.map(([signal, noun]) =>
-          drawFigure(noun, formatCount(received.accepted[signal] ?? 0)),
+          drawGauge(noun, formatCount(received.accepted[signal] ?? 0)),
         ),
       ),
     ),
@@ -80,16 +83,17 @@ function drawStatus({ received, stored, checking }, error) {
       h(
         "div",
         "figures",
-        drawFigure("stored", formatBytes(stored.bytes)),
-        drawFigure("free", formatBytes(stored.free_bytes)),
-        drawFigure("segments", formatCount(stored.segments)),
+        drawGauge("stored", formatBytes(stored.bytes)),
+        drawGauge("free", formatBytes(stored.free_bytes)),
+        drawGauge("segments", formatCount(stored.segments)),
+        drawGauge("spans hidden", formatCount(stored.hidden_spans)),
         drawLoss("spans evicted", stored.evicted_spans),
-        drawFigure("evicted", formatBytes(stored.evicted_bytes), stored.evicted_bytes),
+        drawGauge("evicted", formatBytes(stored.evicted_bytes), stored.evicted_bytes),
       ),
     ),
     h(
-      "p",
-      "more",
+      "footer",
+      "",
       h("a", { href: "metrics" }, "Metrics for Prometheus"),
       " · ",
       h("a", { href: "api/openapi.json" }, "The API"),
@@ -100,11 +104,11 @@ function drawStatus({ received, stored, checking }, error) {
 /** @param {Doc.Checking} checking */
 function drawChecking({ running, restarts, lag_seconds, spans_checked, spans_waiting, unchecked }) {
   const figures = [
-    drawFigure("state", running ? "running" : "stopped", !running),
-    drawFigure("lag", formatDuration(1e9 * lag_seconds)),
-    drawFigure("spans checked", formatCount(spans_checked)),
-    drawFigure("spans waiting", formatCount(spans_waiting)),
-    drawFigure("restarts", formatCount(restarts), restarts),
+    drawGauge("state", running ? "running" : "stopped", !running),
+    drawGauge("lag", formatDuration(1e9 * lag_seconds)),
+    drawGauge("spans checked", formatCount(spans_checked)),
+    drawGauge("spans waiting", formatCount(spans_waiting)),
+    drawGauge("restarts", formatCount(restarts), restarts),
   ];
   const gaps = unchecked.map(({ check, reason, spans }) =>
     h(

@@ -6,8 +6,12 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.calls.labels import label_alone
 from spanproof.errors import UsageError
+from spanproof.findings.credentials import hide_credentials
+from spanproof.findings.printable import printable
 from spanproof.formats.store.reader import StoreReader
+from spanproof.order.names import Names
 from spanproof.page.documents.search import TraceSummary
 from spanproof.recording import Recording
 from spanproof.serve.api.parameters import SUMMARIES_MAX, Parameters, read_text, read_trace_ids
@@ -18,6 +22,7 @@ from spanproof.serve.query.traces import decode_requests, fetch_traces
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
 from spanproof.serve.web import json_response
 from spanproof.table import views
+from spanproof.table.identity import NO_PARENT
 
 BYTES_MAX: Final = 64 << 20
 
@@ -65,6 +70,9 @@ def _summarize(reader: StoreReader, given: Parameters) -> list[TraceSummary | No
 
     def summarize(rows: np.ndarray, number: int) -> TraceSummary:
         timed = rows[starts[rows] != UNKNOWN]
+        roots = rows[recording.identity.parent[rows] == NO_PARENT]
+        root = roots[np.argsort(-durations[roots], kind="stable")[:1]].astype(np.int32)
+        request = "".join(label_alone(recording.requests, root, keep_names=True))
         return TraceSummary(
             n_spans=rows.size,
             n_services=np.unique(recording.identity.service[rows]).size,
@@ -72,6 +80,8 @@ def _summarize(reader: StoreReader, given: Parameters) -> list[TraceSummary | No
             duration_ns=int(ends[timed].max() - starts[timed].min()) if timed.size else None,
             is_partial=not (is_whole and has_all_logs),
             n_logs=n_logs[number] if count else None,
+            root_id="".join(map(Names(table).id_of, root.tolist())),
+            request=printable(hide_credentials(request)),
         )
 
     traces = (np.flatnonzero(ids == one) for one in wanted)

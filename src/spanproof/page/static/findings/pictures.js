@@ -1,10 +1,8 @@
-// The pictures of a finding: its small waterfall, a diagram of threads, and its cases over time.
+// The pictures of a finding: its small waterfall, and a diagram of threads.
 
 import { addressOfSpan } from "../kit/address.js";
 import { colourOf } from "../kit/charts.js";
 import { classes, h, svg } from "../kit/dom.js";
-import { formatDuration, formatIso, formatMoment, plural } from "../kit/format.js";
-import { findExtent } from "../kit/lists.js";
 import { drawChip, drawName } from "../kit/parts.js";
 
 /** @param {{ left: number, width: number }} place */
@@ -73,30 +71,4 @@ export function drawDiagram({ title, caption, wide, narrow }) {
     h("div", "if-narrow", buildShape(narrow)),
     h("figcaption", "small", h("b", "", title), " ", h("span", "soft", caption)),
   );
-}
-
-/** @param {Doc.Timeline} timeline */
-export function drawTimeline({ start_us, step_us, counts }) {
-  const most = findExtent(counts)[1];
-  const step = formatDuration(1000 * step_us);
-  const columns = counts.map((n, i) => {
-    const height = Math.max(n / most, 0.08);
-    const title = `${plural(n, "case")} in ${step} from ${formatMoment(start_us + i * step_us)}`;
-    return (
-      n > 0 && svg("rect", { x: i, y: 1 - height, width: 0.8, height }, svg("title", "", title))
-    );
-  });
-  const properties = {
-    class: "timeline",
-    role: "img",
-    "aria-label": `Cases over time: up to ${most} in ${step}`,
-    viewBox: `0 0 ${counts.length} 1`,
-    preserveAspectRatio: "none",
-  };
-  const length = counts.length * step_us;
-  const [from, to] = length > 864e8 ? [0, 10] : [11, length > 2e6 ? 19 : 23];
-  const ends = [start_us, start_us + length].map((us) =>
-    h("span", "", formatIso(us).slice(from, to)),
-  );
-  return h("div", "", svg("svg", properties, columns), h("div", "ends soft", ends));
 }

@@ -1,0 +1,57 @@
+// The findings, kept current for the whole page: the navigation counts them, and most views show some.
+
+import { poll, Server } from "./server.js";
+
+/** @import { Report } from "./report.js" */
+
+export class Feed {
+  /** @type {Doc.Findings | null} */
+  latest = null;
+  /** Why they are out of date. @type {unknown} */
+  error = null;
+  #changes = new EventTarget();
+  #nAsked = 0;
+
+  /** @param {Server | Report} source */
+  constructor(source) {
+    this.source = source;
+    this.first = this.refresh();
+    if (source instanceof Server) poll(() => this.refresh(), new AbortController().signal);
+  }
+
+  /** An answer that a later one has overtaken is dropped. */
+  async refresh() {
+    const [number, before] = [++this.#nAsked, JSON.stringify([this.latest, String(this.error)])];
+    let [latest, error] = [this.latest, /** @type {unknown} */ (null)];
+    try {
+      latest = await this.source.readFindings();
+    } catch (failure) {
+      error = failure;
+    }
+    if (number < this.#nAsked && this.latest) return;
+    Object.assign(this, { latest, error });
+    if (before !== JSON.stringify([latest, String(error)]))
+      this.#changes.dispatchEvent(new Event("change"));
+  }
+
+  /** Throws if they could never be read. */
+  async read() {
+    await this.first;
+    if (!this.latest) await this.refresh();
+    if (!this.latest) throw this.error;
+    return this.latest;
+  }
+
+  /** @param {string} id */
+  findCard(id) {
+    return this.latest?.cards.find((card) => card.id === id);
+  }
+
+  /**
+   * @param {() => void} listener called after each change
+   * @param {AbortSignal} [signal]
+   */
+  listen(listener, signal) {
+    this.#changes.addEventListener("change", listener, { signal });
+  }
+}

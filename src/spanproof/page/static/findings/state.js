@@ -1,0 +1,73 @@
+// The state of a finding on a server, and the buttons that change it.
+
+import { Server } from "../data/server.js";
+import { h } from "../kit/dom.js";
+import { formatCount } from "../kit/format.js";
+import { drawIcon } from "../kit/icons.js";
+import { showMessage } from "../kit/messages.js";
+import { drawChip, drawError } from "../kit/parts.js";
+import { isActive } from "./standing.js";
+
+/** @import { Context } from "../main.js" */
+
+const NEW_US = 10 * 6e7;
+/** @type {Record<Doc.Card["state"], [Doc.Tone, string]>} */
+const STATES = {
+  open: ["plain", "open"],
+  regressed: ["warning", "regressed"],
+  not_seen: ["passed", "not seen"],
+  resolved: ["passed", "resolved"],
+  muted: ["plain", "muted"],
+};
+
+/** @param {Doc.Card} card */
+export function drawState({ state, first_seen_us: first }) {
+  const isNew = state === "open" && Math.abs(1000 * Date.now() - (first ?? 0)) < NEW_US;
+  return isNew ? drawChip("note", "new") : drawChip(...STATES[state]);
+}
+
+/** The requests without the fault since its last case, in a few words. @param {Doc.Card} card */
+export function countClean(card) {
+  const [n, needed] = [card.clean_requests, card.clean_requests_needed].map(formatCount);
+  if (!card.clean_requests || card.state === "muted") return "";
+  return isActive(card) ? `${n} of ${needed} clean` : `${n} clean since`;
+}
+
+/**
+ * Resolve and Mute, or else the way back.
+ * @param {Context} context
+ * @param {Doc.Card} card
+ */
+export function drawDecisions({ source, feed }, { id, state, title }) {
+  if (!(source instanceof Server)) return [];
+  /** @type {(chosen: "open" | "resolved" | "muted", done: string) => Promise<void>} */
+  const decide = async (chosen, done) => {
+    try {
+      await source.setState(id, chosen);
+    } catch (error) {
+      return showMessage(drawError(error), true);
+    }
+    const click = () => decide("open", "Reopened");
+    const undo = chosen !== "open" && h("button", { click, "data-key": "u" }, "Undo");
+    showMessage([h("span", "", `${done}: ${title} `), undo]);
+    await feed.refresh();
+  };
+  /** @type {(name: string, icon: import("../kit/icons.js").Icon, key: string | null, about: string, click: () => unknown) => HTMLElement} */
+  const drawButton = (name, icon, key, about, click) =>
+    h(
+      "button",
+      { id: `${name}-${id}`, title: `${name}: ${about}`, "data-key": key, click },
+      drawIcon(icon),
+      h("span", "", name),
+    );
+  if (state === "resolved" || state === "muted") {
+    const name = state === "muted" ? "Unmute" : "Reopen";
+    return [drawButton(name, "undo", null, "list it again", () => decide("open", "Reopened"))];
+  }
+  return [
+    drawButton("Resolve", "check", "r", "it is fixed; tell me if it comes back", () =>
+      decide("resolved", "Resolved"),
+    ),
+    drawButton("Mute", "muted", "m", "I accept this one finding", () => decide("muted", "Muted")),
+  ];
+}

@@ -1,0 +1,40 @@
+// Keys and values. A click on one searches for it.
+
+import { writeComparison } from "../data/language.js";
+import { addressOf } from "./address.js";
+import { h } from "./dom.js";
+import { drawFacts } from "./parts.js";
+
+const SEARCHED_MAX = 300; // characters; of a longer value, the start is searched for
+const HIDDEN = /REDACTED/g;
+
+/**
+ * @param {[string, string][]} pairs
+ * @param {"requests" | "logs"} view
+ */
+export function drawAttributes(pairs, view) {
+  /** @type {(key: string, value: string) => HTMLElement} */
+  const drawValue = (key, value) => {
+    if (value.includes("\n")) return h("pre", "", value);
+    if (!value) return h("i", "soft", "empty");
+    if (/^[[{].*[\]}]$/.test(value) && value.includes('"')) return h("span", "", value);
+    const start = value.length > SEARCHED_MAX ? `${value.slice(0, SEARCHED_MAX)}*` : value;
+    const search = (/** @type {string} */ operator) =>
+      addressOf(view, {
+        q: writeComparison(
+          key,
+          operator,
+          start.replace(HIDDEN, "*"),
+          view === "logs" ? "logs" : "traces",
+        ),
+      });
+    const including = { class: "quiet", href: search("="), title: `Show ${view} with this value` };
+    const excluding = {
+      class: "exclude",
+      href: search("!="),
+      title: `Show ${view} with another value`,
+    };
+    return h("span", "value", h("a", including, value), h("a", excluding, "≠"));
+  };
+  return drawFacts(pairs.map(([key, value]) => [key, drawValue(key, value)]));
+}

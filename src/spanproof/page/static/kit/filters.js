@@ -1,0 +1,91 @@
+// What narrows a view: the search box on a list that the page holds, and parameters of the address.
+
+import { matchesText, parseQuery } from "../data/language.js";
+import { addressOf, changeAddress, navigate, readAddress } from "./address.js";
+import { h } from "./dom.js";
+import { drawIcon } from "./icons.js";
+import { drawSelect } from "./parts.js";
+import { hasPeriod } from "./period.js";
+
+/** @typedef {{ services: string[], texts: string[] }} Searched */
+
+/**
+ * A list understands words and `service=`. Throws if the search is malformed.
+ * @param {string} text
+ */
+export function compileSearch(text) {
+  const terms = parseQuery(text, "traces");
+  const own = terms.filter((term) => !term.operator || term.field === "service");
+  const matches = (/** @type {Searched} */ { services, texts }) =>
+    own.every((term) => {
+      const fits = (/** @type {string} */ one) => matchesText(term, one);
+      if (!term.operator) return services.some(fits) || texts.some(fits);
+      return term.operator === "!=" ? services.every(fits) : services.some(fits);
+    });
+  return { matches, isWhole: own.length === terms.length };
+}
+
+/**
+ * Whether a list can answer a search. If not, the search box turns to the requests.
+ * @param {string} text
+ * @param {Searched[]} items
+ */
+export function canAnswer(text, items) {
+  const { matches, isWhole } = compileSearch(text);
+  return isWhole && items.some(matches);
+}
+
+/** Says what a list has made of the search, and leads to the requests. @param {string} text */
+export function drawSearchNote(text) {
+  if (!text) return null;
+  const link = h("a", { href: addressOf("requests", { q: text }) }, "Search the requests");
+  const rest = compileSearch(text).isWhole ? "" : "; comparisons apply only to requests and logs";
+  return h("p", "soft small", `Filtered by “${text}”${rest}. `, link);
+}
+
+/**
+ * A select for a parameter of the address.
+ * @param {string} name
+ * @param {string} label
+ * @param {string} any the text of no choice
+ * @param {(string | [string, string])[]} values
+ */
+export function drawFilter(name, label, any, values) {
+  const chosen = readAddress().parameters.get(name) ?? "";
+  const options = new Map(values.map((one) => (typeof one === "string" ? [one, one] : one)));
+  if (chosen && !options.has(chosen)) options.set(chosen, chosen);
+  const select = drawSelect(label, [["", any], ...options], chosen, (value) =>
+    navigate(changeAddress({ [name]: value })),
+  );
+  select.classList.toggle("active", Boolean(chosen));
+  return select;
+}
+
+/**
+ * A condition from the address, with a link that removes it.
+ * @param {string} text
+ * @param {string[]} names its parameters
+ */
+export function drawCondition(text, ...names) {
+  const href = changeAddress(Object.fromEntries(names.map((name) => [name, null])));
+  const properties = { class: "button active condition", href, title: `Remove: ${text}` };
+  return h("a", properties, h("span", "", text), drawIcon("close"));
+}
+
+/** Whether the address narrows the view by any of these, the search or the period. @param {string[]} names */
+export function isNarrowed(...names) {
+  const { parameters } = readAddress();
+  return hasPeriod() || ["q", ...names].some((name) => parameters.get(name));
+}
+
+/** In place of a list of which the filters leave nothing. @param {string} noun */
+export function drawNoMatch(noun) {
+  const href = addressOf(readAddress().view, { start: null });
+  return h(
+    "div",
+    "empty",
+    h("h2", "", `No ${noun} matches`),
+    h("p", "soft", `The search, a filter${hasPeriod() ? " or the period" : ""} leaves nothing.`),
+    h("a", { class: "button", href }, "Show all"),
+  );
+}

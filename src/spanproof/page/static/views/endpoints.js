@@ -1,0 +1,142 @@
+// The endpoints of a period. Entry points have a table of their own, so that sorting keeps them first.
+
+import { follow } from "../data/server.js";
+import { isToFix, judge } from "../findings/standing.js";
+import { addressOf } from "../kit/address.js";
+import { fill, h } from "../kit/dom.js";
+import {
+  canAnswer,
+  compileSearch,
+  drawFilter,
+  drawNoMatch,
+  drawSearchNote,
+  isNarrowed,
+} from "../kit/filters.js";
+import { formatPeriod } from "../kit/format.js";
+import { groupBy } from "../kit/lists.js";
+import { drawEmpty, drawName, drawNotes, drawSection } from "../kit/parts.js";
+import { readPeriodOrAll } from "../kit/period.js";
+import { createTable } from "../kit/table.js";
+import { listTrafficColumns } from "../kit/traffic.js";
+
+/** @import { Context } from "../main.js" */
+
+const PARTS = {
+  "entry points": "where requests enter your services",
+  "inner endpoints": "called only by your other services",
+  "outgoing calls": "sent outside any request, as by a load generator or a job",
+  waits: "long polls and streams, whose duration is no latency",
+};
+
+/**
+ * @param {Doc.EndpointRow} row
+ * @param {boolean} hasEntries if not, a traced client such as a browser begins all requests
+ */
+function findPart({ is_waiting, kind, roots }, hasEntries = true) {
+  if (is_waiting) return "waits";
+  if (kind === "client" || kind === "producer")
+    return hasEntries ? "outgoing calls" : "entry points";
+  return roots ? "entry points" : "inner endpoints";
+}
+
+/** @param {Doc.EndpointRow} row */
+function listSearched({ service, operation }) {
+  return { services: [service], texts: [operation] };
+}
+
+/** @param {Context} context */
+export async function showEndpoints(context) {
+  const { source, feed, parameters, root, signal } = context;
+  const [service, q] = [parameters.get("service"), parameters.get("q") ?? ""];
+  const { matches } = compileSearch(q);
+  const read = () => source.readEndpoints(readPeriodOrAll(), signal);
+  let [latest] = await Promise.all([read(), feed.first]);
+  context.answers = (text) => canAnswer(text, latest.endpoints.map(listSearched));
+  /** @type {import("../kit/table.js").Column<Doc.EndpointRow>[]} */
+  const columns = [
+    {
+      name: "Endpoint",
+      key: (row) => `${row.service} ${row.operation}`,
+      draw: (row) => drawEndpoint(context, row),
+    },
+    ...listTrafficColumns("Requests"),
+  ];
+  const parts = Object.entries(PARTS).map(([name, about]) => {
+    const table = createTable(name, columns, [], {
+      order: "-p99",
+      idOf: (row) => `${row.service} ${row.operation}`,
+    });
+    return {
+      name,
+      table,
+      section: drawSection(name[0].toUpperCase() + name.slice(1), about, table.element),
+    };
+  });
+  const [period, nothing, notes] = [h("span", "grow soft"), h("div"), h("footer")];
+  const services = [...new Set(latest.endpoints.map((row) => row.service))].sort();
+  fill(
+    root,
+    h(
+      "div",
+      "tools heading",
+      h("h1", "", "Endpoints"),
+      period,
+      drawFilter("service", "Service", "All services", services),
+    ),
+    drawSearchNote(q),
+    parts.map(({ section }) => section),
+    nothing,
+    notes,
+  );
+  const show = (/** @type {Doc.Endpoints} */ fresh) => {
+    latest = fresh;
+    const { start_us: start, end_us: end, endpoints } = fresh;
+    const hasEntries = endpoints.some((row) => findPart(row) === "entry points");
+    const rows = endpoints.filter(
+      (row) => (!service || row.service === service) && matches(listSearched(row)),
+    );
+    const byPart = groupBy(rows, (row) => /** @type {string} */ (findPart(row, hasEntries)));
+    for (const { name, table, section } of parts) {
+      section.hidden = !byPart.has(name);
+      table.show(byPart.get(name) ?? []);
+    }
+    fill(period, start !== null && end !== null && formatPeriod(start, end));
+    const waiting = h("p", "soft", "Each route appears here with its first request.");
+    fill(
+      nothing,
+      !rows.length &&
+        (isNarrowed("service") ? drawNoMatch("endpoint") : drawEmpty("No endpoints yet", waiting)),
+    );
+    fill(notes, drawNotes(fresh.notes));
+  };
+  show(latest);
+  follow(context, latest, read, show);
+  feed.listen(() => show(latest), signal);
+}
+
+/**
+ * With the findings that name it. Its own view has all that occur in its requests.
+ * @param {Context} context
+ * @param {Doc.EndpointRow} row
+ */
+function drawEndpoint({ feed }, { service, operation }) {
+  const link = {
+    class: "quiet covering",
+    href: addressOf("endpoint", { service, operation }),
+    "data-row": true,
+  };
+  const cards = (feed.latest?.cards ?? []).filter(
+    (card) => isToFix(card) && card.service === service && card.operation === operation,
+  );
+  const kinds = [...groupBy(cards, (card) => card.flag).values()].map(([card, ...others]) => {
+    const href = others.length
+      ? addressOf("findings", { id: [card, ...others].map(({ id }) => id).join() })
+      : addressOf("finding", { id: card.id });
+    return h(
+      "a",
+      { class: `chip ${judge(card).tone}`, href, title: card.title },
+      others.length ? `${others.length + 1} × ${card.flag}` : card.flag,
+    );
+  });
+  return [h("a", link, drawName(service, operation)), ...kinds];
+}

@@ -1,0 +1,230 @@
+// Requests: those that a search finds in the whole store, step by step, and those that arrive.
+
+import { poll, Server } from "../data/server.js";
+import { isToFix } from "../findings/standing.js";
+import { changeAddress, navigate, parseInterval, updateAddress } from "../kit/address.js";
+import { fill, h } from "../kit/dom.js";
+import { drawCondition, drawFilter, drawNoMatch, isNarrowed } from "../kit/filters.js";
+import { formatCount, formatShare, plural } from "../kit/format.js";
+import { drawEmpty, drawError, drawNotes } from "../kit/parts.js";
+import { createList } from "./hits.js";
+import { LiveSwitch } from "./live.js";
+import { CONDITIONS, Results, readQuery } from "./results.js";
+import { Scatter } from "./scatter.js";
+import { chooseBaseline, drawQuestion } from "./stretch.js";
+
+/** @import { Interval } from "../kit/charts.js" */
+/** @import { Context } from "../main.js" */
+
+const TIME_MAX_US = 2 ** 63 / 1000;
+const RENEWAL_MS = 2000;
+const FILTERS = [...CONDITIONS, "attributes"];
+
+/** The last search, so that Back from a trace shows the same list. `after` is for the next news. */
+let last = { address: "", results: new Results(new URLSearchParams()), scrollTop: 0, after: "" };
+
+/** @param {Context} context */
+export async function showRequests(context) {
+  const { source, feed, parameters, root, signal, isReturn } = context;
+  context.answers = () => true;
+  await feed.first;
+  signal.throwIfAborted();
+  if (!isReturn || last.address !== location.hash) {
+    last = {
+      address: location.hash,
+      results: new Results(readQuery(parameters)),
+      scrollTop: 0,
+      after: "",
+    };
+  }
+  const { results } = last;
+  signal.addEventListener("abort", () => running.abort());
+  let stretch = parseInterval(parameters.get("stretch"));
+  if (stretch && stretch[1] > TIME_MAX_US) stretch = null;
+  const select = (/** @type {Interval | null} */ chosen) => {
+    stretch = chosen;
+    remember({ stretch: chosen?.join("_") });
+    update();
+  };
+  const hasFinding = (/** @type {Doc.Hit} */ hit) =>
+    hit.findings.some((id) => [feed.findCard(id)].some((card) => card && isToFix(card)));
+  const [scatter, list] = [new Scatter(select, hasFinding), createList(context, remember)];
+  const [question, notes, failure, nothing] = [
+    h("div", "tools grow"),
+    h("footer"),
+    h("div"),
+    h("div"),
+  ];
+  const summary = h("span", "grow soft");
+  const progress = h("progress", { "aria-label": "Share of the store that was searched" });
+  const stopping = h("button", { click: () => (running.signal.aborted ? run() : stop()) });
+  const chart = h("div", "card", scatter.element, h("div", "actions", question, scatter.legend));
+  const table = h("div", "card filling", list.element);
+  const live =
+    source instanceof Server && !source.fileId && !results.query.has("end")
+      ? new LiveSwitch()
+      : null;
+  const tools = [progress, stopping, list.comparison, ...drawFilters(context), live?.element];
+  const isFiltered = FILTERS.some((name) => parameters.get(name));
+  root.classList.add("tall");
+  fill(
+    root,
+    h("div", "tools heading", h("h1", "", "Requests"), summary, tools),
+    failure,
+    chart,
+    table,
+    nothing,
+    notes,
+  );
+  let [running, shownStretch] = [new AbortController(), "?"];
+
+  function update() {
+    const hits = [...results.hits.values()];
+    const [start, end] = stretch ?? [0, Infinity];
+    const inside = hits.filter((hit) => (hit.start_us ?? 0) >= start && (hit.start_us ?? 0) < end);
+    const stretches = stretch ? [stretch, chooseBaseline(stretch, hits)] : [];
+    const isRefused = results.cursor === "" && failure.hasChildNodes();
+    progress.hidden = stopping.hidden = results.cursor === null || isRefused;
+    progress.value = results.progress;
+    chart.hidden = !hits.some((hit) => hit.start_us && hit.duration_ns !== null);
+    table.hidden = !inside.length;
+    nothing.hidden = hits.length > 0 || results.cursor !== null;
+    fill(stopping, running.signal.aborted ? "Continue" : "Stop");
+    fill(summary, summarise(results, hits.length));
+    fill(notes, drawNotes([...results.notes]));
+    if (shownStretch !== String(stretches))
+      fill(
+        question,
+        drawQuestion(source, stretches, isFiltered, () => select(null)),
+      );
+    shownStretch = String(stretches);
+    scatter.show(hits, stretches);
+    list.show(inside);
+  }
+
+  function stop() {
+    running.abort();
+    update();
+  }
+
+  async function run() {
+    running = new AbortController();
+    const own = running.signal;
+    fill(failure);
+    update();
+    try {
+      while (results.cursor !== null) {
+        const query = new URLSearchParams(results.query);
+        if (results.cursor) query.set("cursor", results.cursor);
+        results.add(await source.search(query, own));
+        update();
+      }
+    } catch (error) {
+      if (own.aborted) return;
+      fill(failure, drawError(error));
+      stop();
+    }
+  }
+
+  const waiting = h(
+    "p",
+    "soft",
+    live ? "Use your application. New requests appear here by themselves." : "",
+  );
+  fill(
+    nothing,
+    isNarrowed(...FILTERS) ? drawNoMatch("request") : drawEmpty("No requests yet", waiting),
+  );
+  if (source instanceof Server) followRequests(context, source, live, update, list.renew);
+  run();
+  list.element.scrollTop = last.scrollTop;
+  list.element.addEventListener("click", () => {
+    Object.assign(last, { address: location.hash, scrollTop: list.element.scrollTop });
+  });
+}
+
+/** @type {typeof updateAddress} */
+function remember(values) {
+  updateAddress(values);
+  last.address = location.hash;
+}
+
+/**
+ * Adds the requests that arrive. Their other spans and their findings come some seconds later.
+ * @param {Context} context
+ * @param {Server} server
+ * @param {LiveSwitch | null} live
+ * @param {() => void} update
+ * @param {() => void} renewSummaries
+ */
+function followRequests({ feed, signal }, server, live, update, renewSummaries) {
+  const own = last;
+  const { finding, ...values } = Object.fromEntries(own.results.query);
+  const keep = (/** @type {Doc.NewRequests} */ news) =>
+    finding
+      ? { ...news, hits: news.hits.filter((hit) => hit.findings.includes(finding)), n_left_out: 0 }
+      : news;
+
+  async function addNew() {
+    if (!live?.hasRoom) return;
+    const isFirst = !own.after;
+    const answer = await server.readRequests({ ...values, after: own.after }, signal);
+    const news = keep(isFirst ? { ...answer, n_left_out: 0, notes: [] } : answer);
+    own.after = answer.cursor;
+    const n = news.hits.filter((hit) => !own.results.hits.has(hit.trace_id)).length;
+    if (n) live.offer(n, () => [own.results.addNew(news), update()]);
+  }
+
+  let hasChanged = true;
+  async function renew() {
+    if (!hasChanged || live?.isPaused) return;
+    hasChanged = false;
+    const newest = await server.readRequests(values, signal);
+    if (finding) own.results.addNew(keep({ ...newest, notes: [] }));
+    own.results.renew(newest.hits);
+    renewSummaries();
+    update();
+  }
+
+  feed.listen(() => (hasChanged = true), signal);
+  poll(addNew, signal);
+  poll(renew, signal, RENEWAL_MS);
+}
+
+/** @param {Context} context */
+function drawFilters({ source, feed, parameters, signal }) {
+  const [operation, finding, status] = ["operation", "finding", "status"].map((name) =>
+    parameters.get(name),
+  );
+  const others = ["min_duration", "max_duration", "attributes"].filter((name) =>
+    parameters.get(name),
+  );
+  const click = () => navigate(changeAddress({ status: status === "error" ? null : "error" }));
+  const service = h("span", "", drawFilter("service", "Service", "All services", []));
+  source.listServices(signal).then(
+    (names) => fill(service, drawFilter("service", "Service", "All services", names)),
+    () => {}, // the search box can name a service all the same
+  );
+  return [
+    operation && drawCondition(operation, "operation", "match"),
+    finding && drawCondition(feed.findCard(finding)?.title ?? "one finding", "finding"),
+    status === "ok" && drawCondition("no error", "status"),
+    ...others.map((name) =>
+      drawCondition(`${name.replace("_", ". ")}: ${parameters.get(name)}`, name),
+    ),
+    service,
+    h("button", { click, "aria-pressed": String(status === "error") }, "Failed only"),
+  ];
+}
+
+/**
+ * @param {Results} results
+ * @param {number} nShown
+ */
+function summarise({ nMatches, cursor, progress }, nShown) {
+  const part = cursor === null ? "" : ` in the newest ${formatShare(progress)} of the store`;
+  if (!nMatches) return cursor ? `None${part}` : "";
+  if (nShown >= nMatches) return plural(nMatches, "request") + part;
+  const sample = `a sample of ${formatCount(nShown)} that favours slow and failed ones`;
+  return `About ${plural(nMatches, "request")}${part}; showing ${sample}`;
+}
