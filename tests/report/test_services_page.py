@@ -107,7 +107,7 @@ def test_colour_is_health_also_as_callers_saw_it_and_findings_are_only_counted()
     nodes = {node.service: node for node in graph.wide.nodes}
     assert (nodes["mail"].tone, nodes["mail"].findings) == ("plain", ["e"])
     assert ", 0 failed" in nodes["cart"].title  # by its own spans
-    assert (nodes["cart"].tone, nodes["cart"].lines[1]) == ("error", "50 % failed")
+    assert (nodes["cart"].tone, nodes["cart"].lines[1]) == ("error", "50 % failed for callers")
     edges = {(edge.caller, edge.callee): edge for edge in graph.wide.edges}
     assert (edges["web", "cart"].tone, edges["web", "cart"].lines) == ("error", ["50 % failed"])
     assert (edges["web", "catalogue"].tone, edges["web", "catalogue"].lines) == ("plain", [])

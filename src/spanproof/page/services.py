@@ -151,6 +151,7 @@ class _Figures:
         figures = [write_rate(traffic.rate) if traffic.rate else plural(traffic.calls, "call")]
         figures += [] if traffic.p99_ns is None else [f"p99 {roughly(traffic.p99_ns)}"]
         failure = _describe_failure(max(own, seen))
+        failure += "" if failure == _describe_failure(own) else " for callers"
         return Node(
             flow.ends[0], failure or " · ".join(figures), self._write_title(flow, remark),
             "error" if failure else "plain", findings, is_inferred=flow.is_inferred,

@@ -22,6 +22,8 @@ import { drawFlame, drawGraph, shadeOf } from "./graph.js";
 
 /** @type {Partial<Record<Doc.Tone, string>>} */
 const VERDICTS = { error: "failing", warning: "worse", passed: "passed" };
+const QUESTION = /^(at|window|(before|during)_(start|end))$/;
+const COLUMNS = { calls: "Calls", errors: "Failed", p50_ns: "p50", p99_ns: "p99" };
 const UNFOLDED_MAX = 6;
 const SLOW_FACTOR = 1.2;
 
@@ -31,7 +33,7 @@ let last = null;
 /** @param {import("../main.js").Context} context */
 export async function showWhy({ source, parameters, root, signal, isReturn }) {
   fill(root, drawWaiting("Comparing the two periods"));
-  const asked = [...parameters].filter(([name]) => !name.startsWith("sort-"));
+  const asked = [...parameters].filter(([name]) => QUESTION.test(name));
   const known = isReturn && last?.question === String(asked) && last.why;
   const why = known || (await source.readWhy(Object.fromEntries(asked), signal));
   last = { question: String(asked), why };
@@ -47,7 +49,7 @@ export async function showWhy({ source, parameters, root, signal, isReturn }) {
     !why.suspects.length ||
     why.better.some((one) => one.tone === "passed" && one.word !== "faster");
   const links =
-    why.links.length > 0 && drawDisclosure("As a table", drawCompared("call", why.links));
+    why.links.length > 0 && drawDisclosure("As a table", drawCompared("Call", why.links));
   fill(
     root,
     h(
@@ -82,7 +84,7 @@ export async function showWhy({ source, parameters, root, signal, isReturn }) {
       ),
     flames && drawFlames(flames),
     why.operations.length > 0 &&
-      drawSection("Operations", direction, drawCompared("operation", why.operations)),
+      drawSection("Operations", direction, drawCompared("Operation", why.operations)),
     why.notes.length > 0 && h("section", "", h("h2", "", "Caveats"), drawNotes(why.notes)),
   );
 }
@@ -255,7 +257,7 @@ function drawFlames({ before, during, legend, changes }) {
   /** @type {Column<Doc.FrameChange>[]} */
   const columns = [
     {
-      name: "largest changes",
+      name: "Largest changes",
       draw: ({ name, caller, state }) => [
         h(
           "span",
@@ -267,11 +269,11 @@ function drawFlames({ before, during, legend, changes }) {
       ],
     },
     {
-      name: "own time",
+      name: "Own time",
       width: 5.4,
       draw: (row) => drawPair(formatDuration(row.before_ns), formatDuration(row.during_ns)),
     },
-    { name: "change", width: 5.4, key: changeOf, draw: (row) => formatChange(changeOf(row)) },
+    { name: "Change", width: 5.4, key: changeOf, draw: (row) => formatChange(changeOf(row)) },
   ];
   return drawSection(
     "Critical paths",
@@ -308,7 +310,7 @@ function drawCompared(name, rows) {
     const format = (/** @type {number | null} */ value) =>
       isTime ? formatDuration(value) : formatCount(value ?? 0);
     return {
-      name: field.replace("_ns", ""),
+      name: COLUMNS[field],
       width: isTime ? 5.4 : 4,
       isOptional: field === "p99_ns",
       key: (row) => (row.during[field] ?? 0) - (row.before[field] ?? 0),
@@ -316,14 +318,14 @@ function drawCompared(name, rows) {
     };
   };
   const draw = (/** @type {Doc.ComparedRow} */ row) => [
-    name === "call"
+    name === "Call"
       ? h("span", "name", `${row.service} ${row.name}`)
       : drawName(row.service, row.name),
     row.change && drawChip(row.tone, row.change),
   ];
   const figures = [compare("calls"), compare("errors"), compare("p50_ns"), compare("p99_ns")];
   return createTable(
-    `${name}s`,
+    `${name.toLowerCase()}s`,
     [{ name, key: (row) => row.service + row.name, draw }, ...figures],
     rows,
     { rowHeight: 42 },
