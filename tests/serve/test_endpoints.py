@@ -122,6 +122,12 @@ def test_a_sample_shows_the_time_and_the_calls_and_all_traces_show_the_findings(
     ]
 
 
+def test_the_counts_alone_lack_only_what_needs_traces(route):
+    whole = ask_one(route, **ITEM)
+    expected = Endpoint(whole.endpoint, whole.steps, 0, [], [], [], whole.notes[1:])
+    assert ask_one(route, **ITEM, part="counts") == expected
+
+
 @pytest.mark.parametrize(
     ("query", "status"),
     [("service=web", 400), ("service=web&operation=a&q=b", 400), ("service=web&operation=a", 404)],

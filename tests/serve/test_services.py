@@ -4,17 +4,16 @@ import random
 
 import msgspec
 import pytest
-from tests.support.queries import NOW, id_of, make_span
+from tests.support.queries import NOW, make_span
 from tests.support.services import (
     CLIENT,
-    CONSUMER,
     INTERNAL,
-    PRODUCER,
     SERVER,
     InProcess,
     ask,
     batch,
     make,
+    make_odd_traffic,
     open_route,
     request,
 )
@@ -76,33 +75,6 @@ def make_traffic(n):
     return [span for _, span in sorted(spans)]
 
 
-def make_odd_traffic(draw):
-    """Any kind below any other, with links, missing parents, copies and spans without an end."""
-    spans, durations = [], [0, 100, 10**4, 10**7, 10**10]
-    for trace in range(1, 41):
-        service_of = {}
-        for span in range(1, draw.randint(2, 9)):
-            parent = draw.choice([0, 0, 0, 99]) if span == 1 else draw.randrange(1, span)
-            service = service_of[span] = draw.choice([service_of.get(parent, "a")] * 4 + [*"abc"])
-            kind = draw.choice([INTERNAL, CLIENT, CLIENT, CLIENT, PRODUCER, CONSUMER])
-            if span == 1 or service == service_of[parent]:  # no server can have another caller
-                kind = draw.choice([kind, kind, SERVER])
-            values = draw.choice([{}, {}, {"db.system": "redis"}, {"peer.service": "b"}])
-            targets = [(draw.choice([trace, draw.randint(1, 44)]), draw.randint(1, 3))]
-            named = [{"trace_id": id_of(t), "span_id": id_of(s, 8)} for t, s in targets]
-            at = NOW + trace * SECOND + span
-            spans.append(
-                make(
-                    service, trace, span, parent, draw.choice(["x y", "y z"]), kind, values, at=at,
-                    lasts=draw.choice([-at, *(round(n * draw.uniform(1, 9)) for n in durations)]),
-                    status={"code": draw.choice([0, 0, 2])}, links=named * draw.choice([0, 1, 2]),
-                )
-            )  # fmt: skip
-    spans += draw.sample(spans, 20)
-    draw.shuffle(spans)
-    return spans
-
-
 @pytest.fixture(scope="module")
 def busy(tmp_path_factory):
     return make_store(tmp_path_factory.mktemp("busy"), batch(make_traffic(1000)), seal_bytes=50_000)
@@ -150,6 +122,15 @@ def test_only_the_critical_paths_of_a_large_period_come_from_a_sample(busy, limi
     assert count(document) == {"web": 1000, "db": 2000}
     assert document.calls[0].traffic.rate == pytest.approx(2, rel=0.002)
     assert "critical paths come from 32 of the 1,000 traces" in document.notes[0]
+
+
+def test_the_counts_alone_need_no_worker_and_have_no_paths(busy):
+    document = ask(open_route(busy, workers := InProcess()), "lookback=all&part=counts")
+    counted = ask(open_route(busy, items_max=0), "lookback=all")
+    assert (document.graph, document.calls) == (counted.graph, counted.calls)
+    rows = {(row.service, row.traffic.calls, row.share) for row in document.operations}
+    assert rows == {("web", 1000, 0), ("db", 2000, 0)}
+    assert (document.flame, document.notes, workers.n_calls) == (None, [], 0)
 
 
 @pytest.mark.parametrize("limit", [(sample, "TRACE_SPANS_MAX", 0), (sample, "_BYTES_MAX", 0)])
@@ -259,7 +240,7 @@ def test_the_figures_are_cached_until_the_store_changes_but_findings_are_not(tmp
     "query",
     [
         *("lookback=0", "lookback=-1m", "lookback=soon", "lookback=1m&end=5", "service=a"),
-        *("start=2&end=1", "start=1&end=1", "start=noon"),
+        *("start=2&end=1", "start=1&end=1", "start=noon", "part=all"),
     ],
 )
 def test_bad_parameters_are_refused(busy, query):

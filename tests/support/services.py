@@ -3,7 +3,8 @@
 from urllib.parse import parse_qs
 
 import msgspec
-from tests.support.queries import NOW, join, make_span
+from tests.support.queries import NOW, id_of, join, make_span
+from tests.support.stored import SECOND
 from tests.support.stores import Request as Stored
 
 from spanproof.formats.store.reader import StoreReader
@@ -58,3 +59,30 @@ def make(service, trace, span, parent, name, kind, values=None, *, at=NOW, **fie
     return make_span(
         service, trace, span, parent, name=name, kind=kind, attributes=attributes, at=at, **fields
     )
+
+
+def make_odd_traffic(draw):
+    """Any kind below any other, with links, missing parents, copies and spans without an end."""
+    spans, durations = [], [0, 100, 10**4, 10**7, 10**10]
+    for trace in range(1, 41):
+        service_of = {}
+        for span in range(1, draw.randint(2, 9)):
+            parent = draw.choice([0, 0, 0, 99]) if span == 1 else draw.randrange(1, span)
+            service = service_of[span] = draw.choice([service_of.get(parent, "a")] * 4 + [*"abc"])
+            kind = draw.choice([INTERNAL, CLIENT, CLIENT, CLIENT, PRODUCER, CONSUMER])
+            if span == 1 or service == service_of[parent]:  # no server can have another caller
+                kind = draw.choice([kind, kind, SERVER])
+            values = draw.choice([{}, {}, {"db.system": "redis"}, {"peer.service": "b"}])
+            targets = [(draw.choice([trace, draw.randint(1, 44)]), draw.randint(1, 3))]
+            named = [{"trace_id": id_of(t), "span_id": id_of(s, 8)} for t, s in targets]
+            at = NOW + trace * SECOND + span
+            spans.append(
+                make(
+                    service, trace, span, parent, draw.choice(["x y", "y z"]), kind, values, at=at,
+                    lasts=draw.choice([-at, *(round(n * draw.uniform(1, 9)) for n in durations)]),
+                    status={"code": draw.choice([0, 0, 2])}, links=named * draw.choice([0, 1, 2]),
+                )
+            )  # fmt: skip
+    spans += draw.sample(spans, 20)
+    draw.shuffle(spans)
+    return spans

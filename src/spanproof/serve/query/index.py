@@ -50,7 +50,7 @@ class SpanIndex:
         self._open: tuple[str, ColumnsBuilder] | None = None
         self._newest: SpanColumns | None = None
         self._notify: Callable[[str], None] | None = None
-        self._prepare: Callable[[threading.Event], None] | None = None
+        self._preparations: list[Callable[[threading.Event], None]] = []
         self._is_failing = self._has_reported = False
 
     def read_newest_first(
@@ -82,9 +82,9 @@ class SpanIndex:
     def call_at_rest(self, prepare: Callable[[threading.Event], None]) -> None:
         """While it is `kept_current`: whenever the files have changed, and then stayed a while.
 
-        It gets an event that asks it to stop. It takes at most a tenth of the time.
+        It gets an event that asks it to stop. Such calls take at most a tenth of the time.
         """
-        self._prepare = prepare
+        self._preparations.append(prepare)
 
     def retry(self, query: Callable[[], T]) -> T:
         """The answer of a query, which starts again if one of its files is evicted or damaged."""
@@ -114,9 +114,10 @@ class SpanIndex:
                 files = self._files.refresh().files
                 stems = [Path(name).stem for name in files.values()]
                 if stems == done and not self._is_failing:
-                    if not is_prepared and self._prepare and (begun := time.monotonic()) >= due:
+                    if not is_prepared and (begun := time.monotonic()) >= due:
                         is_prepared = True
-                        self._prepare(stopping)
+                        for prepare in self._preparations:
+                            prepare(stopping)
                         due = (now := time.monotonic()) + (now - begun) * _PAUSE_PER_PREPARATION
                     continue
                 is_prepared, due = False, max(due, time.monotonic() + _REST_S * bool(done))

@@ -14,6 +14,7 @@ from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
 from spanproof.serve.views.endpoints.requests import RequestFinder
 from spanproof.serve.views.services.period import PARAMETERS, PART, read_question, wants_only_counts
+from spanproof.serve.views.services.preparing import rehearse
 from spanproof.serve.views.services.sample import SampleReader
 from spanproof.serve.views.services.survey import COUNTING, Survey
 from spanproof.serve.web import Request, Response, error_response, json_response
@@ -41,6 +42,7 @@ class EndpointRoutes:
     def __init__(self, task: Task, reader: StoreReader, index: SpanIndex, faults: Faults) -> None:
         self._samples, self._index, self._faults = SampleReader(reader, task), index, faults
         self._finder = RequestFinder()
+        rehearse(index, lambda: self._list(Request("GET", "", {"lookback": ["all"]})))
 
     def list_routes(self) -> list[Route]:
         errors = describe_errors(400, 500) | {413: "The period has too many different operations."}

@@ -151,6 +151,14 @@ class GroupTotal:
             self._cells = [add_up_cells(self._cells)]
         return numbers
 
+    def copy(self) -> GroupTotal:
+        if len(self._cells) > 1:
+            self._cells = [add_up_cells(self._cells)]
+        total = GroupTotal()
+        total._groups, total._cells = self._groups.copy(), self._cells.copy()
+        total._numbers = self._numbers.copy()
+        return total
+
     def list_groups(self) -> tuple[list[Group], Histograms]:
         groups = [
             Group(key, *_split_key(key), n, (first, last), Example(*example))

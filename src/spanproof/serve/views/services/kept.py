@@ -5,10 +5,12 @@ from __future__ import annotations
 from typing import Final
 from weakref import WeakKeyDictionary
 
+from spanproof.arrays import Int64
 from spanproof.serve.query.columns import Source
 from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.query.periods import Home, PeriodSpans
 from spanproof.serve.views.services.counts import Count
+from spanproof.serve.views.services.groups import GroupTotal
 from spanproof.serve.views.services.operations import OperationTable
 
 BYTES_MAX: Final = 96 << 20  # for about 60 million spans; further ones are counted each time
@@ -18,9 +20,8 @@ class KeptCounts:
     """Those of all traces of a home. They refer to one table of operations. Not thread-safe."""
 
     def __init__(self) -> None:
-        self.counts: dict[Home, Count] = {}
-        self._table = OperationTable()
         self._n_unread: dict[Source, int] = {}  # of each closed file
+        self._forget()
 
     def update(self, spans: PeriodSpans) -> OperationTable:
         """Drop what is outdated. Returns a table for these spans, with the labels of a new one.
@@ -54,11 +55,27 @@ class KeptCounts:
             if sum(one.n_bytes for one in (count, *self.counts.values())) <= BYTES_MAX:
                 self.counts[home] = count
 
+    def add_up(self, counts: list[Count]) -> tuple[GroupTotal, dict[Count, Int64]]:
+        """The total of their groups, and the numbers that each one's groups have in it.
+
+        It goes on from the last total, if that was of the first of these. Raises LimitError.
+        """
+        total, numbers = GroupTotal(), dict[Count, Int64]()
+        if counts:
+            if list(self._numbers) == counts[: len(self._numbers)]:
+                total, numbers = self._total.copy(), self._numbers.copy()
+            for count in counts[len(numbers) :]:
+                numbers[count] = total.add(count.groups.unpack(), count.cells.unpack())
+            self._total, self._numbers = total.copy(), numbers
+        return total, numbers
+
     def _is_closed(self, home: Home) -> bool:
         return all(source in self._n_unread for source in home.sources)
 
     def _forget(self) -> None:
-        self.counts, self._table = {}, OperationTable()
+        self.counts: dict[Home, Count] = {}
+        self._table, self._total = OperationTable(), GroupTotal()
+        self._numbers: dict[Count, Int64] = {}
 
 
 _KEPT: Final[WeakKeyDictionary[SpanIndex, KeptCounts]] = WeakKeyDictionary()

@@ -20,8 +20,9 @@ from spanproof.serve.views.services.period import (
     read_question,
     wants_only_counts,
 )
+from spanproof.serve.views.services.preparing import prepare_counts, rehearse
 from spanproof.serve.views.services.sample import SampleReader
-from spanproof.serve.views.services.survey import COUNTING, TOO_MANY, Survey, prepare_counts
+from spanproof.serve.views.services.survey import COUNTING, TOO_MANY, Survey
 from spanproof.serve.web import Request, Response, error_response, json_response
 from spanproof.serve.why.task import ITEMS_MAX, Task
 from spanproof.serve.workers import WorkerError, Workers
@@ -63,7 +64,8 @@ class ServicesRoute:
         self._samples, self._examples = SampleReader(reader, task), SampleReader(reader, task)
         self._lock = threading.Lock()
         self._cached: dict[tuple[Question, bool, int, int], Summary] = {}
-        index.call_at_rest(self._prepare)
+        prepare_counts(index)
+        rehearse(index, lambda: self._look_up(Question(), has_paths=False))
 
     def list_routes(self) -> list[Route]:
         route = Route(
@@ -96,10 +98,6 @@ class ServicesRoute:
         except UsageError as error:
             return error_response(500, str(error))
         return json_response(describe_services(overview, locations, n_traces=n_traces, notes=notes))
-
-    def _prepare(self, stopping: threading.Event) -> None:
-        if len(self._index.find_files(*Question()[:2])) > 1:
-            COUNTING.submit(prepare_counts, self._index, stopping).result()
 
     def _look_up(self, question: Question, *, has_paths: bool) -> Summary | Response:
         usage = self._reader.usage()

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Container, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from itertools import takewhile
 from typing import Final
 
 import numpy as np
 
 from spanproof.arrays import Int64
-from spanproof.errors import LimitError
 from spanproof.findings.durations import moment, plural, unread
 from spanproof.formats.store.reader import StoreReader
 from spanproof.recording.names import read_names
@@ -57,6 +55,11 @@ class Homes:
         return self._held.get(home) or (
             self._kept.counts.get(home) if self._is_within(home) else None
         )
+
+    def add_up_oldest(self) -> tuple[GroupTotal, dict[Count, Int64]]:
+        """As `KeptCounts.add_up`. The last two homes change as spans arrive."""
+        known = takewhile(bool, map(self.find_count, self.spans.homes[:-2]))
+        return self._kept.add_up([*filter(None, known)])
 
     def read_counts(self) -> Iterator[Count]:
         """Of each home. O(the spans of the files of those that have none yet)."""
@@ -117,9 +120,10 @@ class Survey:
         self.table, self._near_files = self.homes.table, self.homes.spans.near_files
         self.links, self.sample = LinkTotal(self.table, self._near_files), TraceSample()
         self.n_traces = self._n_rootless = 0
-        total, times = GroupTotal(), list[int]()
+        (total, added), times = self.homes.add_up_oldest(), list[int]()
         for count in self.homes.read_counts():
-            numbers = total.add(count.groups.unpack(), count.cells.unpack())
+            if (numbers := added.get(count)) is None:
+                numbers = total.add(count.groups.unpack(), count.cells.unpack())
             self.links.add(count.links.unpack(), count.waiting_links.unpack(), numbers)
             self.sample.add_runs(count.runs.unpack())
             self.n_traces += count.n_traces
@@ -148,14 +152,6 @@ class Survey:
         if usage.evicted_spans and usage.evicted_until and self.since <= usage.evicted_until:
             notes.append(f"What arrived until {moment(usage.evicted_until)[:19]}Z was evicted.")
         return notes
-
-
-def prepare_counts(index: SpanIndex, stopping: threading.Event) -> None:
-    """Count the closed files before anyone asks. For the thread COUNTING."""
-    with suppress(LimitError, OSError):  # a survey will name these
-        for _count in Homes(index, 0, END).read_counts():
-            if stopping.is_set():
-                break
 
 
 def describe_mapping(task: Task) -> list[str]:
