@@ -9,9 +9,9 @@ from tests.support.queries import NOW, id_of
 from tests.support.services import CLIENT, INTERNAL, SERVER, ask, batch, make, open_store, request
 from tests.support.stored import SECOND, make_store
 
+from spanproof.page import endpoints as listing
 from spanproof.page.documents.endpoints import Endpoint, Endpoints
 from spanproof.page.documents.findings import Location
-from spanproof.serve.views.endpoints import listing
 from spanproof.serve.views.endpoints.route import EndpointRoutes
 
 MS = 10**6

@@ -12,9 +12,9 @@ from typing import Final, NamedTuple, TypeVar
 import numpy as np
 
 from spanproof.arrays import Int32
+from spanproof.page.signals import UNKNOWN_SERVICE
 from spanproof.serve.api.budget import Deadline, Found
 from spanproof.serve.query.columns import SpanColumns
-from spanproof.serve.query.comparing import UNKNOWN_SERVICE
 from spanproof.serve.query.index import SpanIndex
 from spanproof.serve.query.periods import Part, PeriodSpans
 from spanproof.serve.query.relations import find_copies

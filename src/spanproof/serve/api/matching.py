@@ -19,8 +19,8 @@ import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask
 from spanproof.findings.printable import printable
-from spanproof.serve.query.comparing import UNKNOWN_SERVICE
-from spanproof.serve.query.language import KINDS, Term
+from spanproof.page.signals import KINDS, UNKNOWN_SERVICE
+from spanproof.serve.query.language import Term
 from spanproof.serve.query.selection import (
     Condition,
     Test,

@@ -18,8 +18,9 @@ import msgspec
 from spanproof.errors import TraceError, UsageError
 from spanproof.findings.printable import printable
 from spanproof.formats.timestamps import go_duration_ns, rfc3339_ns
+from spanproof.page.signals import KINDS
 from spanproof.serve.api.matching import TIME_END, Query, Shown
-from spanproof.serve.query.language import KINDS, parse_duration, parse_query
+from spanproof.serve.query.language import parse_duration, parse_query
 from spanproof.serve.why.task import FORMATS, WINDOW_MINUTES, Periods
 from spanproof.table.schema import snake_case
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.serve.query.language import KINDS
+from spanproof.page.signals import KINDS
 from spanproof.serve.routing import Parameter, Schema
 from spanproof.vocabulary.otlp import FIELDS, Field, Message, Type
 

@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 
 from spanproof.formats.json_values import Fields
-from spanproof.serve.query.comparing import UNKNOWN_SERVICE
+from spanproof.page.signals import UNKNOWN_SERVICE
 from spanproof.vocabulary.attributes import SERVICE_NAME
 from spanproof.vocabulary.otlp import StatusCode
 

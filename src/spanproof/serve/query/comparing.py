@@ -17,11 +17,11 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from spanproof.arrays import Bytes, Mask
+from spanproof.page.signals import UNKNOWN_SERVICE
 from spanproof.serve.query.language import Term
 from spanproof.table import views
 from spanproof.vocabulary import calls
 
-UNKNOWN_SERVICE: Final = "unknown_service"
 OPERATORS: Final[dict[str, Callable[[Any, Any], Any]]] = {
     "": operator.eq, "=": operator.eq, "!=": operator.ne,
     ">": operator.gt, ">=": operator.ge, "<": operator.lt, "<=": operator.le,

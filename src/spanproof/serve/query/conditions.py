@@ -10,8 +10,8 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int64, Mask
+from spanproof.page.signals import UNKNOWN_SERVICE
 from spanproof.serve.query.comparing import (
-    UNKNOWN_SERVICE,
     match_ids,
     match_numbers,
     match_texts,

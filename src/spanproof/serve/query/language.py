@@ -16,9 +16,8 @@ from typing import Final, NamedTuple
 
 from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
+from spanproof.page.signals import KINDS, LEVELS, find_level
 from spanproof.vocabulary import calls
-from spanproof.vocabulary.logs import SeverityNumber
-from spanproof.vocabulary.otlp import SpanKind
 
 CHARACTERS_MAX: Final = 2000
 TERMS_MAX: Final = 20
@@ -28,24 +27,7 @@ FIELDS: Final = {
     "logs": ("service", "level", "text", "trace", "span"),
     "metrics": ("service",),
 }
-KINDS: Final = {kind.name.lower(): int(kind) for kind in SpanKind if kind}
 STATUSES: Final = {"error": 1, "ok": 0}
-LEVELS: Final = ("trace", "debug", "info", "warn", "error", "fatal")
-"""Level n, from 1, has the severity numbers from 4n − 3 to 4n."""
-
-# The names of Python's logging, syslog, java.util.logging, .NET and zap.
-_OTHER_LEVELS: Final = {
-    "trace": ("finest",),
-    "debug": ("fine", "finer", "config"),
-    "info": ("information", "informational", "notice"),
-    "warn": ("warning",),
-    "error": ("err", "severe"),
-    "fatal": ("critical", "crit", "alert", "emergency", "emerg", "panic"),
-}
-_LEVEL_NUMBERS: Final = {
-    **{severity.name.lower(): (severity + 3) // 4 for severity in SeverityNumber if severity},
-    **{name: LEVELS.index(level) + 1 for level, names in _OTHER_LEVELS.items() for name in names},
-}
 _OTHER_FIELDS: Final = {
     "service.name": "service", "span.name": "name", "span.kind": "kind", "severity": "level",
     "trace_id": "trace", "traceid": "trace", "span_id": "span", "spanid": "span", "body": "text",
@@ -176,11 +158,6 @@ def find_field(key: str, signal: str) -> str:
 def list_spellings(key: str) -> tuple[str, ...]:
     """The current and the older keys of the same attribute."""
     return _SPELLINGS.get(key.lower(), (key,))
-
-
-def find_level(name: str) -> int:
-    """From 1 to 6, or 0 if the name is unknown."""
-    return _LEVEL_NUMBERS.get(name.strip().lower(), 0)
 
 
 def parse_number(text: str) -> int | float | None:

@@ -16,25 +16,24 @@ import pyarrow as pa
 from spanproof.arrays import Int64, Integers, Mask
 from spanproof.calls.attributes import CallAttributes
 from spanproof.findings.printable import printable
+from spanproof.page.signals import read_kinds, read_levels, read_services, spell_value
 from spanproof.serve.query.comparing import (
     COLUMNS,
     OPERATORS,
-    UNKNOWN_SERVICE,
     list_patterns,
     match_ids,
     match_numbers,
     match_patterns,
     match_texts,
 )
-from spanproof.serve.query.language import EQUALITIES, KINDS, Term, find_level, parse_number
+from spanproof.serve.query.language import EQUALITIES, Term, parse_number
 from spanproof.table import Table, views
 from spanproof.table.batches import Batches
 from spanproof.table.facts import MODERN_NS
 from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
 from spanproof.table.values import python_value
-from spanproof.vocabulary.attributes import SERVICE_NAME
-from spanproof.vocabulary.otlp import SpanKind, StatusCode, ValueType
+from spanproof.vocabulary.otlp import StatusCode, ValueType
 
 OWNERS: Final = {
     "spans": ("span", "event", "link", "scope", "resource"),
@@ -95,35 +94,6 @@ def match_service(name: str, table: Batches) -> Mask:
     return np.array([name in ("", one, printable(one)) for one in services], np.bool_)[numbers]
 
 
-def read_services(table: Batches) -> tuple[Integers, list[str]]:
-    """The number of each record's service, and the names of those numbers."""
-    keys, names = table.codes("resource_attributes", "key")
-    codes, texts = table.codes("resource_attributes", "str")
-    rows = keys == views.code_of(names, SERVICE_NAME)
-    by_resource = np.full(table.resources.num_rows, -1)
-    by_resource[table.numbers("resource_attributes", "parent_id")[rows]] = codes[rows]
-    used, numbers = np.unique(by_resource, return_inverse=True)
-    services = [(texts[code].as_py() if code >= 0 else "") for code in used.tolist()]
-    scopes = table.numbers(table.signal.records, "scope")
-    resources = table.numbers("scopes", "resource")[scopes]
-    return numbers[resources], [name or UNKNOWN_SERVICE for name in services]
-
-
-def read_kinds(table: Table) -> Integers:
-    """A span of an unknown kind counts as internal."""
-    kinds = table.numbers("spans", "kind")
-    return np.where(np.isin(kinds, list(KINDS.values())), kinds, SpanKind.INTERNAL)
-
-
-def read_levels(logs: Logs) -> Int64:
-    """From 1 to 6 by the severity's number, or else by its text; 0 if neither is known."""
-    number = logs.numbers("logs", "severity_number").astype(np.int64)
-    codes, texts = logs.codes("logs", "severity_text")
-    used, places = np.unique(codes, return_inverse=True)
-    by_text = np.array([*map(find_level, views.taken(texts, used).to_pylist())], np.int64)
-    return np.where((number > 0) & (number <= 24), (number + 3) // 4, by_text[places])
-
-
 def list_values(value: Any) -> Iterator[Any]:
     """A value itself, or all that a list or a map holds."""
     waiting = [value]
@@ -133,12 +103,6 @@ def list_values(value: Any) -> Iterator[Any]:
             waiting += value.values() if isinstance(value, dict) else value
         elif value is not None:
             yield value
-
-
-def spell_value(value: str | bytes | float) -> str:
-    if isinstance(value, bytes):
-        return value.hex()
-    return str(value).lower() if isinstance(value, bool) else str(value)
 
 
 def _match_field(term: Term, table: Table | Logs) -> Mask:

@@ -19,14 +19,15 @@ from spanproof.errors import UsageError
 from spanproof.findings.printable import printable
 from spanproof.formats.store.records import Record
 from spanproof.page.documents.logs import LogEntry, LogLevel, LogPage
+from spanproof.page.signals import LEVELS, find_level, read_levels, read_services
 from spanproof.page.trace.texts import Texts
 from spanproof.serve.api import parameters
 from spanproof.serve.api.budget import Deadline
 from spanproof.serve.api.schemas import DIGITS, INTEGER, PERIOD, TEXT, TRACE_ID, one_of
 from spanproof.serve.query.comparing import may_match
-from spanproof.serve.query.language import LEVELS, Term, find_level, parse_query
+from spanproof.serve.query.language import Term, parse_query
 from spanproof.serve.query.signals import Batch, SignalReader, hash_logs, read_logs
-from spanproof.serve.query.terms import match_service, match_terms, read_levels, read_services
+from spanproof.serve.query.terms import match_service, match_terms
 from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
 from spanproof.serve.web import Request, Response, json_response
 from spanproof.table.copies import find_repeats

@@ -20,6 +20,14 @@ from spanproof.findings.printable import printable
 from spanproof.formats.otlp.outline import read_outline, select_items
 from spanproof.formats.store.records import Record
 from spanproof.page.documents.suggestions import Suggestion, Suggestions
+from spanproof.page.signals import (
+    KINDS,
+    LEVELS,
+    read_kinds,
+    read_levels,
+    read_services,
+    spell_value,
+)
 from spanproof.serve.api import parameters
 from spanproof.serve.api.schemas import TEXT, one_of
 from spanproof.serve.query import language, terms
@@ -150,22 +158,20 @@ class _Sample:
                 values = views.listed(attributes[column])
                 for value, weight in zip(values, weights[rows].tolist(), strict=True):
                     for one in _list_elements(value):
-                        counts[terms.spell_value(one)] += weight
+                        counts[spell_value(one)] += weight
         return +counts
 
     def count_field(self, field: str) -> Counter[str]:
         table = self.table
         if field == "service":
-            return _count(*terms.read_services(table))
+            return _count(*read_services(table))
         if isinstance(table, Logs):
-            levels = terms.read_levels(table)
-            return (
-                _count(levels[levels > 0] - 1, language.LEVELS) if field == "level" else Counter()
-            )
+            levels = read_levels(table)
+            return _count(levels[levels > 0] - 1, LEVELS) if field == "level" else Counter()
         if field == "name":
             return Counter(views.listed(table.spans["name"]))
         if field == "kind":
-            return _count(terms.read_kinds(table) - 1, list(language.KINDS))
+            return _count(read_kinds(table) - 1, list(KINDS))
         if field == "status":
             return _count(CallAttributes(table).failed.astype(np.int64), ("ok", "error"))
         return Counter()

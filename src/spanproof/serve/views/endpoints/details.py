@@ -8,18 +8,17 @@ from typing import Final, Protocol
 import numpy as np
 
 from spanproof.calls.trees import calls_of
-from spanproof.findings.durations import plural
 from spanproof.page.breakdown import count_calls, share_time
 from spanproof.page.documents.endpoints import Endpoint
 from spanproof.page.documents.findings import Location
+from spanproof.page.endpoints import FINDINGS_INCOMPLETE, PARTS_MAX, Name, describe_sampling
 from spanproof.serve.query.spans import KeySet, hash_traces
-from spanproof.serve.views.endpoints.listing import EndpointList, Name
+from spanproof.serve.views.endpoints.listing import EndpointList
 from spanproof.serve.views.endpoints.requests import RequestFinder
 from spanproof.serve.views.endpoints.series import list_steps
 from spanproof.serve.views.services.sample import SampleReader, find_rows, take_traces
 from spanproof.serve.views.services.survey import Survey
 
-_ROWS_MAX: Final = 100
 _CASES_MAX: Final = 500_000  # traces of all findings together
 
 
@@ -57,23 +56,15 @@ def describe_endpoint(
     time, outgoing = share_time(recording, calls, requests), count_calls(recording, calls, requests)
     findings, is_complete = cases.list_findings(is_reached)
 
-    notes = []
-    if requests.size < row.traffic.calls:
-        notes.append(
-            f"Where the time goes and the calls per request come from {requests.size:,} of the "
-            f"{plural(row.traffic.calls, 'request')}. The figures over time cover them all."
-        )
-    for rows, noun in ((time, "operation"), (outgoing, "call")):
-        if len(rows) > _ROWS_MAX:
-            notes.append(f"Not listed: {plural(len(rows) - _ROWS_MAX, noun)} with less time.")
+    notes = describe_sampling(row, requests.size, time, outgoing)
     if not is_complete:
-        notes.append("A finding may be missing, since not all of its cases are kept or were read.")
+        notes.append(FINDINGS_INCOMPLETE)
     return Endpoint(
         row,
         counted.steps,
         requests.size,
-        time[:_ROWS_MAX],
-        outgoing[:_ROWS_MAX],
+        time[:PARTS_MAX],
+        outgoing[:PARTS_MAX],
         findings,
         notes + endpoints.notes,
     )

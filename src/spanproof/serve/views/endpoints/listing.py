@@ -3,26 +3,20 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from typing import Final, get_args
 
 from spanproof.calls.trees import calls_of
-from spanproof.calls.waits import STREAM_NS_MIN, waits_of
+from spanproof.calls.waits import waits_of
 from spanproof.drawing.names import service_name
 from spanproof.findings.durations import plural
 from spanproof.kernels import span_groups as k
-from spanproof.page.documents.endpoints import EndpointRow, Endpoints, Kind
+from spanproof.page.documents.endpoints import EndpointRow, Endpoints
+from spanproof.page.endpoints import Name, describe_row, list_endpoints
 from spanproof.page.services import measure_seconds, measure_traffic, write_label
 from spanproof.serve.views.services.groups import Group
 from spanproof.serve.views.services.labels import Labeller
 from spanproof.serve.views.services.sample import SampleReader
 from spanproof.serve.views.services.survey import Survey, describe_mapping
 from spanproof.serve.views.services.traffic import Tally
-
-ROWS_MAX: Final = 1000
-_FAILING_MAX: Final = 100  # rows that are kept for their errors, whatever their place
-_KINDS: Final[tuple[Kind, ...]] = get_args(Kind)  # in the order of `SpanKind`, from 1
-Name = tuple[str, str]
-"""A service and a label, as they are shown."""
 
 
 class EndpointList:
@@ -55,38 +49,20 @@ class EndpointList:
         self.notes += survey.list_notes(samples.store)
 
     def describe(self) -> Endpoints:
-        rows = sorted(self.describe_rows(list(self.groups)), key=_rank)
-        failing = sorted(range(len(rows)), key=lambda at: -rows[at].traffic.errors)[:_FAILING_MAX]
-        wanted = [*(at for at in failing if rows[at].traffic.errors), *range(len(rows))]
-        listed = [rows[at] for at in sorted([*dict.fromkeys(wanted)][:ROWS_MAX])]
-        notes = list(self.notes)
-        if n := len(rows) - len(listed):
-            notes.append(f"Not listed: {plural(n, 'endpoint')}, the last in this order.")
-        period = self._survey.period_ns
-        start_us, end_us = (period[0] // 1000, -(-period[1] // 1000)) if period else (None, None)
-        return Endpoints(start_us, end_us, listed, notes)
+        rows = self.describe_rows(list(self.groups))
+        return list_endpoints(rows, self._survey.period_ns, self.notes)
 
     def describe_rows(self, names: list[Name]) -> list[EndpointRow]:
         quantiles = self._tally.find_quantiles(self._survey.histograms, names)
         return [*map(self._describe_row, names, quantiles)]
 
     def _describe_row(self, name: Name, quantiles_ns: tuple[int, ...]) -> EndpointRow:
-        calls, kinds = self._tally.calls[name], Counter[Kind]()
+        calls, kinds = self._tally.calls[name], Counter[int]()
         for group in self.groups[name]:
-            kinds[_KINDS[self._operations[group.operation].kind - 1]] += group.n_spans
+            kinds[self._operations[group.operation].kind] += group.n_spans
         seconds = measure_seconds(self._survey.period_ns, self._survey.n_traces)
         traffic = measure_traffic(calls, self._tally.errors[name], quantiles_ns, seconds)
-        kind = max(sorted(kinds), key=kinds.__getitem__)
-        # A request that is always held open is a poll, unless it ends by failing.
-        is_held = kind == "server" and (traffic.p50_ns or 0) >= STREAM_NS_MIN
-        is_held &= 2 * traffic.errors < calls
         roots = sum(one.n_spans for one in self.groups[name] if not one.flags & k.IS_ANSWER)
-        return EndpointRow(
-            *name, kind, traffic, roots, is_held or 2 * self._n_waiting[name] > calls
+        return describe_row(
+            name, kinds, traffic, roots, is_waiting=2 * self._n_waiting[name] > calls
         )
-
-
-def _rank(row: EndpointRow) -> tuple[object, ...]:
-    sends = row.kind in ("client", "producer")
-    is_inner = 2 * row.roots < row.traffic.calls  # a few lost parents make no entry point
-    return row.is_waiting, sends, is_inner, -row.traffic.calls, row.service, row.operation

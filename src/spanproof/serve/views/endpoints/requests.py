@@ -9,6 +9,7 @@ from weakref import WeakKeyDictionary
 import numpy as np
 
 from spanproof.arrays import Int64, Mask, distinct, is_in
+from spanproof.page.endpoints import SAMPLED_MAX
 from spanproof.serve.query.periods import Part
 from spanproof.serve.query.spans import KeySet, hash_traces
 from spanproof.serve.views.services.counts import Count
@@ -16,7 +17,6 @@ from spanproof.serve.views.services.groups import Example, Group, GroupCounter
 from spanproof.serve.views.services.survey import Homes
 from spanproof.table.hashes import hash_columns
 
-SAMPLED_MAX: Final = 100
 _REQUEST: Final = np.dtype([("rank", "<i8"), ("trace", "V16"), ("span", "<i8"), ("size", "<i4")])
 
 

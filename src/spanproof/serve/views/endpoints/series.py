@@ -9,20 +9,14 @@ import numpy as np
 
 from spanproof.arrays import Int64, is_in
 from spanproof.page.documents.endpoints import Step
+from spanproof.page.endpoints import choose_bounds
 from spanproof.page.services import measure_traffic
 from spanproof.serve.views.services.durations import N_BUCKETS, Histograms
 from spanproof.serve.views.services.groups import Group
 from spanproof.serve.views.services.survey import Survey
 from spanproof.table.schema import TIME_MAX
 
-STEPS_MAX: Final = 120
 _SECOND_US: Final = 10**6
-_STEPS_US: Final = (
-    *(n * 10**power for power in (3, 4, 5) for n in (1, 2, 5)),
-    *(n * unit * _SECOND_US for unit in (1, 60) for n in (1, 2, 5, 10, 15, 30)),
-    *(n * 3600 * _SECOND_US for n in (1, 2, 3, 6, 12)),
-    *(86_400 * _SECOND_US << power for power in range(11)),  # up to 120 of these cover all times
-)
 
 
 def list_steps(survey: Survey, groups: Sequence[Group]) -> list[Step]:
@@ -53,7 +47,4 @@ def _choose_bounds(survey: Survey, groups: Sequence[Group]) -> Int64:
     start, end = survey.period_ns or (min(starts), max(starts))
     if survey.question.since_ns and survey.question.until_ns <= TIME_MAX:
         start, end = survey.since, survey.until
-    start //= 1000
-    end = max(-(-end // 1000), start + 1)
-    step = next(us for us in _STEPS_US if (end - 1) // us - start // us < STEPS_MAX)
-    return np.array([start, *range(start - start % step + step, end, step), end], np.int64)
+    return choose_bounds(start, end)

@@ -10,6 +10,7 @@ import numpy as np
 from spanproof.arrays import Int64, Mask
 from spanproof.calls.attributes import CallAttributes
 from spanproof.calls.label_words import is_bare_method
+from spanproof.page.signals import UNKNOWN_SERVICE
 from spanproof.serve.api.matching import (
     Query,
     Shown,
@@ -18,7 +19,6 @@ from spanproof.serve.api.matching import (
     match_times,
 )
 from spanproof.serve.api.parameters import Search
-from spanproof.serve.query.comparing import UNKNOWN_SERVICE
 from spanproof.serve.query.selection import (
     Condition,
     Test,
