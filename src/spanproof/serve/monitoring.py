@@ -85,6 +85,7 @@ class Monitor:
         usage, listing = self._reader.usage(), self._reader.files.refresh()
         require_readable(self._directory)
         deletion, start = listing.deletion, max(listing.hidden, listing.deleted)
+        cleared = max(listing.hiding.before, deletion.before)
         has_evicted = listing.evicted.end > listing.deleted.end and listing.evicted.until
         damage = dict.fromkeys([*usage.damage, *list(self._damage)])
         present = tuple(listing.files.values())  # sealing a log sets its damage aside
@@ -101,6 +102,7 @@ class Monitor:
             shown_since=moment(start.time) if start.end else None,
             hidden_spans=max(listing.hiding.before.spans - listing.evicted.spans, 0),
             deleted_spans=deletion.deleted_spans,
+            later_spans=usage.spans - cleared.spans if 0 < start.end < usage.end else None,
         )
 
     def _measure_unread(self, position: int) -> tuple[int, float]:

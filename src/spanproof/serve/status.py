@@ -39,6 +39,7 @@ class Stored(msgspec.Struct, frozen=True):
     shown_since: str | None = None
     hidden_spans: int = 0
     deleted_spans: int = 0
+    later_spans: int | None = None  # since `shown_since`; None until any signal has arrived
 
 
 class Unchecked(msgspec.Struct, frozen=True):

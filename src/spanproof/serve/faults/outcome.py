@@ -49,7 +49,9 @@ def describe_outcome(listing: Listing, status: Status) -> Findings:
     has_data = any(
         (*listing, stored.bytes, stored.evicted_until, *status.received.accepted.values())
     )
-    n_spans = checking.spans_checked if checking else 0
+    if stored.shown_since and stored.later_spans is None:
+        has_data = bool(listing.cards or listing.problem)
+    n_spans = _count_checked(status)
     tone: Tone = "passed"
     serious = [card for card in listing.cards if card.harm != "minor" and card.state in ACTIVE]
     if serious:
@@ -73,6 +75,14 @@ def describe_outcome(listing: Listing, status: Status) -> Findings:
     )
 
 
+def _count_checked(status: Status) -> int:
+    """Without those that a user has hidden or deleted, whose findings are gone too."""
+    stored, checking = status.stored, status.checking
+    if not checking or not stored.shown_since:
+        return checking.spans_checked if checking else 0
+    return min(max((stored.later_spans or 0) - checking.spans_waiting, 0), checking.spans_checked)
+
+
 def _choose_lead(cards: list[Card]) -> Card | None:
     """An error; or else the worst of the faults that were seen last."""
     since_us = max((card.last_seen_us or 0 for card in cards), default=0) - _RECENT_US
@@ -93,8 +103,8 @@ def _write_title(listing: Listing, status: Status) -> str:
         return "The findings cannot be read"
     if checking is None:
         return "This server stores telemetry, but does not check it"
-    if checking.spans_checked:
-        return f"{amount} in {plural(checking.spans_checked, 'checked span')}"
+    if n_spans := _count_checked(status):
+        return f"{amount} in {plural(n_spans, 'checked span')}"
     if listing.n_faults:
         return amount
     if checking.spans_waiting:
