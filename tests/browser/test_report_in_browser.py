@@ -71,6 +71,7 @@ def test_the_keyboard_chooses_collapses_and_finds_spans(page, tmp_path):
         assert list_rows(page) == f"order {rows}"
         assert list_rows(page, "[aria-selected=true]") == rows.split()[-1]
     page.get_by_label("Find spans").fill("")
+    page.get_by_role("button", name="View").click()
     page.get_by_label("Order of siblings").select_option("duration")
     page.get_by_label("Spans to show").select_option("critical")
     page.reload()
@@ -121,7 +122,7 @@ def test_a_search_leads_to_a_comparison_and_back(page, tmp_path):
     for query, wanted in {
         "service=cart": [1], "operation=pay&min_duration=0.1 s": [2], "max_duration=100ms": [1],
         "status=error": [1], 'attributes=user="Ann" host.name': [1], "attributes=user=An": [],
-        "start=1700000001000000": [2], "sort-traces=duration": [1, 2], "": [2, 1],
+        "start=1700000001000000": [2], "q=ANN": [1], "sort-requests=duration": [1, 2], "": [2, 1],
     }.items():  # fmt: skip
         page.evaluate("(query) => { location.hash = '#/search?' + query }", query)
         settle(page)
@@ -143,6 +144,7 @@ def test_a_search_leads_to_a_comparison_and_back(page, tmp_path):
 
 def test_a_trace_is_downloaded_alone_with_its_log_records(page, tmp_path):
     open_report(page, tmp_path, BOTH, "#/trace?id=2")
+    page.get_by_label("More about this trace").click()
     with page.expect_download() as download:
         page.get_by_text("Download OTLP").click()
     saved = spanproof.Recording(download.value.path())
@@ -162,6 +164,7 @@ def test_markup_stays_text_and_nothing_is_requested(page, tmp_path):
 
 def test_a_deadlock_has_its_graph_and_a_wrong_address_a_message(page, tmp_path):
     open_report(page, tmp_path, SHOP / "deadlock.jsonl.gz")
+    follow(page, "Deadlock")
     expect(page.locator("article.error svg.spacetime:visible")).to_have_count(1)
     audit(page)
     for address, message in {
@@ -185,7 +188,8 @@ def test_a_notebook_navigates_within_its_frame_and_text_stands_in_for_scripts(pa
     (path := tmp_path / "notebook.html").write_text(report._repr_html_(), "utf-8-sig")
     page.goto(path.as_uri())
     frame = page.frame_locator("iframe")
-    frame.get_by_text("Show the span").first.click()
+    frame.locator(".finding-row .title").first.click()
+    frame.get_by_text("Show the span").click()
     frame.get_by_role("treeitem").get_by_text("pay").click()
     expect(frame.locator(".details")).to_contain_text("card accepted")
     path.write_text(report.html(), "utf-8")
@@ -194,10 +198,57 @@ def test_a_notebook_navigates_within_its_frame_and_text_stands_in_for_scripts(pa
         assert plain.text_content("pre") == report.text()
 
 
-def test_minor_findings_are_behind_one_link(page, tmp_path):
+def test_minor_findings_are_folded(page, tmp_path):
     spans = [span(1, "web", (n, n + 1), trace=n, kind=2) for n in range(2, 22)]
     spans += [span(1, "web", (0, 9), kind=2), span(2, "web", (1, 2), 1, kind=1, **FAILED)]
     open_report(page, tmp_path, write_lines(spans))
-    expect(page.locator("article.finding")).to_have_count(0)
-    follow(page, "1 minor finding")
-    expect(page.locator("article.finding")).to_contain_text("status.origin")
+    expect(page.locator(".finding-row:visible")).to_have_count(0)
+    page.get_by_text("1 minor finding").click()
+    expect(page.locator(".finding-row:visible")).to_contain_text("op2 fails")
+
+
+def test_an_exception_comes_first_with_its_libraries_folded(page, tmp_path):
+    frames = ["/venv/site-packages/flask/app.py"] * 2 + ["/app/shop.py", "/venv/site-packages/a.py"]
+    lines = (f'  File "{path}", line 7, in run\n    call()\n' for path in frames)
+    stack = f"Traceback (most recent call last):\n{''.join(lines)}KeyError: 'CHF'\n"
+    thrown = {"type": "KeyError", "message": "'CHF'", "stacktrace": stack}
+    attributes = pairs(**{f"exception.{key}": value for key, value in thrown.items()})
+    events = [{"name": "exception", "attributes": attributes}]
+    spans = [span(1, "web", (0, 9), **FAILED), span(2, "web", (1, 8), 1, events=events, **FAILED)]
+    open_report(page, tmp_path, write_lines(spans), TRACE)
+    box = page.locator(".exception")
+    assert box.locator("h2").inner_text() == "KeyError: 'CHF'"
+    assert box.locator("summary").all_inner_texts() == [
+        "2 frames of libraries", "1 frame of libraries",
+    ]  # fmt: skip
+    assert "flask" not in box.inner_text()
+    links = {link.get_attribute("href") for link in box.get_by_role("link").all()}
+    assert links == {"vscode://file/app/shop.py:7"}
+    assert box.bounding_box()["y"] < page.get_by_role("tree").bounding_box()["y"]
+    audit(page)
+
+
+def test_times_are_local_unless_the_user_chooses_utc(browser, tmp_path):
+    with closing(open_page(browser, timezone_id="Asia/Kolkata")) as page:
+        open_report(page, tmp_path, BOTH, TRACE)
+        assert "2023-11-15 03:43:19 UTC+5:30" in page.inner_text(".about")
+        page.get_by_label("Files, settings and keys").click()
+        page.get_by_role("combobox", name="Times").select_option("utc")
+        expect(page.locator(".about")).to_contain_text("2023-11-14 22:13:19 UTC ")
+
+
+def test_a_report_has_the_other_views_too(page, tmp_path):
+    open_report(page, tmp_path, SHOP / "demo.jsonl.gz")
+    colours = set()
+    for link, selector in {
+        "Findings": ".finding-row", "Requests": "[aria-label=requests] [role=cell]",
+        "Logs": ".log-row", "Metrics": ".lines svg", "Status": ".sheet", "Services": ".node",
+        "Endpoints": ".covering", "catalogue · GET /reviews": "[aria-label=calls] code",
+    }.items():  # fmt: skip
+        follow(page, link)
+        expect(page.locator(selector).first).to_be_visible()
+        dots = page.locator(".name[title^=catalogue] .dot").all()
+        colours |= {dot.get_attribute("class") for dot in dots}
+    assert len(colours) == 1
+    assert not page.get_by_role("button", name="Mute").count()
+    audit(page)

@@ -87,7 +87,7 @@ def drag(page, selector, start, end):
 
 
 def audit(page):
-    """Axe finds nothing serious and nothing is too wide: dark and narrow, then light and wide."""
+    """Axe finds nothing, and nothing is too wide: dark and narrow, then light and wide."""
     if not page.evaluate("() => 'axe' in window"):
         page.evaluate(f"() => {{ {AXE.read_text('utf-8')} }}")
     for scheme, width in (("dark", 500), ("light", 1280)):
@@ -98,20 +98,30 @@ def audit(page):
             "async (options) => (await axe.run(options)).violations",
             {"resultTypes": ["violations"], "preload": False},
         )
-        serious = [
+        found = [
             (one["id"], node["html"], node["failureSummary"])
             for one in violations
             for node in one["nodes"][:2]
-            if one["impact"] in ("serious", "critical")
         ]
-        assert not serious, f"{page.url}, {scheme}: {serious}"
+        assert not found, f"{page.url}, {scheme}: {found}"
         assert page.evaluate("() => document.documentElement.scrollWidth") <= width, page.url
+
+
+def search(page, text):
+    """Type it into the search box, without a click."""
+    page.locator("h1").first.evaluate("() => document.activeElement.blur()")
+    page.keyboard.press("/")
+    page.keyboard.insert_text(text)
+    page.keyboard.press("Enter")
+    settle(page)
 
 
 def assert_markup_stays_text(page):
     """Of `write_markup`, in every view. The page must show its findings."""
-    for link in ("Findings", "Services", "Search", "Findings", "Show the span"):
-        follow(page, link)
+    views = [(name, "nav") for name in ("Findings", "Services", "Requests", "Logs", "Endpoints")]
+    steps = [*views, (MARKUP, "main"), views[0], (MARKUP, "main"), ("Show the span", "main")]
+    for link, place in steps:
+        follow(page, link, place)
         assert MARKUP in page.inner_text("main"), link
         assert not page.locator("img, u").count(), link
     details = page.locator(".details")

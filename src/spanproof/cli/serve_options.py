@@ -201,6 +201,7 @@ def read_server_options(args: argparse.Namespace, directory: Path) -> ServerOpti
         segment_bytes=args.segment_size,
         judging=None if args.command or args.no_check else judging,
         names=args.config,
+        mode="dev" if args.command else "serve",
     )
 
 

@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from ipaddress import ip_address
 from typing import Self
 
-from spanproof.formats.store.retention import Retention
 from spanproof.serve.access import Access, Address, join_host_port
 from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.grpc import GrpcDoor
@@ -29,11 +28,7 @@ class ServerOptions(WorkspaceOptions):
     http: Address
     grpc: Address
     access: Access
-
-    @property
-    def mode(self) -> Mode:
-        """Only a server that ends with its command keeps all that it receives."""
-        return "dev" if self.retention == Retention() else "serve"
+    mode: Mode = "serve"
 
 
 class Server:

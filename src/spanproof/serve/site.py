@@ -39,7 +39,10 @@ _route = partial(Route, unknown_parameters="ignored")
 
 def list_page_routes() -> list[Route]:
     html = Answer("", TEXT, "text/html", can_be_html=True)
-    files: dict[str, Callable[[Request], Response]] = {"style.css": _read_style}
+    files: dict[str, Callable[[Request], Response]] = {
+        "style.css": _read_style,
+        "page.js": _read_script,
+    }
     files |= {path: partial(_read_module, path) for path in assets.read_modules()}
     return [
         _route("/", _render_page, "", html, pool="page"),
@@ -145,16 +148,18 @@ class StateRoutes:
 
 
 def _render_page(_request: Request) -> Response:
-    """All modules are announced at once, since a browser would find them import by import."""
-    head = ['<link rel="stylesheet" href="static/style.css">']
-    head += [f'<link rel="modulepreload" href="static/{path}">' for path in assets.read_modules()]
-    script = f'<script type="module" src="static/{assets.ENTRY}"></script>'
-    page = assets.fill_frame("spanproof", _WITHOUT_SCRIPT, "\n".join(head), script)
+    head = '<link rel="stylesheet" href="static/style.css">'
+    script = '<script type="module" src="static/page.js"></script>'
+    page = assets.fill_frame("spanproof", _WITHOUT_SCRIPT, head, script)
     return _make_static("text/html", page)
 
 
 def _read_style(_request: Request) -> Response:
     return _make_static("text/css", assets.read_style())
+
+
+def _read_script(_request: Request) -> Response:
+    return _make_static("text/javascript", assets.join_modules())
 
 
 def _read_module(path: str, _request: Request) -> Response:

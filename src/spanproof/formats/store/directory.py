@@ -10,6 +10,7 @@
     damaged/                   bytes that could not be read as records
     index/NUMBER-MARKER.index  the span index of a log or segment, which is derived from it
     findings/, decisions.json  what the server has found, and what users have decided about it
+    open-files/                the stores of files that are open on the page, while a server runs
 
 Every other name is ignored. Totals and numbers are in the names of empty files because renaming is
 atomic and needs no room: eviction must work on a full disk.

@@ -4,6 +4,12 @@ import { poll, Server } from "./server.js";
 
 /** @import { Report } from "./report.js" */
 
+/** In a file, a fault that has stopped was not fixed by its reader. @param {Doc.Card} card */
+function reopen(card) {
+  if (card.state === "not_seen" || card.state === "regressed") card.state = "open";
+  card.clean_requests = 0;
+}
+
 export class Feed {
   /** @type {Doc.Findings | null} */
   latest = null;
@@ -25,6 +31,7 @@ export class Feed {
     let [latest, error] = [this.latest, /** @type {unknown} */ (null)];
     try {
       latest = await this.source.readFindings();
+      if (this.source instanceof Server && this.source.fileId) latest.cards.forEach(reopen);
     } catch (failure) {
       error = failure;
     }

@@ -8,6 +8,7 @@ import {
   formatCount,
   formatDuration,
   formatMoment,
+  formatWhole,
   plural,
   roundDurations,
 } from "../kit/format.js";
@@ -65,7 +66,7 @@ export async function showFinding(context) {
     chart.show({
       period,
       lines,
-      format: (n) => (Number.isInteger(n) ? formatCount(n) : ""),
+      format: formatWhole,
       hasBars: true,
     });
   };
@@ -96,7 +97,8 @@ function capitalise(text) {
  */
 function drawCard(context, card) {
   const { tone, icon, name } = judge(card);
-  const isLive = context.source instanceof Server;
+  const { source } = context;
+  const isLive = source instanceof Server;
   const [share, of] = describeRate(card);
   /** @type {(label: string, us: number | null) => HTMLElement | false} */
   const drawTime = (label, us) =>
@@ -142,7 +144,7 @@ function drawCard(context, card) {
         h("p", "advice", capitalise(card.advice)),
         card.location && h("p", "", drawSource(card.location)),
         card.statement && h("pre", "", card.statement),
-        isLive && drawProgress(card),
+        isLive && !source.fileId && drawProgress(card),
       ),
       h(
         "section",

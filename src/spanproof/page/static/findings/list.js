@@ -20,7 +20,7 @@ import { readPeriod } from "../kit/period.js";
 import { createWelcome } from "../views/welcome.js";
 import { drawDiagram } from "./pictures.js";
 import { drawRows } from "./rows.js";
-import { findGroup, GROUPS, isActive, isToFix, judge, sortCards } from "./standing.js";
+import { findGroup, GROUPS, isActive, isToFix, judge, rankCards } from "./standing.js";
 
 /** @import { Context } from "../main.js" */
 
@@ -89,11 +89,8 @@ function filterCards(parameters, cards) {
  */
 function drawPage(context, findings) {
   if (findings.is_empty) return h("div", "", drawCaveats(findings.caveats));
-  const { source, parameters } = context;
-  const cards = sortCards(
-    filterCards(parameters, findings.cards),
-    source instanceof Server && !source.fileId,
-  );
+  const { parameters } = context;
+  const cards = filterCards(parameters, findings.cards);
   const isChosen = ["q", ...FILTERS].some((name) => parameters.get(name));
   const parts = groupBy(cards, (card) => {
     if (card.state === "resolved" || card.state === "muted") return card.state;
@@ -157,7 +154,7 @@ function drawPage(context, findings) {
  * @param {Doc.Card[]} cards those that the filters leave
  */
 function drawHeading(parameters, { cards: all, verdict, tone }, cards) {
-  const toFix = cards.filter(isToFix);
+  const toFix = rankCards(cards.filter(isToFix), false).map(({ card }) => card);
   const counts = [...groupBy(toFix, findGroup)].map(([group, { length }]) =>
     h(
       "span",

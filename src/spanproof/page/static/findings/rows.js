@@ -15,7 +15,7 @@ import {
 import { drawIcon } from "../kit/icons.js";
 import { drawName } from "../kit/parts.js";
 import { drawSource } from "../kit/source.js";
-import { judge } from "./standing.js";
+import { judge, rankCards } from "./standing.js";
 import { countClean, drawDecisions, drawState } from "./state.js";
 import { chooseAxis, drawTrend } from "./trend.js";
 
@@ -24,6 +24,7 @@ import { chooseAxis, drawTrend } from "./trend.js";
 /** @import { Context } from "../main.js" */
 
 const N_BARS = 24;
+const PARTS = ["", "Last seen over 15 minutes before those above", "No longer open"];
 
 /** The share of requests that have it, and of how many. @param {Doc.Card} card */
 export function describeRate({ n_affected: n, n_requests: all }) {
@@ -40,7 +41,9 @@ export function describeRate({ n_affected: n, n_requests: all }) {
  * @param {Doc.Card[]} cards
  */
 export function drawRows(context, name, cards) {
-  const isLive = context.source instanceof Server;
+  const { source } = context;
+  const isLive = source instanceof Server;
+  const ranked = rankCards(cards, isLive && !source.fileId);
   const axis = chooseAxis(context.feed.latest?.cards ?? cards);
   const heads = [
     ["what", "Finding", ""],
@@ -61,7 +64,16 @@ export function drawRows(context, name, cards) {
     "div",
     { class: "findings", role: "table", "aria-label": name },
     h("div", { class: "head", role: "row" }, heads),
-    cards.map((card) => drawRow(context, card, axis)),
+    ranked.map(({ card, part }, i) => [
+      i > 0 &&
+        part !== ranked[i - 1].part &&
+        h(
+          "div",
+          { class: "part", role: "row", id: `${name}-${part}` },
+          h("div", { role: "cell" }, PARTS[part]),
+        ),
+      drawRow(context, card, axis),
+    ]),
   );
 }
 

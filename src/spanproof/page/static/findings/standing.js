@@ -88,16 +88,20 @@ export function judge(card) {
 /**
  * What is still to be fixed comes first; of that, what was seen lately; and then the worst.
  * @param {Doc.Card[]} cards
- * @param {boolean} isLive a report is about its whole period
+ * @param {boolean} isLive a recording is about its whole period
+ * @returns {{ card: Doc.Card, part: number }[]} the part is 0 for now, 1 for earlier, 2 for the rest
  */
-export function sortCards(cards, isLive) {
+export function rankCards(cards, isLive) {
   const now = 1000 * Date.now();
   const times = cards.filter(isToFix).map((card) => Math.min(card.last_seen_us ?? 0, now));
   const since = isLive ? findExtent(times)[1] - RECENT_US : 0;
   const groups = Object.keys(GROUPS);
   const rank = (/** @type {Doc.Card} */ card) =>
-    (isActive(card) ? 0 : 100) +
-    ((card.last_seen_us ?? since) < since ? 10 : 0) +
-    (card.code === "incident.detected" ? -1 : groups.indexOf(findGroup(card)));
-  return [...cards].sort((a, b) => rank(a) - rank(b));
+    card.code === "incident.detected" ? -1 : groups.indexOf(findGroup(card));
+  return cards
+    .map((card) => ({
+      card,
+      part: isActive(card) ? Number((card.last_seen_us ?? since) < since) : 2,
+    }))
+    .sort((a, b) => a.part - b.part || rank(a.card) - rank(b.card));
 }

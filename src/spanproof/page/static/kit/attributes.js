@@ -3,9 +3,11 @@
 import { writeComparison } from "../data/language.js";
 import { addressOf } from "./address.js";
 import { h } from "./dom.js";
-import { drawFacts } from "./parts.js";
+import { plural } from "./format.js";
+import { drawDisclosure, drawFacts } from "./parts.js";
 
 const SEARCHED_MAX = 300; // characters; of a longer value, the start is searched for
+const LINES_MAX = 8; // that are shown without a click
 const HIDDEN = /REDACTED/g;
 
 /**
@@ -15,7 +17,9 @@ const HIDDEN = /REDACTED/g;
 export function drawAttributes(pairs, view) {
   /** @type {(key: string, value: string) => HTMLElement} */
   const drawValue = (key, value) => {
-    if (value.includes("\n")) return h("pre", "", value);
+    const nLines = value.split("\n").length;
+    if (nLines > LINES_MAX) return drawDisclosure(plural(nLines, "line"), h("pre", "", value));
+    if (nLines > 1) return h("pre", "", value);
     if (!value) return h("i", "soft", "empty");
     if (/^[[{].*[\]}]$/.test(value) && value.includes('"')) return h("span", "", value);
     const start = value.length > SEARCHED_MAX ? `${value.slice(0, SEARCHED_MAX)}*` : value;

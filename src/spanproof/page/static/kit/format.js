@@ -19,6 +19,11 @@ export function formatRate(perSecond) {
   return perSecond < 0.01 ? "< 0.01/s" : `${formatNumber(Number(perSecond.toFixed(2)))}/s`;
 }
 
+/** For an axis of counts, whose fractions stay without a label. @param {number} n */
+export function formatWhole(n) {
+  return Number.isInteger(n) ? formatCount(n) : "";
+}
+
 /** Exact below a million. @param {number} n */
 export function formatCount(n) {
   return n < 1e6 ? WHOLE.format(n) : `${formatNumber(n / 1e6)} M`;

@@ -7,6 +7,7 @@ import { clamp, findExtent } from "./lists.js";
 
 /** @import { Interval } from "./charts.js" */
 /** @typedef {{ name: string, colour: string, values: (number | null)[] }} Line */
+/** @typedef {{ i: number, value: number, x: number, y: number }} Point */
 /**
  * @typedef {object} Series
  * @property {Interval} period in microseconds, which the values divide into equal steps
@@ -20,12 +21,43 @@ const [TOP, AXIS_PX, CHARACTER_PX] = [8, 22, 7.4];
 /** Round values from at most zero up to the greatest. @param {Interval} extent */
 function listLevels([least, most]) {
   const low = Math.min(least, 0);
-  const rough = (Math.max(most, 0) - low || 1) / 3;
+  const rough = (Math.max(most, 0) - low) / 3 || 1;
   const power = 10 ** Math.floor(Math.log10(rough));
   const step = power * ([1, 2, 5, 10].find((n) => n * power >= rough) ?? 10);
   const first = Math.floor(low / step);
   const length = Math.max(Math.ceil(Math.max(most, 0) / step) - first, 1) + 1;
   return Array.from({ length }, (_, i) => (first + i) * step);
+}
+
+/**
+ * @param {Point[]} points
+ * @param {string} colour
+ * @param {number} base the height of zero
+ * @param {number} step
+ */
+function drawBars(points, colour, base, step) {
+  const bars = points.map(({ value, x, y }) =>
+    value ? `M${x} ${base}V${Math.min(y, base - 1.5)}` : "",
+  );
+  const width = clamp(step - 1.5, 1, 24);
+  return [svg("path", { class: `columns ${colour}`, d: bars.join(""), "stroke-width": width })];
+}
+
+/**
+ * Steps without a value are bridged by a dotted line, and a point without neighbours is a dot.
+ * @param {Point[]} points
+ * @param {string} colour
+ */
+function drawCurve(points, colour) {
+  const parts = { solid: "", bridge: "", lone: "" };
+  points.forEach(({ i, x, y }, n) => {
+    const [last, next] = [points[n - 1], points[n + 1]];
+    if (last) parts[last.i === i - 1 ? "solid" : "bridge"] += `M${last.x} ${last.y}L${x} ${y}`;
+    if (last?.i !== i - 1 && next?.i !== i + 1) parts.lone += `M${x} ${y}h0`;
+  });
+  return Object.entries(parts).map(([name, d]) =>
+    svg("path", { class: `curve ${name} ${colour}`, d }),
+  );
 }
 
 /**
@@ -84,23 +116,10 @@ export function createLines(label, height, select) {
       },
     );
     const paths = lines.map(({ colour, values }) => {
-      const pieces = values.map((value, i) => {
-        if (value === null) return "";
-        const x = left + (i + 0.5) * step;
-        if (hasBars) return value ? `M${x} ${y(0)}V${Math.min(y(value), y(0) - 1.5)}` : "";
-        return (values[i - 1] ?? null) === null ? `M${x} ${y(value)}h0` : `L${x} ${y(value)}`;
-      });
-      const thickness = hasBars ? clamp(step - 1.5, 1, 24) : 2;
-      const d = pieces.join("");
-      const lone = hasBars ? "" : (d.match(/M[^MLh]*h0(?!L)/g) ?? []).join("");
-      return [
-        svg("path", {
-          class: `${hasBars ? "columns" : "curve"} ${colour}`,
-          d,
-          "stroke-width": thickness,
-        }),
-        lone && svg("path", { class: `curve ${colour}`, d: lone, "stroke-width": 5 }),
-      ];
+      const points = values.flatMap((value, i) =>
+        value === null ? [] : [{ i, value, x: left + (i + 0.5) * step, y: y(value) }],
+      );
+      return hasBars ? drawBars(points, colour, y(0), step) : drawCurve(points, colour);
     });
     const about = `${label}, from ${format(extent[0])} to ${format(extent[1])}`;
     const frame = { class: "chart", role: "img", "aria-label": about, height };

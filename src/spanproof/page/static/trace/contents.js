@@ -34,22 +34,6 @@ export function listOwned({ span: owners }, { row }) {
   return owned;
 }
 
-/**
- * Those of the span, its resource, its events and its links.
- * @param {Trace} trace
- * @param {Span} span
- */
-export function listAllAttributes(trace, span) {
-  const { spans, scopes, resources, events, links } = trace.data;
-  return [
-    listAttributes(trace, spans.attributes, span.row),
-    listAttributes(trace, resources, scopes.resource[spans.scope[span.row]]),
-    ...[events, links].flatMap((items) =>
-      listOwned(items, span).map((i) => listAttributes(trace, items.attributes, i)),
-    ),
-  ].flat();
-}
-
 /** The numbers of a trace's log records, by time. @param {Trace} trace */
 export function listLogs({ data: { logs, texts }, head }) {
   const own = [...logs.trace_id.keys()].filter((i) => texts[logs.trace_id[i]] === head.id);

@@ -2,7 +2,7 @@
 
 import { follow, Server } from "../data/server.js";
 import { drawRows } from "../findings/rows.js";
-import { sortCards } from "../findings/standing.js";
+
 import { addressOf, changeAddress, navigate } from "../kit/address.js";
 import { colourOf } from "../kit/charts.js";
 import { fill, h, patch } from "../kit/dom.js";
@@ -12,6 +12,7 @@ import {
   formatNumber,
   formatRate,
   formatShare,
+  formatWhole,
 } from "../kit/format.js";
 import { createLines } from "../kit/lines.js";
 import {
@@ -32,6 +33,7 @@ import { drawFailed } from "../kit/traffic.js";
 /** @import { Column } from "../kit/table.js" */
 /** @import { Context } from "../main.js" */
 
+const BARS_MAX = 40;
 /** @type {Column<Doc.TimeShare>[]} */
 const TIME = [
   { name: "Operation", draw: (row) => drawName(row.service, row.operation) },
@@ -147,10 +149,7 @@ export async function showEndpoint(context) {
   );
   let latest = first;
   const showFindings = () => {
-    const cards = sortCards(
-      latest.findings.flatMap((id) => feed.findCard(id) ?? []),
-      false,
-    );
+    const cards = latest.findings.flatMap((id) => feed.findCard(id) ?? []);
     const rows =
       cards.length > 0 &&
       drawSection("Findings", "in its requests", drawRows(context, "findings", cards));
@@ -200,21 +199,23 @@ function listSeries(steps) {
   if (!steps.length) return [];
   /** @type {Interval} */
   const period = [steps[0].start_us, steps[steps.length - 1].end_us];
-  /** @type {(name: string, colour: string, field: keyof Doc.Traffic) => import("../kit/lines.js").Line} */
-  const draw = (name, colour, field) => ({
-    name,
-    colour,
-    values: steps.map((step) => step.traffic[field]),
-  });
-  const each = `in each ${formatDuration(1000 * (steps[0].end_us - steps[0].start_us))}`;
-  const format = (/** @type {number} */ n) => (Number.isInteger(n) ? formatCount(n) : "");
+  const read = (/** @type {keyof Doc.Traffic} */ field) => steps.map((step) => step.traffic[field]);
+  const nBars = Math.ceil(steps.length / Math.ceil(steps.length / BARS_MAX));
+  /** @type {(colour: string, field: "calls" | "errors") => import("../kit/lines.js").Series} */
+  const count = (colour, field) => {
+    const values = Array(nBars).fill(0);
+    for (const [i, n] of read(field).entries())
+      values[Math.floor(i / Math.ceil(steps.length / nBars))] += n;
+    const name = `in each ${formatDuration((1000 * (period[1] - period[0])) / nBars)}`;
+    return { period, lines: [{ name, colour, values }], format: formatWhole, hasBars: true };
+  };
+  const lines = [
+    { name: "p99", colour: "c1", values: read("p99_ns") },
+    { name: "p50", colour: "c0", values: read("p50_ns") },
+  ];
   return [
-    { period, lines: [draw(each, "c0", "calls")], format, hasBars: true },
-    { period, lines: [draw(each, "error", "errors")], format, hasBars: true },
-    {
-      period,
-      lines: [draw("p99", "c1", "p99_ns"), draw("p50", "c0", "p50_ns")],
-      format: formatDuration,
-    },
+    count("c0", "calls"),
+    count("error", "errors"),
+    { period, lines, format: formatDuration },
   ];
 }

@@ -24,19 +24,25 @@ import { listTrafficColumns } from "../kit/traffic.js";
 const PARTS = {
   "entry points": "where requests enter your services",
   "inner endpoints": "called only by your other services",
-  "outgoing calls": "sent outside any request, as by a load generator or a job",
+  "outgoing calls": "made outside any request, or after a trace lost its context",
   waits: "long polls and streams, whose duration is no latency",
 };
 
+/** @param {Doc.EndpointRow} row */
+function isCall({ kind }) {
+  return kind === "client" || kind === "producer";
+}
+
 /**
+ * The calls of a service that serves nothing, such as a browser or a load generator, are entries.
  * @param {Doc.EndpointRow} row
- * @param {boolean} hasEntries if not, a traced client such as a browser begins all requests
+ * @param {Set<string>} serving services
+ * @returns {string}
  */
-function findPart({ is_waiting, kind, roots }, hasEntries = true) {
-  if (is_waiting) return "waits";
-  if (kind === "client" || kind === "producer")
-    return hasEntries ? "outgoing calls" : "entry points";
-  return roots ? "entry points" : "inner endpoints";
+function findPart(row, serving) {
+  if (row.is_waiting) return "waits";
+  if (isCall(row) && serving.has(row.service)) return "outgoing calls";
+  return row.roots ? "entry points" : "inner endpoints";
 }
 
 /** @param {Doc.EndpointRow} row */
@@ -91,11 +97,11 @@ export async function showEndpoints(context) {
   const show = (/** @type {Doc.Endpoints} */ fresh) => {
     latest = fresh;
     const { start_us: start, end_us: end, endpoints } = fresh;
-    const hasEntries = endpoints.some((row) => findPart(row) === "entry points");
+    const serving = new Set(endpoints.filter((row) => !isCall(row)).map((row) => row.service));
     const rows = endpoints.filter(
       (row) => (!service || row.service === service) && matches(listSearched(row)),
     );
-    const byPart = groupBy(rows, (row) => /** @type {string} */ (findPart(row, hasEntries)));
+    const byPart = groupBy(rows, (row) => findPart(row, serving));
     for (const { name, table, section } of parts) {
       section.hidden = !byPart.has(name);
       table.show(byPart.get(name) ?? []);

@@ -5,7 +5,6 @@ import { judge } from "../findings/standing.js";
 import { addressOf, addressOfHit } from "../kit/address.js";
 import { fill, h } from "../kit/dom.js";
 import {
-  formatAgo,
   formatClock,
   formatCount,
   formatDuration,
@@ -67,12 +66,7 @@ export function createList(context, remember) {
   const drawTime = (/** @type {Doc.Hit} */ { start_us: us }) => {
     if (!us) return "–";
     const date = showsDates && h("div", "", formatLocal(us).slice(0, 10));
-    return h(
-      "div",
-      { class: "soft", title: `${formatMoment(us)}, ${formatAgo(us)}` },
-      date,
-      formatClock(us),
-    );
+    return h("div", { class: "soft", title: formatMoment(us) }, date, formatClock(us));
   };
   /** @type {Column<Doc.Hit>[]} */
   const columns = [

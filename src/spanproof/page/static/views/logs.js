@@ -5,7 +5,7 @@ import { addressOf } from "../kit/address.js";
 import { drawAttributes } from "../kit/attributes.js";
 import { fill, h } from "../kit/dom.js";
 import { drawCondition, drawFilter, drawNoMatch, isNarrowed } from "../kit/filters.js";
-import { formatAgo, formatClock, formatMoment, formatShare, plural } from "../kit/format.js";
+import { formatClock, formatMoment, formatShare, plural } from "../kit/format.js";
 import { drawEmpty, drawError, drawFacts, drawLevel, drawName, drawNotes } from "../kit/parts.js";
 import { readPeriod } from "../kit/period.js";
 import { LiveSwitch } from "./live.js";
@@ -165,7 +165,7 @@ function drawRow({
         "pad",
         h("pre", "", text),
         drawFacts([
-          ["time", `${formatMoment(us)}, ${formatAgo(us)}`],
+          ["time", formatMoment(us)],
           ["logger", scope],
         ]),
         drawAttributes(attributes, "logs"),

@@ -18,8 +18,10 @@ export const CONDITIONS = [
 /** The query for /api/view/search. @param {URLSearchParams} parameters */
 export function readQuery(parameters) {
   const conditions = Object.fromEntries(CONDITIONS.map((name) => [name, parameters.get(name)]));
-  // Addresses of an earlier form have their attributes apart.
-  const q = [conditions.q, parameters.get("attributes")].filter(Boolean).join(" ");
+  // Shared addresses may have attributes apart, of which a bare key only has to be present.
+  const pairs = parameters.get("attributes")?.match(/(?:"(?:[^"\\]|\\.)*"|\S)+/g) ?? [];
+  const terms = pairs.map((pair) => (pair.includes("=") ? pair : `${pair}=*`));
+  const q = [conditions.q, ...terms].filter(Boolean).join(" ");
   return toQuery({ ...conditions, q, ...readPeriod() });
 }
 
