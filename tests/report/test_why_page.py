@@ -208,22 +208,20 @@ def compare(before, during):
 
 
 def test_a_repaired_run_has_no_suspect_and_says_what_vanished():
-    why = describe_why(report := compare("demo", "healthy"))
-    assert (why.tone, why.suspects, why.worse) == ("passed", [], [])
+    why = describe_why(compare("demo", "healthy"))
+    assert (why.suspects, why.worse) == ([], [])
     assert [(each.tone, each.word, each.subject) for each in why.better] == [
         ("passed", "repaired", "web · GET catalogue /products/<name>"),
         ("passed", "vanished", "pattern.retry_storm"),
         ("plain", "no failures", "Failed requests"),  # one failure before proves little
         ("plain", "not seen", "pattern.n_plus_one"),  # nobody asked for /reviews again
     ]
-    assert sum(note.startswith("not a suspect") for note in why.notes) == len(report.suspects)
 
-    # If the route makes more calls than the repair brought back, it stays a suspect.
-    [route] = report.routes
-    more = route._replace(during=route.during._replace(queries=20))
-    why = describe_why(replace(report, routes=(more,)))
-    assert (why.tone, [each.place for each in why.suspects]) == ("warning", ["web · GET /"])
-    assert [each.word for each in why.worse] == ["more calls"]
+
+@pytest.mark.parametrize("fault", ["lost-context", "retry-storm"])
+def test_the_end_of_a_fault_is_green(fault):
+    why = describe_why(compare(fault, "healthy"))
+    assert (why.tone, why.outcome) == ("passed", "It got better")
 
 
 def test_a_broken_run_says_what_appeared_and_is_red_only_where_requests_fail():

@@ -33,13 +33,7 @@ from spanproof.page.documents.why import (
     Why,
 )
 from spanproof.page.figures import operation_name, percent, place_name
-from spanproof.page.why_changes import (
-    discount_repairs,
-    fails_more,
-    find_tone,
-    list_better,
-    list_worse,
-)
+from spanproof.page.why_changes import fails_more, find_tone, list_better, list_worse
 from spanproof.page.why_flames import compare_flames
 from spanproof.page.why_graph import TONES, draw_calls, rank_calls, write_caption
 
@@ -61,8 +55,7 @@ _KINDS: Final = {
 
 
 def describe_why(diagnosis: Diagnosis) -> Why:
-    diagnosis, repairs = discount_repairs(diagnosis)
-    better, worse = [*repairs, *list_better(diagnosis)], [*list_worse(diagnosis)]
+    better, worse = [*list_better(diagnosis)], [*list_worse(diagnosis)]
     tone, outcome = _find_outcome(diagnosis, better)
     calls, operations = rank_calls(diagnosis), diagnosis.operations
     headline, too_few = _clean(diagnosis.headline), _clean(diagnosis.too_few)

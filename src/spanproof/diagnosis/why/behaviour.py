@@ -27,6 +27,7 @@ from spanproof.diagnosis.why.counts import LOOP_ADVICE, CountShifts
 from spanproof.diagnosis.why.marks import Deviation, Marks, Sort, find_deviations, find_many
 from spanproof.diagnosis.why.messages import Messages
 from spanproof.diagnosis.why.model import Kind
+from spanproof.diagnosis.why.repairs import find_rejoined
 from spanproof.diagnosis.why.rewrites import READS, is_rewritten
 from spanproof.findings.durations import plural
 from spanproof.table.grouping import mask_of, rows_where
@@ -56,7 +57,8 @@ def find_deviating(
 ) -> Iterator[Change]:
     scene, counts = split.scene, CountShifts(split, intact)
     # A call's own children are its answers, which `failures` tests.
-    children = rows_where(split.is_compared & (scene.parent >= 0))
+    is_rejoined = mask_of(find_rejoined(split).children, len(scene))
+    children = rows_where(split.is_compared & (scene.parent >= 0) & ~is_rejoined)
     children = children[scene.answer[scene.parent[children]] < 0]
     calls = Marks.of(scene.parent[children], _find_targets(split, children), children)
     records = rows_where(messages.row >= 0)

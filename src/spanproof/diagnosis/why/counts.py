@@ -20,6 +20,7 @@ from spanproof.diagnosis.why.changes import (
     find_only,
 )
 from spanproof.diagnosis.why.model import Kind, Route
+from spanproof.diagnosis.why.repairs import mark_rejoined
 from spanproof.diagnosis.why.routes import CALLS, QUERIES, RouteRequests, list_routes
 from spanproof.table.grouping import mask_of
 
@@ -45,6 +46,7 @@ class CountShifts:
 
     def __init__(self, split: Split, eligible: Mask) -> None:
         self._split, self._shifts, self._n_tests = split, list[_Shift](), 0
+        is_rejoined = mark_rejoined(split)
         for route in list_routes(split, eligible):
             if min(route.before.size, route.during.size) < 2:
                 continue
@@ -52,9 +54,9 @@ class CountShifts:
                 self._n_tests += any(counts[-1] for counts in route.counts[category])
                 sign, surprise = route.measure_shift(category)
                 if surprise >= _LISTED_SURPRISE:
-                    self._shifts.append(
-                        _Shift(route, category, sign, surprise, route.choose_requests(category))
-                    )
+                    shift = _Shift(route, category, sign, surprise, route.choose_requests(category))
+                    if not _follows_repair(shift, is_rejoined):
+                        self._shifts.append(shift)
         self._shifts.sort(key=lambda shift: -shift.surprise)
         del self._shifts[ROUTES_MAX:]
 
@@ -114,6 +116,13 @@ def sort_routes(routes: list[Route]) -> list[Route]:
         return route.change != "more", -abs(during - before)
 
     return sorted(routes, key=measure)
+
+
+def _follows_repair(shift: _Shift, is_rejoined: Mask) -> bool:
+    """Whether the added calls were made before too, but had lost their context."""
+    calls = shift.route.list_calls(shift.category, shift.pair[1]).values()
+    n_rejoined = sum(int(is_rejoined[rows].sum()) for rows in calls)
+    return 0 < shift.route.count_added(shift.category, shift.pair) <= n_rejoined
 
 
 def _is_large(shift: _Shift) -> bool:

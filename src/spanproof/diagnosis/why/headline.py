@@ -134,8 +134,17 @@ def state_repair(routes: Sequence[Route]) -> str:
 
 
 def state_finding(finding: FindingLine) -> str:
+    return f"{finding.code}: {describe_finding(finding)}"
+
+
+def describe_finding(finding: FindingLine) -> str:
     place = f" (at {finding.location})" if finding.location not in finding.message else ""
-    return f"{finding.code}: {finding.message}{place}"
+    doubt = f". {finding.absent_route} did not run again, so this may not be fixed."
+    return finding.message + place + (doubt if finding.absent_route else "")
+
+
+def describe_rejoining(caller: str) -> str:
+    return f"no longer starts traces of its own: it is now part of {caller}"
 
 
 def write_share(share: float) -> str:

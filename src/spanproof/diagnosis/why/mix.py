@@ -6,7 +6,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.diagnosis.why.changes import BEFORE, DURING, SURPRISE_MIN
+from spanproof.diagnosis.why.changes import SURPRISE_MIN
 from spanproof.diagnosis.why.model import Evidence, Kind, Suspect
 from spanproof.diagnosis.why.rates import Rates
 from spanproof.diagnosis.why.statistics import fisher_surprise
@@ -21,9 +21,8 @@ _SLOW_ADVICE: Final = "find out who sends these requests; no service is to blame
 
 def find_mix_change(rates: Rates) -> Suspect | None:
     """A common kind of request that stopped, or else a slow kind that makes the mean slower."""
-    split = rates.split
+    split, periods = rates.split, rates.traces
     scene, n = split.scene, len(split.scene.operations)
-    periods = [each[~scene.is_background[each]] for each in map(split.requests, (BEFORE, DURING))]
     n0, n1 = (each.size for each in periods)
     if not n0 or not n1:
         return None

@@ -171,12 +171,20 @@ class Route(NamedTuple):
     text: str  # "12 → 32 queries, 20 of them at views.py:41 (SELECT … FROM groups)"
 
 
+class Repair(NamedTuple):
+    """An operation that lost its context, and so began traces. It now lies below its caller."""
+
+    call: Step
+    caller: Step
+
+
 class FindingLine(NamedTuple):
     """A finding of `check` that only one period has."""
 
     code: str
     message: str
     location: str  # "views.py:41", or ""
+    absent_route: str = ""  # if it vanished with all requests of its route: "shop · GET /cart"
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
@@ -196,6 +204,7 @@ class Diagnosis:
     frames: tuple[Frame, ...] = ()  # the widest few hundred; callers have the time of the rest
     by_counts: bool = False  # only the counts of routes were compared
     routes: tuple[Route, ...] = ()  # those whose counts changed, the greatest rise first
+    repairs: tuple[Repair, ...] = ()
     appeared: tuple[FindingLine, ...] = ()  # compared only by counts, or if a route changed
-    vanished: tuple[FindingLine, ...] = ()
+    vanished: tuple[FindingLine, ...] = ()  # also if there is no suspect
     notes: tuple[str, ...] = ()  # what was not compared, and what was assumed

@@ -19,7 +19,9 @@ import numpy as np
 
 from spanproof.arrays import Float64, Integers
 from spanproof.diagnosis.why.changes import BEFORE, DURING, SURPRISE_MIN, Change, Split
+from spanproof.diagnosis.why.repairs import find_rejoined
 from spanproof.diagnosis.why.statistics import binomial_surprise
+from spanproof.table.grouping import mask_of
 from spanproof.table.texts import Texts
 
 _THRESHOLD: Final = re.compile(r"(?:^|,)\s*ot=(?:[^,]*;)?th:([0-9a-f]{1,14})(?:[;,\s]|$)")
@@ -29,21 +31,24 @@ _OPEN_SHARE_MAX: Final = 0.85  # of the requests that used to be open at a time
 
 
 class Rates:
-    """`factor` is that of the requests a second, or 1 unless they changed clearly."""
+    """`factor` is that of the requests a second, or 1 unless they changed clearly.
+
+    `traces` has those of each period that count as traffic.
+    """
 
     def __init__(self, split: Split) -> None:
         scene, self.split = split.scene, split
-        self._traces = [
-            each[~scene.is_background[each]] for each in map(split.requests, (BEFORE, DURING))
-        ]
+        is_fragment = mask_of(scene.trace[find_rejoined(split).roots], scene.root.size)
+        is_traffic = ~scene.is_background & ~is_fragment
+        self.traces = [each[is_traffic[each]] for each in map(split.requests, (BEFORE, DURING))]
         states = Texts(*scene.table.codes("spans", "trace_state")).take(scene.root.clip(0))
         self._weights: Float64 = 1 / (1 - states.evaluate(_read_threshold) / _RANDOM_VALUES)
-        before, during = (set(self._weights[each].tolist()) for each in self._traces)
+        before, during = (set(self._weights[each].tolist()) for each in self.traces)
         self.is_declared = split.is_by_time and before != during
         self.factor, self.text = 1.0, ""
         if split.seconds:
-            was, now = self._measure_rates(np.concatenate(self._traces))
-            counts = [each.size for each in self._traces]
+            was, now = self._measure_rates(np.concatenate(self.traces))
+            counts = [each.size for each in self.traces]
             noise = np.exp(4 * np.sqrt(1 / counts[BEFORE] + 1 / counts[DURING]))
             if max(now / was, was / now) >= max(CHANGE_MIN, noise):
                 self.factor = now / was
@@ -59,7 +64,7 @@ class Rates:
     @cached_property
     def _open_factor(self) -> float:
         """Of the requests that are open at a time."""
-        busy = [self.split.scene.request_ns[each].sum() + 1.0 for each in self._traces]
+        busy = [self.split.scene.request_ns[each].sum() + 1.0 for each in self.traces]
         was, now = np.divide(busy, self.split.seconds or 1)
         return float(now / was)
 
@@ -78,7 +83,7 @@ class Rates:
         traces = np.unique(traces)
         k0, k1 = np.bincount(self.split.of_trace[traces], minlength=2).tolist()
         if self.is_declared and k0:
-            was, now = self._count(traces) / self._count(np.concatenate(self._traces))
+            was, now = self._count(traces) / self._count(np.concatenate(self.traces))
             return bool(now < CHANGE_MIN * was)
         if not self.is_thinned or not k0 or not self.split.seconds:
             return False

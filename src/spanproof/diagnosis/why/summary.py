@@ -18,6 +18,7 @@ from spanproof.diagnosis.why.findings import NewFinding, place_findings
 from spanproof.diagnosis.why.mix import find_mix_change
 from spanproof.diagnosis.why.model import Diagnosis, Kind, OperationRow, Suspect, Symptom
 from spanproof.diagnosis.why.rates import Rates
+from spanproof.diagnosis.why.repairs import list_repairs
 from spanproof.diagnosis.why.shifts import find_worsening
 from spanproof.diagnosis.why.suspects import describe_cause, find_symptom, name_place
 from spanproof.diagnosis.why.telemetry import Division, Telemetry
@@ -55,7 +56,7 @@ def diagnose(
         suspects.append(mix)
     before, during = (describe_period(telemetry, division, side) for side in (BEFORE, DURING))
     operations, n_operations = figures.tabulate_operations(split)
-    routes = CountShifts(split, find_intact(split)).list_routes()
+    routes, repairs = CountShifts(split, find_intact(split)).list_routes(), list_repairs(split)
     worsening = None if causes else find_worsening(rates)
     symptom = _find_symptom(division, causes, worsening.request if worsening else -1)
     changed, when = bool(suspects or worsening), _describe_when(division)
@@ -72,6 +73,8 @@ def diagnose(
         first = f"too few requests to say: {too_few}"
     else:
         first = headline.state_no_change(before, during, routes, by_attribute=division.by_attribute)
+    if repairs and not suspects:
+        first += "; lost context was repaired"
     notes = [
         *division.notes,
         *notes,
@@ -96,6 +99,7 @@ def diagnose(
         links=tuple(figures.list_links(split)),
         frames=tuple(figures.list_frames(split)),
         routes=tuple(routes),
+        repairs=tuple(repairs),
         notes=tuple(notes),
     )
 

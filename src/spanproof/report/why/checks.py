@@ -5,17 +5,19 @@ Checks of the telemetry itself are not run: a clock that is off, or a lost span,
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
-from functools import partial
-from typing import Final, Literal
+from typing import Final, Literal, NamedTuple
 
 import numpy as np
 
 from spanproof.calls.routes import name_requests
 from spanproof.calls.tables import read_query
+from spanproof.diagnosis.why.changes import SURPRISE_MIN
 from spanproof.diagnosis.why.findings import NewFinding
 from spanproof.diagnosis.why.model import Diagnosis, FindingLine
+from spanproof.diagnosis.why.statistics import fisher_surprise
 from spanproof.findings import FINDINGS_MAX, Finding, Harm, Judgement
 from spanproof.findings.credentials import hide_credentials
 from spanproof.recording import Recording
@@ -23,13 +25,27 @@ from spanproof.recording.assumptions import NOTHING_KNOWN
 from spanproof.report.failures import concerns
 from spanproof.report.judging import run_checks
 from spanproof.report.plan import Plan, make_plan
+from spanproof.table.grouping import Groups
 from spanproof.topics.registry import CHECKS, CODES
 
 _OF_TELEMETRY: Final = ("causality", "structure", "skew", "convention", "status")
 _OF_SINGLE_REQUESTS: Final = ("pattern",)  # the others can take a missing trace for a fault
 _ROWS_MAX: Final = 3  # of a finding, among which its query is looked for
 _ONE_FAULT: Final = ("deadlock.", "race.")  # families whose codes are views of the same fault
-_Lines = dict[tuple[object, ...], FindingLine]  # by code, service, route and query
+_COMMON_SHARE: Final = 0.1  # of a route's requests
+_CASES_MIN: Final = 3  # for a finding to be mentioned although its route did not run again
+
+
+class _Key(NamedTuple):
+    """A query counts by its verb and first table, so a finding outlasts a change of its text."""
+
+    code: str
+    service: str
+    route: str
+    query: tuple[str, str] | None
+
+
+_Lines = dict[_Key, tuple[FindingLine, Finding]]
 
 
 def read_plan(names: str | Literal[False] | None) -> Plan:
@@ -63,27 +79,84 @@ def add_findings(
     *,
     of_requests_only: bool = False,
 ) -> Diagnosis:
-    """With the findings that appeared and vanished, by their code and their route or service."""
-    is_narrow = _is_narrow(before) or _is_narrow(during)
+    """With the findings that appeared and vanished, by their code and their route or service.
+
+    Unless only counts are compared, a finding needs a changed route to be listed as appeared.
+    """
+    by_counts, is_narrow = diagnosis.by_counts, _is_narrow(before) or _is_narrow(during)
     names = _OF_SINGLE_REQUESTS if is_narrow or of_requests_only else CHECKS
-    judged = [_run_checks(plan, each, names) for each in (before, during)]
-    was, now = map(partial(_list_lines, plan), (before, during), judged)
-    notes = _note_gaps([*judged[0], *judged[1]], is_narrow=is_narrow and not of_requests_only)
+    lists_appeared = by_counts or bool(diagnosis.routes)
+    earlier = _run_checks(plan, before, names)
+    was = _list_lines(before, _list_lasting(plan, before, earlier))
+    later = _run_checks(plan, during, names) if was or lists_appeared else []
+    now = _list_lines(during, _list_lasting(plan, during, later))
+    gone = {key: each for key, each in was.items() if key not in now}
+    if gone:
+        gone = _weigh_gone(gone, before, during, later, needs_evidence=not by_counts)
+    new = {key: each for key, each in now.items() if lists_appeared and key not in was}
+    notes = _note_gaps([*earlier, *later], is_narrow=is_narrow and not of_requests_only)
     return replace(
         diagnosis,
-        appeared=_subtract(now, was),
-        vanished=_subtract(was, now),
+        appeared=_choose_first(new),
+        vanished=_choose_first(gone),
         notes=tuple(dict.fromkeys([*diagnosis.notes, *notes])),
     )
 
 
-def _subtract(lines: _Lines, others: _Lines) -> tuple[FindingLine, ...]:
-    """The first line of each code and route that the others lack."""
-    new: _Lines = {}
-    for key, line in lines.items():
-        if key not in others:
-            new.setdefault(key[:3], line)
-    return tuple(new.values())
+def _weigh_gone(
+    gone: _Lines,
+    before: Recording,
+    during: Recording,
+    later: list[Judgement],
+    *,
+    needs_evidence: bool,
+) -> _Lines:
+    """Without those that go on as minor findings, or that chance may have kept from recurring."""
+    remaining = _list_lines(during, (f for each in later for f in each.findings if f.rows))
+    n_before, n_during = _count_requests(before), _count_requests(during)
+    weighed: _Lines = {}
+    for key, (line, finding) in gone.items():
+        # A queue is shared by routes, so that of its first span says little.
+        is_shared = not finding.impact.requests and any(key[:2] == each[:2] for each in remaining)
+        n0, n1 = n_before[key.service, key.route], n_during[key.service, key.route]
+        if needs_evidence and (key in remaining or is_shared or _may_be_chance(finding, n0, n1)):
+            continue
+        absent = f"{key.service} · {hide_credentials(key.route)}" if n0 and not n1 else ""
+        weighed[key] = line._replace(absent_route=absent), finding
+    return weighed
+
+
+def _may_be_chance(finding: Finding, n_before: int, n_during: int) -> bool:
+    """From the requests to its route. Few of them suffice for a common finding, unless it is of a
+    kind that a hiccup of the machine can cause.
+    """
+    n_cases = sum(n for _route, n in finding.impact.requests)
+    n_cases = min(n_cases or (finding.cases.n if finding.cases else 1), n_before)
+    is_common = n_cases >= _COMMON_SHARE * n_before and not finding.impact.rare_below
+    if not n_during:
+        return not is_common or n_cases < _CASES_MIN
+    if is_common and n_cases * n_during >= n_before:
+        return False
+    return fisher_surprise(0, n_during, n_cases, n_before) < SURPRISE_MIN
+
+
+def _count_requests(recording: Recording) -> Counter[tuple[str, str]]:
+    """By service and route."""
+    entries = recording.requests.list_entries()
+    routes = name_requests(recording.requests, entries)
+    groups = Groups.by(np.arange(entries.size), recording.identity.service[entries], routes.codes)
+    counts = Counter[tuple[str, str]]()
+    for first, size in zip(groups.first.tolist(), groups.sizes.tolist(), strict=True):
+        counts[_name_service(recording, entries[first]), routes.at(first)] += size
+    return counts
+
+
+def _choose_first(lines: _Lines) -> tuple[FindingLine, ...]:
+    """The first line of each code and route."""
+    first: dict[tuple[object, ...], FindingLine] = {}
+    for key, (line, _finding) in lines.items():
+        first.setdefault(key[:3], line)
+    return tuple(first.values())
 
 
 def _is_narrow(recording: Recording) -> bool:
@@ -101,21 +174,31 @@ def _note_gaps(judgements: list[Judgement], *, is_narrow: bool) -> list[str]:
     return notes
 
 
-def _list_lines(plan: Plan, recording: Recording, judgements: list[Judgement]) -> _Lines:
-    """A query counts by its verb and first table, so a finding outlasts a change of its text."""
+def _list_lasting(
+    plan: Plan, recording: Recording, judgements: list[Judgement]
+) -> Iterator[Finding]:
+    """Those that are shown, and too frequent for a hiccup of the machine."""
+    for finding, _service in _list_shown(plan, recording, judgements):
+        if sum(n for _route, n in finding.impact.requests) >= finding.impact.rare_below:
+            yield finding
+
+
+def _list_lines(recording: Recording, findings: Iterable[Finding]) -> _Lines:
     lines: _Lines = {}
-    for finding, service in _list_shown(plan, recording, judgements):
-        attributes, impact = recording.call_attributes, finding.impact
-        if sum(n for _route, n in impact.requests) < impact.rare_below:
-            continue  # a hiccup of the machine
+    for finding in findings:
+        attributes, service = recording.call_attributes, _name_service(recording, finding.rows[0])
         for one in finding.series or (finding,):
             route = name_requests(recording.requests, np.array(one.rows[:1])).at(0)
             source = one.source or next(filter(None, map(attributes.read_source, one.rows)), "")
             queries = (read_query(attributes.statement.at(row)) for row in one.rows[:_ROWS_MAX])
             table = next(((q.verb, q.tables[0]) for q in queries if q.tables), None)
             line = FindingLine(finding.code, hide_credentials(one.message), str(source))
-            lines.setdefault((finding.code, service, route, table), line)
+            lines.setdefault(_Key(finding.code, service, route, table), (line, one))
     return lines
+
+
+def _name_service(recording: Recording, row: int) -> str:
+    return recording.identity.service_names[recording.identity.service[row]]
 
 
 def _run_checks(plan: Plan, recording: Recording, names: Iterable[str]) -> list[Judgement]:
@@ -145,8 +228,7 @@ def _list_shown(
 ) -> Iterator[tuple[Finding, str]]:
     """Each finding with its service, unless it is minor, has a cause, or is ignored."""
     for finding in (f for each in judgements for f in each.findings if f.rows):
-        code, identity = finding.code, recording.identity
-        service = identity.service_names[identity.service[finding.rows[0]]]
+        code, service = finding.code, _name_service(recording, finding.rows[0])
         is_ignored = code in plan.known.codes or service in plan.known.of.get(code, ())
         if not is_ignored and not finding.explained_by and finding.impact.harm is not Harm.MINOR:
             yield finding, service

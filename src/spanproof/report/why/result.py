@@ -22,7 +22,9 @@ class WhyReport(Diagnosis):
       `instance`, `operation`, `kind`, `evidence`, and a `good` and a `bad` example.
     - `operations`: the calls, errors, p50 and p99 of each operation, `before` and `during`.
     - `routes`: those whose requests make more or fewer queries or calls, each with its `text`.
-    - `appeared`, `vanished`: findings of `check`, with `counts` or if a route changed.
+    - `repairs`: each `call` that no longer loses its context, with its `caller`.
+    - `appeared`, `vanished`: findings of `check`, with `counts` or if a route changed. `vanished`
+      is also filled if there is no suspect.
     - `notes`: what could not be compared.
 
     It has no truth value. In a test, write `assert report.exit_status == 0, report`.

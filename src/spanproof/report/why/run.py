@@ -197,7 +197,7 @@ def _compare_inputs(plan: Plan, first: Recording, second: Recording) -> WhyRepor
         diagnosis = diagnose(telemetry, division, changes, *checking.result())
     finally:
         pool.shutdown(wait=False)
-    if diagnosis.routes:
+    if _compares_findings(diagnosis):
         diagnosis = add_findings(plan, diagnosis, first, second, of_requests_only=True)
     return _report(diagnosis, first, second)
 
@@ -212,9 +212,16 @@ def _compare_parts(
     """The whole recording is checked, because a part of a run can look wrong by itself."""
     new = find_new(plan, recording, partial(_open_side, recording, division, BEFORE))
     diagnosis = diagnose(telemetry, division, changes, *new)
-    if diagnosis.routes:
+    if _compares_findings(diagnosis):
         diagnosis = _add_findings_of_parts(plan, diagnosis, recording, division)
     return _report(diagnosis, recording)
+
+
+def _compares_findings(diagnosis: Diagnosis) -> bool:
+    """An incident can hide a finding, as when requests fail before they reach it."""
+    return bool(
+        diagnosis.routes or diagnosis.repairs or not (diagnosis.suspects or diagnosis.too_few)
+    )
 
 
 def _count_inputs(plan: Plan, first: Recording, second: Recording) -> WhyReport:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from spanproof.calls.label_words import shorten
-from spanproof.diagnosis.why.headline import state_finding, write_share
+from spanproof.diagnosis.why.headline import describe_rejoining, state_finding, write_share
 from spanproof.diagnosis.why.model import Diagnosis, Example, Figures, OperationRow, Period, Suspect
 from spanproof.drawing.tables import more, table
 from spanproof.findings.durations import moment, plural, roughly
@@ -42,11 +42,15 @@ def render(diagnosis: Diagnosis, *, top: int = 10, inputs: Inputs = Inputs()) ->
 
 
 def _list_changes(diagnosis: Diagnosis, top: int) -> Iterator[str]:
-    """Of the routes' counts, and of the findings."""
+    """Of the routes' counts, of lost context, and of the findings."""
     is_stated = diagnosis.by_counts and diagnosis.changed  # the first is in the headline
     for route in diagnosis.routes[is_stated:top]:
         yield f"{route.change}: {route.service} · {route.route}: {route.text}"
     yield from more(len(diagnosis.routes) - top, "route")
+    for repair in diagnosis.repairs[:top]:
+        call, caller = (f"{each.service} · {shorten(each.operation)}" for each in repair)
+        yield f"repaired: {call} {describe_rejoining(caller)}"
+    yield from more(len(diagnosis.repairs) - top, "repair")
     for word, findings in (("appeared", diagnosis.appeared), ("vanished", diagnosis.vanished)):
         yield from (f"{word}: {state_finding(finding)}" for finding in findings[:top])
         yield from more(len(findings) - top, "finding")
