@@ -1,4 +1,4 @@
-"""Makes the manual's pictures of the page: a server with the shop's spans, as Chromium shows it.
+"""Makes the manual's pictures of the page: the shop and a Django application, in Chromium.
 
 It is separate from generate.py because the pixels depend on the browser and its fonts.
 """
@@ -15,12 +15,14 @@ import spanproof
 
 ROOT: Final = Path(__file__).resolve().parents[1]
 RECORDED: Final = ROOT / "examples/shop/recorded"
+FAULTS: Final = "n-plus-one,retry-storm,lost-context,small-pool,abandoned"
 
 
 def main() -> None:
     sys.path.insert(0, str(ROOT))
+    from tests.support.applications import fix_django, run_shop, running_django
     from tests.support.browser import CHROMIUM, NAMES, open_page, running_browser, settle
-    from tests.support.server import running_server
+    from tests.support.viewer import follow
 
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", nargs="?", type=Path, default=ROOT / "docs/images")
@@ -29,7 +31,7 @@ def main() -> None:
         sys.exit(f"screenshot.py needs one of these on the PATH: {', '.join(NAMES)}")
     with (
         tempfile.TemporaryDirectory() as folder,
-        running_server(Path(folder, "store"), "--quiet-time", "1") as server,
+        running_django(library := Path(folder, "library")) as (port, open_books),
         running_browser() as browser,
     ):
         page = open_page(browser)
@@ -41,16 +43,29 @@ def main() -> None:
             page.screenshot(path=output / name)
             print(f"wrote {output / name}")
 
-        page.goto(f"http://127.0.0.1:{server.http}")
-        page.set_input_files("input[type=file]", RECORDED / "demo.jsonl.gz")
-        page.get_by_text("Dismiss").click()
-        storm = page.locator("article", has_text="pattern.retry_storm")
-        storm.wait_for()
-        page.locator(".banner:not(:has(.unknown))", has_not_text="Not yet checked").wait_for()
-        take_picture("page.png", 652)
-        storm.get_by_text("Show the span").click()
-        page.locator("[aria-level='4']").nth(1).click()
-        take_picture("trace.png", 580)
+        page.goto(address := f"http://127.0.0.1:{port}")
+        run_shop(FAULTS, Path(folder, "shop"), address)
+        for _ in range(6):
+            open_books()
+        fix_django(library, open_books)
+        for _ in range(5):
+            open_books()
+        page.get_by_text("6 of 10 clean").wait_for()
+        follow(page, "N+1 query in GET /books")
+        take_picture("finding.png", 522)
+        for _ in range(6):
+            open_books()
+        follow(page, "Findings", "nav")
+        page.get_by_text("12 clean since").wait_for()
+        take_picture("page.png", 620)
+        follow(page, "Retry storm")
+        follow(page, "Show the span")
+        take_picture("trace.png", 720)
+        page.goto(f"{address}/#/requests?q=checkout")
+        page.locator(".within").first.wait_for()
+        take_picture("requests.png", 560)
+        page.goto(f"{address}/#/endpoint?service=catalogue&operation=GET+/reviews")
+        take_picture("endpoint.png", 760)
         why = spanproof.why(before=RECORDED / "healthy.jsonl.gz", during=RECORDED / "slow.jsonl.gz")
         (report := Path(folder, "why.html")).write_text(why.html(), "utf-8")
         page.goto(report.as_uri())

@@ -1,10 +1,7 @@
 """The page of a running server, as a user goes through it."""
 
-import json
 import random
 import re
-import subprocess
-import sys
 import time
 import tomllib
 from contextlib import closing
@@ -12,9 +9,10 @@ from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 from playwright.sync_api import expect
+from tests.support.applications import run_shop
 from tests.support.browser import open_page, settle
 from tests.support.paths import ROOT
-from tests.support.server import clean_environment, running_server
+from tests.support.server import running_server
 from tests.support.viewer import (
     assert_markup_stays_text,
     audit,
@@ -34,21 +32,6 @@ DROP = """([name, text]) => {
   dataTransfer.items.add(new File([text], name));
   document.body.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true }));
 }"""
-SHOP = """import sys, pathlib
-from examples.shop.__main__ import hosts_for, parser, run_shop
-args = parser("").parse_args(["--faults", sys.argv[1], "--seed", sys.argv[1]])
-run_shop(args, hosts_for(args), pathlib.Path(sys.argv[2]), sys.argv[3])"""
-
-
-def run_shop(faults, folder, endpoint):
-    """The spans in which each fault struck, by the shop's own account."""
-    folder.mkdir()
-    command = [sys.executable, "-c", SHOP, faults, folder, endpoint]
-    subprocess.run(command, cwd=ROOT, env=clean_environment(), check=True)
-    return {
-        path.stem: [json.loads(line) for line in path.read_text().splitlines()]
-        for path in folder.glob("*.struck")
-    }
 
 
 def read_address(address):

@@ -2,22 +2,15 @@
 
 import gzip
 import json
-import os
 import re
-import shutil
-import signal
-import socket
-import subprocess
-import sys
 from contextlib import closing, contextmanager
-from urllib.error import URLError
-from urllib.request import ProxyHandler, build_opener
 
 import pytest
 from playwright.sync_api import expect
+from tests.support.applications import fix_django, running_django
 from tests.support.browser import open_page, settle
 from tests.support.paths import ROOT
-from tests.support.server import PATIENCE_S, clean_environment, running_server
+from tests.support.server import running_server
 from tests.support.viewer import FAILED, audit, follow, log, search, span, write_lines
 
 pytestmark = pytest.mark.thorough
@@ -244,44 +237,7 @@ def test_follow_new_requests_and_logs(fresh):
     expect(page.locator(".log-row")).to_contain_text("it has arrived")
 
 
-@contextmanager
-def running_django(folder):
-    """(the port of the page, a function that opens /books and gives its text)"""
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        address = f"127.0.0.1:{listener.getsockname()[1]}"
-    command = [sys.executable, "-m", "spanproof", "dev", "--", sys.executable, "manage.py"]
-    with subprocess.Popen(
-        [*command, "runserver", address],
-        cwd=folder,
-        env=clean_environment(),
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.DEVNULL,
-        stderr=subprocess.PIPE,
-        text=True,
-        start_new_session=True,
-    ) as process:
-
-        def open_books():
-            """It waits while the application starts or reloads."""
-            for _ in range(20 * PATIENCE_S):
-                try:
-                    with build_opener(ProxyHandler({})).open(f"http://{address}/books") as answer:
-                        return answer.read().decode()
-                except (URLError, ConnectionError):
-                    with pytest.raises(subprocess.TimeoutExpired):
-                        process.wait(0.05)
-            raise TimeoutError
-
-        try:
-            line = next(line for line in process.stderr if "at http" in line)
-            yield int(re.search(r":(\d+)/", line)[1]), open_books
-        finally:
-            os.killpg(process.pid, signal.SIGINT)
-            process.communicate(timeout=PATIENCE_S)
-
-
 def test_see_whether_my_fix_worked_in_a_django_application(page, tmp_path):
-    shutil.copytree(ROOT / "examples/dev", tmp_path, dirs_exist_ok=True)
     with running_django(tmp_path) as (port, open_books), doing_a_task(page, port):
         follow(page, "Requests", "nav")
         assert "Author 20" in open_books()
@@ -295,11 +251,7 @@ def test_see_whether_my_fix_worked_in_a_django_application(page, tmp_path):
         audit(page)
 
         follow(page, "Findings", "nav")
-        source = (tmp_path / "manage.py").read_text()
-        fixed = source.replace("objects.all()", 'objects.select_related("author")[:19]')
-        (tmp_path / "manage.py").write_text(fixed)
-        while "Author 20" in open_books():  # until Django has reloaded
-            page.wait_for_timeout(200)
+        fix_django(tmp_path, open_books)
         row = page.locator(".finding-row")
         expect(row).to_contain_text("1 of 10 clean")
         for _ in range(9):

@@ -251,3 +251,20 @@ def test_times_that_are_missing_still_draw():
     bars = [line.bars[0] for line in sketch.lines]
     assert [bar.shape for bar in bars] == ["nowhere", "open", "bar", "bar"]
     assert all(0 <= bar.left < bar.left + bar.width <= 100 for bar in bars)
+
+
+def test_a_card_has_a_short_title_and_its_figures():
+    cards = spanproof.check(RECORDED / "demo.jsonl.gz", draw="html").documents.findings.cards
+    statement = "SELECT stars FROM reviews WHERE id = ?"
+    assert [(one.title, one.gist, one.statement, one.service) for one in cards] == [
+        ("Retry storm in POST checkout /order/<name>", "12 attempts for one call", "", "web"),
+        ("GET /cart/<name> fails", "", "HTTP 503", "cart"),
+        ("Context lost in GET /", "GET catalogue /products/<name> starts a new trace", "", "web"),
+        ("N+1 query in GET /reviews", "60 ×", statement, "catalogue"),
+    ]
+    assert (cards[3].n_affected, cards[3].n_requests, cards[3].cost_ns) == (8, 52, 122_712_736)
+
+
+def test_a_code_without_headings_has_its_kind_as_title_and_its_message_below():
+    card = spanproof.check(RECORDED / "race.jsonl.gz", draw="html").documents.findings.cards[0]
+    assert (card.title, card.gist) == ("Data race", card.message)

@@ -1,5 +1,6 @@
 """The first line of the server's page."""
 
+import pytest
 from msgspec.structs import replace
 from tests.support.paths import ROOT
 
@@ -10,10 +11,10 @@ from spanproof.serve.faults.outcome import Listing, describe_outcome
 from spanproof.serve.status import Checking, Received, Status, Stored, Unchecked
 
 
-def describe(*cards, gaps=(), unchecked=()):
+def describe(*cards, gaps=(), unchecked=(), **clearing):
     received, stored = (
         Received({"traces": 9}, {}, {}, [*gaps]),
-        Stored(1, 1, 0, 0, 0, None, [], None),
+        Stored(1, 1, 0, 0, 0, None, [], None, **clearing),
     )
     status = Status(received, stored, Checking(True, 0, 0.0, 9, 0, [*unchecked]))
     return describe_outcome(Listing([*cards], len(cards)), status)
@@ -49,3 +50,12 @@ def test_a_reason_is_one_caveat_however_often_the_system_restarts():
         "race, lock on up to 5 spans: a gap",
         f"consistency on 3 spans: cart: {why}",
     ]
+
+
+@pytest.mark.parametrize(
+    ("later_spans", "title", "tone"),
+    [(None, "No spans checked yet", "plain"), (2, "No findings in 2 checked spans", "passed")],
+)
+def test_cleared_spans_do_not_count_as_checked(later_spans, title, tone):
+    outcome = describe(shown_since="2026-01-01T00:00:00Z", later_spans=later_spans)
+    assert (outcome.title, outcome.tone, outcome.is_empty) == (title, tone, later_spans is None)

@@ -168,6 +168,8 @@ class Code(NamedTuple):
     - `absence`: internal; if it only says that a span is not there, what is counted, and what a
       window assumes of that.
     - `is_case_of_cause`: internal; whether it adds a case to the fault that explains it.
+    - `headings`, `gist`: internal; its row on the page. `{key}` stands for a value of the evidence,
+      and `{key=value}` is a condition. The first heading whose keys all have a value holds.
     """
 
     severity: Severity
@@ -184,6 +186,8 @@ class Code(NamedTuple):
     live: Literal["", "refutable", "unsettled", "expected"] = ""
     absence: tuple[str, str] | None = None
     is_case_of_cause: bool = False
+    headings: tuple[str, ...] = ()
+    gist: str = ""
 
 
 def find_harm(severity: Severity, about: Code, impact: Impact) -> Harm:

@@ -17,6 +17,8 @@ _RELEASED: Final[dict[str, Code]] = {
         "Retry in one layer only, a few times, with exponential backoff and jitter.",
         symptom="a retry storm in {}",
         picture="lanes",
+        headings=("Retry storm in {operation}",),
+        gist="{attempts} attempts for one call",
     ),
     "pattern.abandoned_work": Code(
         Severity.WARNING,
@@ -25,6 +27,8 @@ _RELEASED: Final[dict[str, Code]] = {
         "Pass the deadline on and stop work when it expires; make retried writes idempotent.",
         symptom="abandoned work in {}",
         picture="lanes",
+        headings=("Abandoned work in {operation}",),
+        gist="{caller} gives up after {caller_ns}, but the work takes {callee_ns}",
     ),
     "pattern.n_plus_one": Code(
         Severity.NOTE,
@@ -35,6 +39,12 @@ _RELEASED: Final[dict[str, Code]] = {
         harm=Harm.TIME_LOST,
         flag="N+1",
         picture="lanes",
+        headings=(
+            "N+1 query in {operation}{shape=statement}",
+            "N+1 query in {operation}{shape=operation}",
+            "N+1 call in {operation}",
+        ),
+        gist="{calls} ×",
     ),
     "pattern.queue": Code(
         Severity.NOTE,
@@ -45,6 +55,8 @@ _RELEASED: Final[dict[str, Code]] = {
         symptom="queueing in {}",
         harm=Harm.TIME_LOST,
         picture="lanes",
+        headings=("Queue for {example}", "Queue for {operation}"),
+        gist="waits of up to {wait_ns}, served {servers} at a time",
     ),
     "pattern.gap": Code(
         Severity.NOTE,
@@ -55,6 +67,8 @@ _RELEASED: Final[dict[str, Code]] = {
         harm=Harm.TIME_LOST,
         picture="lanes",
         live="refutable",
+        headings=("Gap in {operation}", "Gap in calls to {callee}"),
+        gist="{gap_ns} of {span_ns} has no span",
     ),
     "pattern.serial_calls": Code(
         Severity.NOTE,
@@ -64,6 +78,8 @@ _RELEASED: Final[dict[str, Code]] = {
         symptom="serial reads in {}",
         harm=Harm.TIME_LOST,
         picture="lanes",
+        headings=("Serial calls in {operation}",),
+        gist="{calls} reads run one after another",
     ),
     "propagation.lost": Code(
         Severity.WARNING,
@@ -74,6 +90,8 @@ _RELEASED: Final[dict[str, Code]] = {
         harm=Harm.BROKEN_TRACE,
         flag="context lost",
         picture="lanes",
+        headings=("Context lost in {request}", "Context lost at {operation}"),
+        gist="{operation} starts a new trace",
     ),
     "propagation.leaked": Code(
         Severity.WARNING,
@@ -84,6 +102,7 @@ _RELEASED: Final[dict[str, Code]] = {
         harm=Harm.BROKEN_TRACE,
         flag="context leaked",
         picture="lanes",
+        headings=("Context leaked from {parent}",),
     ),
     "convention.unknown_service": Code(
         Severity.NOTE,
@@ -114,6 +133,8 @@ _RELEASED: Final[dict[str, Code]] = {
         flag="status differs",
         picture="lanes",
         live="refutable",
+        headings=("Status differs in {operation}",),
+        gist="the server answers {server_status}, but {caller} gets {client_status}",
     ),
     "status.origin": Code(
         Severity.NOTE,
@@ -126,6 +147,11 @@ _RELEASED: Final[dict[str, Code]] = {
         flag="error origin",
         picture="path",
         live="refutable",
+        headings=(
+            "{callee} is unreachable{unreachable=True}",
+            "Calls to {callee} fail",
+            "{operation} fails",
+        ),
     ),
 }
 LATER_CODES: Final[dict[str, Code]] = {
@@ -138,6 +164,8 @@ LATER_CODES: Final[dict[str, Code]] = {
         harm=Harm.DAMAGE,
         flag="keeps failing",
         picture="lanes",
+        headings=("A message keeps failing in {operation}",),
+        gist="up to {failures} times",
     ),
     "pattern.processed_twice": Code(
         Severity.NOTE,
@@ -148,6 +176,8 @@ LATER_CODES: Final[dict[str, Code]] = {
         symptom="messages processed twice in {}",
         harm=Harm.DAMAGE,
         picture="lanes",
+        headings=("Processed twice by {operation}",),
+        gist="one message is delivered up to {deliveries} times",
     ),
     "pattern.many_attempts": Code(
         Severity.NOTE,
@@ -158,6 +188,8 @@ LATER_CODES: Final[dict[str, Code]] = {
         symptom="many attempts of one call in {}",
         harm=Harm.DAMAGE,
         picture="lanes",
+        headings=("Many attempts at {operation}",),
+        gist="{attempts} attempts",
     ),
     "pattern.tool_loop": Code(
         Severity.NOTE,
@@ -168,6 +200,8 @@ LATER_CODES: Final[dict[str, Code]] = {
         symptom="an agent loops in {}",
         harm=Harm.DAMAGE,
         picture="lanes",
+        headings=("Tool loop in {operation}",),
+        gist="{calls} calls of {tool} have the same arguments",
     ),
     "pattern.backlog": Code(
         Severity.NOTE,
@@ -177,6 +211,8 @@ LATER_CODES: Final[dict[str, Code]] = {
         symptom="a backlog in {}",
         harm=Harm.TIME_LOST,
         picture="lanes",
+        headings=("Backlog for {operation}",),
+        gist="messages wait up to {wait_ns}",
     ),
     "pattern.blocked_server": Code(
         Severity.NOTE,
@@ -188,6 +224,8 @@ LATER_CODES: Final[dict[str, Code]] = {
         flag="blocks the server",
         picture="lanes",
         live="refutable",
+        headings=("{operation} blocks the server",),
+        gist="for up to {held_ns}",
     ),
     "pattern.slow_query": Code(
         Severity.NOTE,
@@ -198,6 +236,8 @@ LATER_CODES: Final[dict[str, Code]] = {
         symptom="a slow query in {}",
         harm=Harm.TIME_LOST,
         picture="lanes",
+        headings=("Slow query in {operation}",),
+        gist="{query_ns}",
     ),
     "pattern.duplicate_query": Code(
         Severity.NOTE,
@@ -208,6 +248,8 @@ LATER_CODES: Final[dict[str, Code]] = {
         harm=Harm.TIME_LOST,
         flag="duplicate",
         picture="lanes",
+        headings=("Duplicate query in {operation}",),
+        gist="{queries} ×",
     ),
     "pattern.call_in_transaction": Code(
         Severity.NOTE,
@@ -218,6 +260,8 @@ LATER_CODES: Final[dict[str, Code]] = {
         harm=Harm.TIME_LOST,
         flag="in a transaction",
         picture="lanes",
+        headings=("Call in a transaction in {operation}",),
+        gist="{call_ns}",
     ),
     "pattern.redirect": Code(
         Severity.NOTE,
@@ -227,6 +271,8 @@ LATER_CODES: Final[dict[str, Code]] = {
         symptom="redirected calls in {}",
         harm=Harm.TIME_LOST,
         picture="lanes",
+        headings=("Redirected calls in {operation}",),
+        gist="status {status}",
     ),
     "pattern.new_connection": Code(
         Severity.NOTE,
@@ -236,6 +282,8 @@ LATER_CODES: Final[dict[str, Code]] = {
         symptom="a new connection for each call in {}",
         harm=Harm.TIME_LOST,
         picture="lanes",
+        headings=("A new connection for each call to {address}",),
+        gist="as in",
     ),
     "propagation.wrong_parent": Code(
         Severity.NOTE,
@@ -246,6 +294,7 @@ LATER_CODES: Final[dict[str, Code]] = {
         harm=Harm.BROKEN_TRACE,
         picture="lanes",
         live="refutable",
+        headings=("Wrong parent for {callee}",),
     ),
     "convention.credentials": Code(
         Severity.NOTE,
@@ -254,6 +303,8 @@ LATER_CODES: Final[dict[str, Code]] = {
         "Stop recording it, and replace the credential.",
         symptom="credentials in spans of {}",
         harm=Harm.DAMAGE,
+        headings=("Credentials in the spans of {operation}",),
+        gist="in {attribute}",
     ),
     "convention.instrumented_twice": Code(
         Severity.NOTE,
@@ -261,6 +312,7 @@ LATER_CODES: Final[dict[str, Code]] = {
         "Backends count each request twice, and store twice the data.",
         "Switch one of the two off, and keep the one that sends the trace context.",
         picture="lanes",
+        headings=("{operation} is instrumented twice",),
     ),
 }
 CODES: Final = _RELEASED | LATER_CODES

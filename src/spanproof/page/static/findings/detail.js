@@ -142,7 +142,7 @@ function drawCard(context, card) {
         "card pad",
         h("h2", "", "What to do"),
         h("p", "advice", capitalise(card.advice)),
-        card.location && h("p", "", drawSource(card.location)),
+        card.location && h("p", "", drawSource(card.location, 3)),
         card.statement && h("pre", "", card.statement),
         isLive && !source.fileId && drawProgress(card),
       ),

@@ -15,7 +15,7 @@ import {
 import { plural, roundDurations } from "../kit/format.js";
 import { drawIcon } from "../kit/icons.js";
 import { groupBy } from "../kit/lists.js";
-import { drawChip, drawDisclosure, drawNotes, drawSection } from "../kit/parts.js";
+import { drawChip, drawDisclosure, drawNotes } from "../kit/parts.js";
 import { readPeriod } from "../kit/period.js";
 import { createWelcome } from "../views/welcome.js";
 import { drawDiagram } from "./pictures.js";
@@ -135,7 +135,13 @@ function drawPage(context, findings) {
     drawFold("minor", "minor finding"),
     drawFold("resolved", "resolved finding"),
     drawFold("muted", "muted finding"),
-    findings.diagrams.length > 0 && drawSection("Threads", "", findings.diagrams.map(drawDiagram)),
+    findings.diagrams.length > 0 &&
+      h(
+        "details",
+        { class: "card fold", id: "threads", open: !main.length },
+        h("summary", "", plural(findings.diagrams.length, "picture"), " of threads"),
+        findings.diagrams.map(drawDiagram),
+      ),
     h(
       "footer",
       "",
@@ -175,7 +181,9 @@ function drawHeading(parameters, { cards: all, verdict, tone }, cards) {
     "div",
     { class: "tools heading", id: "heading" },
     h("h1", "", "Findings"),
-    verdict && drawChip(tone === "error" && !isRed ? "warning" : tone, verdict),
+    (!toFix.length || !verdict.startsWith("passed")) &&
+      verdict &&
+      drawChip(tone === "error" && !isRed ? "warning" : tone, verdict),
     h("span", { class: "grow counts", role: "status" }, counts, nHidden > 0 && showAll),
     parameters.get("id") && drawCondition("chosen findings", "id"),
     parameters.get("harm") && drawCondition(`harm: ${parameters.get("harm")}`, "harm"),

@@ -5,22 +5,23 @@ import { findExtent } from "../kit/lists.js";
 /** @typedef {keyof typeof GROUPS} Group */
 
 const RECENT_US = 15 * 6e7;
-const OF_TELEMETRY = /^(skew|structure|propagation|metric|log|causality\.(reversed|stale))/;
-/** Worst first. Red is for what fails; `one` and `many` follow a count in the heading. */
+const OF_TELEMETRY = /^(skew|structure|propagation|metric|log)\./;
+/** Worst first: a deadlock or a lost write is often why requests fail. Red is for these two.
+ * `one` and `many` follow a count in the heading. */
 export const GROUPS = /** @type {const} */ ({
-  failing: {
-    tone: "error",
-    icon: "failing",
-    name: "requests fail",
-    one: "makes requests fail",
-    many: "make requests fail",
-  },
   wrong: {
     tone: "error",
     icon: "findings",
     name: "error",
     one: "is a proven error",
     many: "are proven errors",
+  },
+  failing: {
+    tone: "error",
+    icon: "failing",
+    name: "requests fail",
+    one: "makes requests fail",
+    many: "make requests fail",
   },
   risky: {
     tone: "warning",
@@ -51,9 +52,9 @@ export const GROUPS = /** @type {const} */ ({
  * @param {Doc.Card} card
  * @returns {Group}
  */
-export function findGroup({ code, harm, is_slowdown }) {
+export function findGroup({ code, flag, harm, is_slowdown }) {
   const isOfTelemetry = OF_TELEMETRY.test(code);
-  if (code === "incident.detected") return is_slowdown ? "slow" : "failing";
+  if (flag === "incident") return is_slowdown ? "slow" : "failing";
   if (harm === "error") return isOfTelemetry ? "invalid" : "wrong";
   if (harm === "failure") return "failing";
   if (harm === "time_lost") return "slow";
@@ -97,7 +98,7 @@ export function rankCards(cards, isLive) {
   const since = isLive ? findExtent(times)[1] - RECENT_US : 0;
   const groups = Object.keys(GROUPS);
   const rank = (/** @type {Doc.Card} */ card) =>
-    card.code === "incident.detected" ? -1 : groups.indexOf(findGroup(card));
+    card.flag === "incident" ? -1 : groups.indexOf(findGroup(card));
   return cards
     .map((card) => ({
       card,

@@ -8,6 +8,7 @@ import { drawDisclosure, drawFacts } from "./parts.js";
 
 const SEARCHED_MAX = 300; // characters; of a longer value, the start is searched for
 const LINES_MAX = 8; // that are shown without a click
+const INLINE_MAX = 60; // characters; a longer value gets the whole width
 const HIDDEN = /REDACTED/g;
 
 /**
@@ -38,7 +39,8 @@ export function drawAttributes(pairs, view) {
       href: search("!="),
       title: `Show ${view} with another value`,
     };
-    return h("span", "value", h("a", including, value), h("a", excluding, "≠"));
+    const tag = value.length > INLINE_MAX ? "code" : "span";
+    return h(tag, "value", h("a", including, value), h("a", excluding, "≠"));
   };
   return drawFacts(pairs.map(([key, value]) => [key, drawValue(key, value)]));
 }

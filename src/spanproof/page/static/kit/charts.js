@@ -8,7 +8,7 @@ import { clamp } from "./lists.js";
 /** @typedef {(value: number) => number} Scale */
 /** @typedef {[number, string]} Tick */
 
-const HUES = [0, 2, 6, 1, 3, 4, 5, 7];
+const HUES = [0, 2, 6, 1, 3, 4, 5];
 const SHADES = ["", " deep", " faint"];
 const STEPS_NS = [
   ...[0, 1, 2, 3, 4, 5, 6, 7, 8, 9].flatMap((power) => [1, 2, 5].map((n) => n * 10 ** power)),
@@ -17,12 +17,12 @@ const STEPS_NS = [
 ];
 
 /**
- * The classes of a service's colour. It follows from the name alone (FNV-1a), so it is the same in
+ * The classes of a service's colour. It follows from the name alone, so it is the same in
  * every view and on every visit.
  * @param {string} service
  */
 export function colourOf(service) {
-  let hash = 0x811c9dc5;
+  let hash = 2592; // a start with which common names, such as web and api, differ
   for (let i = 0; i < service.length; i++)
     hash = Math.imul(hash ^ service.charCodeAt(i), 0x1000193);
   return colourAt((hash >>> 8) % (HUES.length * SHADES.length));

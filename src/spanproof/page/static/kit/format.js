@@ -6,6 +6,7 @@ import { preferences } from "./preferences.js";
 const UNITS_NS = { d: 864e11, h: 36e11, min: 6e10, s: 1e9, ms: 1e6, µs: 1e3, ns: 1 };
 const UNITS = Object.entries(UNITS_NS);
 const WHOLE = new Intl.NumberFormat("en-US");
+const DAY = new Intl.DateTimeFormat("en-US", { month: "short", day: "numeric", timeZone: "UTC" });
 const ROUNDED = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3 });
 
 /** @param {number | null} value */
@@ -133,7 +134,10 @@ export function formatMoment(us) {
 /** "2 min ago"; or the date, if it is long ago or yet to come. @param {number} us */
 export function formatAgo(us) {
   const seconds = Date.now() / 1000 - us / 1e6;
-  if (seconds < -60 || seconds >= 864e2) return formatLocal(us).slice(0, 10);
+  const local = formatLocal(us);
+  if (Math.abs(seconds) > 300 * 864e2) return local.slice(0, 10);
+  if (seconds < -60 || seconds >= 864e2)
+    return `${DAY.format(new Date(`${local}Z`))}, ${local.slice(11, 16)}`;
   if (seconds < 60) return seconds < 10 ? "just now" : `${10 * Math.floor(seconds / 10)} s ago`;
   return seconds < 3600
     ? `${Math.floor(seconds / 60)} min ago`

@@ -6,7 +6,7 @@ import { formatMoment } from "./format.js";
 import { clamp, findExtent } from "./lists.js";
 
 /** @import { Interval } from "./charts.js" */
-/** @typedef {{ name: string, colour: string, values: (number | null)[] }} Line */
+/** @typedef {{ name: string, title?: string, colour: string, values: (number | null)[] }} Line */
 /** @typedef {{ i: number, value: number, x: number, y: number }} Point */
 /**
  * @typedef {object} Series
@@ -74,6 +74,13 @@ export function createLines(label, height, select) {
     Math.round(linearScale([left, width], series.period)(clamp(x, left, width)));
   const rule = svg("path", "axis");
 
+  /** Dims all lines but one. @param {number} n or −1 for none */
+  function stress(n) {
+    plot.querySelectorAll("g").forEach((line, i) => {
+      line.classList.toggle("dimmed", n >= 0 && i !== n);
+    });
+  }
+
   /** @param {number | null} x of the pointer */
   function drawLegend(x) {
     const n = series.lines[0]?.values.length ?? 0;
@@ -81,10 +88,11 @@ export function createLines(label, height, select) {
     const middle = left + ((at + 0.5) * (width - left)) / n;
     rule.setAttribute("d", at < 0 ? "" : `M${middle} ${TOP}V${height - AXIS_PX}`);
     plot.title = at < 0 ? "" : formatMoment(toTime(middle));
-    const keys = series.lines.map(({ name, colour, values }) => {
+    const keys = series.lines.map(({ name, title, colour, values }, n) => {
       const value = values[at] ?? null;
       const figure = at >= 0 && h("b", "", ` ${value === null ? "–" : series.format(value)}`);
-      return h("span", "", h("i", `dot ${colour}`), name, figure);
+      const pointing = { title, pointerenter: () => stress(n), pointerleave: () => stress(-1) };
+      return h("span", pointing, h("i", `dot ${colour}`), name, figure);
     });
     fill(legend, keys);
   }
@@ -119,7 +127,11 @@ export function createLines(label, height, select) {
       const points = values.flatMap((value, i) =>
         value === null ? [] : [{ i, value, x: left + (i + 0.5) * step, y: y(value) }],
       );
-      return hasBars ? drawBars(points, colour, y(0), step) : drawCurve(points, colour);
+      return svg(
+        "g",
+        "",
+        hasBars ? drawBars(points, colour, y(0), step) : drawCurve(points, colour),
+      );
     });
     const about = `${label}, from ${format(extent[0])} to ${format(extent[1])}`;
     const frame = { class: "chart", role: "img", "aria-label": about, height };

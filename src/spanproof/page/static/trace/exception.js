@@ -106,10 +106,9 @@ function drawStack(text, frames) {
       last.nFrames += frame ? 1 : 0;
     } else blocks.push({ frame, nFrames: frame ? 1 : 0, lines: [line] });
   }
-  const hasOwn = frames.some((frame) => !frame.is_library);
   const drawn = blocks.map(({ frame, nFrames, lines }) => {
     const code = h("pre", frame ? "" : "soft", lines.join("\n"));
-    if (!frame || (frame.is_library && !hasOwn)) return code;
+    if (!frame) return code;
     if (frame.is_library) return drawDisclosure(`${plural(nFrames, "frame")} of libraries`, code);
     return h("div", "own", code, drawSource(`${frame.file}:${frame.line}`, 1));
   });

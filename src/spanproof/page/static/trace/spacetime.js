@@ -62,7 +62,6 @@ export function createSpaceTime(state) {
       ),
     );
     fill(chart, picture);
-    element.classList.toggle("relating", state.selected !== null);
     const hidden = [
       nHidden ? `Zoom in to see ${plural(nHidden, "more arrow")}.` : "",
       layout.nHidden ? `Not drawn: ${plural(layout.nHidden, "process")}.` : "",

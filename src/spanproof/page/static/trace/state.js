@@ -19,6 +19,7 @@ import { relateTo } from "./order.js";
  */
 
 const REPEATS_MIN = 3;
+const LISTED_MAX = 5; // equal spans of a finding that are shown one by one
 
 export class TraceState {
   /** @type {Row[]} */
@@ -140,11 +141,11 @@ export class TraceState {
     this.announce("selection");
   }
 
-  /** As `select`; but if a finding concerns a run of equal spans, it stays one row. @param {Span | null} span */
+  /** As `select`; but if a finding concerns a long run of equal spans, it stays one row. @param {Span | null} span */
   reveal(span) {
     const row = this.rows.find(({ repeats }) => span && repeats?.includes(span));
-    const isWhole = row?.repeats?.filter((one) => one.marks.length).length;
-    if (span?.marks.length && (isWhole ?? 0) > 1) this.selectRow(row);
+    const nMarked = row?.repeats?.filter((one) => one.marks.length).length;
+    if (span?.marks.length && (nMarked ?? 0) > LISTED_MAX) this.selectRow(row);
     else this.select(span);
   }
 

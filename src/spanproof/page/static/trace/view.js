@@ -22,11 +22,12 @@ import { createWaterfall } from "./waterfall.js";
 
 const ADDRESS_DELAY_MS = 200; // browsers limit how often an address may change
 const DAY_US = 864e8;
-const RELATIONS = {
-  before: "ended before",
-  chosen: "chosen",
-  after: "started after",
-  unordered: "neither",
+const LEGEND = {
+  critical: "critical path",
+  error: "failed",
+  event: "event",
+  before: "ended before the chosen span",
+  after: "started after it",
 };
 
 /** @param {import("../main.js").Context} context */
@@ -93,8 +94,8 @@ export async function showTrace({ source, feed, parameters, root, signal }) {
   });
   const waterfall = createWaterfall(state);
   const tools = createTools(state, waterfall.tree);
-  const diagram = h("div", "card", createSpaceTime(state), drawLegend(RELATIONS));
-  const legend = drawLegend({ critical: "critical path", error: "failed", event: "event" });
+  const diagram = hasSeveralLanes(trace) && h("div", "card", createSpaceTime(state));
+  const legend = drawLegend(LEGEND);
   root.classList.add("trace");
   fill(
     root,
@@ -118,7 +119,7 @@ export async function showTrace({ source, feed, parameters, root, signal }) {
         createException(state),
         h("div", "card waterfall", tools.element, createMinimap(state), waterfall.element, legend),
       ),
-      h("div", "pane side", createDetails(state), hasSeveralLanes(trace) && diagram),
+      h("div", "pane side", createDetails(state), diagram),
     ),
   );
   describe();

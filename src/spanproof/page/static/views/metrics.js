@@ -205,8 +205,9 @@ function listSeries({ name, lines, start_us: start, end_us: end }, measure) {
     name:
       line.labels
         .filter((label) => lines.length < 2 || !isShared(label))
-        .map((label) => label.join("="))
-        .join(", ") || name,
+        .map(([, value]) => value)
+        .join(" · ") || name,
+    title: line.labels.map((label) => label.join("=")).join("\n"),
     colour: colourAt(i),
     values: (field && line[field]) || line.values,
   }));
