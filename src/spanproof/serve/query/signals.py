@@ -26,6 +26,7 @@ BATCH_BYTES: Final = 2 << 20
 NO_STOP: Final = 2**63
 ALL_TIME: Final = (0, 2**64)
 _RECORD_BYTES: Final = 1024  # a small record counts as this much more, for the time to read it
+_SKIPPING: Final = 8  # the other signal is passed over this much faster
 _COUNTED_BATCHES_MAX: Final = 32
 
 
@@ -69,7 +70,9 @@ class SignalReader:
                 yield Batch(records[::-1], record.position + 1)
                 records, size = [], 0
             records += [record] * is_wanted
-            size += len(record.data) + _RECORD_BYTES
+            size += (
+                len(record.data) // (1 if record.signal == signal else _SKIPPING) + _RECORD_BYTES
+            )
         yield Batch(records[::-1], None)
 
     def count_logs(self, trace_ids: Sequence[bytes]) -> tuple[list[int], bool]:
