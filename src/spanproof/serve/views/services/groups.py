@@ -123,7 +123,8 @@ class GroupCounter:
         groups["n"] = np.bincount(owner, counts.sum(axis=1), n)
         groups["example"] = np.concatenate(self._examples)
         buckets = place[page] * k.PAGE_SIZE + within
-        return groups, pack_cells(Histograms(owner[page], buckets, counts[page, within]))
+        sizes = counts[page, within].astype(np.int64)
+        return groups, pack_cells(Histograms(owner[page], buckets, sizes))
 
 
 class GroupTotal:
@@ -160,9 +161,10 @@ class GroupTotal:
         return total
 
     def list_groups(self) -> tuple[list[Group], Histograms]:
+        columns = (self._groups[field].tolist() for field in GROUP.names or ())
         groups = [
             Group(key, *_split_key(key), n, (first, last), Example(*example))
-            for key, first, last, n, example in self._groups.tolist()
+            for key, first, last, n, example in zip(*columns, strict=True)
         ]
         return groups, unpack_cells(add_up_cells(self._cells))
 

@@ -20,8 +20,10 @@ class KeptCounts:
     """Those of all traces of a home. They refer to one table of operations. Not thread-safe."""
 
     def __init__(self) -> None:
+        self.counts: dict[Home, Count] = {}
+        self._table, self._total = OperationTable(), GroupTotal()
+        self._numbers: dict[Count, Int64] = {}  # of the counts in the total
         self._n_unread: dict[Source, int] = {}  # of each closed file
-        self._forget()
 
     def update(self, spans: PeriodSpans) -> OperationTable:
         """Drop what is outdated. Returns a table for these spans, with the labels of a new one.
@@ -73,9 +75,8 @@ class KeptCounts:
         return all(source in self._n_unread for source in home.sources)
 
     def _forget(self) -> None:
-        self.counts: dict[Home, Count] = {}
+        self.counts, self._numbers = {}, {}
         self._table, self._total = OperationTable(), GroupTotal()
-        self._numbers: dict[Count, Int64] = {}
 
 
 _KEPT: Final[WeakKeyDictionary[SpanIndex, KeptCounts]] = WeakKeyDictionary()
