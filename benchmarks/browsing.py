@@ -1,4 +1,4 @@
-"""Stopwatches that run inside any web page: until an element is painted, and between frames."""
+"""Measures inside any web page: the time until an element is painted, its frames and its bytes."""
 
 from __future__ import annotations
 
@@ -12,7 +12,6 @@ from measuring import wait_until_idle
 from tests.support.browser import PATIENCE_MS, open_page
 
 _IDLE_SHARE = 0.1  # of a core, for the browser and the servers together
-_VISIBLE_ROWS_PX = 400  # at least, in a window of 1280 × 800
 
 # The first frame after a change paints it, so the time is taken when the second one begins.
 _WATCH = """(selectors, patience) => {
@@ -33,7 +32,8 @@ _WATCH = """(selectors, patience) => {
 
 _SCROLL = """async ([scrollerSelector, rowSelector, step, nFrames]) => {
   const scroller = document.querySelector(scrollerSelector);
-  const findRow = () => document.elementFromPoint(300, innerHeight / 2).closest(rowSelector);
+  const [height, top] = [scroller.clientHeight, Math.max(scroller.getBoundingClientRect().top, 0)];
+  const findRow = () => document.elementFromPoint(300, top + height / 2).closest(rowSelector);
   const rest = async () => {
     for (let i = 0; i < 10; i++) await new Promise(requestAnimationFrame);
   };
@@ -55,9 +55,23 @@ _SCROLL = """async ([scrollerSelector, rowSelector, step, nFrames]) => {
     frames_ms: times.slice(1).map((time, i) => time - times[i]),
     scrolled_px: scroller.scrollTop - start,
     drawn_px: nDrawn * findRow().offsetHeight,
+    visible_px: height,
     has_changed: findRow() !== first,
   };
 }"""
+
+_TRANSFER = """() => {
+  const loads = ["navigation", "resource"].flatMap((type) => performance.getEntriesByType(type));
+  const add = (field) => loads.reduce((sum, load) => sum + load[field], 0);
+  return [add("encodedBodySize"), add("decodedBodySize")];
+}"""
+
+
+class Transfer(NamedTuple):
+    """The bytes of all bodies."""
+
+    sent: int
+    unpacked: int
 
 
 class Scroll(NamedTuple):
@@ -77,6 +91,11 @@ def visit(browser, address: str, *selectors: str) -> Iterator[tuple[object, list
         assert all("ERR_NAME_NOT_RESOLVED" in error for error in page.errors), page.errors
 
 
+def measure_transfer(page) -> Transfer:
+    """Of what it has loaded so far."""
+    return Transfer(*page.evaluate(_TRANSFER))
+
+
 def scroll(page, scroller: str, row: str, step_px: int, n_frames: int) -> Scroll:
     """One step down in each frame. Fails unless the page draws the rows that it passes."""
     session = page.context.new_cdp_session(page)
@@ -87,5 +106,5 @@ def scroll(page, scroller: str, row: str, step_px: int, n_frames: int) -> Scroll
     frames_ms = result.pop("frames_ms")
     assert result["has_changed"], result
     assert result["scrolled_px"] == n_frames * step_px, result
-    assert result["drawn_px"] >= n_frames * min(step_px, _VISIBLE_ROWS_PX), result
+    assert result["drawn_px"] >= n_frames * min(step_px, result["visible_px"] / 2), result
     return Scroll(frames_ms, 1000 * metrics["TaskDuration"] / n_frames)

@@ -1,45 +1,62 @@
-"""The page of `spanproof serve` in Chromium: on a large store, and beside Jaeger's. Needs Linux.
+"""The page of `spanproof serve` in Chromium: each view of a large store, and a large trace.
 
     python benchmarks/run.py page
     python benchmarks/run.py page --spans 10000 --repeats 1   # small
 
-The store has 50 times --spans, and the trace a quarter of it. Each visit has a new browser context
-with empty caches, and is timed from navigation to paint. The first visit to each view is
-stated separately, since it imports code and fills the server's caches. The servers are otherwise
-idle. Chromium draws without a GPU, at 60 frames a second at most, so 16.7 ms is the best frame.
+It needs Linux. The store has 50 times --spans, with the log records and metrics of their time. The
+trace has a quarter of --spans, and is also opened in Jaeger and in a release; see serve_release.py.
+
+Each visit has a new browser context with empty caches, and is timed from navigation to paint. New
+telemetry arrives before each visit to the store, so that no server can repeat its last answer. The
+first visit is stated separately, since it may import code and fill caches. The servers are
+otherwise idle. Chromium draws without a GPU, at 60 frames a second at most: 16.7 ms is the best.
 """
 
 from __future__ import annotations
 
+import http.client
 import statistics
 from collections.abc import Callable
+from contextlib import closing
 from functools import partial
 from operator import itemgetter, truediv
 from typing import Any, NamedTuple
+from urllib.parse import urlencode
 
 import jaeger
-from browsing import Scroll, scroll, visit
+from browsing import Scroll, Transfer, measure_transfer, scroll, visit
 from measuring import Ratio, missing_program, row
-from senders import HOST, Shop
+from senders import HOST, TIMEOUT_S, Shop
+from serve_release import RELEASE, find_release
+from shop_signals import ShopSignals
 from shop_spans import FAULTY
 from shop_trace import TRACE_ID, make_trace
 from tests.support.browser import CHROMIUM, running_browser
 
-from serve import CHECKING, Server, fill, segment_bytes, start_spanproof
+from serve import CHECKING, Server, segment_bytes, start_spanproof
 
-_HIT = "[aria-label=traces] [role=cell]"
-_SEARCHED = f"main:has(progress[hidden]) {_HIT}"
-_GRAPH = "main:not([aria-busy]) [aria-label=operations] [role=cell]"
+_GOAL = "1 s"
+_REQUEST = "[aria-label=requests] [role=cell]"
+_SEARCH = "a search for one service's errors"
+_BUSIEST = urlencode({"service": "catalogue", "operation": "GET /products/<name>"})
 # By address: what is waited for, its selector, and the goal.
 _VIEWS = {
-    "": [("the first screen, with findings", "article.finding", "1 s")],
-    "#/services": [("the services of the last 15 minutes", _GRAPH, "")],
-    "#/services?lookback=all": [("the services of all time, from a sample", _GRAPH, "")],
-    "#/search?service=cart&status=error": [
-        ("a search for one service's errors, first hits", _HIT, ""),
-        ("a search for one service's errors, to the end", _SEARCHED, ""),
+    "#/findings": [("the findings", ".finding-row", _GOAL)],
+    "#/requests": [("the newest requests", _REQUEST, _GOAL)],
+    "#/requests?q=service%3Dcart+status%3Derror": [
+        (f"{_SEARCH}, first hits", _REQUEST, _GOAL),
+        (f"{_SEARCH}, to the end", f"main:has(progress[hidden]) {_REQUEST}", ""),
     ],
+    "#/endpoints": [("the endpoints", "[aria-label='entry points'] [role=cell]", _GOAL)],
+    f"#/endpoint?{_BUSIEST}": [("the busiest endpoint over time", ".lines svg", _GOAL)],
+    "#/logs": [("the newest log records", ".log-row", _GOAL)],
+    "#/metrics": [("the metrics, with a chart", ".lines svg", _GOAL)],
+    "#/services": [("the graph of the services", ".graph svg", _GOAL)],
+    "#/status": [("the status", ".figures b", _GOAL)],
 }
+_SPANS_AT_ONCE = 50_000
+_VISITS_MAX = 3  # repeats of each view, so that the whole takes about ten minutes
+_SCROLLS_MAX = 2  # likewise, since Jaeger takes most of a minute for each
 
 
 class Viewer(NamedTuple):
@@ -100,45 +117,83 @@ def _locate(server: Server, path: str) -> str:
     return f"http://{HOST}:{server.ports['HTTP']}/{path}"
 
 
+class LiveShop:
+    """The faulty shop, which sends all three signals to a server."""
+
+    def __init__(self, server: Server) -> None:
+        self.server, self._spans, self._signals = server, Shop(FAULTY), ShopSignals(FAULTY)
+
+    def send(self, n_spans: int) -> None:
+        """Whole rounds, with at least that many spans."""
+        self.server.send("HTTP", self._spans.make_requests(n_spans))
+        port, headers = self.server.ports["HTTP"], {"Content-Type": "application/x-protobuf"}
+        with closing(http.client.HTTPConnection(HOST, port, TIMEOUT_S)) as connection:
+            for signal, request in self._signals.make_requests(len(self._spans.trace_ids)):
+                connection.request("POST", f"/v1/{signal}", request, headers)
+                response = connection.getresponse()
+                assert (response.status, response.read()) == (200, b""), signal
+
+    def fill(self, n_spans: int) -> None:
+        """Until the server has checked that many."""
+        while (n_left := n_spans - self._spans.n_spans) > 0:
+            self.send(min(n_left, _SPANS_AT_ONCE))
+        self.server.finish(self._spans.n_spans)
+
+
+def _print_transfer(work: str, transfer: Transfer) -> None:
+    row(
+        f"{work}: bytes sent to the browser",
+        f"{transfer.sent / 1e3:,.0f} kB; baseline {transfer.unpacked / 1e3:,.0f} kB",
+        f"{transfer.sent / transfer.unpacked:.2f} × without compression",
+        "< 1",
+    )
+
+
 def _measure_store(browser, n_spans: int, repeats: int) -> None:
-    def measure(server: Server, shop: Shop, path: str) -> list[float]:
-        if path.startswith("#/services"):  # new spans void the cached summary, as on a live server
-            server.send("HTTP", shop.make_requests(1))
+    def measure(shop: LiveShop, path: str) -> list[float]:
+        shop.send(1)
         selectors = [selector for _work, selector, _goal in _VIEWS[path]]
-        with visit(browser, _locate(server, path), *selectors) as (_tab, seconds):
+        with visit(browser, _locate(shop.server, path), *selectors) as (_tab, seconds):
             return seconds
 
     start, n_all = partial(start_spanproof, segment_bytes(n_spans), *CHECKING), 50 * n_spans
+    work = f"the page, {n_all:,} spans stored and checked"
     with start() as one, start() as other:
-        small, large = (one, Shop(FAULTY)), (other, Shop(FAULTY))
-        fill(*small, n_spans)
-        fill(*large, n_all)
+        small, large = LiveShop(one), LiveShop(other)
+        small.fill(n_spans)
+        large.fill(n_all)
         for path, steps in _VIEWS.items():
-            visits = Visits(partial(measure, *large, path), partial(measure, *small, path), repeats)
+            visits = Visits(partial(measure, large, path), partial(measure, small, path), repeats)
             for index, (what, _selector, goal) in enumerate(steps):
-                work = f"the page, {n_all:,} spans stored and checked: {what}"
-                visits.print_seconds(index, work, f"with {n_spans:,}", goal)
+                visits.print_seconds(index, f"{work}: {what}", f"with {n_spans:,}", goal)
+        with visit(browser, _locate(other, "#/findings"), ".finding-row") as (tab, _seconds):
+            _print_transfer(f"{work}: the findings, with the page's files", measure_transfer(tab))
 
 
-def _measure_trace(browser, n_spans: int, repeats: int) -> None:
-    # (pixels a frame, frames): a fast wheel, then the scroll bar dragged over most of the trace.
-    motions = [(100, min(300, n_spans // 50)), (n_spans * 2 // 5, 50)]
+def _open_trace(browser, server: Server, viewer: Viewer, n_spans: int, motions=()) -> dict:
+    """A motion is (pixels a frame, frames)."""
+    with visit(browser, _locate(server, viewer.path), viewer.bar) as (tab, (seconds,)):
+        height_px = tab.eval_on_selector(viewer.scroller, "list => list.scrollHeight")
+        row_px = tab.eval_on_selector(viewer.row, "row => row.offsetHeight")
+        assert height_px >= n_spans * row_px, "not all spans are listed"
+        figures = {"opening": seconds, "transfer": measure_transfer(tab)}
+        return figures | {one: scroll(tab, viewer.scroller, viewer.row, *one) for one in motions}
 
-    def measure(server: Server, viewer: Viewer) -> dict:
-        with visit(browser, _locate(server, viewer.path), viewer.bar) as (tab, (seconds,)):
-            height_px = tab.eval_on_selector(viewer.scroller, "list => list.scrollHeight")
-            row_px = tab.eval_on_selector(viewer.row, "row => row.offsetHeight")
-            assert height_px >= n_spans * row_px, "not all spans are listed"
-            scrolls = {each: scroll(tab, viewer.scroller, viewer.row, *each) for each in motions}
-        return {"opening": seconds, **scrolls}
 
+def _compare_with_jaeger(browser, n_spans: int, repeats: int) -> None:
+    # A fast wheel, then the scroll bar dragged over much of the trace.
+    motions = [(100, min(300, n_spans // 50)), (n_spans * 2 // 5, 25)]
     requests = make_trace(n_spans)
     with start_spanproof("64M", *CHECKING) as ours, jaeger.start_jaeger(n_spans) as theirs:
         ours.send("HTTP", requests)
         jaeger.send_spans(theirs, requests)
         for server in (ours, theirs):
             server.finish(n_spans)
-        visits = Visits(partial(measure, ours, _OURS), partial(measure, theirs, _JAEGERS), repeats)
+        visits = Visits(
+            partial(_open_trace, browser, ours, _OURS, n_spans, motions),
+            partial(_open_trace, browser, theirs, _JAEGERS, n_spans, motions),
+            min(repeats, _SCROLLS_MAX),
+        )
         for server in (ours, theirs):  # only now, since asking would warm them up
             (trace,) = server.get(f"/api/traces/{TRACE_ID}")["data"]
             assert len({span["spanID"] for span in trace["spans"]}) == n_spans, "spans were lost"
@@ -148,14 +203,30 @@ def _measure_trace(browser, n_spans: int, repeats: int) -> None:
         visits.print_frames(motion, f"{work}, scrolled by {motion[0]:,} pixels a frame")
 
 
+def _compare_with_release(browser, release: str, n_spans: int, repeats: int) -> None:
+    requests, start = make_trace(n_spans), partial(start_spanproof, "64M", *CHECKING)
+    with start() as ours, start(release=release) as theirs:
+        for server in (ours, theirs):
+            server.send("HTTP", requests)
+            server.finish(n_spans)
+        sides = [partial(_open_trace, browser, one, _OURS, n_spans) for one in (ours, theirs)]
+        visits, transfer = Visits(*sides, repeats), sides[0]()["transfer"]
+    work = f"the page, a trace of {n_spans:,} spans"
+    _print_transfer(f"{work}, with the page's files", transfer)
+    visits.print_seconds(
+        "opening", f"{work}: open it with all rows listed", f"release {RELEASE}", "≤ 1"
+    )
+
+
 def page(n_spans: int, repeats: int) -> None:
     if missing_program(CHROMIUM or "chromium", "install it with your system's package manager"):
         return
-    has_jaeger = not missing_program(jaeger.PROGRAM, jaeger.ADVICE)
+    has_jaeger, release = not missing_program(jaeger.PROGRAM, jaeger.ADVICE), find_release()
     with running_browser() as browser:
-        _measure_store(browser, n_spans, repeats)
+        _measure_store(browser, n_spans, min(repeats, _VISITS_MAX))
+        _compare_with_release(browser, release, n_spans // 4, repeats)
         if has_jaeger:
-            _measure_trace(browser, n_spans // 4, repeats)
+            _compare_with_jaeger(browser, n_spans // 4, repeats)
 
 
 PARTS = {"page": page}

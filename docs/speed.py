@@ -16,6 +16,8 @@ FASTER: Final = "as fast"
 LONGER: Final = "as long"
 _SMALL_STORE: Final = "a fiftieth of the spans: {1}"
 _WITH_FIRST: Final = "{0}; the first time {2}"
+_UNPACKED: Final = "without compression: {1}"
+_LARGE: Final = "as large"
 _WITH_FILE: Final = "{0}, writing {2}"
 _DISCARDING: Final = "rotel, discarding them: {1}"
 
@@ -128,24 +130,38 @@ SECTIONS: Final = (
     Section(
         "The server's page",
         (
-            Row("page", 0, "Show the findings, with 10,000,000 spans stored and checked",
-                _SMALL_STORE, LONGER, _WITH_FIRST),
-            Row("page", 1, "Show the services of the last 15 minutes", _SMALL_STORE, LONGER),
-            Row("page", 2, "The same for all time, from a sample", _SMALL_STORE, LONGER),
-            Row("page", 3, "Search for one service's errors: first hits", _SMALL_STORE, LONGER),
-            Row("page", 4, "The same: all 10,000,000 spans searched", _SMALL_STORE, LONGER),
-            Row("page", 5, "Open a trace of 50,000 spans, with all rows listed",
+            *(
+                Row("page", index, task, _SMALL_STORE, LONGER, _WITH_FIRST)
+                for index, task in enumerate((
+                    "Findings, with 10,000,000 spans stored and checked",
+                    "Requests: the newest",
+                    "Requests: the first hits of a search for one service's errors",
+                    "The same, with all 10,000,000 spans searched",
+                    "Endpoints",
+                    "The busiest endpoint: its charts",
+                    "Logs: the newest records",
+                    "Metrics: the list and one chart",
+                    "Services: the graph",
+                    "Status",
+                ))
+            ),
+            Row("page", 10, "Bytes sent for Findings, with the page's files", _UNPACKED, _LARGE),
+            Row("page", 13, "Open a trace of 50,000 spans, with all rows listed",
                 "Jaeger: {1}; the first time {3}", LONGER, _WITH_FIRST),
-            Row("page", 6, "Scroll it by 100 pixels a frame: median / 95th percentile / worst "
+            Row("page", 11, "Bytes sent for that trace, with the page's files", _UNPACKED, _LARGE),
+            Row("page", 14, "Scroll it by 100 pixels a frame: median / 95th percentile / worst "
                 "frame", "Jaeger: {1}", LONGER),
-            Row("page", 7, "The same by 20,000 pixels, as when dragging the scroll bar",
+            Row("page", 15, "The same by 20,000 pixels, as when dragging the scroll bar",
                 "Jaeger: {1}", LONGER),
         ),
         "Times run from navigation to paint in Chromium, at 1280 × 800, with empty caches and no "
-        "GPU. The servers share its two cores and are otherwise idle. The spans are those of the "
-        "demo's faulty shop, checked for causality, structure, skew, status and requests. The "
-        "ratios of scrolling compare mean frames; the best possible frame takes 17 ms. Jaeger is "
-        "version 1.31 of 2022, with its store in memory; later versions were not measured. The "
+        "GPU. The servers share its two cores and are otherwise idle. The telemetry is that of "
+        "the demo's faulty shop, with its logs and metrics, checked for causality, structure, "
+        "skew, status and requests. Each view shows all time, and new telemetry arrives before "
+        "each visit. An endpoint's breakdown and the services' critical paths follow the first "
+        "paint. Metrics read the newest points for a limited time, and name what they left out. "
+        "The ratios of scrolling compare mean frames; the best possible frame takes 17 ms. Jaeger "
+        "is version 1.31 of 2022, with its store in memory; later versions were not measured. The "
         "benchmark needs `chromium` and conda-forge's `jaeger-all-in-one` on the `PATH`.",
     ),
     Section(
