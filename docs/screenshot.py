@@ -56,7 +56,7 @@ def main() -> None:
         for _ in range(6):
             open_books()
         follow(page, "Findings", "nav")
-        page.get_by_text("12 clean since").wait_for()
+        page.get_by_text("in 12 requests").wait_for()
         take_picture("page.png", 620)
         follow(page, "Retry storm")
         follow(page, "Show the span")

@@ -84,6 +84,8 @@ def test_find_a_trace_by_a_loose_search_an_attribute_or_its_id(shop):
         assert shop.inner_text("h1 + span") == f"{n} request{'s' * (n > 1)}", text
     audit(shop)
     trace_id = shop.locator(f"{REQUESTS} .id").get_attribute("title")
+    search(shop, "http.staus_code=500")
+    expect(shop.locator("main")).to_contain_text("No recent span has the attribute http.staus_code")
     search(shop, "duration>soon")
     expect(shop.get_by_role("alert")).to_contain_text("expected a duration")
     shop.errors.clear()  # the refusal
@@ -203,7 +205,7 @@ def test_clear_the_data_between_two_tries(fresh):
     page, send = fresh
     send([span(1, "web", (0, 9), kind=2, name="first", **FAILED)])
     expect(page.locator(".finding-row")).to_contain_text("first fails")
-    page.get_by_role("button", name="Clear").click()
+    page.get_by_role("button", name="Clear data").click()
     audit(page)
     page.get_by_role("button", name="Start a new try").click()
     expect(page.locator("h1")).to_have_text("Waiting for requests")
@@ -212,7 +214,7 @@ def test_clear_the_data_between_two_tries(fresh):
     page.get_by_role("button", name="Show all again").click()
     page.keyboard.press("2")
     expect(page.locator(REQUESTS)).to_have_count(2)
-    for name in ("Clear", "Delete all data", "Delete for good"):
+    for name in ("Clear data", "Delete all data", "Delete for good"):
         page.get_by_role("button", name=name).press("Enter")
     expect(page.locator("main")).to_contain_text("No requests yet")
 
@@ -257,6 +259,6 @@ def test_see_whether_my_fix_worked_in_a_django_application(page, tmp_path):
         for _ in range(9):
             open_books()
         expect(row.locator(".chip")).to_have_text("not seen")
-        expect(page.locator(".finding-row.passed")).to_contain_text("10 clean since")
+        expect(page.locator(".finding-row.passed")).to_contain_text("in 10 requests")
         expect(page.locator("nav .count")).to_be_hidden()
         audit(page)

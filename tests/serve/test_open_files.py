@@ -69,7 +69,7 @@ def test_a_file_is_checked_viewed_and_removed_alone(tmp_path):
         assert post(server, f"/api{below}/close")[0] == 404
         for status, body in (server.get(f"{below}/api/status"), server.post(muting, b"", JSON)):
             assert (status, b"was closed" in body) == (404, True)
-        assert server.request("GET", f"{below}/")[1]["location"] == "../../"
+        assert server.request("GET", f"{below}/")[1]["location"] == "../../?closed"
         assert server.get_json("/api/status")["received"]["refused_requests"] == {}
     assert not any(code in line for code in codes for line in server.lines)
 

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from msgspec.structs import replace
 from tests.support.judged_store import (
     STATUS,
     judged_store,
@@ -208,3 +209,17 @@ def test_unreadable_decisions_are_set_aside_and_newer_ones_refused(tmp_path):
     decisions.set_aside_unreadable(lines.append)
     assert (decisions.read().faults, len(lines)) == ({}, 1)
     assert (tmp_path / "decisions.unreadable").read_text() == "{"
+
+
+def test_traffic_to_other_pages_hides_no_rare_fault_from_a_developer_nor_its_relapse(tmp_path):
+    with judged_store(tmp_path, make_options(only="pattern.slow_query")) as store:
+
+        def read_harm(mode):
+            return StoredFaults(store.directory).describe(replace(STATUS, mode=mode)).cards[0].harm
+
+        visit(store, "/slow", 1, query_ms=1500, table="sales")
+        visit(store, "/other", *[FIXED] * 30)
+        assert (read_harm("serve"), read_harm("dev")) == ("minor", "time_lost")
+        visit(store, "/slow", *[FIXED] * 10)
+        visit(store, "/slow", 1, query_ms=1500, table="sales")
+        assert (list_states(store), read_harm("serve")) == (["regressed"], "time_lost")

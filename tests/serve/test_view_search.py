@@ -286,6 +286,10 @@ def test_summaries_count_each_span_once_and_admit_a_limit(world, monkeypatch):
     for n, summary in enumerate(summarize(*range(1, 41)), 1):
         own = [span for span in spans if span.trace == n]
         times = [span.start_us * 1000 + ns for span in own for ns in (0, span.lasts)]
+        roots = [span for span in own if span.is_root]
+        longest = [span.as_hit() for span in roots if span.lasts == max(r.lasts for r in roots)]
+        root = summary.pop("root_id", ""), summary.pop("request", "(no name)")
+        assert root in ([(hit["span_id"], hit["name"]) for hit in longest] or [("", "(no name)")])
         assert summary == {
             "n_spans": 4,
             "n_services": len({span.service for span in own}),

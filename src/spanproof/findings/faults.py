@@ -163,6 +163,12 @@ def name_flag(code: str, about: Code) -> str:
     return about.flag or printable(label(code.partition(".")[2] or code))
 
 
+def name_kind(about: Code) -> str:
+    """Of a title such as "lock convoy: threads keep queueing", the first part."""
+    kind = about.title.partition(": ")[0]
+    return kind[:1].upper() + kind[1:]
+
+
 def write_help(about: Code, advice: str) -> str:
     """What to do, to stand after "help:": a finding's own advice, or else that of its code."""
     todo = about.todo

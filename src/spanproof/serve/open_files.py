@@ -191,7 +191,7 @@ def _adapt_to_file(judging: JudgeOptions, n_requests: int) -> JudgeOptions:
 def _make_closed_site() -> Site:
     page = Route(
         "/",
-        lambda _request: _redirect("../../"),
+        lambda _request: _redirect("../../?closed"),
         "",
         Answer("", TEXT, can_be_html=True),
         unknown_parameters="ignored",

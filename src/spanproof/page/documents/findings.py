@@ -165,6 +165,8 @@ class Findings(Struct, frozen=True):
     is_empty: bool = False
     hides_minor: bool = False
     verdict: str = ""  # only a report has one, such as "passed with warnings"
+    basis: str = ""  # on a server, how much was received and checked
+    is_pending: bool = False  # spans wait to be checked
 
 
 class Mark(Struct, frozen=True):

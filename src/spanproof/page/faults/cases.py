@@ -67,6 +67,7 @@ def locate_fault(fault: Fault, recorded: RecordedSpans | None, cases: CaseRows |
             names += recorded.list_services(span)
         if finding.about.picture in _OF_CALLS and not finding.is_own:
             calls = recorded.list_calls(span, other)
+    names += (service_name(callee) for _caller, callee in finding.calls)
     calls += [(service_name(caller), service_name(callee)) for caller, callee in finding.calls]
     return Location(
         fault.id,

@@ -10,9 +10,8 @@ from spanproof.calls.label_words import shorten
 from spanproof.calls.reasons import is_address
 from spanproof.findings.credentials import hide_credentials
 from spanproof.findings.durations import roughly
-from spanproof.findings.faults import NamedFinding
+from spanproof.findings.faults import NamedFinding, name_kind
 from spanproof.findings.printable import printable
-from spanproof.findings.verdicts import Code
 
 _CHARACTERS_MAX: Final = 300
 
@@ -31,7 +30,7 @@ class _Facts(dict[str, Any]):
     """The evidence that has a value, as it is written. A condition that holds is empty."""
 
     def __init__(self, evidence: Mapping[str, Any]) -> None:
-        first_group = next(iter(evidence.get("groups", ())), {})  # of errors
+        first_group: dict[str, Any] = next(iter(evidence.get("groups", ())), {})
         pairs = {**first_group, **evidence}.items()
         super().__init__((key, _spell(key, value)) for key, value in pairs if value)
 
@@ -65,12 +64,6 @@ def write_title(finding: NamedFinding) -> Title:
         facts.fill("{request}", "{operation}"),
     )
     return Title._make(printable(hide_credentials(part), _CHARACTERS_MAX) for part in parts)
-
-
-def name_kind(about: Code) -> str:
-    """Of a title such as "lock convoy: threads keep queueing", the first part."""
-    kind = about.title.partition(": ")[0]
-    return kind[:1].upper() + kind[1:]
 
 
 def _spell(key: str, value: object) -> object:

@@ -14,11 +14,10 @@ from msgspec.structs import replace
 from spanproof.arrays import Numbers
 from spanproof.findings import Harm
 from spanproof.findings.durations import moment
-from spanproof.findings.faults import name_flag
+from spanproof.findings.faults import name_flag, name_kind
 from spanproof.findings.printable import printable
 from spanproof.page.documents.findings import MESSAGE_MAX, Card, Location, name_harm
 from spanproof.page.faults.timelines import add_timeline
-from spanproof.page.faults.titles import name_kind
 from spanproof.serve.faults import tables
 from spanproof.serve.faults.cases import CASE, spell_ids
 from spanproof.serve.faults.decisions import Decided
@@ -32,6 +31,7 @@ from spanproof.topics.registry import BUILT_IN
 CARDS_MAX: Final = 100
 CARD_BYTES_MAX: Final = 1 << 20  # of all cards, but for the last
 LISTED_MAX: Final = 100_000  # cases whose traces one search gets
+_COMMON_ONE_IN: Final = 3  # of the requests to its own endpoints
 _TIME_MAX: Final = 2**63 - 1
 _Period = tuple[int, int]
 
@@ -66,7 +66,7 @@ def clip(since_ns: int | None, until_ns: int | None) -> _Period:
     return since, until
 
 
-def list_cards(snapshot: Snapshot) -> Listing:
+def list_cards(snapshot: Snapshot, *, is_dev: bool = False) -> Listing:
     """If they are too many, the first of each code, and then the worst that were seen last.
 
     Those that are still to be fixed come first.
@@ -75,7 +75,11 @@ def list_cards(snapshot: Snapshot) -> Listing:
     causes = [fault for fault in every if fault.summary.n_unexplained]
     shown = [fault for fault in causes if not fault.is_ignored]
     states = {fault.id: snapshot.find_state(fault) for fault in shown}
-    standings = {fault.id: fault.rank(snapshot.overview)[0] for fault in shown}
+    never_rare = replace(snapshot.overview, n_many=None)
+    standings = {}
+    for fault in shown:
+        matters = states[fault.id] == "regressed" or (is_dev and _is_common_locally(fault))
+        standings[fault.id] = fault.rank(never_rare if matters else snapshot.overview)[0]
     shown.sort(key=lambda fault: states[fault.id] not in ACTIVE)
     by_recency = sorted(
         shown,
@@ -109,6 +113,11 @@ def list_cards(snapshot: Snapshot) -> Listing:
         hides_minor=snapshot.overview.has_many_requests,
         settled=Counter(state for state in states.values() if state not in ACTIVE),
     )
+
+
+def _is_common_locally(fault: StoredFault) -> bool:
+    """A developer tries a page once or twice, so traffic to other pages makes no fault rare."""
+    return any(_COMMON_ONE_IN * one.n_affected >= one.n_requests for one in fault.watch.exposures)
 
 
 def _update_card(card: Card, fault: StoredFault, snapshot: Snapshot, *, is_refuted: bool) -> Card:

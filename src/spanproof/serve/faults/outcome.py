@@ -61,6 +61,7 @@ def describe_outcome(listing: Listing, status: Status) -> Findings:
     elif not n_spans or any(row[0] != "plain" for row in rows):
         tone = "unknown"
     title, summary = _write_title(listing, status), _write_summary(status)
+    basis = f"Checked: {plural(n_spans, 'span')}. {summary}"
     if checking and (lead := _choose_lead(serious)):
         title, summary = printable(lead.message), f"{title}. {summary}"
     return Findings(
@@ -72,6 +73,8 @@ def describe_outcome(listing: Listing, status: Status) -> Findings:
         left_out=_describe_left_out(listing),
         is_empty=not has_data,
         hides_minor=listing.hides_minor,
+        basis=basis,
+        is_pending=bool(checking and checking.spans_waiting),
     )
 
 

@@ -74,7 +74,9 @@ class StoredFaults:
     def describe(self, status: Status) -> Findings:
         """Read `status` first, so that it promises no more than the findings hold."""
         try:
-            cards = self._read(listing.list_cards, Listing([]))
+            cards = self._read(
+                partial(listing.list_cards, is_dev=status.mode == "dev"), Listing([])
+            )
         except UsageError as error:
             cards = Listing([], problem=f"{error.message}; help: {error.hint}")
         return describe_outcome(cards, status)

@@ -67,8 +67,8 @@ _RELEASED: Final[dict[str, Code]] = {
         harm=Harm.TIME_LOST,
         picture="lanes",
         live="refutable",
-        headings=("Gap in {operation}", "Gap in calls to {callee}"),
-        gist="{gap_ns} of {span_ns} has no span",
+        headings=("Gap of unexplained time in {operation}", "Gap in calls to {callee}"),
+        gist="{gap_ns} of {span_ns} passes outside any traced query or call",
     ),
     "pattern.serial_calls": Code(
         Severity.NOTE,

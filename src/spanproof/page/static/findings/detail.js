@@ -25,6 +25,7 @@ import {
   drawName,
   drawNotes,
 } from "../kit/parts.js";
+import { drawCopyLink } from "../kit/sharing.js";
 import { drawSource } from "../kit/source.js";
 import { followFindings } from "./list.js";
 import { drawDiagram, drawSketch, drawSpanLink } from "./pictures.js";
@@ -116,6 +117,7 @@ function drawCard(context, card) {
       h("h1", "", card.title),
       isLive && drawState(card),
       h("span", "grow"),
+      drawCopyLink(),
       drawDecisions(context, card),
     ),
     h(

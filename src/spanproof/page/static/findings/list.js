@@ -26,7 +26,7 @@ import { findGroup, GROUPS, isActive, isToFix, judge, rankCards } from "./standi
 
 const AGE_MS = 10_000; // how often "2 min ago" is renewed
 const FILTERS = ["id", "service", "code", "harm"];
-const KINDS_MAX = 4; // in the summary of a fold
+const KINDS_MAX = 3; // in the summary of a fold
 
 /** @param {Doc.Card} card */
 function listSearched({ service, services, title, message, statement, location, code, flag }) {
@@ -103,7 +103,7 @@ function drawPage(context, findings) {
   const drawFold = (part, noun, rest = "") => {
     const own = parts.get(part);
     if (!own) return;
-    const kinds = [...new Set(own.map((card) => card.flag))];
+    const kinds = [...new Set(own.map((card) => (part === "telemetry" ? card.flag : card.title)))];
     const named = kinds.slice(0, KINDS_MAX).join(", ") + (kinds.length > KINDS_MAX ? ", …" : "");
     const summary = h(
       "summary",
@@ -148,7 +148,7 @@ function drawPage(context, findings) {
       drawNotes([
         findings.left_out,
         findings.most_time && `Most time: ${roundDurations(findings.most_time)}`,
-        roundDurations(findings.summary),
+        findings.basis || roundDurations(findings.summary),
       ]),
     ),
   );
@@ -199,7 +199,16 @@ function drawHeading(parameters, { cards: all, verdict, tone }, cards) {
  * @param {Context} context
  * @param {Doc.Findings} findings
  */
-function drawAllClear({ source }, { title, tone, cards, caveats }) {
+function drawAllClear({ source }, { title, tone, cards, caveats, is_pending }) {
+  if (is_pending && tone === "unknown") {
+    const heading = h("h2", "", h("i", "pulse"), "Checking the spans that have arrived");
+    return h(
+      "div",
+      { class: "card empty", id: "pending" },
+      heading,
+      h("p", "soft", "Findings appear here within seconds."),
+    );
+  }
   const isSure =
     tone !== "unknown" && tone !== "error" && !caveats.some((one) => one.tone === "unknown");
   const hasRemarks = cards.some(isActive) && isSure;
@@ -210,7 +219,8 @@ function drawAllClear({ source }, { title, tone, cards, caveats }) {
     { class: `card empty ${isSure ? "passed" : "plain"}`, id: "clear" },
     drawIcon(isSure ? "fixed" : "remark"),
     h("h2", "", hasRemarks ? "Nothing to fix beyond the remarks below" : roundDurations(title)),
-    source.listViews().includes(view) &&
+    isSure &&
+      source.listViews().includes(view) &&
       h("p", "soft", "If requests are slow all the same, ", link, "."),
   );
 }

@@ -31,7 +31,7 @@ export function describeRate({ n_affected: n, n_requests: all }) {
   if (all < 2) return ["–", ""];
   const share = n / all;
   const rounded = share > 0.99 ? share : Number(share.toPrecision(2));
-  return [formatShare(rounded), `${formatCount(n)} of ${formatCount(all)}`];
+  return [formatShare(rounded), `${formatCount(n)} of all ${formatCount(all)}`];
 }
 
 /**
@@ -47,8 +47,12 @@ export function drawRows(context, name, cards) {
   const axis = chooseAxis(context.feed.latest?.cards ?? cards);
   const heads = [
     ["what", "Finding", ""],
-    ["cases", "Cases", "How often it occurred"],
-    ["rate", "Rate", `Of the requests to its service${isLive ? ", around its last case" : ""}`],
+    ["cases", "Cases", "How often it occurred; one request can have several"],
+    [
+      "rate",
+      "Rate",
+      `Of all requests to its service, or to the one where they began${isLive ? ", around its last case" : ""}`,
+    ],
     ["cost", "Cost", "The time lost, over all cases"],
     ["when", "Trend", axis ? formatPeriod(...axis) : ""],
     ...(isLive
@@ -95,7 +99,8 @@ function drawRow(context, card, axis) {
     h(
       "div",
       "line small",
-      card.location && drawSource(card.location, 1),
+      card.location &&
+        drawSource(card.location, /(__init__|index)\.\w+:/.test(card.location) ? 2 : 1),
       h(
         "span",
         "gist",

@@ -30,7 +30,8 @@ export function drawState({ state, first_seen_us: first }) {
 export function countClean(card) {
   const [n, needed] = [card.clean_requests, card.clean_requests_needed].map(formatCount);
   if (!card.clean_requests || card.state === "muted") return "";
-  return isActive(card) ? `${n} of ${needed} clean` : `${n} clean since`;
+  if (isActive(card)) return h("span", "toned passed", `${n} of ${needed} clean`);
+  return card.state === "not_seen" ? `in ${n} requests` : `${n} clean`;
 }
 
 /**
@@ -51,6 +52,9 @@ export function drawDecisions({ source, feed }, { id, state, title }) {
     const undo = chosen !== "open" && h("button", { click, "data-key": "u" }, "Undo");
     showMessage([h("span", "", `${done}: ${title} `), undo]);
     await feed.refresh();
+    // The row has moved, and the keyboard goes on from it or from the list.
+    const row = document.getElementById(`finding-${id}`)?.querySelector("a");
+    if (row?.checkVisibility()) row.focus();
   };
   /** @type {(name: string, icon: import("../kit/icons.js").Icon, key: string | null, about: string, click: () => unknown) => HTMLElement} */
   const drawButton = (name, icon, key, about, click) =>

@@ -4,7 +4,7 @@ import { matchesText, parseQuery } from "../data/language.js";
 import { addressOf, changeAddress, navigate, readAddress } from "./address.js";
 import { h } from "./dom.js";
 import { drawIcon } from "./icons.js";
-import { drawSelect } from "./parts.js";
+import { drawEmpty, drawSelect } from "./parts.js";
 import { hasPeriod } from "./period.js";
 
 /** @typedef {{ services: string[], texts: string[] }} Searched */
@@ -78,14 +78,23 @@ export function isNarrowed(...names) {
   return hasPeriod() || ["q", ...names].some((name) => parameters.get(name));
 }
 
-/** In place of a list of which the filters leave nothing. @param {string} noun */
-export function drawNoMatch(noun) {
-  const href = addressOf(readAddress().view, { start: null });
-  return h(
-    "div",
-    "empty",
-    h("h2", "", `No ${noun} matches`),
-    h("p", "soft", `The search, a filter${hasPeriod() ? " or the period" : ""} leaves nothing.`),
-    h("a", { class: "button", href }, "Show all"),
-  );
+/**
+ * In place of a list of which the search, the filters or the period leave nothing.
+ * @param {string} noun
+ * @param {import("./dom.js").Children} [hint]
+ */
+export function drawNoMatch(noun, hint) {
+  const { view, parameters } = readAddress();
+  const q = parameters.get("q");
+  const title = q
+    ? `No ${noun} matches “${q}”`
+    : `No ${noun} ${hasPeriod() ? "in this period" : "matches these filters"}`;
+  const offer = (/** @type {string} */ text, /** @type {string} */ href) =>
+    h("a", { class: "button", href }, text);
+  const ways = [
+    q && offer("Clear the search", changeAddress({ q: null })),
+    hasPeriod() && offer("Show all time", changeAddress({ last: null, start: null, end: null })),
+  ];
+  const reset = !ways.some(Boolean) && offer("Show all", addressOf(view));
+  return drawEmpty(title, hint, h("div", "tools", ways, reset));
 }

@@ -47,17 +47,22 @@ export function createClearing(server, feed) {
     );
   }
 
-  const label = [drawIcon("clear"), h("span", "", "Clear")];
-  const { element } = createMenu({ title: "Clear", class: "clear" }, label, (close) => {
+  const label = [drawIcon("clear"), h("span", "", "Clear data")];
+  const { element } = createMenu({ title: "Clear data", class: "clear" }, label, (close) => {
     const act = (/** @type {"hide" | "delete"} */ mode) => () => {
       close();
       clear(mode);
     };
-    const confirm = h("button", { class: "primary", click: act("delete") }, "Delete for good");
+    const confirm = h(
+      "button",
+      { class: "toned warning", click: act("delete") },
+      "Delete for good",
+    );
+    const cancel = h("button", { click: close }, "Cancel");
     const ask = () => {
       const question = "Delete all spans, logs, metrics and findings? This cannot be undone.";
-      deleting.replaceWith(h("div", "fields", h("p", "", question), confirm));
-      confirm.focus();
+      deleting.replaceWith(h("div", "fields", h("p", "", question), confirm, cancel));
+      cancel.focus();
     };
     const deleting = drawChoice("Delete all data…", "Removes it from the disk.", ask);
     const hiding = "Hides what has arrived so far. You can bring it back.";

@@ -9,6 +9,7 @@ import { drawError, drawNotes, drawSelect, drawWaiting } from "../kit/parts.js";
 
 /** @import { Server } from "../data/server.js" */
 
+const TOO_MANY = 409;
 const picker = h("input", { type: "file", multiple: true, hidden: true });
 let isAdding = false; // whether the picker's files join the data that is shown
 
@@ -19,14 +20,19 @@ export function pickFiles(toAdd) {
 }
 
 /**
- * Several files are opened together. Without any, the sample is.
+ * Several files are opened together. Without any, the sample is. The oldest makes room.
  * @param {Server} server
  * @param {File[]} files
  */
 export async function openFiles(server, [first, ...others]) {
   showMessage(drawWaiting(`Reading ${first?.name ?? "the sample"}`), true);
   try {
-    const { id } = await server.openFile(first);
+    const { id } = await server.openFile(first).catch(async (error) => {
+      if (error.cause !== TOO_MANY) throw error;
+      const { files } = await server.listFiles();
+      await server.closeFile(files.filter((file) => file.id !== server.fileId)[0].id);
+      return server.openFile(first);
+    });
     const home = `${server.home}files/${id}/`;
     for (const file of others)
       await server.importFile(file, home).catch(async (error) => {
@@ -54,7 +60,10 @@ async function addFiles(server, files) {
       ),
     );
   }
-  showMessage(results, true);
+  showMessage(
+    results,
+    results.some((one) => one.matches(":has(p), p")),
+  );
   navigate(addressOf("findings"));
 }
 
@@ -88,6 +97,10 @@ export function createFiles(server) {
       if (type === "drop" && event.dataTransfer.files.length)
         openFiles(server, [...event.dataTransfer.files]);
     });
+  }
+  if (location.search === "?closed") {
+    history.replaceState(null, "", server.home);
+    showMessage("That link leads into a file that was closed. Open the file again.", true);
   }
   const element = h("div", "files", picker);
   const show = (/** @type {Doc.OpenFiles} */ { files }) => {

@@ -1,6 +1,7 @@
 // The bar above all views: which data, the search, the period, and what can be done with the data.
 
 import { Server } from "../data/server.js";
+import { navigate } from "../kit/address.js";
 import { fill, h, svg } from "../kit/dom.js";
 import { createClearing } from "./clearing.js";
 import { createFiles } from "./files.js";
@@ -39,7 +40,9 @@ export function createHeader(source, feed, answers) {
   if (server) {
     feed.listen(() => {
       const text = feed.error instanceof Error && `${feed.error.message} This page is out of date.`;
-      fill(offline, text && h("p", "strip warning", text));
+      const isBack = !text && offline.hasChildNodes(); // perhaps as a new run, with other data
+      fill(offline, text && h("p", "strip warning offline", text));
+      if (isBack) navigate(location.hash);
     });
   }
   return {

@@ -41,7 +41,8 @@ export function createSettings(server) {
     return [
       server && [
         drawChoice("Open a file…", "Shows it alone, until you close it.", pick(false)),
-        drawChoice("Add a file to this data…", "Stores it with the rest.", pick(true)),
+        !server.fileId &&
+          drawChoice("Add a file to this data…", "Stores it with the rest.", pick(true)),
       ],
       h(
         "div",

@@ -111,13 +111,13 @@ function drawSpan(state, span, logs) {
           `${formatCount(spans.n_dropped[row])} of its attributes, events and links`,
       ],
     ]),
-    attributes && [h("h3", "", "Attributes"), attributes],
-    drawItems("event", listOwned(events, span), drawEvent),
-    drawItems("link", listOwned(links, span), drawLink),
     drawLogs(
       trace,
       logs.filter((i) => trace.data.logs.span_id[i] === spans.id[row]),
     ),
+    attributes && [h("h3", "", "Attributes"), attributes],
+    drawItems("event", listOwned(events, span), drawEvent),
+    drawItems("link", listOwned(links, span), drawLink),
     drawDisclosure("Resource", drawOwned(trace, resources, scopes.resource[scope])),
   ];
 }

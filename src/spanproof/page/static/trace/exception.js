@@ -1,6 +1,6 @@
 // The exception of a trace, above its waterfall: that of the chosen span, or else where it began.
 
-import { fill, h } from "../kit/dom.js";
+import { classes, fill, h } from "../kit/dom.js";
 import { plural } from "../kit/format.js";
 import { drawDisclosure, drawName } from "../kit/parts.js";
 import { drawSource } from "../kit/source.js";
@@ -10,6 +10,7 @@ import { listAttributes, listLogs, listOwned } from "./contents.js";
 /** @typedef {{ span: Span, title: string, stack: string }} Thrown */
 
 const SPANS_MAX = 2000; // failed ones, among which the first exception is looked for
+const FEW_ROWS = 12; // a longer waterfall needs the room
 const STACK = "exception.stacktrace";
 
 /**
@@ -51,7 +52,7 @@ export function createException(state) {
   let first;
   for (const span of candidates) first ??= findException(trace, span, logs);
   const element = h("section", {
-    class: "card pad exception",
+    class: classes("card pad exception", state.rows.length > FEW_ROWS && "brief"),
     "aria-label": "Exception",
     tabindex: 0,
   });

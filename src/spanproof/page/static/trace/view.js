@@ -7,8 +7,8 @@ import { formatMoment, plural, roundDurations } from "../kit/format.js";
 import { drawIcon } from "../kit/icons.js";
 import { groupBy } from "../kit/lists.js";
 import { createMenu, drawChoice } from "../kit/menu.js";
-import { showMessage } from "../kit/messages.js";
-import { drawCode, drawError, drawName, drawNotes } from "../kit/parts.js";
+import { drawError, drawName, drawNotes } from "../kit/parts.js";
+import { drawCopyLink } from "../kit/sharing.js";
 import { listLogs } from "./contents.js";
 import { createDetails } from "./details.js";
 import { createException } from "./exception.js";
@@ -73,14 +73,6 @@ export async function showTrace({ source, feed, parameters, root, signal }) {
     drawIcon("logs"),
     plural(nLogs, "log"),
   );
-  const share = () => {
-    updateAddress(state.toParameters());
-    const offer = () => showMessage(drawCode(location.href), true);
-    (navigator.clipboard?.writeText(location.href) ?? Promise.reject()).then(
-      () => showMessage("The link was copied."),
-      offer,
-    );
-  };
   const more = createMenu({ "aria-label": "More about this trace" }, drawIcon("more"), (close) => {
     /** @type {(view: string, values: import("../kit/address.js").Values) => () => void} */
     const open = (view, values) => () =>
@@ -105,7 +97,7 @@ export async function showTrace({ source, feed, parameters, root, signal }) {
       h("h1", "", drawName(service, title)),
       h("span", "grow flags", findings),
       nLogs > 0 && logs,
-      h("button", { click: share }, "Copy link"),
+      drawCopyLink(() => updateAddress(state.toParameters())),
       more.element,
     ),
     summary,

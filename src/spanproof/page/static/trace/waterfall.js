@@ -194,7 +194,12 @@ function drawRow(state, index, width) {
   const total = spans.reduce((sum, one) => sum + (one.duration ?? 0), 0);
   const amount =
     repeats && span.duration !== null ? state.trace.format(total) : state.trace.formatSpan(span);
-  const time = h("span", { class: "amount", title: repeats ? "In all" : amount }, amount);
+  const time = h(
+    "span",
+    { class: "amount", title: repeats ? "Their sum" : amount },
+    repeats && "Σ ",
+    amount,
+  );
   return h("div", properties, label, h("div", "track", drawBars(state, row, width)), time);
 }
 

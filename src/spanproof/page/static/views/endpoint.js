@@ -58,17 +58,17 @@ const CALLS = [
       h(row.is_query ? "code" : "span", { class: "name", title: row.operation }, row.operation),
   },
   {
-    name: "Mean",
+    name: "Calls",
     width: 3,
     key: (row) => row.calls_per_request,
-    draw: (row) => `${formatNumber(row.calls_per_request)} ×`,
+    draw: (row) => formatNumber(Number(row.calls_per_request.toFixed(2))),
   },
   {
     name: "Most",
     width: 3,
     isOptional: true,
     key: (row) => row.most_in_a_request,
-    draw: (row) => `${formatCount(row.most_in_a_request)} ×`,
+    draw: (row) => formatCount(row.most_in_a_request),
   },
   {
     name: "Time",
@@ -121,7 +121,11 @@ export async function showEndpoint(context) {
   ];
   const [timeSection, callsSection] = [
     drawSection("Where its time goes", "own time on the critical path", time.element),
-    drawSection("Its queries and calls", "in one request", calls.element),
+    drawSection(
+      "Its queries and calls",
+      "the mean of a request, and the most calls in one",
+      calls.element,
+    ),
   ];
   fill(
     root,
@@ -206,7 +210,7 @@ function listSeries(steps) {
     const values = Array(nBars).fill(0);
     for (const [i, n] of read(field).entries())
       values[Math.floor(i / Math.ceil(steps.length / nBars))] += n;
-    const name = `in each ${formatDuration((1000 * (period[1] - period[0])) / nBars)}`;
+    const name = `requests per ${formatDuration((1000 * (period[1] - period[0])) / nBars)}`;
     return { period, lines: [{ name, colour, values }], format: formatWhole, hasBars: true };
   };
   const lines = [

@@ -1,7 +1,7 @@
 // Log records, the newest first; those of one request in their order.
 
 import { poll, Server } from "../data/server.js";
-import { addressOf } from "../kit/address.js";
+import { addressOf, changeAddress } from "../kit/address.js";
 import { drawAttributes } from "../kit/attributes.js";
 import { fill, h } from "../kit/dom.js";
 import { drawCondition, drawFilter, drawNoMatch, isNarrowed } from "../kit/filters.js";
@@ -79,7 +79,7 @@ export async function showLogs(context) {
       if (list.children[i] !== row) list.insertBefore(row, list.children[i] ?? null);
     });
     card.hidden = !shown.size;
-    fill(nothing, !shown.size && cursor === null && drawNothing());
+    fill(nothing, !shown.size && cursor === null && drawNothing(parameters));
     fill(
       summary,
       shown.size > 0 && `${cursor === null ? "" : "the newest "}${plural(shown.size, "record")}`,
@@ -134,13 +134,28 @@ export async function showLogs(context) {
   if (live) poll(readNewer, signal);
 }
 
-function drawNothing() {
-  if (isNarrowed(...FILTERS)) return drawNoMatch("log record");
-  const how = "Records appear here when a service exports its logs by OTLP, as with ";
-  const rest = ". The probe of spanproof dev records requests and exceptions, but no logs.";
+/** @param {URLSearchParams} parameters */
+function drawNothing(parameters) {
+  const variable = h("code", "", "OTEL_LOGS_EXPORTER=otlp");
+  const how = h(
+    "p",
+    "soft",
+    "Records appear here when a service exports its logs by OTLP, as with ",
+    variable,
+    ". Under spanproof dev, those of Python’s logging module appear by themselves.",
+  );
+  const service = parameters.get("service");
+  if (isNarrowed("level", "trace")) return drawNoMatch("log record");
+  if (!service) return drawEmpty("No log records yet", how);
+  const others = h(
+    "a",
+    { class: "button", href: changeAddress({ service: null }) },
+    "Show the logs of all services",
+  );
   return drawEmpty(
-    "No log records yet",
-    h("p", "soft", how, h("code", "", "OTEL_LOGS_EXPORTER=otlp"), rest),
+    `${service} has sent no log records${parameters.get("until") ? " until then" : ""}`,
+    how,
+    others,
   );
 }
 

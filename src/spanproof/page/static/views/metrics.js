@@ -111,7 +111,9 @@ export async function showMetrics(context) {
     fill(
       nothing,
       !metrics.length &&
-        (isNarrowed("service") ? drawNoMatch("metric") : drawEmpty("No metrics yet", how)),
+        (isNarrowed()
+          ? drawNoMatch("metric")
+          : drawEmpty(service ? `${service} has sent no metrics` : "No metrics yet", how)),
     );
     const metric =
       metrics.find((one) => one.name === chosen) ??

@@ -1,5 +1,6 @@
 // Requests: those that a search finds in the whole store, step by step, and those that arrive.
 
+import { parseQuery, writeKey } from "../data/language.js";
 import { poll, Server } from "../data/server.js";
 import { isToFix } from "../findings/standing.js";
 import { changeAddress, navigate, parseInterval, updateAddress } from "../kit/address.js";
@@ -119,6 +120,7 @@ export async function showRequests(context) {
         results.add(await source.search(query, own));
         update();
       }
+      if (!results.hits.size) fill(hint, await findUnknownKeys(context));
     } catch (error) {
       if (own.aborted) return;
       fill(failure, drawError(error));
@@ -126,6 +128,7 @@ export async function showRequests(context) {
     }
   }
 
+  const hint = h("p", "soft");
   const waiting = h(
     "p",
     "soft",
@@ -133,7 +136,7 @@ export async function showRequests(context) {
   );
   fill(
     nothing,
-    isNarrowed(...FILTERS) ? drawNoMatch("request") : drawEmpty("No requests yet", waiting),
+    isNarrowed(...FILTERS) ? drawNoMatch("request", hint) : drawEmpty("No requests yet", waiting),
   );
   if (source instanceof Server) followRequests(context, source, live, update, list.renew);
   run();
@@ -141,6 +144,18 @@ export async function showRequests(context) {
   list.element.addEventListener("click", () => {
     Object.assign(last, { address: location.hash, scrollTop: list.element.scrollTop });
   });
+}
+
+/** A misspelt key is the likeliest reason why nothing matches. @param {Context} context */
+async function findUnknownKeys({ source, parameters, signal }) {
+  const sentences = [];
+  for (const { keys } of parseQuery(parameters.get("q") ?? "", "traces")) {
+    const offers = keys.map((key) => source.suggest(writeKey(key, "traces"), "traces", signal));
+    const known = (await Promise.all(offers)).flatMap((answer) => answer.suggestions);
+    if (keys.length && !known.length)
+      sentences.push(`No recent span has the attribute ${keys[0]}. `);
+  }
+  return sentences;
 }
 
 /** @type {typeof updateAddress} */

@@ -34,8 +34,8 @@ from spanproof.table import views
 from spanproof.table.metrics import POINTS, Metrics
 from spanproof.vocabulary.attributes import SERVICE_NAME
 
-LIST_SECONDS: Final = 0.25
-CHART_SECONDS: Final = 0.5
+LIST_SECONDS: Final = 0.1
+CHART_SECONDS: Final = 0.3
 POINTS_MAX: Final = 100_000
 STEPS_MAX: Final = 120
 KEYS_MAX: Final = 10
