@@ -156,7 +156,7 @@ def test_the_finding_names_the_frame_of_its_example_and_keeps_its_fingerprint():
 
 def test_a_stack_trace_without_a_readable_frame_is_mentioned():
     (detail,) = failure("cart.rb:23:in `total'").details
-    assert detail.startswith("The span has a stack trace. To see it, open the span")
+    assert detail == "The span has a stack trace."
     assert failure(7).details == ()
 
 

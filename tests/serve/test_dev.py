@@ -10,7 +10,7 @@ import signal
 import socket
 import subprocess
 import sys
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from http.client import HTTPConnection
 from pathlib import Path
 
@@ -243,3 +243,54 @@ def test_the_rules_use_what_the_probe_records(capfd):
     assert {
         one["code"]: one["location"]["line"] for one in findings if one["code"] in marked
     } == marked
+
+
+def test_the_page_keeps_its_port_unless_that_is_taken():
+    def visit(*options):
+        with running(*options, "--", "python", "-c", "import signal; signal.pause()") as process:
+            port = int(re.search(r"127.0.0.1:(\d+)/", read_until(process, "at http"))[1])
+            with closing(HTTPConnection("127.0.0.1", port, timeout=PATIENCE_S)) as tab:
+                tab.request("GET", "/api/findings")
+                tab.getresponse().read()
+                process.terminate()  # the server closes first, so its side of the port lingers
+                process.communicate()
+            return port
+
+    port = visit()
+    assert port in range(23000, 24000)
+    assert visit() == port
+    assert visit("--http", "127.0.0.1:0") != port
+    with socket.create_server(("127.0.0.1", port)):
+        assert visit() != port
+
+
+LOGGING = """
+import logging, flask
+from opentelemetry.exporter.otlp.proto.http._log_exporter import OTLPLogExporter
+from opentelemetry.instrumentation.logging.handler import LoggingHandler
+from opentelemetry.sdk._logs import LoggerProvider, export
+provider = LoggerProvider()
+provider.add_log_record_processor(export.SimpleLogRecordProcessor(OTLPLogExporter()))
+handlers = LoggingHandler(logger_provider=provider), logging.StreamHandler()
+logging.basicConfig(handlers=handlers, format="%(message)s")
+app = flask.Flask("shop")
+app.get("/")(lambda: logging.warning("inside") or {}["b"])
+logging.warning("outside")
+app.test_client().get("/")
+"""
+
+
+def test_a_record_is_stored_once_and_an_error_has_its_type(capfd):
+    Path("shop.py").write_text(LOGGING)
+    assert cli.main(["dev", "--data", "data", "--json", "--", "python", "shop.py"]) == 0
+    [finding] = json.loads(capfd.readouterr().out)["findings"]
+    assert finding["message"].endswith(": KeyError: 'b'")
+    assert cli.main(["convert", "data", "-", "--format", "otlp-jsonl"]) == 0
+    records = [
+        (record["body"]["stringValue"], bool(record.get("traceId")))
+        for line in capfd.readouterr().out.splitlines()
+        for resource in json.loads(line).get("resourceLogs", ())
+        for scope in resource["scopeLogs"]
+        for record in scope["logRecords"]
+    ]
+    assert sorted(records) == [("Exception on / [GET]", True), ("inside", True), ("outside", False)]

@@ -15,8 +15,8 @@ class Followed:
         self.file, self.stored, self.warnings = folder / "1-a.jsonl", [], []
         self.spool = Spool(folder, self._store, self.warnings.append)
 
-    def _store(self, body):
-        self.stored += json.loads(body)["resourceSpans"]
+    def _store(self, signal, body):
+        self.stored += json.loads(body)["resourceLogs" if signal == "logs" else "resourceSpans"]
 
     def write(self, *lines):
         with self.file.open("a") as file:

@@ -46,7 +46,21 @@ class Spool:
         return [json.loads(line) for file in files for line in file.read_bytes().splitlines()]
 
     def read_notices(self):
-        return [line for line in self.read_lines() if "resourceSpans" not in line]
+        return [
+            line for line in self.read_lines() if not {"resourceSpans", "resourceLogs"} & {*line}
+        ]
+
+    def read_logs(self):
+        """With their attributes, `logger` and `text` as further keys."""
+        return [
+            record
+            | flatten(record["attributes"])
+            | {"logger": scope["scope"]["name"], "text": record["body"]["stringValue"]}
+            for line in self.read_lines()
+            for resource in line.get("resourceLogs", ())
+            for scope in resource["scopeLogs"]
+            for record in scope["logRecords"]
+        ]
 
     def read_spans(self, kind=None):
         """In the order of their starts, with their attributes as further keys."""
@@ -103,7 +117,7 @@ class PythonSpool(Spool):
         ids = [(span["traceId"], span["spanId"]) for span in spans]
         assert len(set(ids)) == len(ids)
         assert {(s["traceId"], s["parentSpanId"]) for s in spans if s["parentSpanId"]} <= set(ids)
-        assert "secret" not in json.dumps(spans)
+        assert "secret" not in json.dumps([spans, self.read_logs()])
         return spans
 
 

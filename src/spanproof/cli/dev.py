@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import argparse
+import os
 import sys
+import zlib
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import replace
@@ -23,6 +25,7 @@ if TYPE_CHECKING:
 
 _SIGNALLED: Final = 128  # and above: the status of a command that a signal has ended
 _QUIET_S: Final = 0.5  # a probe writes all spans of a request at once
+_PAGE_PORTS: Final = range(23000, 24000)  # no usual server's, and below the ephemeral ones
 
 _EPILOG: Final = """\
 Python needs nothing in the application's environment. For Node, `dev` asks before it installs \
@@ -89,7 +92,7 @@ def _receive(
     with ExitStack() as stack:
         stack.callback(printer.close)
         server = stack.enter_context(Server(chosen, announce, warn, announce_change))
-        spool = stack.enter_context(Spool(temporary / "spool", server.receive_spans, warn))
+        spool = stack.enter_context(Spool(temporary / "spool", server.receive, warn))
         pointed, port = stack.enter_context(command_runs.open_endpoint(server))
         ports = port, server.http.port, server.grpc.port
         probed = environment.add_probe(pointed, args.command, temporary / "spool", ports)
@@ -107,7 +110,13 @@ def _receive(
 def _read_options(args: argparse.Namespace, directory: Path) -> ServerOptions:
     judging = serve_options.read_judge_options(args)
     judging = replace(judging, plan=judging.plan.report_fast_loops(), quiet=_QUIET_S)
-    return replace(serve_options.read_server_options(args, directory), judging=judging)
+    options = serve_options.read_server_options(args, directory)
+    return replace(options, judging=judging, preferred_port=0 if args.http else _choose_port())
+
+
+def _choose_port() -> int:
+    """The same for each run in this folder, so that an open page outlives a restart."""
+    return _PAGE_PORTS[zlib.crc32(os.fsencode(Path.cwd())) % len(_PAGE_PORTS)]
 
 
 def _provide_packages(args: argparse.Namespace) -> Path | None:

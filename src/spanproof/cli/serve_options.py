@@ -57,7 +57,7 @@ def add_server_options(parser: argparse.ArgumentParser, *, is_temporary: bool = 
 
 
 def _add_network(add: _Add, *, is_temporary: bool) -> None:
-    http, grpc = ("a free port",) * 2 if is_temporary else (4318, 4317)
+    http, grpc = ("this folder's own port", "a free port") if is_temporary else (4318, 4317)
     add(
         "--http",
         metavar="HOST:PORT",

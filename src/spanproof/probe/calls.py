@@ -12,6 +12,7 @@ from typing import Any, Final
 from .files import TOOL, USER
 from .guard import Call, Steps
 from .jobs import find_job
+from .masks import mask_query
 from .places import find_caller
 from .spans import CLIENT, PRODUCER, Links, Span, adopt, find_parent
 from .statements import hash_values, read_statement
@@ -21,10 +22,6 @@ FIX: Final = "spanproof.orm.fix"
 VALUES: Final = "spanproof.query.values_hash"
 
 _URL: Final = re.compile(r"(\w+://)(?:[^/?#]*@)?(\[[^]]*]|[^/?#:]*)(?::(\d{1,5})\b)?([^#]*)")
-_CREDENTIAL: Final = (
-    r"(?i)([?&](?:sig|[\w-]{0,40}(?:signature|credential|token|secret|password|api[_-]?key"
-    r"|access[_-]?key(?:id)?))=)[^&#]*"
-)
 _THIS_MACHINE: Final = re.compile(r"127(\.\d+){3}|0\.0\.0\.0|\[?::1]?|(.*\.)?localhost")
 
 
@@ -107,7 +104,7 @@ def start_http_call(method: str, url: str) -> Span:
 
 def describe_url(url: str) -> dict[str, Any]:
     """A user and a password are left out, and so are the credentials of a query."""
-    url = re.sub(_CREDENTIAL, r"\1REDACTED", url)
+    url = mask_query(url)
     if not (parts := _URL.match(url)):
         return {"url.full": url}
     scheme, host, port, rest = parts.groups()
@@ -132,4 +129,4 @@ def note_response(span: Span, status: int) -> None:
     """For a client every status from 400 is an error, and for a server from 500."""
     span.attributes["http.response.status_code"] = status
     if status >= (400 if span.kind == CLIENT else 500) and span.error is None:
-        span.attributes["error.type"], span.error = str(status), ""
+        span.attributes["error.type"], span.error = str(status), span.logged_error

@@ -45,9 +45,13 @@ HOOKS = {  # a module: the file in hooks/ and its function
     "starlette.websockets": "starlette.separate_messages",
 }
 SDK_HOOKS = {  # the pytest plugin has its own way to the program's spans
+    "opentelemetry.exporter.otlp.proto.grpc._log_exporter": "opentelemetry.skip_copied_records",
     "opentelemetry.exporter.otlp.proto.grpc.trace_exporter": "opentelemetry.silence_exporter",
+    "opentelemetry.exporter.otlp.proto.http._log_exporter": "opentelemetry.skip_copied_records",
     "opentelemetry.exporter.otlp.proto.http.trace_exporter": "opentelemetry.silence_exporter",
     "opentelemetry.instrumentation.auto_instrumentation": "opentelemetry.stay_first",
+    "opentelemetry.instrumentation.logging.handler": "opentelemetry.copy_records",
+    "opentelemetry.sdk._logs": "opentelemetry.copy_records",
     "opentelemetry.sdk.trace": "opentelemetry.copy_spans",
 }
 _CONTEXT_HOOKS = {  # these wait for the first other hook, since nearly every program imports one
@@ -58,6 +62,7 @@ _CONTEXT_HOOKS = {  # these wait for the first other hook, since nearly every pr
     "gevent": "threads.follow_greenlets",
     "threading": "threads.follow_threads",
 }
+_LOG_HOOKS = {"logging": "logging.copy_records"}  # these wait too, and only `dev` has them
 UNHOOKED = {  # a module: its `db.system.name`, or "sql"
     "aiomysql": "sql",
     "aiopg": "sql",
@@ -109,6 +114,8 @@ def _watch(hooks: Mapping[str, str]) -> None:
         except Exception as error:  # noqa: BLE001 - the program runs in any case
             spool.report_failure(name, error)
         _watch(_CONTEXT_HOOKS)
+        if spool.folder:
+            _watch(_LOG_HOOKS)
 
     if id(hooks) not in _started:
         _started.add(id(hooks))

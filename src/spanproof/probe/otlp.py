@@ -1,4 +1,4 @@
-"""Writes spans as OTLP/JSON. Source: opentelemetry-proto, "JSON Protobuf Encoding"."""
+"""Writes spans and logs as OTLP/JSON. Source: opentelemetry-proto, "JSON Protobuf Encoding"."""
 
 from __future__ import annotations
 
@@ -9,12 +9,14 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from . import spool
+from .masks import mask_message
 from .spool import quote
-from .system import Held
+from .system import Held, read_clock
 
 if TYPE_CHECKING:
     from .spans import Span
 
+SCOPE: Final = "spanproof.probe"
 _LINE_SPANS: Final = 200
 _TEXT_MAX: Final = 16_384
 _FRAMES_MAX: Final = 40
@@ -54,11 +56,27 @@ def write_with_open_root(span: Span, root: Span) -> None:
         spool.append(f"{{{_encode_request([span])}}}\n{{{provisional}}}\n")
 
 
+def write_log(
+    span: Span, scope: str, severity: tuple[int, str], text: str, attributes: Mapping[str, Any]
+) -> None:
+    """The time is that of the spans' clock, since the program's may be frozen by a test."""
+    spool.append(
+        f'{{"resourceLogs":[{{{_encode_resource()},"scopeLogs":[{{"scope":{{"name":{quote(scope)}}},'
+        f'"logRecords":[{{"timeUnixNano":"{read_clock()}","severityNumber":{severity[0]},'
+        f'"severityText":"{severity[1]}","body":{_encode_value(text)},"traceId":"{span.trace_id}",'
+        f'"spanId":"{span.span_id}","attributes":[{_encode_attributes(attributes)}]}}]}}]}}]}}\n'
+    )
+
+
+def _encode_resource() -> str:
+    attributes = _encode_attributes({**Service.attributes, "process.pid": Held.getpid()})
+    return f'"resource":{{"attributes":[{attributes}]}}'
+
+
 def _encode_request(spans: Iterable[Span]) -> str:
-    resource = _encode_attributes({**Service.attributes, "process.pid": Held.getpid()})
     return (
-        f'"resourceSpans":[{{"resource":{{"attributes":[{resource}]}},"scopeSpans":[{{"scope":'
-        f'{{"name":"spanproof.probe"}},"spans":[{",".join(map(_encode_span, spans))}]}}]}}]'
+        f'"resourceSpans":[{{{_encode_resource()},"scopeSpans":[{{"scope":'
+        f'{{"name":"{SCOPE}"}},"spans":[{",".join(map(_encode_span, spans))}]}}]}}]'
     )
 
 
@@ -96,7 +114,7 @@ def merge_foreign(span: Span) -> None:
     if span.is_hooked and "db.query.text" in span.attributes:
         span.attributes.pop("db.statement", None)  # it may have values
     if other.status.status_code.name == "ERROR":
-        span.error = other.status.description or ""
+        span.error = span.error or other.status.description or ""
     known = {name for name, _time, _attributes in span.events}
     for event in tuple(other.events):
         if event.name not in known:
@@ -137,10 +155,15 @@ def name_type(error: BaseException) -> str:
     return f"{kind.__module__}.{kind.__qualname__}".removeprefix("builtins.")
 
 
+def summarise_error(error: BaseException, described: Mapping[str, Any]) -> str:
+    """Return the message of a failed span's status, as OpenTelemetry's SDK words it."""
+    return ": ".join(filter(None, (type(error).__name__, described["exception.message"])))
+
+
 def describe_error(error: BaseException) -> dict[str, Any]:
     """Return the attributes of an exception's event. Its stack has no source text."""
     try:
-        message = str(error).partition("\n[SQL:")[0][:1000]  # SQLAlchemy adds the values
+        message = mask_message(str(error))[:1000]
     except Exception:  # noqa: BLE001 - the program's own `__str__`
         message = ""
     lines, entry = [], error.__traceback__

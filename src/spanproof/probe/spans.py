@@ -45,7 +45,8 @@ class Span:
 
     __slots__ = (
         "attributes", "before", "end", "error", "events", "foreign", "is_finished", "is_hooked",
-        "kind", "name", "parent", "parent_id", "span_id", "start", "trace_id", "work",
+        "kind", "logged_error", "name", "parent", "parent_id", "span_id", "start", "trace_id",
+        "work",
     )  # fmt: skip
 
     def __init__(
@@ -65,6 +66,7 @@ class Span:
         self.work: Work | None = parent.work if parent else None
         self.events: tuple[tuple[str, int, dict[str, Any]], ...] = ()
         self.error: str | None = None  # the message of the status
+        self.logged_error = ""  # that message, if the span fails without an exception
         self.is_hooked, self.is_finished = foreign is None, False
         self.start, self.end = read_clock(), 0
 
@@ -102,8 +104,10 @@ class Span:
                 break
             error = inner[0]
         if isinstance(error, Exception) and all(event[0] != "exception" for event in self.events):
-            self.attributes["error.type"], self.error = otlp.name_type(error), ""
-            self.events += (("exception", self.end or read_clock(), otlp.describe_error(error)),)
+            described = otlp.describe_error(error)
+            self.attributes["error.type"] = described["exception.type"]
+            self.error = otlp.summarise_error(error, described)
+            self.events += (("exception", self.end or read_clock(), described),)
 
     @property
     def traceparent(self) -> str:
@@ -123,6 +127,7 @@ class Work:
         self.samples: Counter[Place] = Counter()
         self.open_calls: set[Span] = set()
         self.is_answered = False
+        self.n_records = 0  # that it has logged
         self._idle_since = root.start
         self._finished: list[Span] = []
 

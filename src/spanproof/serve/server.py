@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import ExitStack
-from dataclasses import dataclass
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass, replace
 from ipaddress import ip_address
 from typing import Self
 
+from spanproof.errors import UsageError
 from spanproof.serve.access import Access, Address, join_host_port
 from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.grpc import GrpcDoor
@@ -23,12 +24,16 @@ from spanproof.serve.workspace import Workspace, WorkspaceOptions
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ServerOptions(WorkspaceOptions):
-    """Those of the server's own workspace, and of the doors."""
+    """Those of the server's own workspace, and of the doors.
+
+    `preferred_port` is tried before that of `http`, unless it is 0.
+    """
 
     http: Address
     grpc: Address
     access: Access
     mode: Mode = "serve"
+    preferred_port: int = 0
 
 
 class Server:
@@ -58,7 +63,7 @@ class Server:
             own = stack.enter_context(self._own)
             files = stack.enter_context(FileRoutes(options, self._workers))
             self.site = Site(own.list_routes(files.list_routes()), files.find_site)
-            self.http = HttpDoor(options.http, own.receiver, self.site, options.access)
+            self.http = self._open_http()
             stack.callback(self.http.stop)
             stack.callback(self._workers.close)  # before the door waits for its requests
             self.grpc = GrpcDoor(options.grpc, own.receiver, options.access)
@@ -74,10 +79,18 @@ class Server:
     def __exit__(self, *_error: object) -> None:
         self._stack.close()
 
-    def receive_spans(self, body: bytes) -> None:
+    def receive(self, signal: str, body: bytes) -> None:
         """Store OTLP/JSON as if it had been sent, and wait for that. A refusal is counted."""
         with self._own.receiver.reserve() as reservation:
-            self._own.receiver.receive("traces", body, reservation, JSON).result()
+            self._own.receiver.receive(signal, body, reservation, JSON).result()
+
+    def _open_http(self) -> HttpDoor:
+        options, receiver = self.options, self._own.receiver
+        if options.preferred_port:
+            with suppress(UsageError):
+                preferred = replace(options.http, port=options.preferred_port)
+                return HttpDoor(preferred, receiver, self.site, options.access)
+        return HttpDoor(options.http, receiver, self.site, options.access)
 
     def _locate(self, address: Address, port: int) -> str:
         """The URL by which a client on this machine reaches a door."""

@@ -1,4 +1,4 @@
-"""Copies the spans of the program's own SDK into our traces.
+"""Copies the spans and log records of the program's own SDK into our traces.
 
 No provider is set, and none of our spans enters theirs. Where both see one operation there is one
 span, with the attributes of both. Source: opentelemetry-python 1.27 to 1.46.
@@ -15,6 +15,7 @@ from typing import Any, Final
 from ..files import TOOL
 from ..guard import Call, Steps, around, guarded
 from ..jobs import find_job
+from ..logs import write_record, written_times
 from ..otlp import Service
 from ..places import find_caller
 from ..spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SERVER, Links, Span, Work
@@ -108,13 +109,45 @@ def silence_exporter(module: Any) -> None:
     @around(module.OTLPSpanExporter, "__init__")
     def silence(call: Call) -> Steps:
         yield
-        names = ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT")
-        given = (call.get(1, "endpoint"), *map(os.environ.get, names))
-        endpoint = str(next(filter(None, given), ""))
-        port = re.match(r"(?:\w+://)?(?:127\.0\.0\.1|localhost|\[::1]):(\d+)", endpoint)
-        if port and port[1] in _PORTS:
+        if _points_at_dev(call, "TRACES"):
             success = sys.modules["opentelemetry.sdk.trace.export"].SpanExportResult.SUCCESS
             call.get(0).export = lambda *_spans, **_options: success
+
+
+def copy_records(module: Any) -> None:
+    """The SDK's handler of `logging` formats a record by itself."""
+
+    def translate(call: Call) -> Steps:
+        yield
+        if call.error is None:
+            write_record(call.get(1, "record"), call.result.body)
+
+    if hasattr(getattr(module, "LoggingHandler", None), "_translate"):
+        around(module.LoggingHandler, "_translate")(translate)
+
+
+def skip_copied_records(module: Any) -> None:
+    """An exporter sends `dev` only the other records. Ours have the ids of our traces."""
+
+    def export(call: Call) -> Steps:
+        batch = call.get(0, "batch")
+        call.put(0, "batch", [r for r in batch if r.log_record.timestamp not in written_times])
+        yield
+
+    @around(module.OTLPLogExporter, "__init__")
+    def skip(call: Call) -> Steps:
+        yield
+        if _points_at_dev(call, "LOGS"):
+            around(call.get(0), "export")(export)
+
+
+def _points_at_dev(call: Call, signal: str) -> bool:
+    """Of the call that makes an exporter."""
+    names = (f"OTEL_EXPORTER_OTLP_{signal}_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT")
+    given = (call.get(1, "endpoint"), *map(os.environ.get, names))
+    endpoint = str(next(filter(None, given), ""))
+    port = re.match(r"(?:\w+://)?(?:127\.0\.0\.1|localhost|\[::1]):(\d+)", endpoint)
+    return bool(port and port[1] in _PORTS)
 
 
 def stay_first(module: Any) -> None:

@@ -1,8 +1,9 @@
-"""Follows the folder to which the probes append, and passes their spans to the server.
+"""Follows the folder to which the probes append, and passes their spans and logs to the server.
 
 Each process appends whole lines to a file `*.jsonl`, which it opens anew each time. A line is
 
     {"resourceSpans": […]}                  spans, as OTLP/JSON
+    {"resourceLogs": […]}                   log records, likewise
     {"open": ID, "resourceSpans": […]}      a root that may grow; its last version counts
     {"started": LANGUAGE}                   a probe has started
     {"unseen": SENTENCE, "library": NAME}   something is not traced; the library is optional
@@ -28,10 +29,12 @@ _OPEN_S: Final = 10  # the probe begins a new trace after half of this
 _BATCH_BYTES: Final = 1 << 20
 _CLOSED_MAX: Final = 100_000
 _NOTICES_MAX: Final = 20
+_KEYS: Final = {"traces": "resourceSpans", "logs": "resourceLogs"}
 
 
 class _Line(msgspec.Struct, rename="camel"):
     resource_spans: list[msgspec.Raw] = []
+    resource_logs: list[msgspec.Raw] = []
     open: str = ""
     started: str = ""
     unseen: str = ""
@@ -49,11 +52,11 @@ class _Taken:
 class Spool:
     """Follows the folder within `with`, and reads the rest at its end.
 
-    `store` gets OTLP/JSON, and `warn` each new sentence about what is not traced.
+    `store` gets a signal and its OTLP/JSON, and `warn` each new sentence on what is not traced.
     """
 
     def __init__(
-        self, folder: Path, store: Callable[[bytes], object], warn: Callable[[str], None]
+        self, folder: Path, store: Callable[[str, bytes], object], warn: Callable[[str], None]
     ) -> None:
         self.languages: set[str] = set()  # of the probes that have started
         self._folder, self._store, self._warn = folder, store, warn
@@ -89,18 +92,21 @@ class Spool:
 
     def read(self, now: float) -> None:
         """Store what has been written. `now` is in seconds, and infinite at the end."""
-        batch: list[msgspec.Raw] = []
+        batches: dict[str, list[msgspec.Raw]] = {}
         size = 0
-        for part in self._list_parts(now):
-            if batch and size + len(part) > _BATCH_BYTES:
-                self._store(msgspec.json.encode({"resourceSpans": batch}))
-                batch, size = [], 0
-            batch.append(part)
+        for signal, part in self._list_parts(now):
+            if size + len(part) > _BATCH_BYTES:
+                self._store_batches(batches)
+                batches, size = {}, 0
+            batches.setdefault(signal, []).append(part)
             size += len(part)
-        if batch:
-            self._store(msgspec.json.encode({"resourceSpans": batch}))
+        self._store_batches(batches)
 
-    def _list_parts(self, now: float) -> Iterator[msgspec.Raw]:
+    def _store_batches(self, batches: dict[str, list[msgspec.Raw]]) -> None:
+        for signal, batch in batches.items():
+            self._store(signal, msgspec.json.encode({_KEYS[signal]: batch}))
+
+    def _list_parts(self, now: float) -> Iterator[tuple[str, msgspec.Raw]]:
         for line in self._list_lines(now):
             if line.started:
                 self.languages.add(line.started)
@@ -109,11 +115,12 @@ class Spool:
             elif line.unseen:
                 self._note_loss(line.unseen, line.library)
             elif not line.open:
-                yield from line.resource_spans
+                yield from (("traces", part) for part in line.resource_spans)
+                yield from (("logs", part) for part in line.resource_logs)
             elif line.open not in self._closed:
                 self._open[line.open] = now, line.resource_spans
         for root in [root for root, (since, _) in self._open.items() if now >= since + _OPEN_S]:
-            yield from self._open.pop(root)[1]
+            yield from (("traces", part) for part in self._open.pop(root)[1])
             self._closed[root] = None
             if len(self._closed) > _CLOSED_MAX:
                 del self._closed[next(iter(self._closed))]

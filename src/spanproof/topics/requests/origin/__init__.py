@@ -290,14 +290,13 @@ def _describe_stack_trace(text: str) -> tuple[str, str, dict[str, Any]]:
     """(a line of detail, the advice, more evidence)."""
     from spanproof.calls.stack_traces import find_application_frame
 
-    how = "open the span in an HTML report or on the server's page"
     frame = find_application_frame(text)
     if frame is None:
-        return f"The span has a stack trace. To see it, {how}.", "start with that stack trace", {}
+        return "The span has a stack trace.", "start with that stack trace", {}
     function = f" in {_tail(frame.function)}" if frame.function else ""
     return (
         f"Innermost application frame: {_tail(frame.file)}:{frame.line}{function}",
-        f"start at that line; to see the stack trace, {how}",
+        "start at that line; the span has the whole stack trace",
         {"frame": frame._asdict()},
     )
 

@@ -1,0 +1,24 @@
+"""Takes credentials out of URLs, and the values of queries out of messages."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+_PARAMETER: Final = (
+    r"(?i)([?&](?:sig|[\w-]{0,40}(?:signature|credential|token|secret|password|api[_-]?key"
+    r"|access[_-]?key(?:id)?))=)"
+)
+_PASSWORD: Final = r"(://[^\s/:?#]{0,200}:)[^\s/?#]+@"  # noqa: S105 - a pattern
+
+
+def mask_query(url: str) -> str:
+    return re.sub(_PARAMETER + "[^&#]*", r"\1REDACTED", url)
+
+
+def mask_message(text: str) -> str:
+    """Call it before a text is cut, since a part of a URL may not look like one."""
+    text = text.partition("\n[SQL:")[0]  # SQLAlchemy adds the values to its errors
+    if "=" in text:
+        text = re.sub(_PARAMETER + r"""[^&#\s"']*""", r"\1REDACTED", text)
+    return re.sub(_PASSWORD, r"\1REDACTED@", text) if "@" in text else text
