@@ -162,3 +162,20 @@ def test_a_server_shows_no_credential_but_stores_it(tmp_path):
         shown = b"".join(body for _status, body in answers) + "".join(server.lines).encode()
         assert hook.requests
         assert SECRET[:6].encode() not in shown + b"".join(one.body for one in hook.requests)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "login {'password': '%s', 'user': 'ann'}",
+        "<QueryDict: {'password': ['%s']}>",
+        "{ user: 'ann', password: '%s' }",
+        '{"password": "%s"}',
+        "{'api_key': 'abcd1234%s'}",
+        "Authorization: Token 9944b09199c62bcf%s",
+    ],
+)
+def test_a_credential_in_a_printed_map_is_hidden(text):
+    hidden = hide_credentials(text % "hunter2")
+    assert "hunter2" not in hidden
+    assert hidden == re.sub(r"\w*%s", "REDACTED", text)

@@ -61,6 +61,10 @@ _SHAPES: Final = (
     ),
 )
 _RANDOM: Final = r"(?=[a-zA-Z._-]*+\d)"  # what follows has a digit, which few words have
+_IN_MAP: Final = (  # as JSON, Python or Node prints one
+    r"""(?i)(?:(?<=['"])|(?<=[{{,] ))(?:{names})['"]?: ?\[?"""
+    r"""(?P<quote>['"])(?P<value>(?:(?!(?P=quote))[^\\]|\\.){{{least},}}+)(?P=quote)"""
+)
 _IN_MESSAGES: Final = (  # these are only hidden
     _Shape(
         ("bearer ", "basic "), rf"(?i)\b(?:Bearer|Basic) {_RANDOM}(?P<value>[\w.~+/-]{{16,}}+=*+)"
@@ -76,10 +80,11 @@ _IN_MESSAGES: Final = (  # these are only hidden
     ),
     _Shape(("@",), rf"://{_RANDOM}(?P<value>[\w-]{{20,}}+){_AT_HOST}"),  # a token as the user
     _Shape(("sig=",), rf"(?<![^?&])sig=(?P<value>{_CHARACTER}{{{_TOKEN_MIN},}}+)"),  # Azure's URLs
-    _Shape(  # in JSON
-        ("passw", "token", "key", "secret", "authorization", "cookie"),
-        rf'(?i)"(?:{_LOGIN_NAMES}|{_KEY_NAMES}|authorization|(?:set-)?cookie)": ?\[?'
-        rf'"(?P<value>(?:[^"\\]|\\.){{{_TOKEN_MIN},}}+)"',
+    _Shape(("authorization",), r"(?i)authorization: Token (?P<value>[\w.~+/-]{16,}+=*+)"),
+    _Shape(("passw", "pwd"), _IN_MAP.format(names=_LOGIN_NAMES, least=1)),
+    _Shape(
+        ("token", "key", "secret", "authorization", "cookie"),
+        _IN_MAP.format(names=f"{_KEY_NAMES}|authorization|(?:set-)?cookie", least=_TOKEN_MIN),
     ),
 )
 STEMS: Final = tuple(dict.fromkeys(stem.encode() for shape in _SHAPES for stem in shape.stems))
@@ -90,7 +95,7 @@ _NOT_SHOWN: Final = (
     r"|(?:%5B|\W)*+(?:masked|filtered|hidden|scrubbed|removed)\b.*"
     r"|none|null|true|false|\$\d++|[:@][a-z_]++|%s|%\(\w++\)?s?)['\"]?"  # also SQL's placeholders
 )
-_MAY_HAVE: Final = re.compile(r'[=@]|(?i:bearer|basic) |/bot|\{id\}:|":')
+_MAY_HAVE: Final = re.compile(r"""[=@]|(?i:bearer|basic|: token) |/bot|\{id\}:|: ?\[?['"]""")
 _HOSTS: Final = (*PEER, "http.host")  # some instrumentations leave a URL's user in them
 _DEPTH_MAX: Final = 64
 
