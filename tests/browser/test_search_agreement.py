@@ -54,13 +54,7 @@ PARAMETERS = {
     "min_duration=100": None, "min_duration=2s&max_duration=1s": None,
     "operation=GET": "123", "operation=GET&match=label": "", "operation=GET /items/{id}": "12",
     "operation=GET /items/7": "1", "operation=SELECT … FROM stock WHERE id = ?": "1",
-    "operation=job-{id}": "4", "attribute=error=true": "12",
-    "service=web&attribute=error=false": "134",
-    "attribute=span.kind=client&attribute=event=retry": "1", "attribute=otel.status_code": "14",
-    "attribute=otel.status_description": "1",
-    "attribute=ratio=1&attribute=sizes=[1,2]&attribute=key=ff": "4",
-    "attribute=otel.status_code=OK&attribute=w3c.tracestate=a=b": "4",
-    "attribute=otel.scope.name=jobs&attribute=tier=low": "4",
+    "operation=job-{id}": "4",
     f"start={T0 // 1000 + 5000}&end={T0 // 1000 + 10**6}": "23", "service=db&q=stock": "1",
 }  # fmt: skip
 SEARCHES = {

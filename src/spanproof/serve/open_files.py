@@ -134,11 +134,11 @@ class FileRoutes:
         with self._opening:
             if self._is_stopping:
                 return error_response(503, "the server is stopping")
-            if len(self._entries) >= FILES_MAX:
-                return error_response(409, f"{FILES_MAX} files are open already; close one first")
             converted = importing.convert(name, content, self._options.limits, self._workers)
             if isinstance(converted, Response):
                 return converted
+            if len(self._entries) >= FILES_MAX:  # only now: a bad file is no reason to close one
+                return error_response(409, f"{FILES_MAX} files are open already; close one first")
             try:
                 return self._add(
                     OpenFile(file_id or _make_id(), name, converted.summary), converted

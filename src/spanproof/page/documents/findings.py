@@ -167,6 +167,7 @@ class Findings(Struct, frozen=True):
     verdict: str = ""  # only a report has one, such as "passed with warnings"
     basis: str = ""  # on a server, how much was received and checked
     is_pending: bool = False  # spans wait to be checked
+    shown_since: str | None = None  # as in the status: when the data was last cleared
 
 
 class Mark(Struct, frozen=True):

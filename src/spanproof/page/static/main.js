@@ -73,7 +73,10 @@ async function openView(event) {
   visit.abort();
   visit = new AbortController();
   const { signal } = visit;
-  if (!readAddress().view) updateAddress({}, tabs[0]);
+  const { view: asked, parameters: given } = readAddress();
+  if (!asked) updateAddress({}, tabs[0]);
+  // Shared addresses of the services may have their period under this name.
+  if (given.has("lookback")) updateAddress({ last: given.get("lookback"), lookback: null });
   const { view: named, parameters } = readAddress();
   const view = named || tabs[0];
   const isReturn = event !== undefined && !takeNavigation();

@@ -74,6 +74,7 @@ def describe_outcome(listing: Listing, status: Status) -> Findings:
         is_empty=not has_data,
         hides_minor=listing.hides_minor,
         basis=basis,
+        shown_since=stored.shown_since,
         is_pending=bool(checking and checking.spans_waiting),
     )
 

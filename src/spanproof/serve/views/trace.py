@@ -150,9 +150,7 @@ class TraceRoute:
     def _list_doubts(self, arrivals: list[int], n_unread: int) -> list[str]:
         notes = [unread(n_unread)] if n_unread else []
         if time.time_ns() - max(arrivals) < self._task.quiet * 1e9:
-            notes.append(
-                "This trace has just arrived. It may lack spans and findings; reload soon."
-            )
+            notes.append("This trace has just arrived, and may still lack spans and findings.")
         if min(arrivals) - (self._reader.usage().evicted_until or 0) < self._task.quiet * 1e9:
             notes.append("Retention may have deleted the first spans of this trace.")
         return notes

@@ -15,6 +15,8 @@ export class Feed {
   latest = null;
   /** Why they are out of date. @type {unknown} */
   error = null;
+  /** It grows when the data was cleared or shown again, or the server is back as a new run. */
+  generation = 0;
   #changes = new EventTarget();
   #nAsked = 0;
 
@@ -36,6 +38,8 @@ export class Feed {
       error = failure;
     }
     if (number < this.#nAsked && this.latest) return;
+    const isOther = this.error || latest?.shown_since !== this.latest?.shown_since;
+    if (this.latest && !error && isOther) this.generation++;
     Object.assign(this, { latest, error });
     if (before !== JSON.stringify([latest, String(error)]))
       this.#changes.dispatchEvent(new Event("change"));

@@ -5,7 +5,6 @@ import { findExtent } from "../kit/lists.js";
 import { describeSpan } from "./items.js";
 import { parseQuery } from "./language.js";
 import { compileOperation } from "./operations.js";
-import { hasTags } from "./tags.js";
 import { compileTerm, matchesId, readIdDigits } from "./terms.js";
 
 /** @import { Span, Trace } from "../trace/model.js" */
@@ -50,13 +49,11 @@ function compileQuery(traces, query) {
   if (least > most) throw new Error("The minimum duration is greater than the maximum.");
   if (start > end) throw new Error("The time range ends before it starts.");
   if (status && !["error", "ok"].includes(status)) throw new Error("A status is error or ok.");
-  const tags = query.getAll("attribute").filter(Boolean);
   const terms = parseQuery(q ?? "", "traces");
   const keepMatches = compileTerms(traces, terms);
   const limitsDuration = least > 0 || most < Infinity;
   const showsRoots =
-    !(service || operation || tags.length || terms.length) &&
-    (status !== "error" || limitsDuration);
+    !(service || operation || terms.length) && (status !== "error" || limitsDuration);
   const services = service === "unknown_service" ? [service, "(no service)"] : [service];
   const hasOperation = compileOperation(operation ?? "", match === "label");
   return (trace) => {
@@ -73,8 +70,7 @@ function compileQuery(traces, query) {
         (span.duration === null || trace.head.is_logical
           ? !limitsDuration && status !== "ok"
           : span.duration >= least && span.duration <= most) &&
-        (!operation || hasOperation(trace, span)) &&
-        (!tags.length || hasTags(describeSpan(trace, span), tags)),
+        (!operation || hasOperation(trace, span)),
     );
     return terms.length ? keepMatches(trace, spans) : spans;
   };

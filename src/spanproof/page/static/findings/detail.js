@@ -2,7 +2,7 @@
 
 import { Server } from "../data/server.js";
 import { addressOf } from "../kit/address.js";
-import { h } from "../kit/dom.js";
+import { h, patch } from "../kit/dom.js";
 import {
   formatAgo,
   formatCount,
@@ -14,6 +14,7 @@ import {
 } from "../kit/format.js";
 import { drawIcon } from "../kit/icons.js";
 import { createLines } from "../kit/lines.js";
+import { drawCopyLink, offerViews } from "../kit/links.js";
 import { groupBy } from "../kit/lists.js";
 import {
   drawChip,
@@ -25,7 +26,6 @@ import {
   drawName,
   drawNotes,
 } from "../kit/parts.js";
-import { drawCopyLink } from "../kit/sharing.js";
 import { drawSource } from "../kit/source.js";
 import { followFindings } from "./list.js";
 import { drawDiagram, drawSketch, drawSpanLink } from "./pictures.js";
@@ -60,6 +60,7 @@ export async function showFinding(context) {
   const update = () => {
     const [card, period] = [findCard(), chooseAxis(feed.latest?.cards ?? [])];
     trend.hidden = !card?.timeline || !period;
+    patch(evidence, h("div", "", card && drawEvidence(context, card)));
     if (!card || !period) return;
     const lines = [
       { name: "cases", colour: judge(card).tone, values: countCases(card, period, N_BARS) },
@@ -79,7 +80,6 @@ export async function showFinding(context) {
     chart.element,
     drawNotes([card?.timeline?.note ?? ""]),
   );
-  if (card) evidence.append(drawEvidence(context, card));
   root.append(trend, evidence);
   feed.listen(update, signal);
   update();
@@ -179,18 +179,15 @@ function drawProgress({ clean_requests: n, clean_requests_needed: needed, state_
  * @param {Doc.Card} card
  */
 function drawLinks({ source }, { id, culprit, service, operation, last_seen_us: last }) {
-  /** @type {(view: string, text: string, values: import("../kit/address.js").Values) => HTMLElement | false} */
-  const drawLink = (view, text, values) =>
-    source.listViews().includes(`${view.replace(/s$/, "")}s`) &&
-    h("a", { class: "button", href: addressOf(view, values) }, text);
+  const drawLink = offerViews(source);
   const example = culprit && addressOf("trace", { id: culprit.trace_id, span: culprit.span_id });
   return [
     example && h("a", { class: "button primary", href: example }, "Show the span"),
-    culprit && drawLink("requests", "Its requests", { finding: id }),
-    service && operation && drawLink("endpoint", "Its endpoint", { service, operation }),
+    culprit && drawLink("Its requests", "requests", { finding: id }),
+    service && operation && drawLink("Its endpoint", "endpoint", { service, operation }),
     service &&
-      drawLink("logs", `Logs of ${service}`, { service, until: last && last + LOGS_AFTER_US }),
-    service && drawLink("metrics", `Metrics of ${service}`, { service }),
+      drawLink(`Logs of ${service}`, "logs", { service, until: last && last + LOGS_AFTER_US }),
+    service && drawLink(`Metrics of ${service}`, "metrics", { service }),
   ];
 }
 

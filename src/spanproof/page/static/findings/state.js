@@ -43,6 +43,7 @@ export function drawDecisions({ source, feed }, { id, state, title }) {
   if (!(source instanceof Server)) return [];
   /** @type {(chosen: "open" | "resolved" | "muted", done: string) => Promise<void>} */
   const decide = async (chosen, done) => {
+    const next = document.querySelector(`#finding-${CSS.escape(id)} ~ .finding-row`);
     try {
       await source.setState(id, chosen);
     } catch (error) {
@@ -52,9 +53,9 @@ export function drawDecisions({ source, feed }, { id, state, title }) {
     const undo = chosen !== "open" && h("button", { click, "data-key": "u" }, "Undo");
     showMessage([h("span", "", `${done}: ${title} `), undo]);
     await feed.refresh();
-    // The row has moved, and the keyboard goes on from it or from the list.
+    // The row has moved, and the keyboard goes on from it or from the next.
     const row = document.getElementById(`finding-${id}`)?.querySelector("a");
-    if (row?.checkVisibility()) row.focus();
+    (row?.checkVisibility() ? row : next?.querySelector("a"))?.focus();
   };
   /** @type {(name: string, icon: import("../kit/icons.js").Icon, key: string | null, about: string, click: () => unknown) => HTMLElement} */
   const drawButton = (name, icon, key, about, click) =>

@@ -9,7 +9,7 @@ import { drawDisclosure, drawFacts } from "./parts.js";
 const SEARCHED_MAX = 300; // characters; of a longer value, the start is searched for
 const LINES_MAX = 8; // that are shown without a click
 const INLINE_MAX = 60; // characters; a longer value gets the whole width
-const HIDDEN = /REDACTED/g;
+const CHANGED = /REDACTED| {2,}/g; // a credential, or what may have been a tab
 
 /**
  * @param {[string, string][]} pairs
@@ -22,14 +22,14 @@ export function drawAttributes(pairs, view) {
     if (nLines > LINES_MAX) return drawDisclosure(plural(nLines, "line"), h("pre", "", value));
     if (nLines > 1) return h("pre", "", value);
     if (!value) return h("i", "soft", "empty");
-    if (/^[[{].*[\]}]$/.test(value) && value.includes('"')) return h("span", "", value);
+    if (/^(\[.*\]|\{".*\})$/.test(value)) return h("span", "", value);
     const start = value.length > SEARCHED_MAX ? `${value.slice(0, SEARCHED_MAX)}*` : value;
     const search = (/** @type {string} */ operator) =>
       addressOf(view, {
         q: writeComparison(
           key,
           operator,
-          start.replace(HIDDEN, "*"),
+          start.replace(CHANGED, "*"),
           view === "logs" ? "logs" : "traces",
         ),
       });

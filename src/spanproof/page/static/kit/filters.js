@@ -2,10 +2,12 @@
 
 import { matchesText, parseQuery } from "../data/language.js";
 import { addressOf, changeAddress, navigate, readAddress } from "./address.js";
-import { h } from "./dom.js";
+import { fill, h } from "./dom.js";
 import { drawIcon } from "./icons.js";
 import { drawEmpty, drawSelect } from "./parts.js";
 import { hasPeriod } from "./period.js";
+
+const ASKING_MS = 5000;
 
 /** @typedef {{ services: string[], texts: string[] }} Searched */
 
@@ -59,6 +61,42 @@ export function drawFilter(name, label, any, values) {
   );
   select.classList.toggle("active", Boolean(chosen));
   return select;
+}
+
+/**
+ * The select of a service. It learns of further ones from the source, and from `add`.
+ * @param {import("../main.js").Context} context
+ */
+export function createServiceFilter({ source, feed, signal }) {
+  const [element, names] = [h("span"), new Set(/** @type {string[]} */ ([]))];
+  const add = (/** @type {string[]} */ more) => {
+    if (element.hasChildNodes() && more.every((name) => names.has(name))) return;
+    for (const name of more) names.add(name);
+    const hadFocus = element.matches(":focus-within");
+    const select = drawFilter("service", "Service", "All services", [...names].sort());
+    fill(element, select);
+    if (hadFocus) select.focus();
+  };
+  // Without an answer, the search box can name a service all the same.
+  const ask = () =>
+    source.listServices(signal).then(
+      (all) => add(all.filter(isPlain)),
+      () => {},
+    );
+  let askedAt = performance.now();
+  feed.listen(() => {
+    if (names.size && performance.now() - askedAt < ASKING_MS) return;
+    askedAt = performance.now();
+    ask();
+  }, signal);
+  add([]);
+  ask();
+  return { element, add };
+}
+
+/** The list of services is not masked, and a name like a URL could hold a credential. @param {string} name */
+function isPlain(name) {
+  return !/[=@]/.test(name);
 }
 
 /**

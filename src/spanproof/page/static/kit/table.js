@@ -63,6 +63,7 @@ export function createTable(name, columns, rows, { order = "", rowHeight = 34, i
       return;
     }
     const focused = element.querySelector(".virtual > :focus-within")?.getAttribute("data-id");
+    const control = element.querySelector("input:focus") ? "input" : "a";
     const top = element.scrollTop > 0 ? Math.floor(element.scrollTop / rowHeight) : -1;
     const anchor = top >= 0 && sorted[top] && idOf?.(sorted[top]);
     const sign = order.startsWith("-") ? -1 : 1;
@@ -83,7 +84,7 @@ export function createTable(name, columns, rows, { order = "", rowHeight = 34, i
     if (moved >= 0) element.scrollTop += (moved - top) * rowHeight;
     list.update();
     const row = [...list.drawn.values()].find((one) => focused && one.dataset.id === focused);
-    row?.querySelector("a")?.focus({ preventScroll: true });
+    row?.querySelector(control)?.focus({ preventScroll: true });
   }
 
   show(rows);

@@ -1,6 +1,6 @@
 // A fresh start between two tries: hide or delete all that has arrived so far.
 
-import { addressOf, changeAddress, navigate, readAddress } from "../kit/address.js";
+import { addressOf, navigate, readAddress } from "../kit/address.js";
 import { fill, h } from "../kit/dom.js";
 import { formatMoment, plural } from "../kit/format.js";
 import { drawIcon } from "../kit/icons.js";
@@ -35,16 +35,14 @@ export function createClearing(server, feed) {
   /** @param {"hide" | "unhide" | "delete"} mode */
   async function clear(mode) {
     try {
-      showHidden(await server.clear(mode));
+      await server.clear(mode);
     } catch (error) {
       return showMessage(drawError(error), true);
     }
     if (mode === "delete") showMessage("All data was deleted.");
-    await feed.refresh();
     const { view } = readAddress();
-    navigate(
-      Object.hasOwn(LISTS, view) ? addressOf(LISTS[view]) : changeAddress({ stretch: null }),
-    );
+    await feed.refresh(); // which opens the view again
+    if (mode !== "unhide" && Object.hasOwn(LISTS, view)) navigate(addressOf(LISTS[view]));
   }
 
   const label = [drawIcon("clear"), h("span", "", "Clear data")];
@@ -68,6 +66,7 @@ export function createClearing(server, feed) {
     const hiding = "Hides what has arrived so far. You can bring it back.";
     return [drawChoice("Start a new try", hiding, act("hide")), deleting];
   });
-  server.readStatus().then(showHidden, () => {});
-  return { element, strip };
+  const show = () => server.readStatus().then(showHidden, () => {});
+  show();
+  return { element, strip, show };
 }

@@ -38,11 +38,14 @@ export function createHeader(source, feed, answers) {
   );
   const offline = h("div", { role: "status" });
   if (server) {
+    let generation = 0;
     feed.listen(() => {
       const text = feed.error instanceof Error && `${feed.error.message} This page is out of date.`;
-      const isBack = !text && offline.hasChildNodes(); // perhaps as a new run, with other data
       fill(offline, text && h("p", "strip warning offline", text));
-      if (isBack) navigate(location.hash);
+      if (generation === feed.generation) return;
+      generation = feed.generation;
+      clearing?.show();
+      navigate(location.hash);
     });
   }
   return {

@@ -1,9 +1,25 @@
 // The links to the views. They keep the period and the search.
 
+import { parseQuery } from "../data/language.js";
 import { isToFix, judge } from "../findings/standing.js";
 import { addressOf, readAddress } from "../kit/address.js";
 import { fill, h } from "../kit/dom.js";
 import { drawIcon } from "../kit/icons.js";
+
+/**
+ * A search for `status=error` means nothing to logs, nor one for `level=error` to requests.
+ * @param {string | null} q
+ * @param {string} view
+ */
+function suits(q, view) {
+  try {
+    const [ofSpans, ofLogs] = [parseQuery(q ?? "", "traces"), parseQuery(q ?? "", "logs")];
+    const [own, other] = view === "logs" ? [ofLogs, ofSpans] : [ofSpans, ofLogs];
+    return own.every((term, i) => term.field || !other[i].field);
+  } catch {
+    return view === readAddress().view || (view !== "logs" && readAddress().view !== "logs");
+  }
+}
 
 /**
  * @param {[string, string][]} tabs views and their names
@@ -28,7 +44,7 @@ export function createNavigation(tabs, feed) {
   const show = (/** @type {string | undefined} */ current) => {
     const q = readAddress().parameters.get("q");
     for (const [i, [view]] of tabs.entries()) {
-      links[i].href = addressOf(view, { q });
+      links[i].href = addressOf(view, { q: suits(q, view) && q });
       links[i].ariaCurrent = view === current ? "page" : null;
     }
   };

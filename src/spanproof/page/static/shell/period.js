@@ -1,11 +1,11 @@
 // The menu of the period that all views share.
 
-import { changeAddress, navigate, readAddress } from "../kit/address.js";
+import { changeAddress, navigate } from "../kit/address.js";
 import { fill, h } from "../kit/dom.js";
 import { formatLocal, formatMoment, formatPeriod, parseLocal } from "../kit/format.js";
 import { drawIcon } from "../kit/icons.js";
 import { createMenu, drawChoice } from "../kit/menu.js";
-import { readPeriod } from "../kit/period.js";
+import { readLast, readPeriod } from "../kit/period.js";
 
 /** @type {Record<string, string>} */
 const LAST = {
@@ -17,7 +17,7 @@ const LAST = {
 const ALL = "All time";
 
 function describe() {
-  const last = readAddress().parameters.get("last");
+  const last = readLast()?.text;
   if (last) return Object.hasOwn(LAST, last) ? LAST[last] : `Last ${last}`;
   const { start, end } = readPeriod();
   if (start && end) return formatPeriod(start, end);

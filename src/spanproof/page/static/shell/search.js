@@ -10,7 +10,7 @@ import { drawIcon } from "../kit/icons.js";
 const DELAY_MS = 120;
 const OPTIONS_MAX = 9;
 // Alone, or in a traceparent header or another viewer's address.
-const TRACE_ID = /^(?:\S*[-/]|traceparent:\s*00-)?([0-9a-f]{32})(?:[-/?]\S*)?$/i;
+const TRACE_ID = /^(?:00-|https?:\S*\/|traceparent:\s*00-)?([0-9a-f]{32})(?:[-/?]\S*)?$/i;
 
 /**
  * @param {import("../main.js").Context["source"]} source

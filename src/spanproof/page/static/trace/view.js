@@ -1,14 +1,15 @@
 // One trace: its exception, the waterfall, the space-time diagram and the chosen span.
 
+import { follow } from "../data/server.js";
 import { judge } from "../findings/standing.js";
 import { addressOf, navigate, updateAddress } from "../kit/address.js";
 import { bindKeys, fill, h } from "../kit/dom.js";
 import { formatMoment, plural, roundDurations } from "../kit/format.js";
 import { drawIcon } from "../kit/icons.js";
+import { drawCopyLink } from "../kit/links.js";
 import { groupBy } from "../kit/lists.js";
 import { createMenu, drawChoice } from "../kit/menu.js";
 import { drawError, drawName, drawNotes } from "../kit/parts.js";
-import { drawCopyLink } from "../kit/sharing.js";
 import { listLogs } from "./contents.js";
 import { createDetails } from "./details.js";
 import { createException } from "./exception.js";
@@ -21,6 +22,8 @@ import { createWaterfall } from "./waterfall.js";
 /** @import { Trace } from "./model.js" */
 
 const ADDRESS_DELAY_MS = 200; // browsers limit how often an address may change
+const GROWING_US = 9e7;
+const FOLLOWED_MAX = 2000; // spans
 const DAY_US = 864e8;
 const LEGEND = {
   critical: "critical path",
@@ -31,7 +34,8 @@ const LEGEND = {
 };
 
 /** @param {import("../main.js").Context} context */
-export async function showTrace({ source, feed, parameters, root, signal }) {
+export async function showTrace(context) {
+  const { source, feed, parameters, root, signal } = context;
   const [trace] = await Promise.all([
     source.readTrace(parameters.get("id") ?? "", signal),
     feed.refresh(),
@@ -134,8 +138,24 @@ export async function showTrace({ source, feed, parameters, root, signal }) {
     "/": () => tools.field.select(),
     Escape: () => state.select(null),
   });
+  followGrowth(context, trace);
   document.title = `${service} · ${title} · spanproof`;
   waterfall.tree.focus({ preventScroll: true });
+}
+
+/**
+ * Opens a trace that has just arrived again, when it gets more spans, logs or findings.
+ * @param {import("../main.js").Context} context
+ * @param {Trace} trace
+ */
+function followGrowth(context, trace) {
+  const measure = (/** @type {Trace} */ { spans, head, data }) =>
+    [spans, head.marks, head.notes, data.logs.body].map((items) => items.length);
+  const mayGrow = () => 1000 * Date.now() - trace.head.start_us - trace.length / 1000 < GROWING_US;
+  const read = async () =>
+    measure(mayGrow() ? await context.source.readTrace(trace.head.id, context.signal) : trace);
+  if (trace.spans.length <= FOLLOWED_MAX)
+    follow(context, measure(trace), read, () => navigate(location.hash));
 }
 
 /** With one process, the space-time diagram would only repeat the waterfall. @param {Trace} trace */

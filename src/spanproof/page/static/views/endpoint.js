@@ -15,6 +15,7 @@ import {
   formatWhole,
 } from "../kit/format.js";
 import { createLines } from "../kit/lines.js";
+import { offerViews } from "../kit/links.js";
 import {
   drawEmpty,
   drawError,
@@ -95,14 +96,17 @@ export async function showEndpoint(context) {
       `Endpoints of ${service}`,
     );
     const text = `This period has no requests named ${operation}. It may be a step within other requests.`;
+    follow(
+      context,
+      false,
+      () => read("counts").then(Boolean),
+      () => navigate(location.hash),
+    );
     return void fill(root, back, drawEmpty("No such endpoint", h("p", "soft", text), others));
   }
   await feed.first;
   const requests = { service, operation, match: "label" };
-  /** @type {(text: string, view: string, values: import("../kit/address.js").Values) => HTMLElement | false} */
-  const drawLink = (text, view, values) =>
-    source.listViews().includes(view) &&
-    h("a", { class: "button", href: addressOf(view, values) }, text);
+  const drawLink = offerViews(source);
   const zoom =
     source instanceof Server
       ? (/** @type {Interval} */ [start, end]) =>
@@ -187,7 +191,7 @@ export async function showEndpoint(context) {
 /** @param {Doc.Traffic} traffic */
 function drawFigures({ calls, errors, rate, p50_ns, p99_ns }) {
   return [
-    drawFigure("requests", formatCount(calls)),
+    drawFigure(calls === 1 ? "request" : "requests", formatCount(calls)),
     drawFigure("rate", formatRate(rate)),
     drawFigure("failed", drawFailed(errors / (calls || 1))),
     drawFigure("p50", formatDuration(p50_ns)),

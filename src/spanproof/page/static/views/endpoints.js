@@ -7,7 +7,7 @@ import { fill, h } from "../kit/dom.js";
 import {
   canAnswer,
   compileSearch,
-  drawFilter,
+  createServiceFilter,
   drawNoMatch,
   drawSearchNote,
   isNarrowed,
@@ -79,16 +79,10 @@ export async function showEndpoints(context) {
     };
   });
   const [period, nothing, notes] = [h("span", "grow soft"), h("div"), h("footer")];
-  const services = [...new Set(latest.endpoints.map((row) => row.service))].sort();
+  const services = createServiceFilter(context);
   fill(
     root,
-    h(
-      "div",
-      "tools heading",
-      h("h1", "", "Endpoints"),
-      period,
-      drawFilter("service", "Service", "All services", services),
-    ),
+    h("div", "tools heading", h("h1", "", "Endpoints"), period, services.element),
     drawSearchNote(q),
     parts.map(({ section }) => section),
     nothing,
@@ -97,6 +91,7 @@ export async function showEndpoints(context) {
   const show = (/** @type {Doc.Endpoints} */ fresh) => {
     latest = fresh;
     const { start_us: start, end_us: end, endpoints } = fresh;
+    services.add(endpoints.map((row) => row.service));
     const serving = new Set(endpoints.filter((row) => !isCall(row)).map((row) => row.service));
     const rows = endpoints.filter(
       (row) => (!service || row.service === service) && matches(listSearched(row)),

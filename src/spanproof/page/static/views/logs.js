@@ -4,10 +4,16 @@ import { poll, Server } from "../data/server.js";
 import { addressOf, changeAddress } from "../kit/address.js";
 import { drawAttributes } from "../kit/attributes.js";
 import { fill, h } from "../kit/dom.js";
-import { drawCondition, drawFilter, drawNoMatch, isNarrowed } from "../kit/filters.js";
+import {
+  createServiceFilter,
+  drawCondition,
+  drawFilter,
+  drawNoMatch,
+  isNarrowed,
+} from "../kit/filters.js";
 import { formatClock, formatMoment, formatShare, plural } from "../kit/format.js";
 import { drawEmpty, drawError, drawFacts, drawLevel, drawName, drawNotes } from "../kit/parts.js";
-import { readPeriod } from "../kit/period.js";
+import { readMoment, readPeriod } from "../kit/period.js";
 import { LiveSwitch } from "./live.js";
 
 /** @import { Context } from "../main.js" */
@@ -22,7 +28,8 @@ const LEVELS = ["debug", "info", "warn", "error"].map((level) => [level, `${leve
 export async function showLogs(context) {
   const { source, parameters, root, signal } = context;
   context.answers = () => true;
-  const [service, level, trace, until] = FILTERS.map((name) => parameters.get(name));
+  const [service, level, trace] = FILTERS.map((name) => parameters.get(name));
+  const until = readMoment("until");
   const { start, end } = readPeriod();
   const values = {
     q: parameters.get("q"),
@@ -30,17 +37,18 @@ export async function showLogs(context) {
     level,
     trace,
     start,
-    end: Number(until) || end,
+    end: until ?? end,
     limit: AT_ONCE,
   };
   /** @type {Map<string, { entry: Doc.LogEntry, row: HTMLElement }>} */
   const shown = new Map();
   const [list, nothing, notes, failure] = [h("ul", "logs"), h("div"), h("footer"), h("div")];
-  const [summary, services] = [h("span", "grow soft"), h("span")];
+  const [summary, services] = [h("span", "grow soft"), createServiceFilter(context)];
   const older = h("button", { click: () => readOlder() }, "Show older records");
   const progress = h("progress", { "aria-label": "Share of the store that was searched" });
   const live = source instanceof Server && !source.fileId && !values.end ? new LiveSwitch() : null;
   const card = h("div", "card", list);
+  const hasRequests = source.listViews().includes("requests");
   fill(
     root,
     h(
@@ -53,8 +61,8 @@ export async function showLogs(context) {
         h("a", { class: "button", href: addressOf("trace", { id: trace }) }, "Show the request"),
         drawCondition("one request", "trace"),
       ],
-      until && drawCondition(`until ${formatMoment(Number(until))}`, "until"),
-      services,
+      until !== null && drawCondition(`until ${formatMoment(until)}`, "until"),
+      services.element,
       drawFilter("level", "Level", "All levels", LEVELS),
       live?.element,
     ),
@@ -66,12 +74,12 @@ export async function showLogs(context) {
   );
   /** @type {string | null} */
   let cursor = "";
-  let [after, names] = ["", new Set(/** @type {string[]} */ ([]))];
+  let after = "";
 
   /** Rows stay where they are, so that what the user opened stays open. @param {Doc.LogEntry[]} entries */
   function add(entries) {
     for (const entry of entries)
-      if (!shown.has(entry.id)) shown.set(entry.id, { entry, row: drawRow(entry) });
+      if (!shown.has(entry.id)) shown.set(entry.id, { entry, row: drawRow(entry, hasRequests) });
     const sorted = [...shown.values()].sort(
       (a, b) => (trace ? -1 : 1) * (b.entry.time_us - a.entry.time_us),
     );
@@ -84,14 +92,7 @@ export async function showLogs(context) {
       summary,
       shown.size > 0 && `${cursor === null ? "" : "the newest "}${plural(shown.size, "record")}`,
     );
-    offerServices(entries.map((entry) => entry.service));
-  }
-
-  /** @param {string[]} more */
-  function offerServices(more) {
-    if (services.hasChildNodes() && more.every((name) => names.has(name))) return;
-    names = new Set([...names, ...more]);
-    fill(services, drawFilter("service", "Service", "All services", [...names].sort()));
+    services.add(entries.map((entry) => entry.service));
   }
 
   async function readOlder() {
@@ -114,13 +115,14 @@ export async function showLogs(context) {
   }
 
   async function readNewer() {
-    if (!after || !live?.hasRoom) return;
+    const isRead = shown.size >= ROWS_MAX && (scrollY > 0 || list.querySelector("[open]"));
+    if (!after || !live?.hasRoom || isRead) return;
     const page = await source.readLogs({ ...values, after, limit: ROWS_MAX }, signal);
     after = page.latest ?? after;
     if (!page.entries.length) return;
     live.offer(page.entries.length, () => {
-      // Beyond the limit, the list begins again, so that it has no hole.
-      if (!page.cursor && shown.size + page.entries.length <= ROWS_MAX) return add(page.entries);
+      // Once it is full, the list begins again, so that it has no hole.
+      if (!page.cursor && shown.size < ROWS_MAX) return add(page.entries);
       shown.clear();
       fill(list);
       cursor = "";
@@ -129,7 +131,6 @@ export async function showLogs(context) {
   }
 
   add([]);
-  source.listServices(signal).then(offerServices, () => {});
   readOlder();
   if (live) poll(readNewer, signal);
 }
@@ -159,18 +160,15 @@ function drawNothing(parameters) {
   );
 }
 
-/** Its details are drawn when it is first opened. @param {Doc.LogEntry} entry */
-function drawRow({
-  time_us: us,
-  level,
-  severity,
-  service,
-  text,
-  trace_id: id,
-  span_id: span,
-  scope,
-  attributes,
-}) {
+/**
+ * Its details are drawn when it is first opened.
+ * @param {Doc.LogEntry} entry
+ * @param {boolean} hasRequests
+ */
+function drawRow(
+  { time_us: us, level, severity, service, text, trace_id: id, span_id: span, scope, attributes },
+  hasRequests,
+) {
   /** @type {() => unknown} */
   const toggle = () =>
     details.childElementCount === 1 &&
@@ -200,6 +198,6 @@ function drawRow({
     "li",
     "log-row",
     details,
-    id && h("a", { href: addressOf("trace", { id, span }) }, "Request"),
+    hasRequests && id && h("a", { href: addressOf("trace", { id, span }) }, "Request"),
   );
 }

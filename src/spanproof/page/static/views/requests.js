@@ -5,9 +5,11 @@ import { poll, Server } from "../data/server.js";
 import { isToFix } from "../findings/standing.js";
 import { changeAddress, navigate, parseInterval, updateAddress } from "../kit/address.js";
 import { fill, h } from "../kit/dom.js";
-import { drawCondition, drawFilter, drawNoMatch, isNarrowed } from "../kit/filters.js";
+import { createServiceFilter, drawCondition, drawNoMatch, isNarrowed } from "../kit/filters.js";
 import { formatCount, formatShare, plural } from "../kit/format.js";
 import { drawEmpty, drawError, drawNotes } from "../kit/parts.js";
+import { readPeriod } from "../kit/period.js";
+import { followArrivals } from "./arrivals.js";
 import { createList } from "./hits.js";
 import { LiveSwitch } from "./live.js";
 import { CONDITIONS, Results, readQuery } from "./results.js";
@@ -18,11 +20,16 @@ import { chooseBaseline, drawQuestion } from "./stretch.js";
 /** @import { Context } from "../main.js" */
 
 const TIME_MAX_US = 2 ** 63 / 1000;
-const RENEWAL_MS = 2000;
+const EXPIRY_MS = 5000;
 const FILTERS = [...CONDITIONS, "attributes"];
 
-/** The last search, so that Back from a trace shows the same list. `after` is for the next news. */
-let last = { address: "", results: new Results(new URLSearchParams()), scrollTop: 0, after: "" };
+/** The last search, so that Back from a trace shows the same list. */
+let last = {
+  address: "",
+  results: new Results(new URLSearchParams()),
+  scrollTop: 0,
+  generation: 0,
+};
 
 /** @param {Context} context */
 export async function showRequests(context) {
@@ -30,12 +37,12 @@ export async function showRequests(context) {
   context.answers = () => true;
   await feed.first;
   signal.throwIfAborted();
-  if (!isReturn || last.address !== location.hash) {
+  if (!isReturn || last.address !== location.hash || last.generation !== feed.generation) {
     last = {
       address: location.hash,
       results: new Results(readQuery(parameters)),
       scrollTop: 0,
-      after: "",
+      generation: feed.generation,
     };
   }
   const { results } = last;
@@ -86,6 +93,7 @@ export async function showRequests(context) {
     const stretches = stretch ? [stretch, chooseBaseline(stretch, hits)] : [];
     const isRefused = results.cursor === "" && failure.hasChildNodes();
     progress.hidden = stopping.hidden = results.cursor === null || isRefused;
+    if (live) live.element.hidden = isRefused;
     progress.value = results.progress;
     chart.hidden = !hits.some((hit) => hit.start_us && hit.duration_ns !== null);
     table.hidden = !inside.length;
@@ -114,6 +122,9 @@ export async function showRequests(context) {
     fill(failure);
     update();
     try {
+      // The live list begins before the search does, so that no request falls between them.
+      if (live && source instanceof Server)
+        results.after ||= (await source.readRequests({}, own)).cursor;
       while (results.cursor !== null) {
         const query = new URLSearchParams(results.query);
         if (results.cursor) query.set("cursor", results.cursor);
@@ -138,7 +149,17 @@ export async function showRequests(context) {
     nothing,
     isNarrowed(...FILTERS) ? drawNoMatch("request", hint) : drawEmpty("No requests yet", waiting),
   );
-  if (source instanceof Server) followRequests(context, source, live, update, list.renew);
+  if (source instanceof Server) {
+    followArrivals(context, source, results, live, (isRenewal) => {
+      if (isRenewal) list.renew();
+      update();
+    });
+  }
+  if (parameters.has("last")) {
+    const expire = async () =>
+      !live?.isPaused && results.expire(readPeriod().start ?? 0) && update();
+    poll(expire, signal, EXPIRY_MS);
+  }
   run();
   list.element.scrollTop = last.scrollTop;
   list.element.addEventListener("click", () => {
@@ -164,50 +185,9 @@ function remember(values) {
   last.address = location.hash;
 }
 
-/**
- * Adds the requests that arrive. Their other spans and their findings come some seconds later.
- * @param {Context} context
- * @param {Server} server
- * @param {LiveSwitch | null} live
- * @param {() => void} update
- * @param {() => void} renewSummaries
- */
-function followRequests({ feed, signal }, server, live, update, renewSummaries) {
-  const own = last;
-  const { finding, ...values } = Object.fromEntries(own.results.query);
-  const keep = (/** @type {Doc.NewRequests} */ news) =>
-    finding
-      ? { ...news, hits: news.hits.filter((hit) => hit.findings.includes(finding)), n_left_out: 0 }
-      : news;
-
-  async function addNew() {
-    if (!live?.hasRoom) return;
-    const isFirst = !own.after;
-    const answer = await server.readRequests({ ...values, after: own.after }, signal);
-    const news = keep(isFirst ? { ...answer, n_left_out: 0, notes: [] } : answer);
-    own.after = answer.cursor;
-    const n = news.hits.filter((hit) => !own.results.hits.has(hit.trace_id)).length;
-    if (n) live.offer(n, () => [own.results.addNew(news), update()]);
-  }
-
-  let hasChanged = true;
-  async function renew() {
-    if (!hasChanged || live?.isPaused) return;
-    hasChanged = false;
-    const newest = await server.readRequests(values, signal);
-    if (finding) own.results.addNew(keep({ ...newest, notes: [] }));
-    own.results.renew(newest.hits);
-    renewSummaries();
-    update();
-  }
-
-  feed.listen(() => (hasChanged = true), signal);
-  poll(addNew, signal);
-  poll(renew, signal, RENEWAL_MS);
-}
-
 /** @param {Context} context */
-function drawFilters({ source, feed, parameters, signal }) {
+function drawFilters(context) {
+  const { feed, parameters } = context;
   const [operation, finding, status] = ["operation", "finding", "status"].map((name) =>
     parameters.get(name),
   );
@@ -215,11 +195,6 @@ function drawFilters({ source, feed, parameters, signal }) {
     parameters.get(name),
   );
   const click = () => navigate(changeAddress({ status: status === "error" ? null : "error" }));
-  const service = h("span", "", drawFilter("service", "Service", "All services", []));
-  source.listServices(signal).then(
-    (names) => fill(service, drawFilter("service", "Service", "All services", names)),
-    () => {}, // the search box can name a service all the same
-  );
   return [
     operation && drawCondition(operation, "operation", "match"),
     finding && drawCondition(feed.findCard(finding)?.title ?? "one finding", "finding"),
@@ -227,7 +202,7 @@ function drawFilters({ source, feed, parameters, signal }) {
     ...others.map((name) =>
       drawCondition(`${name.replace("_", ". ")}: ${parameters.get(name)}`, name),
     ),
-    service,
+    createServiceFilter(context).element,
     h("button", { click, "aria-pressed": String(status === "error") }, "Failed only"),
   ];
 }

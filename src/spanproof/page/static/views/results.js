@@ -33,6 +33,7 @@ export class Results {
   notes = new Set();
   /** Null after the last step. @type {string | null} */
   cursor = "";
+  after = ""; // the cursor of the live list
   nMatches = 0;
   progress = 0;
   share = 1; // of the ordinary hits that are kept
@@ -61,6 +62,14 @@ export class Results {
     const { cursor, progress } = this;
     const fresh = hits.filter((hit) => !this.hits.has(hit.trace_id));
     this.add({ hits: fresh, n_matches: fresh.length + n_left_out, cursor, progress, notes });
+  }
+
+  /** Drops those that a moving period has left behind, and counts them. @param {number} start */
+  expire(start) {
+    const old = [...this.hits.values()].filter((hit) => (hit.start_us ?? start) < start);
+    this.nMatches -= Math.round((old.length * this.nMatches) / (this.hits.size || 1));
+    for (const hit of old) this.hits.delete(hit.trace_id);
+    return old.length;
   }
 
   /** Takes the findings of listed requests from a later answer. @param {Doc.Hit[]} hits */

@@ -1,9 +1,9 @@
 // Who calls whom, how often and how fast, and where the time of requests goes.
 
-import { Server } from "../data/server.js";
+import { follow, Server } from "../data/server.js";
 import { addressOf } from "../kit/address.js";
 import { colourOf } from "../kit/charts.js";
-import { fill, h } from "../kit/dom.js";
+import { fill, h, patch } from "../kit/dom.js";
 import { formatPeriod, formatShare, plural } from "../kit/format.js";
 import {
   drawDisclosure,
@@ -25,47 +25,59 @@ import { drawFlame, drawGraph } from "./graph.js";
 const TRAFFIC = listTrafficColumns("Calls");
 
 /** @param {import("../main.js").Context} context */
-export async function showServices({ source, parameters, root, signal }) {
-  const lookback = parameters.get("lookback"); // of addresses that were shared earlier
-  const period = lookback && !hasPeriod() ? { lookback } : readPeriodOrAll();
-  const first = await source.readServices({ ...period, part: "counts" }, signal);
-  const { start_us: start, end_us: end, graph, services, calls } = first;
-  const [paths, notes] = [h("div"), h("footer", "", drawNotes(first.notes))];
-  const times = start !== null && end !== null && formatPeriod(start, end);
+export async function showServices(context) {
+  const { source, root, signal } = context;
+  const read = (/** @type {string | null} */ part) =>
+    source.readServices({ ...readPeriodOrAll(), part }, signal);
+  const first = await read("counts");
+  const [services, calls] = [createServices(), createCalls()];
+  const [period, picture, paths, notes] = [h("span", "soft grow"), h("div"), h("div"), h("footer")];
+  const folded = drawDisclosure("Calls between services", calls.element);
+  const tables = h("div", "card folds", services.element, folded);
   fill(
     root,
-    h("div", "tools heading", h("h1", "", "Services"), h("span", "soft grow", times)),
-    !graph &&
-      !first.operations.length &&
-      drawEmpty(`No ${first.notes.length ? "figures" : "spans"} in this period`),
-    graph && [
-      h("div", "card", drawGraph(graph)),
-      h(
-        "div",
-        "card folds",
-        drawServices(services),
-        calls.length > 0 && drawDisclosure("Calls between services", drawCalls(calls)),
-      ),
-    ],
+    h("div", "tools heading", h("h1", "", "Services"), period),
+    picture,
+    tables,
     paths,
     notes,
   );
-  const show = (/** @type {Doc.Services} */ { flame, operations, notes: all }) => {
+  let hasPaths = false; // they take long to read, so they are read once
+
+  /** @param {Doc.Services} whole */
+  function showPaths({ flame, operations, notes: all }) {
+    const about = "“Path” is the share of the critical paths, without the time in calls";
     fill(
       paths,
       flame && drawSection("Critical paths", flame.caption, drawFlame(flame)),
-      operations.length > 0 &&
-        drawSection(
-          "Operations",
-          "“Path” is the share of the critical paths, without the time in calls",
-          drawOperations(operations),
-        ),
+      operations.length > 0 && drawSection("Operations", about, drawOperations(operations)),
     );
     fill(notes, drawNotes(all));
-  };
-  if (first.flame || !first.operations.length || !(source instanceof Server)) return show(first);
-  fill(paths, drawWaiting("Reading the critical paths"));
-  source.readServices(period, signal).then(show, (error) => fill(paths, drawError(error)));
+  }
+
+  /** @param {Doc.Services} counts */
+  function show(counts) {
+    const { start_us: start, end_us: end, graph, operations } = counts;
+    const nothing =
+      !operations.length &&
+      drawEmpty(`No ${counts.notes.length ? "figures" : "spans"} in this period`);
+    fill(period, start !== null && end !== null && formatPeriod(start, end));
+    patch(
+      picture,
+      h("div", "", graph ? h("div", { class: "card", id: "graph" }, drawGraph(graph)) : nothing),
+    );
+    [tables.hidden, folded.hidden] = [!graph, !counts.calls.length];
+    services.show(counts.services);
+    calls.show(counts.calls);
+    if (hasPaths) return;
+    hasPaths = operations.length > 0;
+    if (!hasPaths || !(source instanceof Server)) return showPaths(counts);
+    fill(paths, drawWaiting("Reading the critical paths"));
+    read(null).then(showPaths, (error) => fill(paths, drawError(error)));
+  }
+
+  show(first);
+  follow(context, first, () => read("counts"), show);
 }
 
 /** @param {string[]} ids */
@@ -74,8 +86,7 @@ function drawFindings(ids) {
   return ids.length > 0 && h("a", { class: "chip plain", href }, plural(ids.length, "finding"));
 }
 
-/** @param {Doc.ServiceRow[]} services */
-function drawServices(services) {
+function createServices() {
   const draw = (/** @type {Doc.ServiceRow} */ { service, findings, is_inferred }) => [
     is_inferred
       ? [drawName(service), h("span", "soft", "as its callers saw it")]
@@ -88,18 +99,17 @@ function drawServices(services) {
   ];
   /** @type {Column<Doc.ServiceRow>[]} */
   const columns = [{ name: "Service", key: (row) => row.service, draw }, ...TRAFFIC];
-  return createTable("services", columns, services).element;
+  return createTable("services", columns, [], { idOf: (row) => row.service });
 }
 
-/** @param {Doc.CallRow[]} calls */
-function drawCalls(calls) {
+function createCalls() {
   const draw = (/** @type {Doc.CallRow} */ { caller, callee, findings }) => [
     h("span", "name", `${caller} → ${callee}`),
     drawFindings(findings),
   ];
   /** @type {Column<Doc.CallRow>[]} */
   const columns = [{ name: "Call", key: (row) => `${row.caller} ${row.callee}`, draw }, ...TRAFFIC];
-  return createTable("calls", columns, calls).element;
+  return createTable("calls", columns, []);
 }
 
 /** @param {Doc.OperationRow[]} operations */
