@@ -143,7 +143,7 @@ def hide_value(key: str, text: str) -> str:
 
 def hide_credentials(text: str) -> str:
     """Call it before a text is cut, since a part of a credential may not look like one."""
-    if not _MAY_HAVE.search(text):
+    if text.isalnum() or not _MAY_HAVE.search(text):  # most texts of a large trace are ids
         return text
     matches = [match for _name, match in _find((*_SHAPES, *_IN_MESSAGES), text)]
     pieces, at = [], 0

@@ -123,8 +123,9 @@ export async function showRequests(context) {
     update();
     try {
       // The live list begins before the search does, so that no request falls between them.
+      // An empty period gives its cursor quickly.
       if (live && source instanceof Server)
-        results.after ||= (await source.readRequests({}, own)).cursor;
+        results.after ||= (await source.readRequests({ end: 1 }, own)).cursor;
       while (results.cursor !== null) {
         const query = new URLSearchParams(results.query);
         if (results.cursor) query.set("cursor", results.cursor);
