@@ -30,7 +30,7 @@ export function drawState({ state, first_seen_us: first }) {
 export function countClean(card) {
   const [n, needed] = [card.clean_requests, card.clean_requests_needed].map(formatCount);
   if (!card.clean_requests || card.state === "muted") return "";
-  if (isActive(card)) return h("span", "toned passed", `${n} of ${needed} clean`);
+  if (isActive(card)) return h("span", "clean", `${n} of ${needed} clean`);
   return card.state === "not_seen" ? `in ${n} requests` : `${n} clean`;
 }
 

@@ -4,7 +4,6 @@ import { follow, Server } from "../data/server.js";
 import { drawRows } from "../findings/rows.js";
 
 import { addressOf, changeAddress, navigate } from "../kit/address.js";
-import { colourOf } from "../kit/charts.js";
 import { fill, h, patch } from "../kit/dom.js";
 import {
   formatCount,
@@ -48,7 +47,7 @@ const TIME = [
     name: "Share",
     width: 5,
     key: (row) => row.share,
-    draw: (row) => drawShare(row.share, colourOf(row.service), formatShare(row.share)),
+    draw: (row) => drawShare(row.share, "note", formatShare(row.share)),
   },
 ];
 /** @type {Column<Doc.OutgoingCall>[]} */

@@ -2,7 +2,6 @@
 
 import { follow, Server } from "../data/server.js";
 import { addressOf } from "../kit/address.js";
-import { colourOf } from "../kit/charts.js";
 import { fill, h, patch } from "../kit/dom.js";
 import { formatPeriod, formatShare, plural } from "../kit/format.js";
 import {
@@ -138,7 +137,7 @@ function drawOperations(operations) {
       name: "Path",
       width: 4.4,
       key: (row) => row.share,
-      draw: ({ service, share }) => drawShare(share, colourOf(service), formatShare(share)),
+      draw: ({ share }) => drawShare(share, "note", formatShare(share)),
     },
   ];
   return createTable("operations", columns, operations, { order: "-path" }).element;
