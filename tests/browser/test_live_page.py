@@ -135,8 +135,10 @@ def test_a_dropped_file_opens_alone_and_stays_text_behind_a_token(guarded, admit
     saved, sent = map(spanproof.Recording, (download.value.path(), write_markup()))
     assert saved.spans.equals(sent.spans)
     assert saved.logs.equals(sent.logs)
+    assert page.errors == []
     page.get_by_label("Close this file").click()
     page.wait_for_url(home)
+    page.errors.clear()  # a last poll may have met the closed file
     expect(page.locator(".welcome")).to_contain_text("Nothing has arrived yet")
     assert not page.get_by_label("Data", exact=True).count()
 

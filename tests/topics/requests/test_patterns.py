@@ -124,7 +124,7 @@ def test_a_queue_names_the_child_span_that_holds_the_wait(child, waits_in):
             world.add(WEB, child, CLIENT, start, length, request)
     (finding,) = (one for one in world.findings("pattern") if one.code == "pattern.queue")
     assert finding.evidence.get("waits_in") == waits_in
-    assert ("does not show" in finding.details[0]) == (waits_in is None)
+    assert ("do not show" in finding.details[0]) == (waits_in is None)
 
 
 def test_consumers_that_wait_for_messages_are_no_queue():
