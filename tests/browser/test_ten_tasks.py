@@ -223,6 +223,7 @@ def test_follow_new_requests_and_logs(fresh):
     page, send = fresh
     follow(page, "Requests", "nav")
     expect(page.locator("main")).to_contain_text("No requests yet")
+    expect(page.get_by_role("columnheader")).to_have_count(0)
     audit(page)
     send([span(1, "web", (0, 9), name="first")])
     expect(page.locator(f"{REQUESTS} .name")).to_have_text(["web · first"])
