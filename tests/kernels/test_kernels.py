@@ -339,7 +339,7 @@ def test_forest_kernels_write_their_outputs_and_nothing_else(seed):
 
 
 def test_no_bytes_make_the_scan_write_outside_its_columns():
-    """Both passes over mutated messages, every output guarded and of exactly the counted size."""
+    """Both passes over mutated messages, with guarded outputs that may be too small."""
     chance = random.Random(5)
     messages, plan, k = fuzz.corpus(chance, 10), layout(), otlp_protobuf
     seen = set()
@@ -351,26 +351,27 @@ def test_no_bytes_make_the_scan_write_outside_its_columns():
         counts = guard.out(k.COUNT_POSITION + 1, I8)
         none = guard.out(0, I4), guard.out(0, I8), guard.out(0, U1)
 
-        def scan(into, columns, *, fill, now=(data, starts, ends, cursor, bases, stack, status)):
+        def scan(into, columns, room, *, fill, now=(data, starts, ends, cursor, bases, stack, status)):
             data, starts, ends, cursor, bases, stack, status = now
             return k.scan(
                 data, starts, ends, cursor, 2**40, False, fill, plan.fields, plan.tables,
-                plan.parents, bases, into, *columns, stack, status,
+                plan.parents, bases, room, into, *columns, stack, status,
             )  # fmt: skip
 
-        place = scan(counts, none, fill=False)
+        place = scan(counts, none, ro([k.ROWS_MAX] * k.TABLES_MAX, I8), fill=False)
         assert -1 <= place <= data.size
         assert (place < 0) == (status[0] == 0)
         seen.add(int(status[0]))
-        if place < 0:
-            rows = {name: int(counts[i]) for i, name in enumerate(plan.columns)}
+        for lacking in (0, 1, 3) if place < 0 else ():
+            room = ro([max(n - chance.randint(0, lacking), 0) for n in counts.tolist()], I8)
+            rows = {name: int(room[i]) for i, name in enumerate(plan.columns)}
             bases[:], n_cells, n_wide = plan.places(rows)
             again = guard.out(k.COUNT_POSITION + 1, I8)
             columns = (
                 guard.out(n_cells, I4), guard.out(n_wide, I8),
-                guard.out(int(counts[k.COUNT_SER]), U1),
+                guard.out(int(room[k.COUNT_SER]), U1),
             )  # fmt: skip
-            if scan(again, columns, fill=True) < 0:
+            if scan(again, columns, room, fill=True) < 0:
                 assert (again == counts).all()
         assert guard.whole()
     assert len(seen) > 3

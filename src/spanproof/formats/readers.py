@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
+from functools import partial
 from importlib import import_module
 from io import BytesIO
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Self
@@ -21,6 +22,7 @@ from spanproof.arrays import Int64
 from spanproof.errors import LimitError, NotATraceError, TraceError
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.otlp import frames
+from spanproof.formats.otlp.columns import Columns
 from spanproof.formats.otlp.protobuf_reader import collect
 from spanproof.formats.otlp.signals import apart
 from spanproof.formats.otlp.wire import Wire
@@ -33,7 +35,15 @@ from spanproof.formats.recognition import (
     recognise,
     server_log,
 )
-from spanproof.formats.source import MAX_BYTES, Source, is_stored, locate, open_source, source_of
+from spanproof.formats.source import (
+    MAX_BYTES,
+    Source,
+    is_long_file,
+    is_stored,
+    locate,
+    open_source,
+    source_of,
+)
 from spanproof.table import Table
 from spanproof.table.batches import Batches
 from spanproof.table.identity import raw_ids
@@ -164,10 +174,30 @@ def read_file(path: str, how: How = AS_USUAL, trace: str = "") -> Reading:
 
         return read_stored(path, how, trace)
     try:
+        if (reading := _read_long_stream(path, how)) is not None:
+            return reading
         source = open_source(path, max_bytes=how.max_bytes, keep_going=how.keep_going)
         return read_source(source, "", how)
     except TraceError as error:
         raise error.within(str(locate(path))) from None
+
+
+def _read_long_stream(path: str, how: How) -> Reading | None:
+    """A large file of delimited protobuf, which need not be in memory.
+
+    None for any other, and for malformed messages: only the whole file has their places.
+    """
+    if _find_asked_format(how) or not is_long_file(path, how.max_bytes):
+        return None
+    from spanproof.formats.otlp.streams import read_stream
+
+    if (stream := read_stream(path, how)) is None:
+        return None
+    try:
+        reading = read_wires(stream.source, stream.framing, stream.wires, how, stream.traces)
+    except TraceError:
+        return None
+    return None if len(reading.left_out) > len(stream.source.left_out) else reading
 
 
 def read_bytes(path: str, content: bytes, how: How = AS_USUAL, name: str = "") -> Reading:
@@ -182,8 +212,7 @@ def read_bytes(path: str, content: bytes, how: How = AS_USUAL, name: str = "") -
 def read_source(source: Source, name: str, how: How) -> Reading:
     """As it stands; else the traces within it; else, with `keep_going`, what can be read."""
     _remove_hole(source, how)
-    asked = {"lines": how.monitor, "consensus-log": how.log_map, LOG: how.log_regex}
-    if name := name or next((name for name, by in asked.items() if by is not None), ""):
+    if name := name or _find_asked_format(how):
         return _read_as(source, name, how)
     spare = replace(source) if how.keep_going else source  # a reader lets go of the bytes
     try:
@@ -203,6 +232,12 @@ def read_source(source: Source, name: str, how: How) -> Reading:
     if how.keep_going and _is_json(name):
         return _read_answers(spare, name, how)
     raise refusal
+
+
+def _find_asked_format(how: How) -> str:
+    """The format that an option implies, or ""."""
+    asked = {"lines": how.monitor, "consensus-log": how.log_map, LOG: how.log_regex}
+    return next((name for name, by in asked.items() if by is not None), "")
 
 
 def _remove_hole(source: Source, how: How) -> None:
@@ -458,20 +493,26 @@ READERS: Final[dict[str, Callable[[Source, str, How], Reading]]] = {
 """By how the name begins that `recognise` gives, or `printed/`."""
 
 
-def read_wires(source: Source, name: str, wires: dict[str, Wire], how: How) -> Reading:
-    """The tables of the messages; behind the traces, the spans that log records announce."""
+def read_wires(
+    source: Source, name: str, wires: dict[str, Wire], how: How, traces: Columns | None = None
+) -> Reading:
+    """The tables of the messages; behind the traces, the spans that log records announce.
+
+    `traces` are those of their wire, if they are decoded already.
+    """
     source.data = np.zeros(0, np.uint8)  # the text is no longer needed
     announced = Table.empty()
     if "logs" in wires:
         from spanproof.formats.otlp.start_records import open_spans, without_announcements
 
         announced = open_spans(wires["logs"], keep_going=how.keep_going)
+    read = partial(collect, keep_going=how.keep_going, bounded=how.max_bytes is None)
     columns = {
-        signal: collect(wire, signal, keep_going=how.keep_going, bounded=how.max_bytes is None)
+        signal: traces if traces and signal == "traces" else read(wire, signal)
         for signal, wire in wires.items()
     }
     for wire in wires.values():
-        wire.data = np.zeros(0, np.uint8)  # not needed while the columns are joined
+        wire.data = np.zeros(0, np.uint8)
     found: dict[str, Any] = {}
     for signal, wire in wires.items():
         table: Batches = _TABLES[signal](**columns.pop(signal).batches())

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from spanproof.guards.urls import Remote
 
 MAX_BYTES: Final = 2**30
+LONG_BYTES: Final = 16 * 2**20
 RATIO_MAX: Final = 250  # OTLP packs 10 to 50 times; gzip's own limit is 1,032
 _RATIO_FROM: Final = 32 * 2**20
 _MEASURED_FROM: Final = 128 * 2**20  # above this the rest is measured before it is kept
@@ -92,6 +93,15 @@ def is_stored(path: str | os.PathLike[str]) -> bool:
             return has_store(Path(path))
         with Path(path).open("rb") as file:
             return file.read(len(SEGMENT_MAGIC)) == SEGMENT_MAGIC
+    except (OSError, ValueError):
+        return False
+
+
+def is_long_file(path: str, max_bytes: int | None) -> bool:
+    """Whether it is a local file within the limit that is worth reading a little at a time."""
+    try:
+        is_file = path != "-" and "://" not in path and Path(path).is_file()
+        return is_file and LONG_BYTES < Path(path).stat().st_size <= (max_bytes or MAX_BYTES)
     except (OSError, ValueError):
         return False
 

@@ -8,7 +8,7 @@ collide; codes do not depend on it. Source: Knuth, TAOCP vol. 3, §6.4. Oracle: 
 from numpy import uint64
 
 from spanproof.kernels._jit import b1, i4, i8, inline, kernel, out, ro, u1
-from spanproof.kernels._steps import hash_word, utf8_fault
+from spanproof.kernels._steps import byte, utf8_fault
 
 STATE_COUNT, STATE_BYTES, STATE_ROW, STATE_TOUCHED = 0, 1, 2, 3
 _AHEAD = 64  # rows that are hashed before any is looked up
@@ -29,40 +29,61 @@ def word_at(data, k):
 
 
 @inline
+def long_word_at(data, k):
+    """Eight bytes, only to be compared: the sign differs between the modes of running."""
+    return word_at(data, k) | word_at(data, k + 4) << 32
+
+
+@inline
 def same_bytes(a, at, b, where, size):
-    k = 0
-    while k + 4 < size:
-        if word_at(a, at + k) != word_at(b, where + k):
-            return False
-        k += 4
-    if size >= 4:  # the last four, whatever is left of them
-        return word_at(a, at + size - 4) == word_at(b, where + size - 4)
-    while k < size:
-        if a[at + k] != b[where + k]:
-            return False
-        k += 1
-    return True
+    """The last word is read whatever is left of it."""
+    if size >= 8:
+        differences = long_word_at(a, at + size - 8) ^ long_word_at(b, where + size - 8)
+        k = 0
+        while k + 8 < size and differences == 0:
+            differences = long_word_at(a, at + k) ^ long_word_at(b, where + k)
+            k += 8
+        return differences == 0
+    return short_word_at(a, at, size) == short_word_at(b, where, size)
+
+
+@inline
+def short_word_at(data, at, size):
+    """A number that differs for different bytes of this size, which is below 8."""
+    word = 0
+    if size >= 4:
+        word |= word_at(data, at) << 24 ^ word_at(data, at + size - 4) >> 8
+    elif size > 0:
+        word |= byte(data, at) << 16 | byte(data, at + (size >> 1)) << 8 | byte(data, at + size - 1)
+    return word
 
 
 @inline
 def hash_of(data, at, size, seed):
-    """31 bits; every product stays below 2**62, so that no mode of running overflows."""
-    h = seed ^ size
-    k = at
-    end = at + size
-    while k + 4 < end:
-        h = hash_word(h, word_at(data, k))
-        k += 4
-    word = 0
-    if size >= 4:  # the last four, whatever is left of them
-        word |= word_at(data, end - 4)
+    """31 bits. A step adds up four words times factors of 28 bits, so no sum reaches 2**63.
+
+    The products do not wait for each other, and the factors depend on the seed (Carter and Wegman,
+    1979).
+    """
+    k0 = (seed * 0x2C1B3C6D >> 9) & 0x7FFFFFF | 0x8000001
+    k1 = (seed * 0x297A2D39 + 0x3C6EF372FE >> 11) & 0x7FFFFFF | 0x8000001
+    k2 = (seed * 0x1B873593 + 0xA54FF53A5F >> 13) & 0x7FFFFFF | 0x8000001
+    k3 = (seed * 0x27D4EB2F + 0x510E527FAD >> 7) & 0x7FFFFFF | 0x8000001
+    end, h = at + size, seed ^ size & 0x7FFFFFFF
+    if size >= 8:
+        while at + 16 < end:
+            h = h * 0xC1B3C6D + word_at(data, at) * k0 + word_at(data, at + 4) * k1
+            h += word_at(data, at + 8) * k2 + word_at(data, at + 12) * k3
+            h = (h ^ h >> 30) & 0xFFFFFFFF
+            at += 16
+        at = min(at, end - 8)
+        h = h * 0xC1B3C6D + word_at(data, at) * k0 + word_at(data, at + 4) * k1
+        h += word_at(data, end - 8) * k2 + word_at(data, end - 4) * k3
     else:
-        for k in range(at, end):
-            word = word << 8 | int(data[k])
-    h = ((h ^ word) & 0xFFFFFFFF) * 0x297A2D39
-    h = (h ^ (h >> 31)) & 0xFFFFFFFF
-    h = h * 0x2C1B3C6D
-    return (h ^ (h >> 29)) & 0x7FFFFFFF
+        word = short_word_at(data, at, size)
+        h = h * 0xC1B3C6D + (word & 0xFFFFFFFF) * k0 + (word >> 32) * k1
+    h = ((h ^ h >> 30) & 0xFFFFFFFF) * 0x2C1B3C6D
+    return (h ^ h >> 29) & 0x7FFFFFFF
 
 
 @inline
@@ -83,7 +104,7 @@ def intern(data, at, size, text, seed, slots, hashes, ends, blob, state, codes):
 
     data    uint8[b]    read     the bytes
     at      int32[n]    read     where each slice begins
-    size    int32[n]    read     its length
+    size    int32[n]    read     its length; a row with a negative one gets code 0
     text    boolean              new entries must be UTF-8
     seed    int64                31 bits
     slots   int32[2^k]  written  hash table of codes, −1 where empty
@@ -101,19 +122,22 @@ def intern(data, at, size, text, seed, slots, hashes, ends, blob, state, codes):
         if i >= hashed:
             hashed = min(i + _AHEAD, at.size)
             for k in range(i, hashed):
-                codes[k] = hash_of(data, int(at[k]), int(size[k]), seed)
+                row = uint64(k)
+                codes[row] = hash_of(data, int(at[row]), int(size[row]), seed)
             if state[STATE_COUNT] > _NEAR:
                 state[STATE_TOUCHED] = touch(codes[i:hashed], slots, hashes, ends)
-        begin = int(at[i])
-        length = int(size[i])
-        h = int(codes[i])
+        row = uint64(i)
+        begin = int(at[row])
+        length = int(size[row])
+        h = int(codes[row])
         slot = h & mask
-        code = -1
-        while slots[slot] >= 0:
-            entry = slots[slot]
-            if hashes[entry] == h and ends[entry + 1] - ends[entry] == length:
-                if same_bytes(data, begin, blob, ends[entry], length):
-                    code = entry
+        code = -1 if length >= 0 else 0
+        while code < 0 and slots[uint64(slot)] >= 0:
+            entry = uint64(slots[uint64(slot)])
+            where = int(ends[entry])
+            if hashes[entry] == h and ends[entry + uint64(1)] - where == length:
+                if same_bytes(data, begin, blob, where, length):
+                    code = int(slots[uint64(slot)])
                     break
             slot = (slot + 1) & mask
         if code < 0:
@@ -134,7 +158,7 @@ def intern(data, at, size, text, seed, slots, hashes, ends, blob, state, codes):
             ends[code + 1] = used + length
             state[STATE_COUNT] = code + 1
             state[STATE_BYTES] = used + length
-        codes[i] = code
+        codes[row] = code
     state[STATE_ROW] = at.size
     return DONE
 

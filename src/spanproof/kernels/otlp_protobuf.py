@@ -1,7 +1,7 @@
 """The wire format of OTLP, scanned straight into columns: traces, metrics or logs.
 
-`scan` is called twice over the same stretch: once to check every rule of the format and to
-count rows, once to fill columns of exactly that size. What a field means stands in
+`scan` checks every rule of the format in a stretch, and counts its rows or fills columns of a given
+size. A caller that can guess the size needs only one pass. What a field means stands in
 `fields`, which the caller makes from its table of messages; see `ACTION`s below. No
 recursion: one explicit stack for the messages, one for what lies below an attribute.
 `outline` checks a request by the same rules without decoding it, and `select` copies some of
@@ -259,9 +259,9 @@ def nested_fault(data, pos, end, kind, depth, fields, stack, status):
 
 
 @inline
-def keep_unknown(start, after, number, depth, fill, parents, bases, counts, cells, stack):
+def keep_unknown(start, after, number, depth, fill, parents, bases, room, counts, cells, stack):
     """An unknown field becomes a row of the residue."""
-    if fill:
+    if fill and counts[TABLE_RESIDUE] < room[TABLE_RESIDUE]:
         first = parents[TABLE_RESIDUE]
         at = counts[TABLE_RESIDUE]
         owner = stack[LEVEL_KIND + depth]
@@ -278,10 +278,10 @@ def keep_unknown(start, after, number, depth, fill, parents, bases, counts, cell
 @inline
 def append_ser(data, start, end, fill, counts, ser):
     """Copy an AnyValue's encoding behind what was copied before."""
-    if fill:
-        at = counts[COUNT_SER]
+    at = counts[COUNT_SER]
+    if fill and at + end - start <= ser.size:
         for k in range(start, end):
-            ser[at + k - start] = data[k]
+            ser[uint64(at + k - start)] = data[uint64(k)]
     counts[COUNT_SER] += end - start
 
 
@@ -307,7 +307,7 @@ def close_value(data, pos, fill, counts, ser, attribute):
 
 @inline
 def close_attribute(parents, bases, counts, cells, attribute):
-    """A KeyValue ends: write what its value turned out to be (second pass)."""
+    """A KeyValue ends: write what its value turned out to be."""
     first = parents[attribute[A_TABLE]]
     row = attribute[A_ROW]
     cells[bases[first + KV_TYPE] + row] = attribute[A_TYPE]
@@ -335,7 +335,7 @@ def take_member(data, kind, at, size, attribute):
 @inline
 def begin_message(
     action, slot, child, member, after, size, depth, fill,
-    tables, parents, bases, counts, cells, stack, attribute,
+    tables, parents, bases, room, counts, cells, stack, attribute,
 ):  # fmt: skip
     """A message opens at level `depth`; 0, or the cause why it cannot."""
     stack[LEVEL_END + depth] = after + size
@@ -362,7 +362,7 @@ def begin_message(
     own = action == ACTION_ATTRIBUTE or action == ACTION_BODY
     table = slot if own else tables[child]
     at = counts[table]
-    if at >= ROWS_MAX:
+    if at >= room[table]:
         return CAUSE_ROWS
     counts[table] = at + 1
     stack[LEVEL_ROW + depth] = at
@@ -385,8 +385,8 @@ def begin_message(
 def simple_attribute(data, pos, end, table, row, fill, parents, bases, counts, cells, wide):
     """A KeyValue of the usual shape, in one step; False leaves it to the general way.
 
-    Usual is: key, then an AnyValue with one string, bool, int or double and nothing else,
-    lengths of one byte. Both ways leave the same cells.
+    Usual is: a key below 128 bytes, then an AnyValue with one string, bool, int or double and
+    nothing else. Both ways leave the same cells.
     """
     if end - pos < 6 or data[uint64(pos)] != 0x0A or data[uint64(pos + 1)] > 0x7F:
         return False
@@ -394,51 +394,51 @@ def simple_attribute(data, pos, end, table, row, fill, parents, bases, counts, c
     value = pos + 2 + key_size
     if end - value < 4 or data[uint64(value)] != 0x12:
         return False
-    if int(data[uint64(value + 1)]) != end - value - 2:
+    value_size, member = short_varint(data, value + 1, end)
+    if value_size < 2 or value_size != end - member:
         return False
-    tag = data[uint64(value + 2)]
+    tag = data[uint64(member)]
     at = 0
     size = 0
     bits = 0
     kind = VALUE_STR
     if tag == 0x0A:
-        at = value + 4
-        size = int(data[uint64(value + 3)])
-        if size != end - at:
+        size, at = short_varint(data, member + 1, end)
+        if at < 0 or size != end - at:
             return False
     elif tag == 0x18 or tag == 0x10:
-        bits, after = varint(data, value + 3, end)
+        bits, after = varint(data, member + 1, end)
         if after != end:
             return False
         kind = VALUE_INT
         if tag == 0x10:
             kind = VALUE_BOOL
             bits = 1 if bits != 0 else 0
-    elif tag == 0x21 and end - value == 11:
+    elif tag == 0x21 and value_size == 9:
         kind = VALUE_DOUBLE
-        bits = fixed32(data, value + 3) + signed32(fixed32(data, value + 7)) * 0x100000000
+        bits = fixed32(data, member + 1) + signed32(fixed32(data, member + 5)) * 0x100000000
     else:
         return False
-    attribute = counts[table]
-    counts[table] = attribute + 1
+    attribute = counts[uint64(table)]
+    counts[uint64(table)] = attribute + 1
     if fill:
-        first = parents[table]
-        cells[uint64(bases[first] + attribute)] = row
-        cells[uint64(bases[first + KV_KEY] + attribute)] = pos + 2
-        cells[uint64(bases[first + KV_KEY + 1] + attribute)] = key_size
-        cells[uint64(bases[first + KV_TYPE] + attribute)] = kind
-        cells[uint64(bases[first + KV_VALUE] + attribute)] = at
-        cells[uint64(bases[first + KV_VALUE + 1] + attribute)] = size
-        cells[uint64(bases[first + KV_SER + 1] + attribute)] = -1
-        wide[uint64(bases[first + KV_BITS] + attribute)] = bits
+        first = int(parents[uint64(table)])
+        cells[uint64(bases[uint64(first)] + attribute)] = row
+        cells[uint64(bases[uint64(first + KV_KEY)] + attribute)] = pos + 2
+        cells[uint64(bases[uint64(first + KV_KEY + 1)] + attribute)] = key_size
+        cells[uint64(bases[uint64(first + KV_TYPE)] + attribute)] = kind
+        cells[uint64(bases[uint64(first + KV_VALUE)] + attribute)] = at
+        cells[uint64(bases[uint64(first + KV_VALUE + 1)] + attribute)] = size
+        cells[uint64(bases[uint64(first + KV_SER + 1)] + attribute)] = -1
+        wide[uint64(bases[uint64(first + KV_BITS)] + attribute)] = bits
     return True
 
 
 @inline
-def add_key(role, row, at, size, fill, parents, bases, counts, cells):
+def add_key(role, row, at, size, fill, parents, bases, room, counts, cells):
     """An entity's key: a row with its slice."""
     key = counts[TABLE_KEYS]
-    if fill:
+    if fill and key < room[TABLE_KEYS]:
         first = parents[TABLE_KEYS]
         cells[bases[first] + key] = row
         cells[bases[first + 1] + key] = role
@@ -449,7 +449,7 @@ def add_key(role, row, at, size, fill, parents, bases, counts, cells):
 
 @inline
 def add_numbers(
-    data, pos, end, wire, table, row, fill, parents, bases, counts, cells, wide, status
+    data, pos, end, wire, table, row, fill, parents, bases, room, counts, cells, wide, status
 ):  # fmt: skip
     """Numbers back to back, each a row of its own; False with `status` set where they are none."""
     first = parents[table]
@@ -470,7 +470,7 @@ def add_numbers(
                 return False
             value = fixed32(data, pos) + signed32(fixed32(data, pos + 4)) * 0x100000000
             pos += 8
-        if at >= ROWS_MAX:
+        if at >= room[table]:
             status[0] = CAUSE_ROWS
             status[1] = start
             return False
@@ -503,28 +503,29 @@ def signed32(value):
 
 @kernel(
     i8(
-        ro(u1), ro(i8), ro(i8), out(i8), i8, b1, b1,
-        ro(i4), ro(i4), ro(i4), ro(i8), out(i8), out(i4), out(i8), out(u1), out(i8), out(i8),
+        ro(u1), ro(i8), ro(i8), out(i8), i8, b1, b1, ro(i4), ro(i4), ro(i4),
+        ro(i8), ro(i8), out(i8), out(i4), out(i8), out(u1), out(i8), out(i8),
     )
 )  # fmt: skip
 def scan(
-    data, starts, ends, cursor, budget, ours, fill,
-    fields, tables, parents, bases, counts, cells, wide, ser, stack, status,
+    data, starts, ends, cursor, budget, ours, fill, fields, tables, parents,
+    bases, room, counts, cells, wide, ser, stack, status,
 ):  # fmt: skip
     """Walk messages from one cursor to another; count rows, or fill their columns.
 
     data     uint8[b]      read     the bytes
     starts   int64[r]      read     where each message begins, within data
     ends     int64[r]      read     where it ends
-    cursor   int64[4]      written  message, position, and where to stop: given when `fill`,
-                                    else set, at the first top-level field `budget` bytes on
+    cursor   int64[4]      written  message and position to begin at; then those reached, at the
+                                    first top-level field `budget` bytes on
     ours     boolean                the bytes are our own reader's: DIALECT_FIELD counts
-    fill     boolean                the second pass
+    fill     boolean                write the columns
     fields   int32[k·160]  read     what each field of each message kind is; [0] is −1, and
                                     [2] the slot of Span's dialect
     tables   int32[k]      read     message kind → table of its rows
     parents  int32[t]      read     table → its first slot, that of the parent column; t ≤ 32
-    bases    int64[s]      read     slot → its column's first cell (second pass)
+    bases    int64[s]      read     slot → its column's first cell
+    room     int64[t]      read     table → the rows that its columns hold, at most ROWS_MAX
     counts   int64[38]     written  rows of each table, bytes of `ser`, notes, the last place
                                     between top-level fields; zeros on entry
     cells    int32[c]      written  columns of 32 bits: numbers, offsets and lengths
@@ -532,7 +533,8 @@ def scan(
     ser      uint8[t]      written  encodings of values that no typed column holds
     stack    int64[STACK]  written  scratch
     status   int64[2]      written  cause, offset
-    Returns −1, or the offset of what breaks the format, with status[0] the cause.
+    Returns −1, or the offset of what breaks the format, with status[0] the cause. Rows beyond
+    `room` are never written: the cause is CAUSE_ROWS, or `counts` exceeds it, or the size of `ser`.
     O(bytes), no allocation. Oracle: the official classes.
     """
     attribute = stack[STACK - A_STATE :]
@@ -565,10 +567,7 @@ def scan(
             row = stack[LEVEL_ROW + depth]
             continue
         if depth == 0:
-            if fill:
-                if message == cursor[2] and pos == cursor[3]:
-                    break
-            elif pos - origin >= budget:
+            if pos - origin >= budget:
                 break
             stack[LEVEL_END] = end
             stack[LEVEL_KIND] = 0
@@ -595,7 +594,7 @@ def scan(
                     _size, pos = short_varint(data, pos, end)
                 if not add_numbers(
                     data, pos, after, element, fields[entry + 2], row, fill,
-                    parents, bases, counts, cells, wide, status,
+                    parents, bases, room, counts, cells, wide, status,
                 ):  # fmt: skip
                     return status[1]
                 pos = after
@@ -612,7 +611,7 @@ def scan(
                     attribute[A_START_COMPLEX] = 1
                 else:
                     keep_unknown(start, after, number, depth, fill,
-                        parents, bases, counts, cells, stack,
+                        parents, bases, room, counts, cells, stack,
                     )  # fmt: skip
             pos = after
             continue
@@ -653,20 +652,20 @@ def scan(
                         return status[1]
             elif (
                 action == ACTION_ATTRIBUTE
-                and counts[slot] < ROWS_MAX
+                and counts[uint64(slot)] < room[uint64(slot)]
                 and simple_attribute(
                     data, after, pos, slot, row, fill, parents, bases, counts, cells, wide
                 )
             ):
                 continue
             elif action == ACTION_KEY:
-                add_key(child, row, after, size, fill, parents, bases, counts, cells)
+                add_key(child, row, after, size, fill, parents, bases, room, counts, cells)
             else:
                 depth += 1
                 pos = after
                 cause = begin_message(
                     action, slot, child, fields[entry + uint64(4)], after, size, depth, fill,
-                    tables, parents, bases, counts, cells, stack, attribute,
+                    tables, parents, bases, room, counts, cells, stack, attribute,
                 )  # fmt: skip
                 if cause != 0:
                     status[0] = cause
@@ -719,9 +718,8 @@ def scan(
             if child == VALUE_BOOL and value != 0:
                 value = 1
             wide[bases[parents[attribute[A_TABLE]] + KV_BITS] + attribute[A_ROW]] = value
-    if not fill:
-        cursor[2] = message
-        cursor[3] = pos
+    cursor[2] = message
+    cursor[3] = pos
     return -1
 
 

@@ -106,29 +106,24 @@ def cut(data: Bytes, framing: str, *, max_bytes: int | None, keep_going: bool) -
     """
     if framing == SINGLE:
         return Wire(data=data, starts=np.zeros(1, np.int64), ends=np.array([data.size], np.int64))
-    starts, ends = [], []
-    left_out: list[TraceError] = []
-    length = _varint_length if framing == VARINT else _be32_length
-    at = 0
-    while at < data.size:
-        size, begin = length(data, at)
-        if begin < 0 or size > data.size - begin:
-            if not keep_going:
-                raise cut_off(at)
-            left_out.append(cut_off(at))
-            break
-        starts.append(begin)
-        ends.append(begin + size)
-        at = begin + size
+    wire = cut_whole_frames(data, framing)
+    if (at := int(wire.ends.max(initial=0))) < data.size:
+        if not keep_going:
+            raise cut_off(at)
+        wire.left_out.append(cut_off(at))
     if framing == BE32_ZSTD:
-        allowed = allowance(data.size, max_bytes)
-        return _unpacked(data, starts, ends, allowed, left_out, keep_going=keep_going)
-    return Wire(
-        data=data,
-        starts=np.array(starts, np.int64),
-        ends=np.array(ends, np.int64),
-        left_out=left_out,
-    )
+        return _unpacked(wire, allowance(data.size, max_bytes), keep_going=keep_going)
+    return wire
+
+
+def cut_whole_frames(data: Bytes, framing: str) -> Wire:
+    """The messages of a delimited stream that end within these bytes."""
+    from spanproof.kernels.otlp_frames import find_frames
+
+    none = np.zeros(0, np.int64)
+    starts, ends = np.empty((2, find_frames(data, framing == VARINT, none, none)), np.int64)
+    find_frames(data, framing == VARINT, starts, ends)
+    return Wire(data=data, starts=starts, ends=ends)
 
 
 def cut_off(at: int) -> TraceError:
@@ -144,27 +139,10 @@ def unpacks_too_far(allowed: int, at: int) -> LimitError:
     )
 
 
-def _varint_length(data: Bytes, at: int) -> tuple[int, int]:
-    return varint_at(data, at, data.size)
-
-
-def _be32_length(data: Bytes, at: int) -> tuple[int, int]:
-    if at + 4 > data.size:
-        return 0, -1
-    return int.from_bytes(data[at : at + 4].tobytes()), at + 4
-
-
-def _unpacked(
-    data: Bytes,
-    starts: list[int],
-    ends: list[int],
-    allowed: int,
-    left_out: list[TraceError],
-    *,
-    keep_going: bool,
-) -> Wire:
+def _unpacked(packed: Wire, allowed: int, *, keep_going: bool) -> Wire:
+    data, left_out = packed.data, packed.left_out
     whole, bounds = bytearray(), []
-    for start, end in zip(starts, ends, strict=True):
+    for start, end in zip(packed.starts.tolist(), packed.ends.tolist(), strict=True):
         before = len(whole)
         try:
             for piece, _at in unzstd(data[start:end]):

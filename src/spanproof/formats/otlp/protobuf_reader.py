@@ -1,19 +1,18 @@
 """OTLP protobuf → table: the one decoder that every format ends in.
 
-Decides what a malformed message is; `repair` says what of it can still be read. The first pass
-validates every tag with an explicit stack and counts the rows; the second fills columns of that
-size. Strings are then interned, so UTF-8 is checked once for each distinct string. Memory:
-the input, the table, and the cells of two stretches of 4 MiB: while the texts of one are interned,
-another thread scans the next.
+Decides what a malformed message is; `repair` says what of it can still be read. A scan validates
+every tag with an explicit stack, and fills cells. They are sized by the stretches before, or else
+by a pass that only counts. Strings are then interned, so UTF-8 is checked once for each distinct
+string. Memory: the input, the table, and the cells of two stretches of 4 MiB: while the texts of
+one are interned, another thread scans the next.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Generator
+from collections.abc import Generator, Iterable
 from contextlib import closing
 from dataclasses import replace
-from itertools import cycle
 from threading import Thread
 from typing import Final, NamedTuple
 
@@ -21,8 +20,8 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64
 from spanproof.errors import LimitError, TraceError
-from spanproof.formats.otlp.columns import Columns, Stretch, Taken
-from spanproof.formats.otlp.layout import Layout, layout
+from spanproof.formats.otlp.columns import Columns, Stretch
+from spanproof.formats.otlp.layout import layout
 from spanproof.formats.otlp.wire import Wire
 from spanproof.table import Table
 from spanproof.table.interning import NotUtf8
@@ -30,6 +29,7 @@ from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
 
 STRETCH_BYTES: Final = 4 * 2**20
+_SPARE_ROWS: Final = 256  # of each table, beyond what the stretches before suggest
 LEFT_OUT_MAX: Final = 1000  # broken parts that are listed one by one
 # What cells may take, per byte read and at first: a span of a real trace takes one to four
 # times its bytes, an empty one sixty times.
@@ -66,11 +66,11 @@ class _Scratch:
         if self.cells.size < n_cells:
             self.cells = np.zeros(n_cells + n_cells // 4, np.int32)
         else:
-            self.cells[:n_cells] = 0
+            self.cells[:n_cells].view(np.uint8).fill(0)
         if self.wide.size < n_wide:
             self.wide = np.zeros(n_wide + n_wide // 4, np.int64)
         else:
-            self.wide[:n_wide] = 0
+            self.wide[:n_wide].view(np.uint8).fill(0)
         return self.cells[:n_cells], self.wide[:n_wide]
 
 
@@ -106,19 +106,19 @@ def collect(
     `wire.data` otherwise, LimitError beyond 2³¹ rows, or (unless not `bounded`) where rows
     would take over ROOM_A_BYTE times the bytes that they came in, and 16 MiB. O(bytes).
     """
-    plan = layout(signal)
-    columns = Columns(plan)
     starts, ends = wire.starts, wire.ends
+    columns, scanner = Columns(layout(signal), int((ends - starts).sum())), _Scanner(signal)
     message, together, may_repair = 0, False, keep_going and not wire.ours
     position = int(starts[0]) if starts.size else 0
     room = ROOM_BYTES if bounded else 2**63
     while message < starts.size:
         try:
-            steps = _steps(wire, plan, columns, starts, ends, message, position, room)
+            scanner.room = room
+            steps = scanner.scan(replace(wire, starts=starts, ends=ends), message, position)
             with closing(_ahead(steps) if ends[-1] - position > STRETCH_BYTES else steps) as coming:
                 for step in coming:
                     room = step.room
-                    columns.add(step.stretch, step.without_texts, message)
+                    columns.add(step.stretch, message)
                     wire.notes.update(step.notes)
                     message, position = step.message, step.position
         except (_Broken, NotUtf8) as fault:
@@ -140,6 +140,29 @@ def collect(
                 hint = REPAIR_HINT if cause == _UTF8 else _HINT
                 raise TraceError(found, f"byte {offset}", hint) from None
             position = int(starts[message])
+    return columns
+
+
+def collect_windows(windows: Iterable[Wire], n_bytes: int, *, bounded: bool) -> Columns | None:
+    """The same for traces that come in windows, `n_bytes` in all; None if any is malformed.
+
+    The windows are asked for in another thread. Each is in use until the next but one is asked for,
+    must have a message, and gets its notes.
+    """
+    columns, scanner, n_messages = Columns(layout(), n_bytes), _Scanner("traces"), 0
+    scanner.room = ROOM_BYTES if bounded else 2**63
+    steps = (step for wire in windows for step in scanner.scan(wire, 0, int(wire.starts[0])))
+    message = 0
+    try:
+        with closing(_ahead(steps)) as coming:
+            for step in coming:
+                columns.add(step.stretch, n_messages + message)
+                step.wire.notes.update(step.notes)
+                message = step.message
+                if message == step.wire.starts.size:
+                    n_messages, message = n_messages + message, 0
+    except (_Broken, NotUtf8, LimitError):
+        return None
     return columns
 
 
@@ -175,33 +198,106 @@ def _repaired(
 class _Step(NamedTuple):
     """A stretch that was scanned; the last three are where the next one begins, and its room."""
 
+    wire: Wire
     stretch: Stretch
-    without_texts: Taken
     notes: Counter[str]
     message: int
     position: int
     room: int
 
 
-def _steps(
-    wire: Wire,
-    plan: Layout,
-    columns: Columns,
-    starts: Int64,
-    ends: Int64,
-    message: int,
-    position: int,
-    room: int,
-) -> Generator[_Step]:
-    """The stretches from there on. The cells of one last until the next but one is asked for."""
-    scratches = cycle((_Scratch(), _Scratch()))
-    while message < starts.size:
-        stretch, (message, position, counts) = _stretch(
-            wire, plan, starts, ends, message, position, next(scratches), room
-        )
-        room += ROOM_A_BYTE[plan.signal.name] * stretch.n_bytes - stretch.nbytes
-        plain = columns.without_texts(stretch)
-        yield _Step(stretch, plain, stretch_notes(counts), message, position, room)
+class _Scanner:
+    """Scans stretch after stretch. The cells of one last until the next but one is asked for.
+
+    `room` is what cells may take beyond ROOM_A_BYTE times their bytes.
+    """
+
+    def __init__(self, signal: str) -> None:
+        self._plan, self.room = layout(signal), 0
+        self._scratches = [_Scratch(), _Scratch()]
+        self._most: Int64 | None = None  # of each count, in the stretches so far
+
+    def scan(self, wire: Wire, message: int, position: int) -> Generator[_Step]:
+        """The stretches from there on. Raises _Broken and LimitError."""
+        while message < wire.starts.size:
+            self._scratches.reverse()
+            starts, ends = wire.starts[message:] - position, wire.ends[message:] - position
+            starts[0] = 0
+            rest = Wire(data=wire.data[position:], starts=starts, ends=ends, ours=wire.ours)
+            done = self._fill_as_before(rest) or self._count_and_fill(rest, position)
+            self.room = self._check_room(done, position)
+            self._most = done.counts if self._most is None else np.maximum(self._most, done.counts)
+            message, position = message + done.message, position + done.position
+            notes = stretch_notes(done.counts)
+            yield _Step(wire, done.stretch, notes, message, position, self.room)
+
+    def _fill_as_before(self, wire: Wire) -> _Pass | None:
+        """None if the stretch has many more rows than those before it, or is malformed."""
+        from spanproof.kernels.otlp_protobuf import COUNT_SER
+
+        if self._most is None:
+            return None
+        room = self._most + self._most // 4 + _SPARE_ROWS
+        try:
+            done = self._run(wire, room)
+        except _Broken:
+            return None
+        return done if (done.counts <= room)[: COUNT_SER + 1].all() else None
+
+    def _count_and_fill(self, wire: Wire, position: int) -> _Pass:
+        counted = self._run(wire, None)
+        self._check_room(counted, position)
+        return self._run(wire, counted.counts)
+
+    def _check_room(self, done: _Pass, position: int) -> int:
+        """What is left of the room after this stretch."""
+        rows, n_bytes = done.stretch.rows, done.stretch.n_bytes
+        _bases, n_cells, n_wide = self._plan.places(rows)
+        left = self.room + ROOM_A_BYTE[self._plan.signal.name] * n_bytes - 4 * n_cells - 8 * n_wide
+        if left < 0:
+            raise LimitError(
+                f"{sum(rows.values()):,} rows in {n_bytes:,} bytes: too many for a real trace",
+                f"byte {position}",
+                "--max-bytes N reads it anyway, if you trust the file",
+            )
+        return left
+
+    def _run(self, wire: Wire, room: Int64 | None) -> _Pass:
+        """Fill cells for so many rows of each table, or only count."""
+        from spanproof.kernels import otlp_protobuf as k
+
+        plan, fill = self._plan, room is not None
+        counts, cursor = np.zeros(k.COUNT_POSITION + 1, np.int64), np.zeros(4, np.int64)
+        stack, status = np.zeros(k.STACK, np.int64), np.zeros(2, np.int64)
+        if room is None:
+            room, ser = np.full(k.TABLES_MAX, k.ROWS_MAX, np.int64), np.zeros(0, np.uint8)
+            bases, n_cells, n_wide = np.zeros(plan.n_slots, np.int64), 0, 0
+        else:
+            ser = np.zeros(room[k.COUNT_SER], np.uint8)
+            bases, n_cells, n_wide = plan.places(self._name_rows(room))
+        cells, wide = self._scratches[0].zeroed(n_cells, n_wide)
+        at = k.scan(
+            wire.data, wire.starts, wire.ends, cursor, STRETCH_BYTES, wire.ours, fill, plan.fields,
+            plan.tables, plan.parents, bases, room, counts, cells, wide, ser, stack, status,
+        )  # fmt: skip
+        if at >= 0:
+            raise _Broken(int(status[0]), int(at), int(counts[k.COUNT_POSITION]))
+        message, position = cursor[2:].tolist()
+        rows = self._name_rows(counts)
+        stretch = Stretch(plan, wire.data, ser, cells, wide, bases, rows, position)
+        return _Pass(stretch, counts, message, position)
+
+    def _name_rows(self, counts: Int64) -> dict[str, int]:
+        return dict(zip(self._plan.columns, counts.tolist(), strict=False))
+
+
+class _Pass(NamedTuple):
+    """What the kernel counted or filled, and where it stopped."""
+
+    stretch: Stretch
+    counts: Int64
+    message: int
+    position: int
 
 
 def _ahead(steps: Generator[_Step]) -> Generator[_Step]:
@@ -236,57 +332,3 @@ def stretch_notes(counts: Int64) -> Counter[str]:
 
     found = (counts[k.COUNT_UNKNOWN], counts[k.COUNT_WIRE_TYPE], counts[k.COUNT_GROUP])
     return Counter({name: int(n) for name, n in zip(_NOTES, found, strict=True) if n})
-
-
-def _stretch(
-    wire: Wire,
-    plan: Layout,
-    starts: Int64,
-    ends: Int64,
-    message: int,
-    position: int,
-    scratch: _Scratch,
-    room: int,
-) -> tuple[Stretch, tuple[int, int, Int64]]:
-    """The columns of the next stretch, and (message, position, counts) after it."""
-    from spanproof.kernels import otlp_protobuf as k
-
-    data = wire.data[position:]
-    starts, ends = starts[message:] - position, ends[message:] - position
-    starts[0] = 0
-    cursor = np.zeros(4, np.int64)
-    counts = np.zeros(k.COUNT_POSITION + 1, np.int64)
-    stack, status = np.zeros(k.STACK, np.int64), np.zeros(2, np.int64)
-    cells, wide, ser = np.zeros(1, np.int32), np.zeros(1, np.int64), np.zeros(1, np.uint8)
-
-    bases = np.zeros(plan.n_slots, np.int64)
-
-    def scan(fill: bool, into: Int64) -> None:
-        at = k.scan(
-            data, starts, ends, cursor, STRETCH_BYTES, wire.ours, fill, plan.fields,
-            plan.tables, plan.parents, bases, into, cells, wide, ser, stack, status,
-        )  # fmt: skip
-        if at >= 0:
-            raise _Broken(int(status[0]), int(at), int(into[k.COUNT_POSITION]))
-
-    scan(False, counts)
-    rows = {name: int(counts[i]) for i, name in enumerate(plan.columns)}
-    bases, n_cells, n_wide = plan.places(rows)
-    n_bytes = _passed(ends, cursor)
-    if 4 * n_cells + 8 * n_wide > room + ROOM_A_BYTE[plan.signal.name] * n_bytes:
-        raise LimitError(
-            f"{sum(rows.values()):,} rows in {n_bytes:,} bytes: too many for a real trace",
-            f"byte {position}",
-            "--max-bytes N reads it anyway, if you trust the file",
-        )
-    cells, wide = scratch.zeroed(n_cells, n_wide)
-    ser = np.zeros(int(counts[k.COUNT_SER]), np.uint8)
-    scan(True, np.zeros_like(counts))
-    stretch = Stretch(plan, data, ser, cells, wide, bases, rows, n_bytes)
-    return stretch, (message + int(cursor[2]), position + int(cursor[3]), counts)
-
-
-def _passed(ends: Int64, cursor: Int64) -> int:
-    """How many bytes the cursor has passed; positions count from where it began."""
-    last = int(cursor[2])
-    return int(cursor[3]) if last < ends.size else int(ends[-1])
