@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import sys
 from contextlib import ExitStack
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.cli import options, usage
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
     from spanproof.report.model import Report
 
 EVENTS_MAX: Final = 30  # of a window whose orders are all tried
+_THREADS_MAX: Final = 2  # each adds to the memory, and more would wait for the interpreter's lock
 
 _EPILOG: Final = f"""\
 To set options for a whole project, put trust, distrust, same-clock, ignore, baseline, fail-on,
@@ -222,6 +224,7 @@ def _checked(args: argparse.Namespace, paths: list[str], *, is_page: bool = Fals
     from spanproof.report.plan import make_plan
     from spanproof.report.results import add_losses
     from spanproof.report.run import open_and_follow
+    from spanproof.scale.machine import count_cores
 
     if args.sort and args.monitor is None:
         raise UsageError("--sort orders the lines that a monitor reads", "add --monitor NAME")
@@ -237,6 +240,7 @@ def _checked(args: argparse.Namespace, paths: list[str], *, is_page: bool = Fals
         chosen: dict[str, Any] = {**read_scaling(args), **how}
         plan = make_plan(args.config, **read_plan_options(args))
         plan = plan.report_fast_loops() if args.reports_fast_loops else plan
+        plan = replace(plan, n_threads=min(count_cores(), _THREADS_MAX))
         report = open_and_follow(
             plan, paths, names=args.config, trace=args.trace, draw=is_page and "html", **chosen
         )

@@ -205,9 +205,13 @@ class Recording:
 
     # -- the recording as a part of a larger input
 
-    def run(self, analysis: Steps[T]) -> T:
+    def run(self, analysis: Steps[T], n_threads: int = 1) -> T:
         """Internal: execute an analysis with this recording as the only part."""
-        return execute(analysis, self._answer)
+        if n_threads == 1:
+            return execute(analysis, self._answer)
+        from spanproof.recording.threads import ThreadedAnswers
+
+        return execute(analysis, ThreadedAnswers(self._answer, n_threads).answer)
 
     def _answer(self, steps: list[Step]) -> Answers:
         answers = answer_whole(self, steps)

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from spanproof.scale.parted import Parted
 
 R = TypeVar("R", Recording, "Parted")
+THREADED_FROM: Final = 50_000  # spans; with fewer, threads mostly wait for the interpreter's lock
 _FINDING_BYTES: Final = 4000  # with its spans, while the report is made
 _ONE_TRACE: Final = "only one trace was checked, so conflicts with other traces were not looked for"
 
@@ -87,8 +88,11 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
     limit = plan.limit
     if limit is None and not isinstance(recording, Recording):  # count them before listing all
         limit = FINDINGS_MAX
-    judgements, repairs = recording.run(
-        together([run_checks(recording, checks, limit, plan.budget, registry), count_repairs()])
+    n_threads = _count_threads(plan, recording, checks)
+    running = run_checks(recording, checks, limit, plan.budget, registry, at_once=n_threads > 1)
+    work = together([running, count_repairs()])
+    judgements, repairs = (
+        recording.run(work, n_threads) if isinstance(recording, Recording) else recording.run(work)
     )
     wanted = plan.known.one_by_one
     if limit != plan.limit:
@@ -118,12 +122,22 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
     return Judged(tuple(judgements), inputs, repairs, *amounts)
 
 
+def _count_threads(plan: Plan, recording: Recording | Parted, checks: Sequence[str]) -> int:
+    """Users' code need not be safe in threads, and a budget counts the time of one check alone."""
+    if plan.n_threads == 1 or plan.registry.own or plan.budget is not None or "monitor" in checks:
+        return 1
+    is_large = isinstance(recording, Recording) and len(recording.spans) >= THREADED_FROM
+    return plan.n_threads if is_large else 1
+
+
 def run_checks(
     recording: Recording | Parted,
     checks: Iterable[str],
     limit: int | None,
     budget: float | None = None,
     registry: Registry = BUILT_IN,
+    *,
+    at_once: bool = False,
 ) -> Steps[list[Judgement]]:
     """The answer of each of these checks, which has `budget` seconds.
 
@@ -143,6 +157,17 @@ def run_checks(
             return assume_outside(judgement, check.codes)
         return judgement
 
+    def run_and_count(name: str) -> Steps[Judgement]:
+        judgement = yield from run_check(name)
+        unfinished.remove(name)
+        if unfinished:
+            recording.how.progress(f"checking {', '.join(unfinished)}")
+        return judgement
+
+    if at_once:
+        unfinished = list(checks)
+        recording.how.progress(f"checking {', '.join(unfinished)}")
+        return (yield from together(map(run_and_count, unfinished.copy())))
     if isinstance(recording, Recording):  # one after another, so that progress can name each
         judgements = []
         for name in checks:

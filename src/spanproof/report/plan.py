@@ -33,6 +33,7 @@ class Plan:
     limit: int | None
     budget: float | None = None  # seconds for each check
     registry: Registry = BUILT_IN
+    n_threads: int = 1  # that may run the checks of a large recording in memory
 
     def allow_absent_clocks(self) -> Plan:
         """For a window or one trace, in which a clock that the user named need not occur."""
