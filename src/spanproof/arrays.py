@@ -36,4 +36,7 @@ def without(values: Numbers, others: Numbers) -> Numbers:
 
 def is_among(values: Numbers, few: tuple[int, ...]) -> Mask:
     """`np.isin`, which may import `numpy.ma` too."""
-    return np.asarray((values[:, None] == few).any(axis=1))
+    found = np.zeros(values.shape, np.bool_)
+    for one in few:
+        found |= values == int(one)
+    return found

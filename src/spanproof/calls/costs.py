@@ -54,13 +54,14 @@ def are_long_polls(requests: Requests, rows: Int32) -> Mask:
 
 
 def _find_local_calls(requests: Requests) -> Calls:
-    from spanproof.calls.trees import calls_of
+    from spanproof.calls.trees import find_waited_calls
 
-    calls = calls_of(requests.identity)
+    calls = find_waited_calls(requests)
     return replace(calls, parent=np.where(requests.local_parent >= 0, calls.parent, -1))
 
 
 def _find_idle(requests: Requests) -> Mask:
-    from spanproof.calls.waits import waits_of
+    from spanproof.calls.waits import find_waits
 
-    return np.asarray(waits_of(requests.remember(_find_local_calls)).reason >= 0)
+    calls = requests.remember(_find_local_calls)
+    return np.asarray(find_waits(calls, requests.attributes).reason >= 0)

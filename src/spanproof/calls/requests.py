@@ -14,9 +14,8 @@ its parent's request whatever its resource: some tracers file it under the servi
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable
 from functools import cached_property
-from typing import Any, Final, TypeVar
+from typing import Final
 
 import numpy as np
 
@@ -29,6 +28,8 @@ from spanproof.table.facts import has_end, parent_cycles
 from spanproof.table.grouping import mask_of, rows_where
 from spanproof.table.hashes import id_words
 from spanproof.table.identity import NO_PARENT, Identity
+from spanproof.table.indexing import take
+from spanproof.table.remembering import Remembering
 from spanproof.table.resources import same_resource
 from spanproof.table.texts import Style, Texts
 from spanproof.vocabulary.calls import SCOPE_KEYS
@@ -36,7 +37,6 @@ from spanproof.vocabulary.habits import CONNECTS, SCHEDULES
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS
 
-T = TypeVar("T")
 DURATION_MAX_NS: Final = 2**55  # over a year: a wrong time, which products must not overflow on
 _LAYERS_MAX: Final = 4  # passes that look for second layers
 _WRAPPER_NS: Final = 2 * MS  # by which a wrapper may outlast its call; or by a tenth
@@ -60,7 +60,7 @@ def subtree_maxima(parent: Int32, values: Integers | Mask) -> Int64:
     return maxima
 
 
-class Requests(Timeline):
+class Requests(Timeline, Remembering):
     """The spans of a table as requests. Arrays are by row, and made when first asked for.
 
     timed   bool[n]   has a start and an end
@@ -82,14 +82,6 @@ class Requests(Timeline):
             usable &= self.timed[parent.clip(0)]
         self.parent = np.where(usable, parent, np.int32(-1))
         self._kinds: dict[SpanKind, Mask] = {}
-        self._remembered: dict[tuple[object, ...], Any] = {}
-
-    def remember(self, compute: Callable[..., T], *arguments: Hashable) -> T:
-        """`compute(self, *arguments)`, once for all the steps that run on a whole recording."""
-        if (key := (compute, *arguments)) not in self._remembered:
-            self._remembered[key] = compute(self, *arguments)
-        result: T = self._remembered[key]
-        return result
 
     def of_kind(self, kind: SpanKind) -> Mask:
         """The timed spans of a kind; those without one count as INTERNAL, as OTLP allows."""
@@ -102,7 +94,7 @@ class Requests(Timeline):
         """The spans whose parent is one of these."""
         if not parents.any():
             return np.zeros(len(self), np.bool_)
-        return np.append(parents, False).take(self.parent)
+        return take(np.append(parents, False), self.parent)
 
     @cached_property
     def ordinary(self) -> Mask:
@@ -153,7 +145,7 @@ class Requests(Timeline):
 
     @cached_property
     def process(self) -> Int32:
-        return same_resource(self.identity.table, ignoring=SCOPE_KEYS)[self.identity.resource]
+        return take(same_resource(self.identity.table, ignoring=SCOPE_KEYS), self.identity.resource)
 
     @cached_property
     def masked_name(self) -> Texts:
@@ -222,7 +214,7 @@ class Requests(Timeline):
             return rows
         # A client that has the wrong kind may have a path as well, beside its URL.
         serves = ~attributes.url.take(rows).present | attributes.client_address.take(rows).present
-        local = self.parent[self.process[self.parent] == self.process]
+        local = self.parent[take(self.process, self.parent) == self.process]
         serves |= mask_of(local, len(self) + 1)[rows]
         has_route, has_path = (
             texts.codes[rows] >= 0 for texts in (attributes.route, attributes.path)
@@ -232,7 +224,7 @@ class Requests(Timeline):
     @cached_property
     def _entries(self) -> tuple[Int32, Int32]:
         parent, is_server = self.parent, self.of_kind(SpanKind.SERVER)
-        in_process = self.process.take(parent) == self.process
+        in_process = take(self.process, parent) == self.process
         incoming = is_server | mask_of(self._handlers, len(self))
         local = in_process & ~(incoming | self.of_kind(SpanKind.CONSUMER))
         local_parent = np.where(local | self.of_kind(SpanKind.CLIENT), parent, np.int32(-1))
@@ -289,7 +281,7 @@ class Requests(Timeline):
     @cached_property
     def caller(self) -> Int32:
         """The parent; for a call in wrappers, that of the outermost one."""
-        return self.parent[self.wrapper]
+        return take(self.parent, self.wrapper)
 
     @cached_property
     def is_wrapper(self) -> Mask:

@@ -15,6 +15,7 @@ import numpy as np
 from spanproof.arrays import Int32
 from spanproof.table import views
 from spanproof.table.identity import Identity
+from spanproof.table.indexing import mask_of, take
 from spanproof.table.part import Survey
 from spanproof.table.table import Table
 from spanproof.table.texts import Texts
@@ -30,10 +31,11 @@ class Service(NamedTuple):
 def name_services(identity: Identity, services: frozenset[Service]) -> Texts:
     """By row of the spans. Every row has a code, even if its name is ""."""
     names = _qualify(services)
-    own, numbers = _read_services(identity.table)
+    own, numbers = identity.table.remember(_read_services)
     codes: dict[str, int] = {}
     of_service = [codes.setdefault(names.get(one, one.name), len(codes)) for one in own]
-    return Texts(np.array(of_service, np.int32)[numbers][identity.resource], views.strings(codes))
+    of_resource = np.array(of_service, np.int32)[numbers]
+    return Texts(take(of_resource, identity.resource), views.strings(codes))
 
 
 def _qualify(services: frozenset[Service]) -> dict[Service, str]:
@@ -83,10 +85,9 @@ def _read_services(table: Table) -> tuple[list[Service], Int32]:
 
 
 def _list_services(identity: Identity) -> frozenset[Service]:
-    services, numbers = _read_services(identity.table)
-    return frozenset(
-        services[nth] for nth in np.flatnonzero(np.bincount(numbers[identity.resource]))
-    )
+    services, numbers = identity.table.remember(_read_services)
+    has_spans = mask_of(identity.resource, numbers.size)
+    return frozenset(services[nth] for nth in np.flatnonzero(np.bincount(numbers[has_spans])))
 
 
 SERVICES: Final = Survey("services with spans", _list_services, or_)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Sequence
+from functools import lru_cache
 from typing import Final
 
 from spanproof.table.texts import MASK
@@ -75,6 +76,7 @@ _JOIN: Final = r" JOIN \w++(?: (?!(?:JOIN|ON|WHERE|GROUP|ORDER|LIMIT)\b)\w++)?+"
 _COLUMN_MAX: Final = 30  # characters of a single column that is shown
 
 
+@lru_cache(maxsize=2048)  # several rules ask for the same statements
 def mask_statement(template: str) -> str:
     """The shape of a statement whose literals are masked already (`Style`)."""
     text = " ".join(re.sub(_COMMENT, " ", template).split())

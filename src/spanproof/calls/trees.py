@@ -151,14 +151,19 @@ def children_of(parent: Int32) -> tuple[Int32, Int32]:
 
 def calls_of(identity: Identity) -> Calls:
     """Find which children each span waited for, using uncorrected timestamps. O(spans)."""
+    return find_waited_calls(Requests(identity, CallAttributes(identity.table)))
+
+
+def find_waited_calls(requests: Requests) -> Calls:
+    """The same for spans whose requests are known."""
     from spanproof.kernels.critical_path import callers
 
-    table = identity.table
+    identity, table = requests.identity, requests.identity.table
     start = table.numbers("spans", "start_time_unix_nano")
     end = table.numbers("spans", "end_time_unix_nano")
     usable = has_end(table) & (end >= start) & (identity.trace >= 0)
     parents = identity.parent.copy()
-    servers, true_callers = find_true_callers(Requests(identity, CallAttributes(table)))
+    servers, true_callers = find_true_callers(requests)
     parents[servers] = true_callers
     cycle, _count = parent_cycles(parents)
     above, parent = np.empty(usable.size, np.int32), np.empty(usable.size, np.int32)

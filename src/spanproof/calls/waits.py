@@ -49,6 +49,7 @@ from spanproof.calls.attributes import WEBSOCKET, CallAttributes
 from spanproof.calls.trees import TRUE_ROOT, Calls
 from spanproof.order.recorded import texts
 from spanproof.table import Table
+from spanproof.table.indexing import mask_of, take
 from spanproof.vocabulary.concurrency import (
     MESSAGING_OPERATION,
     MESSAGING_OPERATION_OLD,
@@ -97,15 +98,23 @@ class Waits:
 
 def waits_of(calls: Calls) -> Waits:
     """The spans that only wait. O(spans · log depth), and the distinct names."""
+    return find_waits(calls, CallAttributes(calls.identity.table))
+
+
+def find_waits(calls: Calls, attributes: CallAttributes) -> Waits:
+    """The same for spans whose attributes were read."""
     table, parent = calls.identity.table, calls.parent
     kind, named = table.numbers("spans", "kind"), _Names(table)
     asgi = ("asgi.event.type", "type")  # the second until 2024
     hangs_up = _has(table, asgi, "http.disconnect", "websocket.disconnect")
     client = hangs_up | _has(table, asgi, "websocket.receive")
     inner = (kind == SpanKind.INTERNAL) | (kind == SpanKind.UNSPECIFIED)
-    queue = _queues(table, kind, named)
+    queue = _queues(attributes, kind, named)
     queue |= (calls.above < 0) & (inner | (kind == SpanKind.CLIENT)) & named.match("^poll$")
-    beat, stream = _calling_no_other(calls, named.method(_BEATS)), _streams(calls, named)
+    beat, stream = (
+        _calling_no_other(calls, named.method(_BEATS)),
+        _streams(calls, attributes, named),
+    )
     known = (client | queue | beat | stream) & calls.usable
     leaf = np.diff(calls.children[0]) == 0
     beside = _beside(calls, known | (inner & leaf & named.match(_WAITS)))
@@ -115,7 +124,7 @@ def waits_of(calls: Calls) -> Waits:
     if idle.any():  # but for those that a request waits for
         serves = ((kind == SpanKind.SERVER) | (kind == SpanKind.CONSUMER)) & ~known
         idle &= client | ~_below(parent, serves)
-    reason = np.select([client, queue, beat, stream], [0, 1, 2, 3], 4).astype(np.int8)
+    reason = np.select([client, queue, beat, stream], np.arange(4, dtype=np.int8), np.int8(4))
     # What carries a poll to the broker is part of it; what handles the message is not.
     handles = (kind == SpanKind.CONSUMER) | _has(table, _OPERATIONS, "process")
     polls = idle & queue & (kind == SpanKind.CLIENT)
@@ -134,6 +143,8 @@ def _rerooted(calls: Calls, idle: Mask, works: Mask) -> Calls:
     Unless that hides more time, in the root's other calls, than it shows after the root's end.
     """
     roots = calls.roots[calls.roots >= 0]
+    if not idle[roots].any():
+        return calls
     waited = np.zeros(idle.size, np.bool_)
     waited[roots] = idle[roots]
     start, end, above = calls.start, calls.end, calls.above
@@ -172,7 +183,7 @@ class _Names:
     def _found(self, words: str, names: list[str]) -> Mask:
         search = re.compile(rf"\b(?:{words})\b").search
         found = np.array([*(bool(search(name)) for name in names), False])
-        return found[self._code] if found.any() else np.zeros(self._code.size, np.bool_)
+        return take(found, self._code) if found.any() else np.zeros(self._code.size, np.bool_)
 
 
 def _words(name: str) -> str:
@@ -182,7 +193,8 @@ def _words(name: str) -> str:
 def _calling_no_other(calls: Calls, suspect: Mask) -> Mask:
     """bool[n]: suspects whose calls, if they have any, are suspects too."""
     found = suspect.copy()
-    found[calls.parent[~suspect & (calls.parent >= 0)]] = False
+    if found.any():
+        found[calls.parent[~suspect & (calls.parent >= 0)]] = False
     return found
 
 
@@ -196,9 +208,10 @@ def _has(table: Table, keys: tuple[str, ...], *values: str) -> Mask:
     return found
 
 
-def _queues(table: Table, kind: npt.NDArray[np.integer], named: _Names) -> Mask:
+def _queues(attributes: CallAttributes, kind: npt.NDArray[np.integer], named: _Names) -> Mask:
     """bool[n]: spans that ask a broker for messages."""
-    attributes, asks = CallAttributes(table), _has(table, _OPERATIONS, "receive")
+    table = attributes.table
+    asks = _has(table, _OPERATIONS, "receive")
     for command in (attributes.db_operation, attributes.rpc_method):
         asks |= command.matches(_BLOCKING.__contains__)
     asks |= (kind == SpanKind.CLIENT) & named.match("|".join(_BLOCKING).lower())
@@ -209,7 +222,7 @@ def _queues(table: Table, kind: npt.NDArray[np.integer], named: _Names) -> Mask:
     return asks | (guessed & ~_has(table, _OPERATIONS))
 
 
-def _streams(calls: Calls, named: _Names) -> Mask:
+def _streams(calls: Calls, attributes: CallAttributes, named: _Names) -> Mask:
     """bool[n]: long spans that hold a connection open for what may come."""
     table = calls.identity.table
     long = calls.usable & (calls.end - calls.start >= STREAM_NS_MIN)
@@ -218,7 +231,7 @@ def _streams(calls: Calls, named: _Names) -> Mask:
     rpc = _has(table, ("rpc.system", "rpc.system.name"))
     found = named.match(_HELD_OPEN) | (rpc & named.method("stream|streaming"))
     found |= _calling_no_other(calls, rpc & named.method(_WATCHES))
-    found |= CallAttributes(table).http_status == WEBSOCKET
+    found |= attributes.http_status == WEBSOCKET
     return long & found
 
 
@@ -231,8 +244,10 @@ def _beside(calls: Calls, suspect: Mask) -> Mask:
     parent, start, end = calls.parent, calls.start, calls.end
     found = np.zeros(parent.size, np.bool_)
     rows = np.flatnonzero(suspect & (parent >= 0))
-    has_suspect = np.bincount(parent[rows], minlength=parent.size) > 0
-    others = np.flatnonzero(~suspect & (parent >= 0) & has_suspect[parent])
+    if not rows.size:
+        return found
+    has_suspect = mask_of(parent[rows], parent.size)
+    others = np.flatnonzero(~suspect & (parent >= 0) & take(has_suspect, parent))
     if not others.size:
         return found
     length = end - start
@@ -249,9 +264,11 @@ def _beside(calls: Calls, suspect: Mask) -> Mask:
 
 def _below(parent: Int32, marked: Mask) -> Mask:
     """bool[n]: rows with a marked ancestor in a forest, by doubling."""
+    if not marked.any():
+        return np.zeros(parent.size, np.bool_)
     above = parent.copy()
     found = (above >= 0) & marked[above]
-    rows = np.flatnonzero((above >= 0) & marked.any())
+    rows = np.flatnonzero(above >= 0)
     while rows.size:
         found[rows] |= found[above[rows]]
         above[rows] = above[above[rows]]

@@ -125,12 +125,10 @@ def measure_pauses(group: Int32 | Int64, start: Int64, end: Int64) -> tuple[Int6
 
     Negative where one still runs; `NO_PAUSE` for the first of a group. O(n log n).
     """
+    from spanproof.kernels.sweeps import measure_gaps
+
     order = np.lexsort((start, group))
-    by_end = np.lexsort((end, group))  # ranks ascend with the group, so maxima stay within it
-    rank = np.empty(order.size, np.int64)
-    rank[by_end] = np.arange(order.size)
-    ended = end[by_end][np.maximum.accumulate(rank[order])]
-    pause = np.full(order.size, NO_PAUSE, np.int64)
-    goes_on = np.flatnonzero(np.diff(group[order]) == 0)
-    pause[goes_on + 1] = start[order][goes_on + 1] - ended[goes_on]
+    pause = np.empty(order.size, np.int64)
+    ordered = (one[order].astype(np.int64, copy=False) for one in (group, start, end))
+    measure_gaps(*ordered, NO_PAUSE, pause)
     return order, pause

@@ -28,3 +28,22 @@ def sweep(indptr, neighbour, first, forward, word):
             bits |= word[neighbour[e]]
         word[v] = bits
     return -1
+
+
+@kernel(i8(ro(i8), ro(i8), ro(i8), i8, out(i8)))
+def measure_gaps(group, start, end, none, gap):
+    """For each interval, how long after all earlier ones of its group had ended it began.
+
+    group, start, end  int64[n]  read     by group and start
+    none               int64              the gap of a group's first interval
+    gap                int64[n]  written  negative where an earlier one still runs
+    Returns −1. O(n).
+    """
+    ended = 0
+    for i in range(group.size):
+        if i > 0 and group[i] == group[i - 1]:
+            gap[i] = start[i] - ended
+            ended = max(ended, end[i])
+        else:
+            gap[i], ended = none, end[i]
+    return -1

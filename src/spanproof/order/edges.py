@@ -19,6 +19,7 @@ from spanproof.order.relations import Relation
 from spanproof.table import Table
 from spanproof.table.facts import started
 from spanproof.table.identity import Identity
+from spanproof.table.indexing import rows_where, search_near, take
 from spanproof.table.resources import same_resource
 from spanproof.table.schema import TIME_MAX
 from spanproof.table.texts import Texts
@@ -61,8 +62,8 @@ class Edges:
 def parent_edges(identity: Identity) -> Edges:
     """Parent → child, where the parent is in the data and not the span itself. O(spans)."""
     parent = identity.parent
-    child = np.flatnonzero((parent >= 0) & (parent != np.arange(parent.size))).astype(np.int32)
-    return Edges(Relation.PARENT, parent[child], child, identity.doubtful[child])
+    child = rows_where((parent >= 0) & (parent != np.arange(parent.size, dtype=np.int32)))
+    return Edges(Relation.PARENT, take(parent, child), child, take(identity.doubtful, child))
 
 
 def link_edges(identity: Identity) -> Edges:
@@ -166,23 +167,23 @@ def precedence(identity: Identity) -> Precedence:
     end = table.numbers("spans", "end_time_unix_nano")
     has_start = started(table) & (start < TIME_MAX)
     has_end = has_start & (end >= start) & (end > 0) & (end < TIME_MAX)
-    group = same_resource(table)[identity.resource]
+    group = take(same_resource(table), identity.resource)
     n_groups = int(group.max(initial=-1)) + 1
     start_key, end_key, bounds_key = _keyed(group, n_groups, start, end, has_start, has_end)
 
     by_start, by_end = _ordered(has_start, start_key), _ordered(has_end, end_key)
-    starts, ends = start_key[by_start], end_key[by_end]
+    starts, ends = take(start_key, by_start), take(end_key, by_end)
     after = np.full(start.size, -1, np.int32)
-    after[by_end] = np.searchsorted(starts, ends, side="right")
+    after[by_end] = search_near(starts, ends + 1)
 
     # All searches are for keys that ascend: neighbours end up beside each other.
-    first = np.searchsorted(ends, bounds_key[:-1])[group]  # where the row's group begins
-    until = np.searchsorted(ends, starts)
-    latest = np.maximum.accumulate(start_key[by_end]) if by_end.size else np.zeros(1, np.int64)
-    since = np.searchsorted(ends, latest[np.maximum(until - 1, 0)])
-    low, high = first.astype(np.int32), first.astype(np.int32)
+    first = take(search_near(ends, bounds_key[:-1]), group)  # where the row's group begins
+    until = search_near(ends, starts)
+    latest = np.maximum.accumulate(take(start_key, by_end)) if ends.size else np.zeros(1, np.int64)
+    since = search_near(ends, take(latest, np.maximum(until - 1, 0)))
+    low, high = first.copy(), first.copy()
     high[by_start] = until
-    low[by_start] = np.where(until > first[by_start], since, until)
+    low[by_start] = np.where(until > take(first, by_start), since, until)
     return Precedence(
         group=group,
         after=after,
@@ -222,5 +223,5 @@ def _keyed(
 
 
 def _ordered(mask: Mask, key: Int64) -> Int32:
-    rows = np.flatnonzero(mask)
-    return rows[np.argsort(key[rows], kind="stable")].astype(np.int32)
+    rows = rows_where(mask)
+    return rows[np.argsort(take(key, rows), kind="stable")]

@@ -18,7 +18,9 @@ from spanproof.order.tracing import traced
 from spanproof.order.vouched import NOTHING, Vouched
 from spanproof.table import Table
 from spanproof.table.facts import has_start, parent_cycles
+from spanproof.table.grouping import Groups
 from spanproof.table.identity import Identity, identify
+from spanproof.table.indexing import take
 
 if TYPE_CHECKING:
     from opentelemetry.trace import Tracer
@@ -120,7 +122,7 @@ class Order:
     def knots(self) -> Int64:
         """Internal: the first row of each component of `cycles`."""
         component = self.components
-        knotted = np.flatnonzero(np.bincount(component, minlength=1)[component] > 1)
+        knotted = np.flatnonzero(take(np.bincount(component, minlength=1) > 1, component))
         return np.sort(knotted[np.unique(component[knotted], return_index=True)[1]])
 
     @cached_property
@@ -254,10 +256,8 @@ def adjacency(n: int, edges: Sequence[Edges]) -> Successors:
     cause = np.concatenate([np.zeros(0, np.int32), *(e.cause for e in edges)])
     effect = np.concatenate([np.zeros(0, np.int32), *(e.effect for e in edges)])
     kind = np.repeat([np.uint8(e.relation) for e in edges], [len(e) for e in edges])
-    order = np.argsort(cause, kind="stable")
-    indptr = np.zeros(n + 1, np.int32)
-    np.cumsum(np.bincount(cause, minlength=n), out=indptr[1:])
-    return indptr, effect[order], kind.astype(np.uint8)[order]
+    by_cause = Groups.numbered(np.arange(cause.size, dtype=np.int32), cause, n)
+    return by_cause.bounds, take(effect, by_cause.rows), take(kind.astype(np.uint8), by_cause.rows)
 
 
 def build(

@@ -12,9 +12,10 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask
+from spanproof.arrays import Int32, Int64, Mask, distinct
 from spanproof.order.order import Order
 from spanproof.order.relations import Relation
+from spanproof.table.indexing import mask_of, take
 
 BUDGET: Final = 4 * 10**9  # steps; a step costs about a nanosecond
 
@@ -32,29 +33,31 @@ def reversed_pairs(
         component = np.where(circle >= 0, ~circle, component)
     parts = {}
     for edges in order.edges:
-        keep = (component[edges.cause] != component[edges.effect]) & ~edges.doubtful
+        keep = (take(component, edges.cause) != take(component, edges.effect)) & ~edges.doubtful
         parts[edges.relation] = edges.cause[keep], edges.effect[keep]
     parent = np.full(n, -1, np.int32)
     cause, effect = parts[Relation.PARENT]
     parent[effect] = cause
     link_cause, link_effect = parts[Relation.LINK]
-    if not link_cause.size:
-        return _in_forest(order, parent, np.ones(n, np.bool_)), True
     cause = np.concatenate([cause, link_cause])
     effect = np.concatenate([effect, link_effect])
+    is_doubtful = take(order.start, cause) > take(order.start, effect)
+    is_doubtful |= ~(take(order.timed, cause) & take(order.timed, effect))
+    if not link_cause.size and not is_doubtful.any():
+        return 0, True
     root = _weak(n, cause, effect)
-    linked = np.zeros(n, np.bool_)
-    linked[root[link_effect]] = True
-    size = np.bincount(root, minlength=n).astype(np.int64)
-    edges_in = np.bincount(root[effect], minlength=n)
+    # Elsewhere starts rise along every edge, and so along every path.
+    may_count = take(mask_of(root[effect[is_doubtful]], n), root)
+    linked = distinct(root[link_effect])
+    size = np.bincount(root, minlength=n)[linked]
+    edges_in = np.bincount(take(root, effect), minlength=n)[linked]
     cost = (size + edges_in) * ((size + 59) // 60)
-    rows_by_cost = np.flatnonzero(linked)[np.argsort(cost[linked], kind="stable")]
-    afford = np.zeros(n, np.bool_)
-    afford[rows_by_cost[np.cumsum(cost[rows_by_cost]) <= budget]] = True
-    counted = afford[root]
-    pairs = _in_graph(order, counted, cause, effect, root)
-    pairs += _in_forest(order, parent, ~counted)
-    exact = bool((counted | ~linked[root]).all())
+    by_cost = np.argsort(cost, kind="stable")
+    afforded = linked[by_cost[np.cumsum(cost[by_cost]) <= budget]]
+    counted = take(mask_of(afforded, n), root)
+    pairs = _in_graph(order, counted & may_count, cause, effect, root)
+    pairs += _in_forest(order, parent, ~counted & may_count)
+    exact = afforded.size == linked.size
     if not exact:
         pairs += _reversed_links(order, parent, link_cause, link_effect, ~counted)
     return pairs, exact
@@ -91,9 +94,8 @@ def _in_forest(order: Order, parent: Int32, among: Mask) -> int:
     """Pairs of an ancestor and a descendant timed the wrong way, among whole trees."""
     from spanproof.kernels.forest import reversed_pairs as kernel
 
-    child = np.flatnonzero(among & (parent >= 0))
-    if order.timed[among].all() and (order.start[child] >= order.start[parent[child]]).all():
-        return 0  # starts rise along every edge, and so along every path
+    if not among.any():
+        return 0
     walk, _last, depth = forest(parent, among)
     start = order.start[among]
     starts, rank = np.unique(start, return_inverse=True)

@@ -19,7 +19,8 @@ from spanproof.order import recorded
 from spanproof.order.roundness import count_in_whole, make_survey
 from spanproof.table import Table, views
 from spanproof.table.facts import from_zero
-from spanproof.table.identity import Identity
+from spanproof.table.identity import Identity, find_resources
+from spanproof.table.indexing import take
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.attributes import SDK_LANGUAGE, SKYWALKING_TRACE_ID
 from spanproof.vocabulary.dialects import Dialect
@@ -64,9 +65,9 @@ def resolution_ns(identity: Identity) -> Nanoseconds:
     for dated, zero, finer, *_rest in (counts.service, counts.resource):
         coarse |= (dated + zero * zero_counts >= _TELLING) & (finer == 0)
     scripted = from_script(identity) | _from_skywalking(table)
-    found[coarse[identity.resource] | scripted] = MILLISECOND_NS
+    found[take(coarse, identity.resource) | scripted] = MILLISECOND_NS
     dialect = table.numbers("spans", "dialect")
-    for bit, unit_ns in _UNITS.items():
+    for bit, unit_ns in _UNITS.items() if dialect.any() else ():
         found[(dialect & bit) != 0] = np.maximum(found[(dialect & bit) != 0], unit_ns)
     return found
 
@@ -89,14 +90,14 @@ def suspected_ns(identity: Identity, known: Nanoseconds) -> Nanoseconds:
         ):
             coarse = (finer == 0) & (group[0] >= (_TELLING_SECONDS if unit_ns == SECOND_NS else 1))
             if uneven and coarse.any():
-                rows = coarse[identity.resource] & (found < unit_ns)
+                rows = take(coarse, identity.resource) & (found < unit_ns)
                 found = np.where(rows, unit_ns, found) if rows.any() else found
     return found
 
 
 def _in_whole_seconds(identity: Identity, n: int, *, everywhere: bool) -> Mask:
     """bool[n]: spans of a trace, or of an input of n spans, with only whole seconds after 2001."""
-    start, end = _times(identity)
+    start, end = _times(identity.table)
     if everywhere:
         return np.full(start.size, n >= _TELLING_SECONDS)
     whole = _dated_seconds(start, end)
@@ -109,39 +110,47 @@ def _in_whole_seconds(identity: Identity, n: int, *, everywhere: bool) -> Mask:
 
 
 def _dated_seconds(start: Nanoseconds, end: Nanoseconds) -> Mask:
-    whole = (start >= _DATED_NS) & (start % SECOND_NS == 0)
-    return whole & ((end % SECOND_NS == 0) | (end >= TIME_MAX)) if whole.any() else whole
+    whole = (start >= _DATED_NS) & _are_whole(start, SECOND_NS)
+    return whole & (_are_whole(end, SECOND_NS) | (end >= TIME_MAX)) if whole.any() else whole
 
 
-def _times(identity: Identity) -> tuple[Nanoseconds, Nanoseconds]:
-    numbers = identity.table.numbers
+def _are_whole(times: Nanoseconds, unit_ns: int) -> Mask:
+    """NumPy divides by one number several times faster than it takes the remainder."""
+    whole = times // unit_ns
+    whole *= unit_ns
+    return np.asarray(whole == times)
+
+
+def _times(table: Table) -> tuple[Nanoseconds, Nanoseconds]:
+    numbers = table.numbers
     return numbers("spans", "start_time_unix_nano"), numbers("spans", "end_time_unix_nano")
 
 
-def _count_starts(identity: Identity) -> Int64:
+def _count_starts(table: Table) -> Int64:
     """Spans that start after 0, at 0, and within a millisecond; then, of the first two, those with
     a time within a microsecond."""
-    start, end = _times(identity)
-    n, resource = identity.table.resources.num_rows, identity.resource
+    start, end = _times(table)
+    n, resource = table.resources.num_rows, find_resources(table)
     zero, dated = start == 0, (start != 0) & (start < TIME_MAX)
-    micro = (start % MICROSECOND_NS == 0) & ((end % MICROSECOND_NS == 0) | (end >= TIME_MAX))
-    traits = (dated, zero, dated & (start % MILLISECOND_NS == 0), dated & micro, zero & ~micro)
+    micro = _are_whole(start, MICROSECOND_NS)
+    micro &= _are_whole(end, MICROSECOND_NS) | (end >= TIME_MAX)
+    traits = (dated, zero, dated & _are_whole(start, MILLISECOND_NS), dated & micro, zero & ~micro)
     counts = np.array([np.bincount(resource[trait], minlength=n) for trait in traits])
     counts[2:4] = counts[0] - counts[2:4]
     return counts
 
 
-def _count_times(identity: Identity) -> Int64:
+def _count_times(table: Table) -> Int64:
     """Spans that start after 0, and those of them that are not dated in whole seconds; then, for
     each unit, those that rule it out; then, for each unit, those with a time within it."""
-    start, end = _times(identity)
-    n, resource = identity.table.resources.num_rows, identity.resource
+    start, end = _times(table)
+    n, resource = table.resources.num_rows, find_resources(table)
     begun = (start > 0) & (start < TIME_MAX)
     size = np.bincount(resource[begun], minlength=n)
-    rows = np.flatnonzero(begun & (start % MICROSECOND_NS == 0))
+    rows = np.flatnonzero(begun & _are_whole(start, MICROSECOND_NS))
     start, end, resource = start[rows], end[rows], resource[rows]
-    starts = [start % unit_ns == 0 for unit_ns in _SUSPECTED_UNITS]
-    ends = [end % unit_ns == 0 for unit_ns in _SUSPECTED_UNITS]
+    starts = [_are_whole(start, unit_ns) for unit_ns in _SUSPECTED_UNITS]
+    ends = [_are_whole(end, unit_ns) for unit_ns in _SUSPECTED_UNITS]
     both = (one & (other | (end >= TIME_MAX)) for one, other in zip(starts, ends, strict=True))
     whole = (_dated_seconds(start, end), starts[0] & ends[0], *starts[1:], *both)
     return np.array([size, *(size - np.bincount(resource[one], minlength=n) for one in whole)])
@@ -154,11 +163,15 @@ ROUND_TIMES: Final = make_survey("round times", _count_times)
 def from_script(identity: Identity) -> Mask:
     """bool[n]: spans of the JavaScript SDKs, as their resources or (Zipkin) they themselves say."""
     table = identity.table
-    languages = table.attribute("resources", SDK_LANGUAGE)
-    script = np.array([language in _MILLISECOND_SDKS for language in languages], np.bool_)
     own, texts = recorded.texts(table, SDK_LANGUAGE)
     of_span = np.array([text in _MILLISECOND_SDKS for text in texts] + [False], np.bool_)
-    return script[identity.resource] | of_span[own]
+    found = take(table.remember(_find_script_resources), identity.resource)
+    return found | take(of_span, own) if of_span.any() else found
+
+
+def _find_script_resources(table: Table) -> Mask:
+    languages = table.attribute("resources", SDK_LANGUAGE)
+    return np.array([language in _MILLISECOND_SDKS for language in languages], np.bool_)
 
 
 def _from_skywalking(table: Table) -> Mask:

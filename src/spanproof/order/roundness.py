@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Bytes, Int64, Integers
+from spanproof.arrays import Bytes, Int32, Int64, Integers
 from spanproof.table import Table, views
 from spanproof.table.batches import offsets
 from spanproof.table.hashes import hash_columns, hash_texts
@@ -22,7 +22,7 @@ from spanproof.vocabulary.attributes import SERVICE_NAME
 
 _ENOUGH: Final = 255  # a survey counts no further, so that it needs one byte for a count
 
-Counter = Callable[[Identity], Int64]
+Counter = Callable[[Table], Int64]
 """Gives int64[traits, resources]: how many spans of each row of `resources` have each trait."""
 
 
@@ -78,16 +78,19 @@ def count_in_whole(identity: Identity, counter: Counter, survey: Survey[Surveyed
             resources.look_up(hash_resources(table)),
             services.counts.sum(axis=1, dtype=np.int64),
         )
-    counts = counter(identity)
-    service = np.zeros(table.resources.num_rows, np.int32)
-    service[identity.resource] = identity.service + 1
-    groups = (service, same_resource(table))
+    counts = table.remember(_count, counter)
+    groups = (identity.resource_service + 1, same_resource(table))
     by_service, by_resource = (_add_up(counts, group, 0)[:, group] for group in groups)
-    return Counts(by_service, by_resource, counts.sum(axis=1))
+    return Counts(by_service, by_resource, counts.sum(axis=1, dtype=np.int64))
+
+
+def _count(table: Table, counter: Counter) -> Int32:
+    return counter(table).astype(np.int32)
 
 
 def _take(counter: Counter, identity: Identity) -> Surveyed:
-    counts, table = counter(identity), identity.table
+    table = identity.table
+    counts = counter(table)
     return _Hashed.of(hash_services(table), counts), _Hashed.of(hash_resources(table), counts)
 
 

@@ -18,8 +18,9 @@ from spanproof.execution.numbering import dense
 from spanproof.execution.records import Records
 from spanproof.execution.restarts import NO_PAUSE, measure_pauses
 from spanproof.order.clocks import Clocks
-from spanproof.order.graph import knots_of, sorted_edges
+from spanproof.table.grouping import Groups
 from spanproof.table.identity import Identity
+from spanproof.table.indexing import rows_where, take
 
 UNCONFIRMED: Final = (
     "it does not continue the previous run, which is correct only if it began empty "
@@ -67,12 +68,13 @@ def find_runs(identity: Identity, records: Records) -> Runs:
     groups.join(
         *measure_pauses(np.zeros(groups.n, np.int32), *_measure_extents(part, start, end, groups.n))
     )
-    run = dense(groups.roots())[part]
-    by_time = np.lexsort((start, run))
-    sizes = np.bincount(run)
-    middle = start[by_time][np.cumsum(sizes) - (sizes + 1) // 2]  # a wrong clock moves few spans
+    run = take(dense(groups.roots()).astype(np.int32), part)
+    runs = Groups.numbered(np.arange(run.size, dtype=np.int32), run, int(run.max()) + 1)
+    starts = np.split(take(start, runs.rows), runs.bounds[1:-1])
+    # A wrong clock moves few spans.
+    middle = [np.partition(own, own.size // 2)[own.size // 2] for own in starts]
     rank = np.argsort(np.argsort(middle, kind="stable")).astype(np.int32)
-    return Runs(rank[run], sizes.size, all(each.simulation is not None for each in lives))
+    return Runs(take(rank, run), len(runs), all(each.simulation is not None for each in lives))
 
 
 def has_successive_lives(identity: Identity, records: Records) -> bool:
@@ -102,15 +104,19 @@ def _neighbours(order: Int64, where: np.ndarray) -> Int64:
 
 def _connect(identity: Identity, records: Records, life: Int32, pairs: Int64) -> Int32:
     """int32[spans]: a number for what these pairs, traces, links and ids of runs join."""
+    from spanproof.kernels.closure import weak_components
+
     run = _number([None, *(each.run or each.simulation for each in records.lives)])[1:]
-    edges = [pairs]
-    for key in (identity.trace + 1, run[life]):  # 0: it has none
-        order = np.argsort(key, kind="stable")
-        edges.append(_neighbours(order, np.r_[False, np.diff(key[order]) == 0] & (key[order] > 0)))
     links = np.stack([identity.table.numbers("links", "parent_id"), identity.target])
-    one, other = np.hstack([*edges, links[:, identity.target >= 0]]).astype(np.int32)
-    both_ways = sorted_edges(life.size, np.r_[one, other], np.r_[other, one])
-    return dense(knots_of(*both_ways)).astype(np.int32)
+    edges, rows = [pairs, links[:, identity.target >= 0]], np.arange(life.size, dtype=np.int32)
+    for key in (identity.trace + 1, take(run.astype(np.int32), life)):  # 0: it has none
+        if (having := rows_where(key > 0)).size:
+            example = np.zeros(int(key.max()) + 1, np.int32)
+            example[key] = rows
+            edges.append(np.stack([take(example, take(key, having)), having]))
+    root = np.empty(life.size, np.int32)
+    weak_components(*np.hstack(edges, dtype=np.int32), root)
+    return take(np.cumsum(root == rows, dtype=np.int32) - 1, root)
 
 
 def _measure_extents(group: Int32, start: Int64, end: Int64, n: int) -> tuple[Int64, Int64]:

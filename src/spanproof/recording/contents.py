@@ -5,6 +5,7 @@ Recordings that differ in their assumptions alone share one `Contents`.
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -83,6 +84,8 @@ class Circles(NamedTuple):
 
     def number(self, positions: Int64, *, in_order: bool = False) -> Int64:
         """The component of the span at each of these positions, or −1."""
+        if not self.positions.size:
+            return np.full(positions.shape, -1, np.int64)
         at = np.searchsorted(self.positions, positions)
         at[np.append(self.positions, -1)[at] != positions] = -1
         return np.append(self.by_order if in_order else self.by_links, -1)[at]
@@ -106,7 +109,7 @@ class Contents:
 
     def input_of(self, row: int) -> str:
         ends, resource = self.repaired.resources, self.repaired.identity.resource[row]
-        return self.readings[int(np.searchsorted(ends, resource, side="right"))].path
+        return self.readings[bisect_right(ends, resource)].path
 
     @cached_property
     def metrics(self) -> Metrics:

@@ -21,6 +21,7 @@ from spanproof.recording.recording import Recording
 from spanproof.recording.steps import Columns, Steps, collect
 from spanproof.rules.tallies import Example, Tally, add_tallies, sum_cases
 from spanproof.table.grouping import Groups
+from spanproof.table.indexing import take
 from spanproof.table.interning import Numbering
 
 Facts = dict[str, Any]
@@ -41,11 +42,11 @@ Describe = Callable[[Requests, Operation, Facts], Description]
 
 def identify_spans(requests: Requests, rows: Integers) -> Columns:
     """The columns by which `tally_rows` ranks and finds a span."""
-    return {"id": requests.tiebreak[rows], "position": requests.positions[rows]}
+    return take_rows({"id": requests.tiebreak, "position": requests.positions}, rows)
 
 
 def take_rows(columns: Columns, rows: Integers) -> Columns:
-    return {name: column[rows] for name, column in columns.items()}
+    return {name: take(column, rows) for name, column in columns.items()}
 
 
 def sort_rows(columns: Columns) -> Columns:

@@ -14,7 +14,9 @@ import pyarrow as pa
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.table import views
+from spanproof.table.indexing import search_near
 from spanproof.table.part import Part
+from spanproof.table.remembering import Remembering
 from spanproof.table.schema import Signal
 from spanproof.vocabulary.otlp import Message
 
@@ -22,7 +24,7 @@ _VALUES = ("str", "int", "double", "bool", "bytes", "ser")
 _EMPTY: dict[tuple[str, str], pa.RecordBatch] = {}
 
 
-class Batches:
+class Batches(Remembering):
     """The base class of the tables of each signal.
 
     A subclass is a dataclass whose fields are Arrow record batches, and its `signal` defines their
@@ -101,6 +103,11 @@ class Batches:
         key twice, the last value is used. Maps and arrays are returned as encoded bytes.
         O(attributes + rows).
         """
+        if batch == "resources":  # which many checks ask for
+            return self.remember(Batches._read_attribute, batch, key).copy()
+        return self._read_attribute(batch, key)
+
+    def _read_attribute(self, batch: str, key: str) -> list[Any]:
         name = {"resources": "resource", "scopes": "scope"}.get(batch, batch[:-1]) + "_attributes"
         values: list[Any] = [None] * getattr(self, batch).num_rows
         codes, texts = self.codes(name, "key")
@@ -271,7 +278,7 @@ class Batches:
 
 def offsets(parents: npt.NDArray[Any], n: int) -> Int64:
     """Where each parent's children begin: int64[n + 1] for an ascending parent column."""
-    return np.searchsorted(parents, np.arange(n + 1), side="left").astype(np.int64)
+    return search_near(parents, np.arange(n + 1)).astype(np.int64)
 
 
 def children_of(parent: Integers, n_parents: int, chosen: Integers) -> tuple[Int64, Int64]:

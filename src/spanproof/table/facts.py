@@ -14,6 +14,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask, distinct
 from spanproof.table.identity import MISSING, NO_PARENT, Identity
+from spanproof.table.indexing import take
 from spanproof.table.interning import Numbering
 from spanproof.table.schema import TIME_MAX
 from spanproof.table.table import Table
@@ -34,10 +35,14 @@ _MOST_EARLY: Final = "max_early_us"  # the one fact that is a maximum; in nanose
 
 def latest_ns(table: Table) -> int:
     """The latest start or end; for a part, that of the whole input."""
+    surveyed = table.part.surveys.get(LATEST, 0) if table.part else 0
+    return int(surveyed or table.remember(_find_latest))
+
+
+def _find_latest(table: Table) -> int:
     start = table.numbers("spans", "start_time_unix_nano")
     end = table.numbers("spans", "end_time_unix_nano")
-    surveyed = table.part.surveys.get(LATEST, 0) if table.part else 0
-    return int(surveyed or max(start.max(initial=0), end.max(initial=0)))
+    return int(max(start.max(initial=0), end.max(initial=0)))
 
 
 def from_zero(table: Table) -> bool:
@@ -134,8 +139,9 @@ def count_facts(identity: Identity, input_of_span: Int32, n_inputs: int) -> Fact
         identity = _separate(identity, input_of_span, input_of_span[owner])
 
     def count(spans: Mask | Int32 | Int64) -> Int64:
-        inputs = input_of_span[spans]
-        return np.bincount(inputs, minlength=n_inputs) if n_inputs > 1 else np.array([inputs.size])
+        if n_inputs > 1:
+            return np.bincount(input_of_span[spans], minlength=n_inputs)
+        return np.array([np.count_nonzero(spans) if spans.dtype == np.bool_ else spans.size])
 
     parent = identity.plain_parent
     own = parent == np.arange(parent.size)
@@ -227,11 +233,10 @@ def _count_times(
     end = table.numbers("spans", "end_time_unix_nano")
     # A format that says no duration says no end; in these columns such a span has length 0.
     instant = (table.numbers("spans", "dialect") & Dialect.NO_DURATION) != 0
-    end = np.where(instant, start, end)
-    child = np.flatnonzero((parent >= 0) & begun)
-    child = child[begun[parent[child]]]
-    above = parent[child]
-    early = child[start[child] < start[above]]
+    end = np.where(instant, start, end) if instant.any() else end
+    above = parent.clip(0)
+    is_child, parent_end = (parent >= 0) & begun & take(begun, above), take(end, above)
+    early = np.flatnonzero(is_child & (start < take(start, above)))
     n_early = count(early)
     most = np.zeros_like(n_early)
     np.maximum.at(most, input_of_span[early], start[parent[early]] - start[early])
@@ -242,8 +247,8 @@ def _count_times(
         "child_starts_before_parent": n_early,
         "of_which_cross_service": count(early[across]),
         _MOST_EARLY: most,
-        "child_ends_after_parent": count(child[end[child] > end[above]]),
-        "starts_after_parent_end": count(child[start[child] > end[above]]),
+        "child_ends_after_parent": count(is_child & (end > parent_end)),
+        "starts_after_parent_end": count(is_child & (start > parent_end)),
     }
 
 

@@ -9,7 +9,10 @@ from functools import cached_property
 import numpy as np
 
 from spanproof.arrays import Float64, Int32, Int64, Integers, Mask, Numbers
+from spanproof.table.indexing import mask_of, rows_where, take
 from spanproof.table.interning import Numbering
+
+__all__ = ["Groups", "mask_of", "number_keys", "rows_where"]
 
 
 def number_keys(*keys: Integers) -> Int32:
@@ -19,27 +22,16 @@ def number_keys(*keys: Integers) -> Int32:
     """
     ranges = [int(key.max(initial=0)) + 2 for key in keys]
     if math.prod(ranges) <= keys[0].size:  # a table is faster than a hash
-        cell = np.zeros(keys[0].size, np.intp)
+        cell = np.zeros(keys[0].size, np.int32)
         for key, size in zip(keys, ranges, strict=True):
             cell *= size
             cell += key
-        return (np.cumsum(mask_of(cell, math.prod(ranges)), dtype=np.int32) - 1)[cell]
+        return take(np.cumsum(mask_of(cell, math.prod(ranges)), dtype=np.int32) - 1, cell)
     words = np.zeros((keys[0].size, (len(keys) + 1) // 2), np.int64)
     halves = words.view(np.uint32)
     for nth, key in enumerate(keys):
         np.add(key, 2, out=halves[:, nth], casting="unsafe")  # all zeros would be no key
     return Numbering(8 * words.shape[1]).numbers(words.reshape(-1), np.ones(len(words), np.bool_))
-
-
-def rows_where(mask: Mask) -> Int32:
-    return np.flatnonzero(mask).astype(np.int32)
-
-
-def mask_of(rows: Integers, n: int) -> Mask:
-    """bool[n]: true at these rows."""
-    mask = np.zeros(n, np.bool_)
-    mask[rows] = True
-    return mask
 
 
 @dataclass(frozen=True)
@@ -82,7 +74,7 @@ class Groups:
     @property
     def position(self) -> Integers:
         """By place: how many rows of its group come before it."""
-        return np.arange(self.rows.size, dtype=np.int32) - self.bounds[self.number]
+        return np.arange(self.rows.size, dtype=np.int32) - take(self.bounds, self.number)
 
     @property
     def places(self) -> Groups:

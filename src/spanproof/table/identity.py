@@ -16,9 +16,11 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.table.indexing import mask_of, rows_where, take
 from spanproof.table.interning import SEED, Numbering
 from spanproof.table.resources import same_resource
 from spanproof.table.table import Table
+from spanproof.table.texts import no_codes
 from spanproof.table.views import valid
 from spanproof.vocabulary.attributes import LOCAL_ADDRESS, SERVICE_NAME
 from spanproof.vocabulary.dialects import Dialect
@@ -87,17 +89,22 @@ class Identity:
     @cached_property
     def n_traces(self) -> int:
         """Traces that have spans; spans without a trace id are in none."""
-        return int(np.count_nonzero(np.bincount(self.trace + 1)[1:]))
+        return int(np.count_nonzero(mask_of(self.trace, int(self.trace.max(initial=0)) + 2)[:-1]))
 
     @cached_property
     def resource(self) -> Int32:
         """int32[n]: row of the span's resource."""
-        return self.table.numbers("scopes", "resource")[self.table.numbers("spans", "scope")]
+        return find_resources(self.table)
 
     @cached_property
     def service(self) -> Int32:
         """int32[n]: number of the span's service name; −1 where the resource has none."""
-        return self._of_resource(SERVICE_NAME)
+        return take(self.resource_service, self.resource)
+
+    @cached_property
+    def resource_service(self) -> Int32:
+        """Internal: the same by row of the resources."""
+        return self._number_values(SERVICE_NAME)
 
     @cached_property
     def service_names(self) -> list[object]:
@@ -108,16 +115,18 @@ class Identity:
     @cached_property
     def unnamed_program(self) -> Int32:
         """int32[n]: under an SDK's default service name, a number for equal resources; else −1."""
-        names = self.table.attribute("resources", SERVICE_NAME)
-        default = [str(name).partition(":")[0] == _DEFAULT_SERVICE for name in names]
-        programs = np.where(default, same_resource(self.table) if any(default) else -1, -1)
-        return programs.astype(np.int32)[self.resource]
+        names = self.service_names
+        default = np.array([str(name).partition(":")[0] == _DEFAULT_SERVICE for name in names])
+        if not default.any():
+            return no_codes(len(self.table))
+        programs = np.where(default[self.resource_service], same_resource(self.table), -1)
+        return take(programs.astype(np.int32), self.resource)
 
-    def _of_resource(self, attribute: str) -> Int32:
+    def _number_values(self, attribute: str) -> Int32:
         numbers: dict[object, int] = {None: -1}
         values = self.table.attribute("resources", attribute)
         codes = [numbers.setdefault(value, len(numbers) - 1) for value in values]
-        return np.array(codes, np.int32)[self.resource]
+        return np.array(codes, np.int32)
 
     @cached_property
     def key(self) -> Int64:
@@ -150,7 +159,7 @@ class Identity:
 
         Only where there is a parent; elsewhere the value means nothing.
         """
-        earliest = start[np.maximum(self.parent, 0)].copy()
+        earliest = take(start, np.maximum(self.parent, 0))
         for children, wanted, rows, classes in self._resolved[1]:
             least = np.full(int(classes.max(initial=-1)) + 1, np.iinfo(np.int64).max)
             np.minimum.at(least, classes, start[rows])
@@ -162,7 +171,18 @@ class Identity:
         """int32[m]: the row that each link points to (the first of its key), or MISSING."""
         if not self.link_trace.size:
             return np.zeros(0, np.int32)
-        return _First(self.key).rows_of(_joined(self.link_trace, self.link_span))
+        ids, wanted = (_Ids(self.table, batch, "span_id") for batch in ("spans", "links"))
+        if ids.raw or wanted.raw:
+            return _First(self.key).rows_of(_joined(self.link_trace, self.link_span))
+        # Only the spans of the traces that links name need numbers.
+        is_named = mask_of(self.link_trace, int(np.append(self.trace, self.link_trace).max()) + 2)
+        rows = rows_where(take(is_named, self.trace))
+        numbering = Numbering(_SPAN_BYTES, rows.size)
+        keys = _joined(self.trace[rows], numbering.numbers(ids.words[rows], ids.valid[rows]))
+        targets = _joined(self.link_trace, numbering.numbers(wanted.words, wanted.valid))
+        found = _First(keys).rows_of(targets)
+        found[found >= 0] = rows[found[found >= 0]]
+        return found
 
     @cached_property
     def elsewhere(self) -> Mask:
@@ -194,9 +214,9 @@ class Identity:
         if ids.raw or named.raw:
             return None
         n = int(self.trace.max(initial=-1)) + 1
-        traced = np.flatnonzero(self.trace >= 0).astype(np.int32)
+        traced = rows_where(self.trace >= 0)
         bounds, rows = np.zeros(n + 2, np.int32), np.empty(traced.size, np.int32)
-        by_cause(self.trace[traced], traced, bounds, rows)
+        by_cause(take(self.trace, traced), traced, bounds, rows)
         most = int(np.diff(bounds[:-1]).max(initial=1))
         parent = np.full(named.valid.size, NO_PARENT, np.int32)
         parent[named.valid & (named.words != 0)] = MISSING
@@ -239,7 +259,7 @@ class Identity:
         left = np.flatnonzero(eligible & (parent >= 0)).astype(np.int32)
         left = left[doubled[key[parent[left]]]]
         kinds = self.table.numbers("spans", "kind")
-        place = _grouped(self.service, self._of_resource(LOCAL_ADDRESS))
+        place = _grouped(self.service, self._number_values(LOCAL_ADDRESS)[self.resource])
         alike = np.zeros(key.size, np.int64)
         everyone = _grouped(key, alike)
         doubts = []
@@ -267,6 +287,15 @@ class Identity:
             parent[left[hit]] = among[found[hit]]
             left = left[~hit]
         return doubts
+
+
+def find_resources(table: Table) -> Int32:
+    """int32[n]: row of each span's resource."""
+    return table.remember(_find_resources)
+
+
+def _find_resources(table: Table) -> Int32:
+    return take(table.numbers("scopes", "resource"), table.numbers("spans", "scope"))
 
 
 def identify(table: Table) -> Identity:

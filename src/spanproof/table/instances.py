@@ -50,6 +50,11 @@ def identify_instances(table: Batches) -> tuple[Int32, list[Instance]]:
     Resources with an id of an instance, a process or a run differ by what identifies a process;
     others by every attribute, since exporters repeat a resource with each batch.
     """
+    numbers, instances = table.remember(_identify_instances)
+    return numbers.copy(), instances.copy()
+
+
+def _identify_instances(table: Batches) -> tuple[Int32, list[Instance]]:
     same = same_resource(table)
     firsts = np.sort(np.unique(same, return_index=True)[1])
     columns = {key: table.attribute("resources", key) for key in _KEYS}

@@ -7,6 +7,7 @@ happened under equal attributes, in the order they stand.
 from __future__ import annotations
 
 import numpy as np
+import pyarrow as pa
 
 from spanproof.arrays import Int32
 from spanproof.table.batches import Batches, offsets
@@ -19,6 +20,12 @@ def same_resource(table: Batches, *, ignoring: tuple[str, ...] = ()) -> Int32:
 
     Attributes whose keys begin with one of `ignoring` make no difference.
     """
+    keys = table.codes("resource_attributes", "key")[1].to_pylist() if ignoring else ()
+    ignoring = tuple(prefix for prefix in ignoring if any(key.startswith(prefix) for key in keys))
+    return table.remember(_number_resources, ignoring).copy()
+
+
+def _number_resources(table: Batches, ignoring: tuple[str, ...]) -> Int32:
     n = table.resources.num_rows
     rows = attribute_codes(table, "resource_attributes")
     owners = table.numbers("resource_attributes", "parent_id")
@@ -45,19 +52,27 @@ def attribute_codes(table: Batches, name: str) -> Int32:
     """int32[n]: a number for each row of that batch: equal for equal key, type and value."""
     batch = getattr(table, name)
     n = batch.num_rows
-    columns = np.zeros((n, 6), np.int64)
-    columns[:, 0] = table.codes(name, "key")[0]
-    columns[:, 1] = table.numbers(name, "type")
-    columns[:, 2] = table.codes(name, "str")[0]
+    words = np.empty((n, 2), np.int64)
+    words[:, 0] = table.codes(name, "key")[0]
+    words[:, 0] <<= 8
+    words[:, 0] |= table.numbers(name, "type")
     # A row has one of these at most, and its type says which.
-    columns[:, 3] = values(batch.column("int"))
-    columns[:, 3] |= values(batch.column("double")).view(np.int64)
-    columns[:, 3] |= values(batch.column("bool"))
-    for k, column in ((4, "bytes"), (5, "ser")):
-        if batch.column(column).null_count < n:
-            encoded = computed("dictionary_encode", batch.column(column))
-            columns[:, k] = values(encoded.indices, null=-1)
-    width = np.int32(columns.shape[1] * 8)
+    value = words[:, 1]
+    value[:] = values(batch.column("str").indices)
+    for column in map(batch.column, ("int", "double", "bool")):
+        if column.null_count < n:
+            own = values(column)
+            value |= own.view(np.int64) if own.itemsize == value.itemsize else own
+    if batch.column("bytes").null_count < n:
+        value |= _number_values(batch.column("bytes"))
+    if batch.column("ser").null_count < n:  # it may stand beside one of the others
+        words = np.column_stack([words, _number_values(batch.column("ser"))])
+    width = np.int32(words.shape[1] * 8)
     at = np.arange(n, dtype=np.int32) * width
     size = np.full(n, width, np.int32)
-    return Interner(text=False).codes(columns.reshape(-1).view(np.uint8), at, size)
+    return Interner(text=False).codes(words.reshape(-1).view(np.uint8), at, size)
+
+
+def _number_values(column: pa.Array) -> Int32:
+    """From 1 on; 0 for a null."""
+    return values(computed("dictionary_encode", column).indices, null=-1) + 1

@@ -10,13 +10,15 @@ from typing import Final, NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from spanproof.arrays import Bytes, Int32, Integers, Mask
+from spanproof.arrays import Bytes, Int32, Integers, Mask, Numbers
 from spanproof.table import views
+from spanproof.table.indexing import mask_of, rows_where, take
 from spanproof.table.interning import Interner
 
 MASK: Final = "\x1a"
 """Stands in a template where an id or a literal was."""
 _FEW: Final = 1000  # texts that are faster decoded one by one than through Arrow's `take`
+_NO_CODE: Final = np.int32(-1).tobytes()
 _ROWS_AT_ONCE: Final = 1 << 14
 
 
@@ -34,12 +36,7 @@ class Style(IntEnum):
 
 def no_codes(n: int) -> Int32:
     """The codes of n rows without a text, in no memory."""
-    return _repeat(-1, n)
-
-
-def _repeat(code: int, n: int) -> Int32:
-    """`np.broadcast_to`, which takes several times as long."""
-    return np.ndarray(n, np.int32, np.int32(code).tobytes(), strides=(0,))
+    return np.ndarray(n, np.int32, _NO_CODE, strides=(0,))  # faster than `np.broadcast_to`
 
 
 class Texts(NamedTuple):
@@ -64,7 +61,7 @@ class Texts(NamedTuple):
 
     def take(self, rows: Integers | list[int]) -> Texts:
         """Those of these rows, in their order."""
-        codes = no_codes(len(rows)) if self.is_absent else self.codes[rows]
+        codes = no_codes(len(rows)) if self.is_absent else take(self.codes, rows)
         return Texts(codes, self.dictionary)
 
     def otherwise(self, other: Texts) -> Texts:
@@ -77,16 +74,15 @@ class Texts(NamedTuple):
         """Each text's template. O(rows + bytes of the distinct texts)."""
         from spanproof.kernels.templates import templates
 
-        used, number = self._number_used()
-        if not used.size:
+        if not (used := self.used()).size:
             return self
         offsets, data = buffers_of(self.dictionary)
         written = np.empty(int((offsets[used + 1] - offsets[used]).sum()), np.uint8)
         ends = np.zeros(used.size + 1, np.int32)
         templates(data, offsets, used, int(style), written, ends[1:])
         interner = Interner(text=False)
-        codes = np.append(interner.codes(written, ends[:-1], np.diff(ends)), np.int32(-1))
-        return Texts(codes[number], interner.dictionary())
+        codes = interner.codes(written, ends[:-1], np.diff(ends))
+        return Texts(self._spread(used, codes, -1), interner.dictionary())
 
     def template_at(self, row: int, style: Style) -> str:
         """The template of one row's text, or ""."""
@@ -94,27 +90,29 @@ class Texts(NamedTuple):
 
     def evaluate(self, function: Callable[[str], int]) -> Integers:
         """int64[n]: the function's number for each row's text; 0 where there is none."""
-        used, number = self._number_used()
-        return np.array([*map(function, self._decode(used)), 0], np.int64)[number]
+        used = self.used()
+        return self._spread(used, np.array([*map(function, self._decode(used))], np.int64), 0)
 
     def matches(self, test: Callable[[str], object]) -> Mask:
         """bool[n]: rows with a text for which the test's result is true."""
-        return np.asarray(self.evaluate(lambda text: bool(test(text))) != 0)
+        used = self.used()
+        passed = np.array([bool(test(text)) for text in self._decode(used)], np.bool_)
+        return self._spread(used, passed, False)
 
     def may_contain(self, words: Sequence[bytes]) -> Mask:
         """bool[n]: true at least where the text has one of these words, in any case of ASCII.
 
         No text is decoded, so this is much faster than `matches`.
         """
-        used, number = self._number_used()
-        found = np.zeros(used.size + 1, np.bool_)
+        used = self.used()
+        found = np.zeros(used.size, np.bool_)
         if used.size:
             offsets, data = buffers_of(views.taken(self.dictionary, used))
             text = data[: offsets[-1]].tobytes().lower()
             for word in filter(text.__contains__, words):
                 places = [match.start() for match in re.finditer(re.escape(word), text)]
                 found[np.searchsorted(offsets, places, "right") - 1] = True
-        return found[number]
+        return self._spread(used, found, False)
 
     def only(self, chosen: Mask) -> Texts:
         """The texts of the chosen rows; a column without any costs no memory."""
@@ -126,24 +124,26 @@ class Texts(NamedTuple):
         """A string for each row, "" for none; equal ones are one object."""
         if self.is_absent:
             return [""] * self.codes.size
-        used, number = self._number_used()
+        used = self.used()
         strings = [*self._decode(used), ""]
+        number = self._spread(used, np.arange(used.size, dtype=np.int32), -1)
         return [strings[nth] for nth in number.tolist()]
 
     def used(self) -> Int32:
         """The codes that occur, ascending."""
-        seen = np.zeros(len(self.dictionary) + 1, np.bool_)
-        seen[-1 if self.is_absent else self.codes] = True
-        return np.flatnonzero(seen[:-1]).astype(np.int32)
-
-    def _number_used(self) -> tuple[Int32, Int32]:
-        """(the codes that occur; by row, the place of its code among them, or −1)."""
         if self.is_absent or self.codes.size <= 1:
-            used = self.codes[:1][self.codes[:1] >= 0]
-            return used, _repeat(used.size - 1, self.codes.size)
-        used, number = self.used(), np.full(len(self.dictionary) + 1, -1, np.int32)
-        number[used] = np.arange(used.size)
-        return used, number[self.codes]
+            return self.codes[:1][self.codes[:1] >= 0]
+        return rows_where(mask_of(self.codes, len(self.dictionary) + 1)[:-1])
+
+    def _spread(self, used: Int32, values: Numbers, missing: int) -> Numbers:
+        """By row: the value of its code, given those of the used codes."""
+        if not used.size or (self.codes.size > _FEW and (values == missing).all()):
+            return np.full(self.codes.size, missing, values.dtype)
+        if self.codes.size == 1:
+            return values
+        by_code = np.full(len(self.dictionary) + 1, missing, values.dtype)
+        by_code[used] = values
+        return take(by_code, self.codes)
 
     def _decode(self, codes: Int32) -> list[str]:
         if codes.size > _FEW:
@@ -170,7 +170,7 @@ def list_distinct(columns: Sequence[Texts]) -> tuple[Int32, list[tuple[str, ...]
             starts = np.arange(0, part.nbytes, part[0].nbytes, dtype=np.int32)
             number[at : at + len(part)] = interner.codes(part.view(np.uint8).ravel(), starts, sizes)
     example = np.zeros(number.max(initial=-1) + 1, np.int32)
-    example[number] = np.arange(n)
+    example[number] = np.arange(n, dtype=np.int32)
     return number, [*zip(*(column.take(example).to_list() for column in columns), strict=True)]
 
 

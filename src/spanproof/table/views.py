@@ -23,8 +23,12 @@ def valid(array: pa.Array) -> Mask:
     packed = array.buffers()[0]
     if packed is None or not array.null_count:
         return np.ones(len(array), np.bool_)
-    bits = np.unpackbits(np.frombuffer(packed, np.uint8), bitorder="little")
-    return bits[array.offset : array.offset + len(array)].astype(np.bool_)
+    return _unpack(packed, array.offset, len(array))
+
+
+def _unpack(packed: pa.Buffer | bytes, offset: int, n: int) -> Mask:
+    own = np.frombuffer(packed, np.uint8)[offset >> 3 : (offset + n + 7) >> 3]
+    return np.unpackbits(own, bitorder="little")[offset & 7 :][:n].view(np.bool_)
 
 
 def values(array: pa.Array, null: float = 0) -> npt.NDArray[Any]:
@@ -32,8 +36,7 @@ def values(array: pa.Array, null: float = 0) -> npt.NDArray[Any]:
     buffer, window = array.buffers()[1], slice(array.offset, array.offset + len(array))
     numbers: npt.NDArray[Any]
     if pa.types.is_boolean(array.type):
-        packed = np.frombuffer(buffer or b"", np.uint8)
-        numbers = np.unpackbits(packed, bitorder="little")[window].astype(np.bool_)
+        numbers = _unpack(buffer or b"", array.offset, len(array))
     else:
         dtype = array.type.to_pandas_dtype()
         numbers = np.frombuffer(buffer, dtype)[window] if buffer else np.zeros(0, dtype)

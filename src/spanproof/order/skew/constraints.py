@@ -23,6 +23,7 @@ from spanproof.order.relations import DEFINITE, EDGE_KINDS, Relation
 from spanproof.table import Table
 from spanproof.table.facts import latest_ns, parent_cycles, started
 from spanproof.table.identity import MISSING, Identity
+from spanproof.table.indexing import mask_of, rows_where, take
 from spanproof.table.schema import TIME_MAX
 from spanproof.table.table import offsets
 from spanproof.table.texts import Texts
@@ -189,13 +190,13 @@ def constraints(
     links = link_edges(identity)
     link_cause, link_effect, link_doubt = _single(links.cause, links.effect, links.doubtful)
     parent = identity.parent
-    child = np.flatnonzero((parent >= 0) & (parent != np.arange(parent.size))).astype(np.int32)
+    child = rows_where((parent >= 0) & (parent != np.arange(parent.size, dtype=np.int32)))
     circle: Integers | None = _circles(identity)
     if wider_circles is not None and (wider_circles >= 0).any():
         own = -1 if circle is None else circle
         circle = np.where(wider_circles >= 0, wider_circles + parent.size, own)
     left_out = {
-        "doubtful_parents": int(identity.doubtful[child].sum()),
+        "doubtful_parents": int(np.count_nonzero(is_doubtful := take(identity.doubtful, child))),
         "doubtful_links": int(link_doubt.sum()),
         "circular": 0,
         "untimed": 0,
@@ -205,8 +206,8 @@ def constraints(
             identity.table.numbers("spans", "dropped_links_count").sum(dtype=np.int64)
         ),
     }
-    child = child[~identity.doubtful[child]]
-    above = parent[child]
+    child = child[~is_doubtful]
+    above = take(parent, child)
     link_cause, link_effect = link_cause[~link_doubt], link_effect[~link_doubt]
     if circle is not None:
         on = (circle[above] >= 0) & (circle[above] == circle[child])
@@ -258,14 +259,14 @@ def _of_kind(
     """((cause, effect and their times), how many constraints there are): those within one
     domain that hold are counted only."""
     cause_ends, effect_ends = ENDS[kind]
-    known = (by.ended if cause_ends else by.begun)[cause]
-    known = known & (by.ended if effect_ends else by.begun)[effect]
+    known = take(by.ended if cause_ends else by.begun, cause)
+    known &= take(by.ended if effect_ends else by.begun, effect)
     n = int(np.count_nonzero(known))
     if n < known.size:
         cause, effect = cause[known], effect[known]
-    before = (by.end if cause_ends else by.start)[cause]
-    after = (by.end if effect_ends else by.start)[effect]
-    kept = (by.domain[cause] != by.domain[effect]) | (after < before)
+    before = take(by.end if cause_ends else by.start, cause)
+    after = take(by.end if effect_ends else by.start, effect)
+    kept = rows_where((take(by.domain, cause) != take(by.domain, effect)) | (after < before))
     return (cause[kept], effect[kept], before[kept], after[kept]), n
 
 
@@ -274,7 +275,7 @@ def _synchronous(table: Table, above: Int32, child: Int32) -> Mask:
     kind = table.numbers("spans", "kind")
     failed = table.numbers("spans", "status_code") == StatusCode.ERROR
     client = (kind == SpanKind.CLIENT) & ~failed
-    called = client[above] & ((kind == SpanKind.SERVER) & ~followers(table))[child]
+    called = take(client, above) & take((kind == SpanKind.SERVER) & ~followers(table), child)
     called[called] = ~Texts(*table.codes("spans", "name")).take(above[called]).matches(
         SCHEDULES.match
     )
@@ -292,18 +293,17 @@ def _single(cause: Int32, effect: Int32, doubt: Mask) -> tuple[Int32, Int32, Mas
 
 def _circles(identity: Identity) -> Int32 | None:
     """int32[n]: the circle of causes that a row is on, or −1; None where there are none."""
-    n = len(identity.table)
     target = identity.target
     there = np.flatnonzero(target >= 0)
-    if not there.size:
-        cycle, count = parent_cycles(identity.parent)
+    cycle, count = parent_cycles(identity.parent)
+    owner = identity.table.numbers("links", "parent_id")[there]
+    if not there.size or not (count or _may_circle(identity, owner, target[there])):
         return cycle if count else None
     from spanproof.kernels.components import strong_components
 
     # A row's successors here are its causes: its parent, then its links' targets, which
     # stand by owner already.
-    owner = identity.table.numbers("links", "parent_id")[there]
-    child = np.flatnonzero(identity.parent >= 0)
+    n, child = len(identity.table), np.flatnonzero(identity.parent >= 0)
     above = np.zeros(n + 1, np.int64)
     np.cumsum(identity.parent >= 0, out=above[1:])
     indptr = offsets(owner, n) + above
@@ -319,3 +319,14 @@ def _circles(identity: Identity) -> Int32 | None:
         return None
     size = np.bincount(component, minlength=count)
     return np.where(size[component] > 1, component, -1).astype(np.int32)
+
+
+def _may_circle(identity: Identity, owner: Int32, target: Int32) -> bool:
+    """Whether links may close a circle, where parents alone close none.
+
+    They do not if each span starts no earlier than its parent, and later than its links' targets.
+    """
+    start, parent = identity.table.numbers("spans", "start_time_unix_nano"), identity.parent
+    is_early = (parent >= 0) & (start < take(start, parent.clip(0)))
+    is_linked = take(mask_of(identity.trace[owner], int(identity.trace.max()) + 2), identity.trace)
+    return bool((start[target] >= start[owner]).any() or (is_early & is_linked).any())

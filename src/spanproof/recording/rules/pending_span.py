@@ -82,9 +82,8 @@ def _pending(identity: Identity) -> Mask:
     """bool[n]: a pending span, of zero length, that names the span it announces."""
     table = identity.table
     # An id of another length is no id to take over.
-    pending = views.valid(table.spans.column("parent_span_id"))
-    names: Mask = pending & (identity.trace >= 0) & (identity.named >= 0)
-    return announcing(table) & names
+    pending: Mask = announcing(table) & views.valid(table.spans.column("parent_span_id"))
+    return pending & (identity.trace >= 0) & (identity.named >= 0) if pending.any() else pending
 
 
 def _real_parents(table: Table, rows: Int32) -> list[bytes | None]:

@@ -15,6 +15,7 @@ from spanproof.order.edges import dated_back
 from spanproof.order.names import Names
 from spanproof.order.resolution import SECOND_NS, start_units_ns
 from spanproof.recording import Recording
+from spanproof.table.indexing import take
 from spanproof.topics.causality.codes import CODES
 
 CODE = "causality.reversed_edge"
@@ -33,12 +34,12 @@ def reversal_findings(
     start, timed = order.start, order.timed
     causes, effects, kinds = [], [], []
     for edges in order.edges:
-        begun = start[edges.cause]
         if edges.relation is Relation.PARENT:
-            begun = order.identity.earliest_parent(start)[edges.effect]
+            begun = take(order.identity.earliest_parent(start), edges.effect)
         else:  # the first of several with that id was taken
-            begun = np.where(edges.doubtful, np.iinfo(np.int64).min, begun)
-        wrong = (begun > start[edges.effect]) & timed[edges.cause] & timed[edges.effect]
+            begun = np.where(edges.doubtful, np.iinfo(np.int64).min, start[edges.cause])
+        wrong = begun > take(start, edges.effect)
+        wrong[wrong] = timed[edges.cause[wrong]] & timed[edges.effect[wrong]]
         if wrong.any():
             wrong[wrong] = ~_allowed(order, edges.relation, edges.cause[wrong], edges.effect[wrong])
         causes.append(edges.cause[wrong])
