@@ -11,6 +11,7 @@ import pyarrow as pa
 
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.table import Table, views
+from spanproof.table.batches import no_rows
 from spanproof.vocabulary.attributes import FOLLOWS_FROM, REF_TYPE, VECTOR_CLOCK
 
 _DIGITS = 18  # of a text that is read as a number: always an int64
@@ -92,8 +93,9 @@ def _rows(table: Table, key: str) -> pa.RecordBatch:
     """The attribute's rows; of a key given twice the last one counts, for it comes last."""
     keys, names = table.codes("span_attributes", "key")
     code = views.code_of(names, key)
-    rows = np.flatnonzero(keys == code) if code >= 0 else np.zeros(0, np.int64)
-    return views.taken(table.span_attributes, rows)
+    if code < 0:
+        return no_rows(table.signal, "span_attributes")
+    return views.taken(table.span_attributes, np.flatnonzero(keys == code))
 
 
 def _texts(batch: pa.RecordBatch) -> tuple[Int32, list[str]]:

@@ -40,7 +40,7 @@ class AttributeColumns:
         if keys not in self._texts:
             places = self._places(keys)
             codes = self._none if places is self._none else self._codes(places)
-            if self._ranks(keys[1:]).any() and (is_empty := (codes < 0) & (places >= 0)).any():
+            if self._has_any(keys[1:]) and (is_empty := (codes < 0) & (places >= 0)).any():
                 codes = np.where(is_empty, self.texts(keys[1:]).codes, codes)
             self._texts[keys] = Texts(codes, self._strings.dictionary)
         return self._texts[keys]
@@ -86,6 +86,8 @@ class AttributeColumns:
         """For these rows: the text under the first of these keys, or the digits of its integer."""
         if not rows.size:
             return Texts(no_codes(0), self._strings.dictionary)
+        if not self._has_any(keys):
+            return Texts(np.full(rows.size, -1, np.int32), self._strings.dictionary)
         places = self._places(keys)[rows]
         texts = Texts(self._codes(places), self._strings.dictionary)
         numbers, is_number = self._integers(places)
@@ -105,6 +107,8 @@ class AttributeColumns:
 
     def counts(self, keys: tuple[str, ...]) -> Int64:
         """int64[n]: the whole number under the first of these keys; negative for none."""
+        if not self._has_any(keys):
+            return np.full(self._n, -1, np.int64)
         places = self._places(keys)
         rows = np.flatnonzero(places >= 0)
         numbers, is_number = self._integers(places[rows])
@@ -140,6 +144,13 @@ class AttributeColumns:
         return self._table.codes(self._name, "key")[1].to_pylist()
 
     @cached_property
+    def _key_set(self) -> frozenset[str]:
+        return frozenset(self._keys)
+
+    def _has_any(self, keys: Sequence[str]) -> bool:
+        return not self._key_set.isdisjoint(keys)
+
+    @cached_property
     def _types(self) -> Integers:
         return self._table.numbers(self._name, "type")
 
@@ -159,7 +170,7 @@ class AttributeColumns:
 
     def _places(self, keys: Sequence[str]) -> Int32:
         """int32[n]: each row's place among the attributes, or −1."""
-        return self._find(self._ranks(keys))
+        return self._find(self._ranks(keys)) if self._has_any(keys) else self._none
 
     def _find(self, ranks: npt.NDArray[np.uint8]) -> Int32:
         from spanproof.kernels.attributes import find_attribute

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import Field, replace
-from functools import cache
+from functools import cache, cached_property
 from itertools import accumulate
-from typing import Any, ClassVar, Self, SupportsIndex
+from typing import Any, ClassVar, Self, SupportsIndex, TypeVar
 
 import numpy as np
 import numpy.typing as npt
@@ -18,6 +18,7 @@ from spanproof.table.part import Part
 from spanproof.table.schema import Signal
 from spanproof.vocabulary.otlp import Message
 
+T = TypeVar("T")
 _VALUES = ("str", "int", "double", "bool", "bytes", "ser")
 _EMPTY: dict[tuple[str, str], pa.RecordBatch] = {}
 
@@ -40,7 +41,7 @@ class Batches:
     residue: pa.RecordBatch
     part: Part | None
 
-    __slots__ = ()
+    __slots__ = ("__dict__",)  # for `_remembered`, which is neither copied nor pickled
 
     def __post_init__(self) -> None:
         for name, schema in self.signal.schemas.items():
@@ -85,14 +86,35 @@ class Batches:
 
     # -- reading columns
 
+    @cached_property
+    def _remembered(self) -> dict[tuple[object, ...], Any]:
+        return {}
+
+    def remember(self, compute: Callable[..., T], *arguments: Hashable) -> T:
+        """Internal: `compute(self, *arguments)`, once. For small values that nobody changes."""
+        if (key := (compute, *arguments)) not in self._remembered:
+            self._remembered[key] = compute(self, *arguments)
+        result: T = self._remembered[key]
+        return result
+
     def numbers(self, batch: str, column: str) -> npt.NDArray[Any]:
         """Return a numeric column as a read-only NumPy array. Only boolean columns are copied."""
-        return views.values(getattr(self, batch).column(column))
+        view: npt.NDArray[Any] | None = self._remembered.get((batch, column))
+        if view is None:
+            view = views.values(getattr(self, batch).column(column))
+            if not (view.flags.owndata and view.size):  # it costs no memory
+                self._remembered[batch, column] = view
+        return view
 
     def codes(self, batch: str, column: str) -> tuple[Int32, pa.StringArray]:
         """Return a string column as `(codes, dictionary)`. The code of a null is −1."""
-        array = getattr(self, batch).column(column)
-        return views.values(array.indices, null=-1), array.dictionary
+        view: tuple[Int32, pa.StringArray] | None = self._remembered.get((batch, column, "codes"))
+        if view is None:
+            array = getattr(self, batch).column(column)
+            view = views.values(array.indices, null=-1), array.dictionary
+            if not array.null_count:
+                self._remembered[batch, column, "codes"] = view
+        return view
 
     def attribute(self, batch: str, key: str) -> list[Any]:
         """Return the value of attribute `key` for each row of a batch, or None if the row lacks it.
@@ -102,12 +124,16 @@ class Batches:
         O(attributes + rows).
         """
         name = {"resources": "resource", "scopes": "scope"}.get(batch, batch[:-1]) + "_attributes"
-        values: list[Any] = [None] * getattr(self, batch).num_rows
-        codes, texts = self.codes(name, "key")
-        code = views.code_of(texts, key)
+        code = views.code_of(self.codes(name, "key")[1], key)
         if code < 0:
-            return values
-        rows = np.flatnonzero(codes == code)
+            return [None] * getattr(self, batch).num_rows
+        if batch == "resources":  # every check asks for some of these
+            return self.remember(Batches._list_values, batch, name, code).copy()
+        return self._list_values(batch, name, code)
+
+    def _list_values(self, batch: str, name: str, code: int) -> list[Any]:
+        values: list[Any] = [None] * getattr(self, batch).num_rows
+        rows = np.flatnonzero(self.codes(name, "key")[0] == code)
         owners = self.numbers(name, "parent_id")[rows].tolist()
         typed_values = [
             views.listed(views.taken(column, rows))

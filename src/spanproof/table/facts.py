@@ -34,6 +34,10 @@ _MOST_EARLY: Final = "max_early_us"  # the one fact that is a maximum; in nanose
 
 def latest_ns(table: Table) -> int:
     """The latest start or end; for a part, that of the whole input."""
+    return table.remember(_find_latest_ns)
+
+
+def _find_latest_ns(table: Table) -> int:
     start = table.numbers("spans", "start_time_unix_nano")
     end = table.numbers("spans", "end_time_unix_nano")
     surveyed = table.part.surveys.get(LATEST, 0) if table.part else 0

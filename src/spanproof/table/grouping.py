@@ -17,6 +17,8 @@ def number_keys(*keys: Integers) -> Int32:
 
     Each key is −1 or more, and below 2**31.
     """
+    if keys[0].size <= 1:
+        return np.zeros(keys[0].size, np.int32)
     ranges = [int(key.max(initial=0)) + 2 for key in keys]
     if math.prod(ranges) <= keys[0].size:  # a table is faster than a hash
         cell = np.zeros(keys[0].size, np.intp)
@@ -32,7 +34,7 @@ def number_keys(*keys: Integers) -> Int32:
 
 
 def rows_where(mask: Mask) -> Int32:
-    return np.flatnonzero(mask).astype(np.int32)
+    return mask.ravel().nonzero()[0].astype(np.int32)
 
 
 def mask_of(rows: Integers, n: int) -> Mask:
@@ -52,6 +54,8 @@ class Groups:
     @staticmethod
     def by(rows: Integers, *keys: Integers) -> Groups:
         """These rows by their keys, which are aligned with them. No group is empty."""
+        if not rows.size:
+            return Groups(np.zeros(0, np.int32), np.zeros(1, np.int32))
         number = number_keys(*keys)
         return Groups.numbered(rows, number, int(number.max(initial=-1)) + 1)
 
@@ -72,12 +76,12 @@ class Groups:
 
     @cached_property
     def sizes(self) -> Int32:
-        return np.diff(self.bounds)
+        return self.bounds[1:] - self.bounds[:-1]
 
     @cached_property
     def number(self) -> Int32:
         """By place: the group."""
-        return np.repeat(np.arange(len(self), dtype=np.int32), self.sizes)
+        return np.arange(len(self), dtype=np.int32).repeat(self.sizes)
 
     @property
     def position(self) -> Integers:
@@ -99,6 +103,8 @@ class Groups:
 
     def keep(self, chosen: Mask) -> Groups:
         """The chosen groups."""
+        if not chosen.size:
+            return self
         bounds = np.zeros(np.count_nonzero(chosen) + 1, np.int32)
         np.cumsum(self.sizes[chosen], out=bounds[1:])
         return Groups(self.rows[np.repeat(chosen, self.sizes)], bounds)
@@ -134,6 +140,8 @@ class Groups:
 
     def sum(self, values: Numbers) -> Float64:
         """Of values by place; exact below 2**53, and never wrapped around."""
+        if not self.rows.size:
+            return np.zeros(len(self))
         sums, filled = np.zeros(len(self)), self.sizes > 0
         sums[filled] = np.add.reduceat(values, self.bounds[:-1][filled], dtype=np.float64)
         return sums

@@ -20,6 +20,8 @@ from spanproof.table.table import Table
 
 def hash_columns(*columns: Integers) -> Int64:
     """int64[n], not negative: a hash of each row of these columns of integers."""
+    if not columns[0].size:
+        return np.zeros(0, np.int64)
     state = np.zeros(columns[0].size, np.uint64)
     for column in columns:
         state += column.astype(np.uint64) + np.uint64(0x9E3779B97F4A7C15)

@@ -19,6 +19,12 @@ def same_resource(table: Batches, *, ignoring: tuple[str, ...] = ()) -> Int32:
 
     Attributes whose keys begin with one of `ignoring` make no difference.
     """
+    if table.resources.num_rows == 1:
+        return np.zeros(1, np.int32)
+    return table.remember(_number_resources, ignoring).copy()
+
+
+def _number_resources(table: Batches, ignoring: tuple[str, ...]) -> Int32:
     n = table.resources.num_rows
     rows = attribute_codes(table, "resource_attributes")
     owners = table.numbers("resource_attributes", "parent_id")

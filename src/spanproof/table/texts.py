@@ -18,6 +18,7 @@ MASK: Final = "\x1a"
 """Stands in a template where an id or a literal was."""
 _FEW: Final = 1000  # texts that are faster decoded one by one than through Arrow's `take`
 _ROWS_AT_ONCE: Final = 1 << 14
+_NO_CODE: Final = np.int32(-1).tobytes()
 
 
 class Style(IntEnum):
@@ -34,12 +35,7 @@ class Style(IntEnum):
 
 def no_codes(n: int) -> Int32:
     """The codes of n rows without a text, in no memory."""
-    return _repeat(-1, n)
-
-
-def _repeat(code: int, n: int) -> Int32:
-    """`np.broadcast_to`, which takes several times as long."""
-    return np.ndarray(n, np.int32, np.int32(code).tobytes(), strides=(0,))
+    return np.ndarray(n, np.int32, _NO_CODE, 0, (0,))  # `np.broadcast_to` takes far longer
 
 
 class Texts(NamedTuple):
@@ -52,6 +48,12 @@ class Texts(NamedTuple):
     def is_absent(self) -> bool:
         """Whether it is made of `no_codes`; then nothing needs a pass over the rows."""
         return self.codes.strides == (0,) and self.codes.size > 1
+
+    @property
+    def _is_empty(self) -> bool:
+        """Whether it is plain, without a pass over the rows, that none has a text."""
+        codes = self.codes
+        return not codes.size or ((codes.size == 1 or codes.strides == (0,)) and codes[0] < 0)
 
     @property
     def present(self) -> Mask:
@@ -75,6 +77,8 @@ class Texts(NamedTuple):
 
     def templates(self, style: Style) -> Texts:
         """Each text's template. O(rows + bytes of the distinct texts)."""
+        if self._is_empty:
+            return self
         from spanproof.kernels.templates import templates
 
         used, number = self._number_used()
@@ -99,7 +103,10 @@ class Texts(NamedTuple):
 
     def matches(self, test: Callable[[str], object]) -> Mask:
         """bool[n]: rows with a text for which the test's result is true."""
-        return np.asarray(self.evaluate(lambda text: bool(test(text))) != 0)
+        if self._is_empty:
+            return np.zeros(self.codes.size, np.bool_)
+        used, number = self._number_used()
+        return np.array([*map(bool, map(test, self._decode(used))), False], np.bool_)[number]
 
     def may_contain(self, words: Sequence[bytes]) -> Mask:
         """bool[n]: true at least where the text has one of these words, in any case of ASCII.
@@ -134,13 +141,14 @@ class Texts(NamedTuple):
         """The codes that occur, ascending."""
         seen = np.zeros(len(self.dictionary) + 1, np.bool_)
         seen[-1 if self.is_absent else self.codes] = True
-        return np.flatnonzero(seen[:-1]).astype(np.int32)
+        return seen[:-1].nonzero()[0].astype(np.int32)
 
     def _number_used(self) -> tuple[Int32, Int32]:
         """(the codes that occur; by row, the place of its code among them, or −1)."""
-        if self.is_absent or self.codes.size <= 1:
-            used = self.codes[:1][self.codes[:1] >= 0]
-            return used, _repeat(used.size - 1, self.codes.size)
+        if self._is_empty:
+            return np.zeros(0, np.int32), no_codes(self.codes.size)
+        if self.codes.size == 1:
+            return self.codes.copy(), np.zeros(1, np.int32)
         used, number = self.used(), np.full(len(self.dictionary) + 1, -1, np.int32)
         number[used] = np.arange(used.size)
         return used, number[self.codes]
@@ -176,6 +184,8 @@ def list_distinct(columns: Sequence[Texts]) -> tuple[Int32, list[tuple[str, ...]
 
 def combine_texts(write: Callable[..., str], *columns: Texts) -> Texts:
     """For each row, `write` of its text in each column. It is called once for equal rows."""
+    if not columns[0].codes.size:
+        return encode_texts(())
     number, distinct = list_distinct(columns)
     return encode_texts([write(*texts) for texts in distinct]).take(number)
 

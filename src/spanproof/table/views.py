@@ -16,6 +16,7 @@ import pyarrow as pa
 from spanproof.arrays import Bytes, Integers, Mask, Numbers
 
 _FEW = 1000
+_SLICES_MAX = 200  # more of them, a few dozen times, take longer than to load Arrow's `take`
 
 
 def valid(array: pa.Array) -> Mask:
@@ -79,7 +80,7 @@ def taken(whole: pa.RecordBatch | pa.Array, rows: Integers) -> Any:
     """The rows chosen, in their order."""
     if not rows.size:
         return whole.slice(0, 0)
-    if rows.size > _FEW:
+    if rows.size * getattr(whole, "num_columns", 1) > _SLICES_MAX:
         return computed("take", whole, column(rows))
     parts = [whole.slice(row, 1) for row in rows.tolist()]
     if isinstance(whole, pa.Array):
@@ -105,6 +106,8 @@ def listed(array: pa.Array) -> list[Any]:
 def code_of(texts: pa.StringArray, text: str) -> int:
     """Where a text stands in a dictionary, or −1."""
     if len(texts) <= _FEW:
+        if text.encode(errors="ignore") not in bytes(texts.buffers()[2] or b""):
+            return -1
         every = texts.to_pylist()
         return every.index(text) if text in every else -1
     import pyarrow.compute as pc
