@@ -239,7 +239,7 @@ class Requests(Timeline):
         entry = find_tops(local_parent)[0]
         nested = rows_where(incoming & in_process & (parent >= 0))
         nested = nested[(is_server | self.of_kind(SpanKind.INTERNAL))[parent[nested]]]
-        for _ in range(_LAYERS_MAX):
+        for _ in range(_LAYERS_MAX if nested.size else 0):
             above = entry[parent[nested]]
             layers = incoming[above] & self._are_same_requests(above, nested)
             if not layers.any():

@@ -16,6 +16,7 @@ from collections.abc import Callable, Generator, Iterable
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 import numpy.typing as npt
@@ -59,7 +60,7 @@ class On(Enum):
     GATHERED = auto()  # spans, as a recording of their own
 
 
-@dataclass(frozen=True, eq=False)
+@dataclass(eq=False, slots=True)
 class Step:
     """Work for every part or group. If it `sends`, the work returns a `Sent`."""
 
@@ -121,20 +122,23 @@ def gather(
 
 def together(analyses: Iterable[Steps[Any]]) -> Steps[list[Any]]:
     """Run analyses side by side, so that they share their passes over the parts."""
-    running = dict(enumerate(analyses))
+    running = list(analyses)
     results: list[Any] = [None] * len(running)
+    waiting: dict[int, list[Step]] = {}
     answers: Any = None
+    ready = list(range(len(running)))
     while True:
-        waiting: list[Step] = []
-        for place, analysis in list(running.items()):
+        for place in ready:
             try:
-                waiting += analysis.send(answers)
+                waiting[place] = running[place].send(answers)
             except StopIteration as end:
                 results[place] = end.value
-                del running[place]
-        if not running:
+                waiting.pop(place, None)
+        if not waiting:
             return results
-        answers = yield waiting
+        answers = yield [*chain.from_iterable(waiting.values())]
+        answered = answers.keys()
+        ready = [place for place, steps in waiting.items() if not answered.isdisjoint(steps)]
 
 
 def limit_time(analysis: Steps[T], seconds: float) -> Steps[T]:

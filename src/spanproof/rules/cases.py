@@ -62,7 +62,10 @@ def stack_rows(*tables: Columns) -> Columns:
     types = {name: column.dtype for table in tables for name, column in table.items()}
     return {
         name: np.concatenate(
-            [table.get(name, np.zeros(n, dtype)) for table, n in zip(tables, sizes, strict=True)]
+            [
+                table[name] if name in table else np.zeros(n, dtype)
+                for table, n in zip(tables, sizes, strict=True)
+            ]
         )
         for name, dtype in types.items()
     }
@@ -70,6 +73,8 @@ def stack_rows(*tables: Columns) -> Columns:
 
 def number_rows(*keys: Integers) -> Int32:
     """A dense number for each combination of keys, which are −1 or more."""
+    if keys[0].size <= 1:
+        return np.zeros(keys[0].size, np.int32)
     words = np.stack(keys, axis=1, dtype=np.int64)
     words += 2  # all zeros would be no key
     return Numbering(8 * len(keys)).numbers(words.reshape(-1), np.ones(len(words), np.bool_))
@@ -77,6 +82,8 @@ def number_rows(*keys: Integers) -> Int32:
 
 def group_rows(*keys: Integers) -> Groups:
     """The places of equal keys, ascending within each group."""
+    if not keys[0].size:
+        return Groups(np.zeros(0, np.int32), np.zeros(1, np.int32))
     number = number_rows(*keys)
     places = np.arange(number.size, dtype=np.int32)
     return Groups.numbered(places, number, int(number.max(initial=-1)) + 1)

@@ -125,6 +125,8 @@ def _draw_sample(requests: Requests, stretch_spans: int) -> Mask:
 
 
 def _plan(promising: Promising, limits: Thresholds, rows: Columns) -> Stretches:
+    if not rows["group"].size:
+        return Stretches(frozenset(), {}, limits)
     groups = group_rows(rows["group"])
     keys, sizes = rows["group"][groups.first], groups.sum(rows["n"][groups.rows])
     cuts = {}

@@ -298,6 +298,8 @@ def sum_cases(
 
 def find_worst(groups: Groups, ranks: Sequence[Numbers | Mask]) -> Int32:
     """For each group, the row with the greatest ranks, which are by row; of equal ones the last."""
+    if not len(groups):
+        return groups.rows
     leading = np.ones(groups.rows.size, np.bool_)
     for rank in ranks:
         values = np.where(leading, rank[groups.rows].astype(np.int64), np.iinfo(np.int64).min)

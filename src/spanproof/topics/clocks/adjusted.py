@@ -55,6 +55,8 @@ def moved(table: Table) -> list[Moved]:
     offset, _there = recorded.numbers(table, SKEW_OFFSET_NS)
     ours = np.flatnonzero(offset)
     theirs = np.array([*_by_jaeger(table)], np.int64).reshape(-1, 2)
+    if not ours.size and not theirs.size:
+        return []
     found = Moved.of(JAEGER, *theirs.T), Moved.of(OURS, ours, -offset[ours].clip(-_FAR, _FAR))
     return [one for one in found if one.rows.size]
 

@@ -13,7 +13,7 @@ from spanproof.findings import Judgement
 from spanproof.order.clocks import Clocks
 from spanproof.order.relations import Relation
 from spanproof.order.skew.reconciling import Reconciled
-from spanproof.order.skew.system import system_of
+from spanproof.order.skew.system import System, system_of
 from spanproof.order.vouched import Vouched
 from spanproof.recording import Recording
 from spanproof.table.identity import Identity
@@ -30,14 +30,25 @@ def judge_whole(limit: int | None, recording: Recording) -> Judgement:
     identity = order.identity
     if (part := order.table.part) is not None:  # its surveys are of times that may have been moved
         identity = replace(identity, table=replace(order.table, part=part._replace(surveys={})))
-    judge = partial(judged, identity, order.vouched, limit, is_window=recording.is_window)
+    judge = partial(_judge_if_reversed, identity, order.vouched, limit, is_window=recording.is_window)
     try:
-        judgement = judge(clocks=order.clocks)[0]
+        judgement = judge(order.clocks)
         if not has_conflicts(judgement) or not recording.has_several_runs:
             return judgement
-        return judge(clocks=recording.runs.split(order.clocks))[0]
+        return judge(recording.runs.split(order.clocks))
     except LimitError as error:  # of clocks, whose number no other check minds
         return give_up(len(order.table), error)
+
+
+def _judge_if_reversed(
+    identity: Identity, vouched: Vouched, limit: int | None, clocks: Clocks, *, is_window: bool
+) -> Judgement:
+    """As `judged`. Where no time was moved or is in the wrong order, offsets of 0 fit."""
+    by = moved(identity.table)
+    system = system_of(restored(identity, by), vouched, clocks=clocks)
+    if not by and not (system.constraints.face_ns < 0).any():
+        return _describe_system(system)
+    return _explain(identity, Reconciled(system, is_window=is_window), by, limit)
 
 
 def has_conflicts(judgement: Judgement) -> bool:
@@ -58,18 +69,24 @@ def judged(
     *,
     resolution: bool = True,
     reference: str | None = None,
-    clocks: Clocks | None = None,
-    is_window: bool = False,
 ) -> tuple[Judgement, Reconciled]:
     """The judgement of the times as they were recorded, and the clocks behind it."""
-    table, by = identity.table, moved(identity.table)
-    system = system_of(
-        restored(identity, by), vouched, resolution=resolution, reference=reference, clocks=clocks
-    )
-    reconciled, found = Reconciled(system, is_window=is_window), system.constraints
-    covered = describe_coverage(len(table), len(system.clocks.names), found.n, found.left_out)
-    start = table.numbers("spans", "start_time_unix_nano")
-    return add_findings(covered, reconciled, by, start, limit), reconciled
+    by = moved(identity.table)
+    system = system_of(restored(identity, by), vouched, resolution=resolution, reference=reference)
+    reconciled = Reconciled(system)
+    return _explain(identity, reconciled, by, limit), reconciled
+
+
+def _explain(
+    identity: Identity, reconciled: Reconciled, by: list[Moved], limit: int | None
+) -> Judgement:
+    start = identity.table.numbers("spans", "start_time_unix_nano")
+    return add_findings(_describe_system(reconciled.system), reconciled, by, start, limit)
+
+
+def _describe_system(system: System) -> Judgement:
+    found, n_clocks = system.constraints, len(system.clocks.names)
+    return describe_coverage(len(found.identity.table), n_clocks, found.n, found.left_out)
 
 
 def describe_coverage(

@@ -96,6 +96,8 @@ def _find_abandoned(requests: Requests, limits: Thresholds) -> tuple[Int32, Int6
     """(the SERVER spans, how long each worked)."""
     attributes = requests.attributes
     is_server, is_client = requests.of_kind(SpanKind.SERVER), requests.of_kind(SpanKind.CLIENT)
+    if not (is_server & (requests.parent >= 0)).any():
+        return np.zeros(0, np.int32), np.zeros(0, np.int64)
     failed, status = attributes.failed, attributes.http_status
     unanswered = is_client & (status == 0) & attributes.method.present
     # A call that is cancelled from outside, as by asyncio.wait_for, has no status of its own.

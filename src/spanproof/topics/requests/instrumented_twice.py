@@ -80,6 +80,8 @@ def _find_kinds(requests: Requests) -> Integers:
 def _find_twins(requests: Requests) -> tuple[Int32, Int32]:
     """(the first twin of each request or call, a second one)."""
     kind = requests.remember(_find_kinds)
+    if np.count_nonzero(kind) < 2:
+        return np.zeros(0, np.int32), np.zeros(0, np.int32)
     pairs = _pair_http(requests, (kind == 1) | (kind == 2)), _pair_models(requests, kind == 3)
     first, second = map(np.concatenate, zip(*pairs, strict=True))
     chosen = ~mask_of(second, len(requests))[first]  # of three spans, one pair counts
