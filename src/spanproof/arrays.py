@@ -18,6 +18,9 @@ Nanoseconds = Int64
 
 def distinct(values: Numbers, axis: int | None = None) -> Numbers:
     """`np.unique`, which imports `numpy.ma` unless it is asked for more than the values."""
+    if axis is None and values.dtype.kind in "iu":
+        ordered = np.sort(values, axis=None)
+        return np.concatenate((ordered[:1], ordered[1:][ordered[1:] != ordered[:-1]]))
     return np.unique(values, return_counts=True, axis=axis)[0]
 
 

@@ -15,7 +15,7 @@ import pyarrow as pa
 from spanproof.arrays import Int32, Int64
 from spanproof.table import views
 
-_RANGE_MIN: Final = 2**16
+_RANGE_MIN: Final = 2**11
 
 
 def distinct(keys: npt.NDArray[Any]) -> tuple[npt.NDArray[Any], Int64]:

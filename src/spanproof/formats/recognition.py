@@ -41,6 +41,7 @@ _CLOCK: Final = re.compile(
     rb'[^\s,:\[{] \{ ?"[^"\n]+" ?: ?[0-9]|^[^{"\n][^"\n]*\(\?P?<clock>'
     rb'|(?m:^[^{"\n]+ "?\{ ?\\"[^"\n]+" ?: ?[0-9])'  # escaped, and not within JSON
 )
+_OF_CLOCKS: Final = (b' {"', b' { "', b"<clock>", b'{\\"', b'{ \\"')  # every match has one
 _EVENT: Final = re.compile(  # of STD; only with its T may a thread's name be long
     rb'(?![\[\s]*+\{\s*+")'  # a name within JSON may look like an event
     rb"(?:[^|\n\x00-\x1f]{1,256}|T[^|\x00-\x1f]++)\|[a-z]{1,16}\([^()\n]*+\)[|\r\n]"
@@ -175,6 +176,8 @@ def _plain_log(text: bytes) -> bytes:
 
 def _journal(text: bytes) -> str:
     """The format of a consensus protocol's log, by the marks in its first lines; else ""."""
+    if not text:
+        return ""
     marked = (name for name, marks in _JOURNALS.items() if all(re.search(m, text) for m in marks))
     return next(marked, "")
 
@@ -192,7 +195,8 @@ def _may_be_log(text: bytes) -> bool:
     JSON has no `{` behind a word and a space, unless within a string, whose quotes are
     escaped there.
     """
-    clocked = _CLOCK.search(text[:_LOG_HEAD]) is not None
+    head = text[:_LOG_HEAD]
+    clocked = any(mark in head for mark in _OF_CLOCKS) and _CLOCK.search(head) is not None
     return clocked and not _CONTROL.search(text) and not _PRINTED.search(text)
 
 

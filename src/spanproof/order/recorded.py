@@ -7,11 +7,9 @@ wrote it as. Refuses to know what they mean. No loop over spans.
 from __future__ import annotations
 
 import numpy as np
-import pyarrow as pa
 
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.table import Table, views
-from spanproof.table.batches import no_rows
 from spanproof.vocabulary.attributes import FOLLOWS_FROM, REF_TYPE, VECTOR_CLOCK
 
 _DIGITS = 18  # of a text that is read as a number: always an int64
@@ -23,13 +21,13 @@ def numbers(table: Table, key: str) -> tuple[Int64, Mask]:
     Zipkin has no attributes but texts. O(attributes + spans).
     """
     found, there = np.zeros(len(table), np.int64), np.zeros(len(table), np.bool_)
-    batch = _rows(table, key)
-    if not batch.num_rows:
+    rows = _find_rows(table, key)
+    if not rows.size:
         return found, there
-    owner = views.values(batch.column("parent_id"))
-    ints = batch.column("int")
+    owner = table.numbers("span_attributes", "parent_id")[rows]
+    ints = views.taken(table.span_attributes.column("int"), rows)
     value, valid = views.values(ints).copy(), views.valid(ints)
-    codes, texts = _texts(batch)
+    codes, texts = _texts(table, rows)
     parsed = [_number(text) for text in texts]
     as_text = np.array([0 if p is None else p for p in parsed], np.int64)
     readable = np.array([p is not None for p in parsed], np.bool_)
@@ -46,12 +44,12 @@ def codes(table: Table, key: str) -> tuple[Int32, list[str]]:
     An integer and the text of its digits are the same value. O(attributes + spans).
     """
     found = np.full(len(table), -1, np.int32)
-    batch = _rows(table, key)
-    if not batch.num_rows:
+    rows = _find_rows(table, key)
+    if not rows.size:
         return found, []
-    owner = views.values(batch.column("parent_id"))
-    code, texts = _texts(batch)
-    ints = batch.column("int")
+    owner = table.numbers("span_attributes", "parent_id")[rows]
+    code, texts = _texts(table, rows)
+    ints = views.taken(table.span_attributes.column("int"), rows)
     valid = views.valid(ints)
     distinct, number = np.unique(views.values(ints), return_inverse=True)
     known: dict[str, int] = {}
@@ -67,11 +65,11 @@ def codes(table: Table, key: str) -> tuple[Int32, list[str]]:
 def texts(table: Table, key: str) -> tuple[Int32, list[str]]:
     """(int32[n]: number of the span's text, −1 where it has none; the texts)."""
     found = np.full(len(table), -1, np.int32)
-    batch = _rows(table, key)
-    if not batch.num_rows:
+    rows = _find_rows(table, key)
+    if not rows.size:
         return found, []
-    code, distinct = _texts(batch)
-    found[views.values(batch.column("parent_id"))] = code
+    code, distinct = _texts(table, rows)
+    found[table.numbers("span_attributes", "parent_id")[rows]] = code
     return found, distinct
 
 
@@ -89,18 +87,16 @@ def has_clocks(table: Table) -> bool:
     return any(views.code_of(texts, VECTOR_CLOCK) >= 0 for texts in names)
 
 
-def _rows(table: Table, key: str) -> pa.RecordBatch:
+def _find_rows(table: Table, key: str) -> Int64:
     """The attribute's rows; of a key given twice the last one counts, for it comes last."""
     keys, names = table.codes("span_attributes", "key")
     code = views.code_of(names, key)
-    if code < 0:
-        return no_rows(table.signal, "span_attributes")
-    return views.taken(table.span_attributes, np.flatnonzero(keys == code))
+    return np.flatnonzero(keys == code) if code >= 0 else np.zeros(0, np.int64)
 
 
-def _texts(batch: pa.RecordBatch) -> tuple[Int32, list[str]]:
+def _texts(table: Table, rows: Int64) -> tuple[Int32, list[str]]:
     """(int32[rows]: the code of each text or −1, the texts that occur)."""
-    column = batch.column("str")
+    column = views.taken(table.span_attributes.column("str"), rows)
     code = views.values(column.indices, null=-1)
     used, number = np.unique(code[code >= 0], return_inverse=True)
     dense = np.full(code.size, -1, np.int32)
