@@ -38,8 +38,8 @@ No span is left out if nothing else took time.
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, replace
-from typing import Final
+from dataclasses import replace
+from typing import Final, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -75,8 +75,7 @@ _WAITS: Final = (
 )
 
 
-@dataclass(frozen=True)
-class Waits:
+class Waits(NamedTuple):
     """The waits among the spans of a table; made by `waits_of`.
 
     calls   the calls, without the waits that ran beside their parent's work

@@ -126,7 +126,7 @@ def dated_back(identity: Identity, parent: Int32, child: Int32) -> Mask:
     return found
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False, repr=False)
 class Precedence:
     """Real-time precedence within each resource: a ends before b starts. An interval order.
 

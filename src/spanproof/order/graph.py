@@ -16,7 +16,7 @@ import numpy as np
 from spanproof.arrays import Int32, Mask
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False, repr=False)
 class Graph:
     """N nodes of p points, m edges between different nodes; made by `graph_of`.
 

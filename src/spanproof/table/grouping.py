@@ -44,7 +44,7 @@ def mask_of(rows: Integers, n: int) -> Mask:
     return mask
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False, repr=False)
 class Groups:
     """Group g is `rows[bounds[g]:bounds[g + 1]]`. Values "by place" are aligned with `rows`."""
 

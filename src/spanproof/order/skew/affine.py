@@ -40,7 +40,7 @@ class Point(NamedTuple):
     drift: Int64
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False, repr=False)
 class Affine:
     """m constraints between d domains (dense numbers here), rough offsets taken off.
 

@@ -69,7 +69,7 @@ class Clocked(NamedTuple):
     resolution: Nanoseconds
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False, repr=False)
 class Constraints:
     """m constraints: all between two domains, and those within one that do not hold.
 

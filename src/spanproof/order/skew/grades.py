@@ -52,7 +52,7 @@ class Circle:
         return False if self.fit is None else self.fit.feasible
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False, repr=False)
 class Grade:
     """The system of the edges of one grade: "definite", or "all" of them.
 

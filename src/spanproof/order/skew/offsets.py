@@ -29,7 +29,7 @@ _SUM_LIMIT: Final = 2**60
 _HELD: Final = 64
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False, repr=False)
 class Graph:
     """The tightest constraint of each ordered pair of different domains.
 
@@ -114,7 +114,7 @@ def _components(source: Integers, target: Integers, n: int) -> Int32:
     return np.unique(root, return_inverse=True)[1].astype(np.int32)
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False, repr=False)
 class Offsets:
     """What constant offsets a graph has.
 

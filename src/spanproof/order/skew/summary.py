@@ -7,7 +7,6 @@ then condensed again with that detail, and the question is asked anew.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import NamedTuple
 
 import numpy as np
@@ -46,8 +45,7 @@ class UnsearchedError(Exception):
     """A step of a clock may explain a contradiction, but there are too many constraints to tell."""
 
 
-@dataclass(frozen=True)
-class Summary:
+class Summary(NamedTuple):
     """Rows are those of the whole system's constraints.
 
     clock       int64[domains]  the key of each

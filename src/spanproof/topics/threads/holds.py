@@ -7,7 +7,7 @@ wait on a condition. Refuses to know what is wrong with it.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -57,8 +57,7 @@ class Holds:
         return int(self.thread.size)
 
 
-@dataclass(frozen=True, slots=True, eq=False, kw_only=True)
-class Holdings:
+class Holdings(NamedTuple):
     """(Thread, lock, mode) as one number: `of_event`, −1 where an event is on no lock.
 
     `target` is each event's operand, of WAIT and WAKE the lock instead of the condition.

@@ -6,7 +6,6 @@ time have the same one. Refuses to know words.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -36,8 +35,7 @@ class Same(NamedTuple):
     unordered: Int64
 
 
-@dataclass(frozen=True)
-class Records:
+class Records(NamedTuple):
     """Made by `records_of`; every array in row order of the log records.
 
     time_ns   int64[n]  when it happened, else when it was observed; 0 where neither is known

@@ -12,7 +12,8 @@ Source: Knapp 1987 (AND and OR models).
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
 
@@ -30,8 +31,7 @@ from spanproof.topics.threads.deadlock.waits import (
 from spanproof.topics.threads.holds import Holds
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Deadlock:
+class Deadlock(NamedTuple):
     """`waits` of the members, in the order of thread rows; `victims` wait for them in vain.
 
     `since` is the event from which on no member could move: the last to wait closed it.

@@ -9,7 +9,6 @@ Refuses to know whether any schedule gets there.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -24,8 +23,7 @@ _STEPS_MOST: Final = 20_000_000  # requests looked at, for each length
 _CIRCLES_MOST: Final = 100_000  # of each length
 
 
-@dataclass(frozen=True, slots=True, eq=False, kw_only=True)
-class Requests:
+class Requests(NamedTuple):
     """Requests made with locks in hand; equal ones (thread, lock, mode, locks in hand) are one.
 
     A lock's code is twice its row, plus one if it is had only to read.

@@ -9,8 +9,7 @@ three times each, and the median wait is no shorter than the median hold.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -22,8 +21,7 @@ THREADS_LEAST: Final = 3
 PASSES_LEAST: Final = 3  # of each thread, on average
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Convoy:
+class Convoy(NamedTuple):
     """The longest convoy behind one lock, as rows of the holds in order; and how many it had."""
 
     lock: int
@@ -76,4 +74,4 @@ def convoys_of(times: Times) -> list[Convoy]:
 
 
 def _longest(convoys: list[Convoy]) -> Convoy:
-    return replace(max(convoys, key=lambda convoy: convoy.holds.size), n_convoys=len(convoys))
+    return max(convoys, key=lambda convoy: convoy.holds.size)._replace(n_convoys=len(convoys))

@@ -8,8 +8,7 @@ O(events) where nobody waited long; else a sort, and O(threads) for each such wa
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -25,8 +24,7 @@ _ASKS: Final = (Op.REQUEST, Op.REQUEST_SHARED, Op.AWAIT, Op.WAIT)
 _HAS_LOCK: Final = (Op.ACQUIRE, Op.ACQUIRE_SHARED)
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Starved:
+class Starved(NamedTuple):
     """One wait, perhaps of many tries. `asked` is its first event; `rounds`, by thread, how often
     others had it meanwhile; `served`: it got it in the end."""
 

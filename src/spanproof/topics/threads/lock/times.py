@@ -6,8 +6,7 @@ was asked for: the last to have taken it, where several read it.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -50,8 +49,7 @@ class Times:
         return np.where(there, found, -1).astype(np.int32)
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Contention:
+class Contention(NamedTuple):
     """One lock that somebody waited for; `waits` are rows of the holds, in order.
 
     `share` of the time between their first and last events the lock's threads waited for it.
