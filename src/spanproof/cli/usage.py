@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import sys
 from collections.abc import Mapping
+from functools import partial
 from itertools import takewhile
 from typing import Any, Final, NoReturn
 
@@ -21,6 +22,8 @@ class Parser(argparse.ArgumentParser):
     """
 
     def __init__(self, **settings: Any) -> None:
+        # argparse makes a formatter for each argument, and would ask the terminal each time.
+        settings.setdefault("formatter_class", partial(argparse.HelpFormatter, width=80))
         super().__init__(**settings, add_help=False, allow_abbrev=False)
         group = self.add_argument_group("help")
         group.add_argument("-h", action=_Help, help="show examples and the main options")

@@ -26,18 +26,11 @@ from spanproof.table.schema import TIME_MAX
 from spanproof.topics.clocks import conflicts, offsets
 from spanproof.topics.clocks.adjusted import Moved
 from spanproof.topics.clocks.blame import beyond_replicas, off_first
-from spanproof.topics.clocks.codes import CODES
+from spanproof.topics.clocks.codes import CODES, HOW
 from spanproof.topics.clocks.late_ends import are_late_ends
 from spanproof.topics.clocks.scene import Scene
 
 REVERSED: Final = "causality.reversed_edge"
-HOW: Final = {  # code: what became of its constraints, as the figures count them
-    "skew.rounded": "resolution",
-    "skew.explained": "explained",
-    "skew.contradiction": "contradiction",
-    "skew.shared_name": "contradiction",
-    "skew.impossible": "impossible",
-}
 
 
 class Cause(NamedTuple):

@@ -74,3 +74,11 @@ CODES: Final[dict[str, Code]] = {
         picture="conflict",
     ),
 }
+
+HOW: Final = {  # code: what became of its constraints, as the figures count them
+    "skew.rounded": "resolution",
+    "skew.explained": "explained",
+    "skew.contradiction": "contradiction",
+    "skew.shared_name": "contradiction",
+    "skew.impossible": "impossible",
+}

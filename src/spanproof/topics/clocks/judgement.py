@@ -18,7 +18,7 @@ from spanproof.order.vouched import Vouched
 from spanproof.recording import Recording
 from spanproof.table.identity import Identity
 from spanproof.topics.clocks.adjusted import Moved, moved, restored
-from spanproof.topics.clocks.causes import HOW, Causes
+from spanproof.topics.clocks.codes import HOW
 from spanproof.topics.clocks.evidence import missing
 
 _CONFLICTS: Final = ("skew.impossible", "skew.contradiction", "skew.shared_name")
@@ -30,7 +30,9 @@ def judge_whole(limit: int | None, recording: Recording) -> Judgement:
     identity = order.identity
     if (part := order.table.part) is not None:  # its surveys are of times that may have been moved
         identity = replace(identity, table=replace(order.table, part=part._replace(surveys={})))
-    judge = partial(_judge_if_reversed, identity, order.vouched, limit, is_window=recording.is_window)
+    judge = partial(
+        _judge_if_reversed, identity, order.vouched, limit, is_window=recording.is_window
+    )
     try:
         judgement = judge(order.clocks)
         if not has_conflicts(judgement) or not recording.has_several_runs:
@@ -119,6 +121,8 @@ def add_findings(
     one_run: bool = True,
 ) -> Judgement:
     """`covered` is from `describe_coverage`; the other arguments are those of `Causes`."""
+    from spanproof.topics.clocks.causes import Causes  # most inputs need none of its sentences
+
     causes = Causes(reconciled, by, start, limit, one_run=one_run)
     unknown = any(one.n_unknown for one in by)
     return replace(

@@ -136,11 +136,9 @@ def _joined(groups: Sequence[Int64]) -> Int64:
     return np.sort(np.concatenate([np.zeros(0, np.int64), *groups]))
 
 
-RULES: Final[dict[str, Callable[[History], Ruled]]] = {
-    "queue": partial(contained, place=places.queue, rule="queue rule"),
-    "priority-queue": partial(contained, place=places.priority_queue, rule="priority rule"),
-    "stack": partial(contained, place=places.stack, rule="nesting rule"),
-}
+queue: Final = partial(contained, place=places.queue, rule="queue rule")
+priority_queue: Final = partial(contained, place=places.priority_queue, rule="priority rule")
+stack: Final = partial(contained, place=places.stack, rule="nesting rule")
 
 
 # -- What removals took whose answer was lost: a guess, which an order has to confirm. Decides by
