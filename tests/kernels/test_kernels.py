@@ -351,11 +351,11 @@ def test_no_bytes_make_the_scan_write_outside_its_columns():
         counts = guard.out(k.COUNT_POSITION + 1, I8)
         none = guard.out(0, I4), guard.out(0, I8), guard.out(0, U1)
 
-        def scan(into, columns, room, *, fill, now=(data, starts, ends, cursor, bases, stack, status)):
+        def scan(into, outs, room, *, fill, now=(data, starts, ends, cursor, bases, stack, status)):
             data, starts, ends, cursor, bases, stack, status = now
             return k.scan(
                 data, starts, ends, cursor, 2**40, False, fill, plan.fields, plan.tables,
-                plan.parents, bases, room, into, *columns, stack, status,
+                plan.parents, bases, room, into, *outs, stack, status,
             )  # fmt: skip
 
         place = scan(counts, none, ro([k.ROWS_MAX] * k.TABLES_MAX, I8), fill=False)

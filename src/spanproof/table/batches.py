@@ -89,12 +89,22 @@ class Batches(Remembering):
 
     def numbers(self, batch: str, column: str) -> npt.NDArray[Any]:
         """Return a numeric column as a read-only NumPy array. Only boolean columns are copied."""
-        return views.values(getattr(self, batch).column(column))
+        view: npt.NDArray[Any] | None = self._remembered.get((batch, column))
+        if view is None:
+            view = views.values(getattr(self, batch).column(column))
+            if not (view.flags.owndata and view.size):  # it costs no memory
+                self._remembered[batch, column] = view
+        return view
 
     def codes(self, batch: str, column: str) -> tuple[Int32, pa.StringArray]:
         """Return a string column as `(codes, dictionary)`. The code of a null is −1."""
-        array = getattr(self, batch).column(column)
-        return views.values(array.indices, null=-1), array.dictionary
+        view: tuple[Int32, pa.StringArray] | None = self._remembered.get((batch, column, "codes"))
+        if view is None:
+            array = getattr(self, batch).column(column)
+            view = views.values(array.indices, null=-1), array.dictionary
+            if not array.null_count:
+                self._remembered[batch, column, "codes"] = view
+        return view
 
     def attribute(self, batch: str, key: str) -> list[Any]:
         """Return the value of attribute `key` for each row of a batch, or None if the row lacks it.
@@ -109,12 +119,16 @@ class Batches(Remembering):
 
     def _read_attribute(self, batch: str, key: str) -> list[Any]:
         name = {"resources": "resource", "scopes": "scope"}.get(batch, batch[:-1]) + "_attributes"
-        values: list[Any] = [None] * getattr(self, batch).num_rows
-        codes, texts = self.codes(name, "key")
-        code = views.code_of(texts, key)
+        code = views.code_of(self.codes(name, "key")[1], key)
         if code < 0:
-            return values
-        rows = np.flatnonzero(codes == code)
+            return [None] * getattr(self, batch).num_rows
+        if batch == "resources":  # every check asks for some of these
+            return self.remember(Batches._list_values, batch, name, code).copy()
+        return self._list_values(batch, name, code)
+
+    def _list_values(self, batch: str, name: str, code: int) -> list[Any]:
+        values: list[Any] = [None] * getattr(self, batch).num_rows
+        rows = np.flatnonzero(self.codes(name, "key")[0] == code)
         owners = self.numbers(name, "parent_id")[rows].tolist()
         typed_values = [
             views.listed(views.taken(column, rows))

@@ -49,7 +49,7 @@ def rows_where(mask: Mask) -> Int32:
 
         list_marked(mask.view(np.uint8), rows := np.empty(n, np.int32))
         return rows
-    return np.flatnonzero(mask).astype(np.int32)
+    return mask.ravel().nonzero()[0].astype(np.int32)
 
 
 def search_near(values: Int64, wanted: Int64) -> Int32:

@@ -20,6 +20,8 @@ def same_resource(table: Batches, *, ignoring: tuple[str, ...] = ()) -> Int32:
 
     Attributes whose keys begin with one of `ignoring` make no difference.
     """
+    if table.resources.num_rows == 1:
+        return np.zeros(1, np.int32)
     keys = table.codes("resource_attributes", "key")[1].to_pylist() if ignoring else ()
     ignoring = tuple(prefix for prefix in ignoring if any(key.startswith(prefix) for key in keys))
     return table.remember(_number_resources, ignoring).copy()

@@ -18,8 +18,8 @@ from spanproof.table.interning import Interner
 MASK: Final = "\x1a"
 """Stands in a template where an id or a literal was."""
 _FEW: Final = 1000  # texts that are faster decoded one by one than through Arrow's `take`
-_NO_CODE: Final = np.int32(-1).tobytes()
 _ROWS_AT_ONCE: Final = 1 << 14
+_NO_CODE: Final = np.int32(-1).tobytes()
 
 
 class Style(IntEnum):
@@ -36,7 +36,7 @@ class Style(IntEnum):
 
 def no_codes(n: int) -> Int32:
     """The codes of n rows without a text, in no memory."""
-    return np.ndarray(n, np.int32, _NO_CODE, strides=(0,))  # faster than `np.broadcast_to`
+    return np.ndarray(n, np.int32, _NO_CODE, 0, (0,))  # `np.broadcast_to` takes far longer
 
 
 class Texts(NamedTuple):
@@ -49,6 +49,12 @@ class Texts(NamedTuple):
     def is_absent(self) -> bool:
         """Whether it is made of `no_codes`; then nothing needs a pass over the rows."""
         return self.codes.strides == (0,) and self.codes.size > 1
+
+    @property
+    def _is_empty(self) -> bool:
+        """Whether it is plain, without a pass over the rows, that none has a text."""
+        codes = self.codes
+        return not codes.size or ((codes.size == 1 or codes.strides == (0,)) and codes[0] < 0)
 
     @property
     def present(self) -> Mask:
@@ -72,6 +78,8 @@ class Texts(NamedTuple):
 
     def templates(self, style: Style) -> Texts:
         """Each text's template. O(rows + bytes of the distinct texts)."""
+        if self._is_empty:
+            return self
         from spanproof.kernels.templates import templates
 
         if not (used := self.used()).size:
@@ -95,6 +103,8 @@ class Texts(NamedTuple):
 
     def matches(self, test: Callable[[str], object]) -> Mask:
         """bool[n]: rows with a text for which the test's result is true."""
+        if self._is_empty:
+            return np.zeros(self.codes.size, np.bool_)
         used = self.used()
         passed = np.array([bool(test(text)) for text in self._decode(used)], np.bool_)
         return self._spread(used, passed, False)
@@ -176,6 +186,8 @@ def list_distinct(columns: Sequence[Texts]) -> tuple[Int32, list[tuple[str, ...]
 
 def combine_texts(write: Callable[..., str], *columns: Texts) -> Texts:
     """For each row, `write` of its text in each column. It is called once for equal rows."""
+    if not columns[0].codes.size:
+        return encode_texts(())
     number, distinct = list_distinct(columns)
     return encode_texts([write(*texts) for texts in distinct]).take(number)
 
