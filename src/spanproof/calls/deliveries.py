@@ -122,6 +122,8 @@ def _hash_ids(requests: Requests) -> Int64:
     way = np.select([has_offset, own >= 0, job >= 0], [1, 2, 3])
     value = np.choose(way, [way, hash_columns(partition, offset), own, job])
     destination = of_texts(attributes.destination.take(rows))
+    if not way.any():
+        return np.broadcast_to(np.int64(-1), len(requests))  # in no memory
     hashes = np.full(len(requests), -1, np.int64)
     hashes[rows] = np.where(way > 0, hash_columns(way, value, destination), -1)
     return hashes

@@ -26,6 +26,7 @@ from spanproof.calls.routes import find_routes
 from spanproof.calls.statements import is_sql, mask_statement
 from spanproof.table.grouping import number_keys
 from spanproof.table.hashes import hash_columns
+from spanproof.table.indexing import take
 from spanproof.table.texts import MASK, Style, Texts, encode_texts, list_distinct
 from spanproof.vocabulary.habits import SCHEDULES
 
@@ -120,7 +121,7 @@ def find_keys(requests: Requests, rows: Integers) -> Keys:
         encode_texts([key[2] for key in written]),
     )
     alike = number_keys(basis, text.codes, peer.codes)
-    return Keys(basis[number], text.take(number), peer.take(number), alike[number])
+    return Keys(take(basis, number), text.take(number), peer.take(number), take(alike, number))
 
 
 @lru_cache(maxsize=2048)  # several rules ask for the same calls

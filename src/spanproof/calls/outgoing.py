@@ -18,6 +18,7 @@ from spanproof.arrays import Int32, Int64, Integers, Mask, is_among
 from spanproof.calls.keys import Basis, Keys, find_keys, number_targets
 from spanproof.calls.requests import Requests, find_tops
 from spanproof.table.grouping import Groups, mask_of, rows_where
+from spanproof.table.indexing import take
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS
 
@@ -51,7 +52,7 @@ def find_calls(requests: Requests, spans: Integers) -> tuple[Int32, Keys]:
     A CLIENT span without a parent counts too. Calls of timers are left out.
     """
     calls = requests.is_call & ((requests.local_parent >= 0) | requests.of_kind(SpanKind.CLIENT))
-    calls &= mask_of(requests.entry[spans], len(requests))[requests.entry]
+    calls &= take(mask_of(requests.entry[spans], len(requests)), requests.entry)
     rows = rows_where(calls & requests.ordinary)
     keys = find_keys(requests, rows)
     places = rows_where(_are_outermost(requests, rows, keys.basis) & ~_are_late(requests, rows))

@@ -22,6 +22,7 @@ from spanproof.recording.steps import Columns, Sent, Steps, reduce_groups, scatt
 from spanproof.rules.cases import group_rows, stack_rows, take_rows
 from spanproof.table.grouping import Groups, mask_of
 from spanproof.table.hashes import hash_columns, id_words
+from spanproof.table.indexing import take
 from spanproof.vocabulary.thresholds import Threshold, Thresholds
 
 STRETCH_SPANS: Final = Threshold(
@@ -80,8 +81,13 @@ class Stretches(NamedTuple):
         if not wanted.all():
             chosen = wanted[members.number]
             members = members._replace(rows=members.rows[chosen], number=members.number[chosen])
-        keys = group[members.number]
-        return members, hash_columns(keys, self._count_cuts_before(members)) if self.cuts else keys
+        if not self.cuts:
+            return members, take(group, members.number)
+        # Each class has a hash for each of its stretches.
+        n = self.count_in(group)
+        first, of_stretch = np.cumsum(n, dtype=np.int32) - n, np.repeat(np.arange(n.size), n)
+        hashes = hash_columns(group[of_stretch], np.arange(of_stretch.size) - first[of_stretch])
+        return members, take(hashes, take(first, members.number) + self._count_cuts_before(members))
 
     def count_in(self, groups: Int64) -> Int32:
         """How many stretches each of these groups has."""
@@ -90,11 +96,11 @@ class Stretches(NamedTuple):
     def _count_cuts_before(self, members: Members) -> Integers:
         long = {key: nth for nth, key in enumerate(self.cuts)}
         of_class = [long.get(key, len(long)) for key in members.classes["group"].tolist()]
-        group = np.array(of_class, np.int32)[members.number]
+        group = take(np.array(of_class, np.int32), members.number)
         times = np.concatenate(list(self.cuts.values()))
         bounds = np.cumsum([0, *map(len, self.cuts.values()), 0], dtype=np.int32)
         cuts = Groups(np.arange(times.size, dtype=np.int32), bounds)
-        return cuts.search(times, group, members.time[members.rows]) - bounds[group]
+        return cuts.search(times, group, take(members.time, members.rows)) - take(bounds, group)
 
 
 def survey_groups(members: Callable[[Requests], Members], promising: Promising) -> Steps[Stretches]:

@@ -38,12 +38,19 @@ class AttributeColumns:
     def texts(self, keys: tuple[str, ...]) -> Texts:
         """Of each row, the text under the first of these keys that it has; "" is none."""
         if keys not in self._texts:
-            places = self._places(keys)
-            codes = self._none if places is self._none else self._codes(places)
-            if self._has_any(keys[1:]) and (is_empty := (codes < 0) & (places >= 0)).any():
-                codes = np.where(is_empty, self.texts(keys[1:]).codes, codes)
-            self._texts[keys] = Texts(codes, self._strings.dictionary)
+            present = tuple(filter(self._key_set.__contains__, keys))
+            if present not in self._texts:  # other keys may stand for the same column
+                self._texts[present] = Texts(self._read_texts(present), self._strings.dictionary)
+            self._texts[keys] = self._texts[present]
         return self._texts[keys]
+
+    def _read_texts(self, keys: tuple[str, ...]) -> Int32:
+        if not keys:
+            return self._none
+        codes = self._codes(places := self._places(keys))
+        if keys[1:] and (is_empty := (codes < 0) & (places >= 0)).any():
+            return np.where(is_empty, self._read_texts(keys[1:]), codes)
+        return codes
 
     def has(self, keys: tuple[str, ...]) -> Mask:
         """bool[n]: rows with one of these attributes, whatever its value."""

@@ -61,7 +61,12 @@ class Batches(Remembering):
     @property
     def positions(self) -> Int64:
         """Internal: int64 by record, ordered as in the whole input. For a whole, the rows."""
-        return np.arange(len(self)) if self.part is None else self.part.positions
+        return self.remember(Batches._list_rows) if self.part is None else self.part.positions
+
+    def _list_rows(self) -> Int64:
+        rows = np.arange(len(self))
+        rows.flags.writeable = False
+        return rows
 
     @property
     def nbytes(self) -> int:

@@ -344,7 +344,7 @@ def in_order(identity: Identity, causes: Iterable[Point], effects: Iterable[Poin
             return False
         row, ends = point
         if ends:
-            links = slice(*np.searchsorted(owner, [row, row + 1]).tolist())
+            links = slice(*owner.searchsorted(np.array([row, row + 1], owner.dtype)).tolist())
             before = [(row, False), *((t, False) for t in target[links].tolist() if t >= 0)]
         else:
             above = int(identity.parent[row])

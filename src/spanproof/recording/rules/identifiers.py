@@ -34,6 +34,8 @@ def link_to_self(identity: Identity) -> Change | None:
     owner = identity.table.numbers("links", "parent_id")
     if not owner.size:
         return None
+    if not identity.duplicate.any():  # and no id needs a number
+        return _by_owner(identity, identity.target == owner)
     own = (identity.link_trace == identity.trace[owner]) & (
         identity.link_span == identity.span[owner]
     )

@@ -37,6 +37,7 @@ from spanproof.rules.stretches import Members, Stretches, survey_groups
 from spanproof.rules.tallies import Tally, add_tallies, merge_tallies
 from spanproof.table.grouping import Groups, number_keys, rows_where
 from spanproof.table.hashes import hash_columns
+from spanproof.table.indexing import search_near, take
 from spanproof.topics.requests.blocked_server.stalls import Process, find_holds
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
@@ -67,9 +68,9 @@ def _measure_losses(requests: Requests, least: int) -> Int64:
     """By row: for an arrival, the time that its call spent outside it."""
     servers, lost = requests.only_servers, np.zeros(len(requests), np.int64)
     callers = requests.parent[servers]
-    lost[servers] = requests.duration[callers] - requests.duration[servers]
-    lost[servers] -= requests.connecting_ns[callers]
-    return lost * (lost >= least)
+    own = requests.duration[callers] - requests.duration[servers] - requests.connecting_ns[callers]
+    lost[servers[own >= least]] = own[own >= least]
+    return lost
 
 
 def _find_members(requests: Requests, least: int) -> Members:
@@ -106,13 +107,13 @@ def _send_spans(stretches: Stretches, find_members: partial[Members], part: Reco
     )
     columns = identify_spans(requests, rows) | {
         "stretch": stretch,
-        "start": requests.start[rows],
-        "end": requests.end[rows],
-        "entry": requests.positions[entry],
-        "route": route[entry],
+        "start": take(requests.start, rows),
+        "end": take(requests.end, rows),
+        "entry": take(requests.positions, entry),
+        "route": take(route, entry),
         "name": hashes.of_texts(requests.masked_name.take(rows)),
         "is_call": (requests.of_kind(SpanKind.CLIENT) | requests.is_call)[rows],
-        "lost_ns": requests.remember(_measure_losses, least)[rows],
+        "lost_ns": take(requests.remember(_measure_losses, least), rows),
     }
     return Sent(stretch, columns)
 
@@ -126,7 +127,7 @@ def _tally_all(limits: Thresholds, rows: Columns) -> Tally:
 
 def _tally_stretch(limits: Thresholds, rows: Columns) -> Tally:
     position, route = rows["position"], rows["route"]
-    entry = np.searchsorted(position, rows["entry"]).clip(max=position.size - 1)
+    entry = search_near(position, rows["entry"]).clip(max=position.size - 1)
     request = np.where((position[entry] == rows["entry"]) & (route >= 0), entry, -1)
     # If every request loses that much, its callers are only far away.
     is_far = (rows["lost_ns"][request == np.arange(request.size)] > 0).all()

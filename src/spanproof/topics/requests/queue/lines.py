@@ -37,6 +37,7 @@ from spanproof.rules.tallies import (
 )
 from spanproof.table.grouping import Groups, number_keys, rows_where
 from spanproof.table.hashes import hash_columns
+from spanproof.table.indexing import take
 from spanproof.topics.requests.queue.sizes import (
     depends_on_load,
     describe_work,
@@ -116,14 +117,14 @@ def _are_long_enough(lines: Groups, classes: Columns, limits: Thresholds) -> Mas
 def _send_times(stretches: Stretches, part: Recording) -> Sent:
     requests = part.requests
     members, stretch = stretches.select(requests.remember(_find_lines))
-    start, end = requests.start[members.rows], requests.end[members.rows]
+    start, end = take(requests.start, members.rows), take(requests.end, members.rows)
     return Sent(stretch, {"stretch": stretch, "start": start, "end": end})
 
 
 def _find_queues(limits: Thresholds, rows: Columns) -> dict[int, int]:
     """The number of servers, for each stretch that looks like a queue."""
     # NumPy sorts faster than `by_end`. The order of equal spans makes no difference here.
-    rows = take_rows(rows, np.argsort(rows["end"]))
+    rows = take_rows(rows, np.argsort(rows["end"]).astype(np.int32))
     spans = Timeline(rows["start"], rows["end"], np.arange(rows["end"].size))
     lines = group_rows(rows["stretch"])
     lines = spans.by_end(lines.keep(lines.sizes >= limits[SPANS]))
@@ -255,10 +256,12 @@ def _group_children(requests: Requests) -> Groups:
 
 def _wait_at_one_server(spans: Timeline, lines: Groups, limits: Thresholds) -> Mask:
     """Lines that wait long enough for k = 1. With more servers they would wait less."""
-    start, end = spans.start[lines.rows], spans.end[lines.rows]
-    waits = np.roll(end, 1) - start
+    start, end = take(spans.start, lines.rows), take(spans.end, lines.rows)
+    waits = np.roll(end, 1)
+    waits -= start
     waits[lines.bounds[:-1]] = 0
-    return lines.sum(waits.clip(0)) >= limits[WAIT_SHARE] * lines.sum(end - start)
+    end -= start
+    return lines.sum(waits.clip(0, out=waits)) >= limits[WAIT_SHARE] * lines.sum(end)
 
 
 def _waits(spans: Timeline, lines: Groups, servers: Int32) -> Int64:
