@@ -59,7 +59,7 @@ def test_a_growing_column_keeps_its_rows_and_is_zero_elsewhere():
     column.reserve(0, 2)[:] = 1
     column.reserve(5, 6, n_expected=8)[:] = 2
     column.reserve(9, 10)[:] = 3
-    assert column.reserve(0, 12).tolist() == [1, 1, 0, 0, 0, 2, 0, 0, 0, 3, 0, 0]
+    assert column.finish(12).tolist() == [1, 1, 0, 0, 0, 2, 0, 0, 0, 3, 0, 0]
 
 
 def test_threads_that_ask_at_once_share_one_result():

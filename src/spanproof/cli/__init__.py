@@ -53,6 +53,7 @@ RETIRED: Final = {"warmup": "do nothing (kept for old scripts)"}  # released; no
 _COMMON: Final = (
     "dev", "check", "serve", "why", "show", "critical-path", "record", "info", "convert", "explain",
 )  # fmt: skip
+_M_ARENA_MAX: Final = -8  # of mallopt(3)
 _READING: Final = ("check", "why", "show", "critical-path", "consistency", "info", "convert", "mcp")
 """Commands that need no linear algebra, and start no program of the user's that might."""
 _RUNNING: Final = ("dev", "record", "node", "serve", "mcp")  # programs and servers
@@ -125,6 +126,11 @@ def _avoid_idle_work() -> None:
     # OpenBLAS starts a thread for each core, and each spins for a tenth of a second.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     gc.set_threshold(*_RARE_GC)  # else `main` restores the default, which collects at once
+    if sys.platform == "linux":
+        import ctypes
+
+        # Else each thread has a heap of its own, and reuses nothing that another has freed.
+        getattr(ctypes.CDLL(None), "mallopt", lambda *_: 0)(_M_ARENA_MAX, 1)
 
 
 def _main_showing_life() -> int:

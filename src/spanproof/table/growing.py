@@ -23,3 +23,9 @@ class GrowingColumn:
             self._array[: old.size] = old
         self._n_reserved = max(self._n_reserved, end)
         return self._array[begin:end]
+
+    def finish(self, n: int) -> npt.NDArray[Any]:
+        """The first n rows; the room beyond them is given back. No reserved rows may be in use."""
+        if self._array.size != n:
+            self._array.resize(n, refcheck=False)
+        return self._array

@@ -33,14 +33,14 @@ class Interner:
         self._blob = np.zeros(1024, np.uint8)
         self._state = np.zeros(4, np.int64)
 
-    def codes(self, data: Bytes, at: Int32, size: Int32, into: Int32 | None = None) -> Int32:
+    def codes(self, data: Bytes, at: Int32, size: Int32) -> Int32:
         """int32 code of each slice data[at:at + size]; 0 where the size is negative.
 
         Raises NotUtf8. O(bytes) expected.
         """
         from spanproof.kernels import dictionary as k
 
-        codes = np.empty(at.size, np.int32) if into is None else into
+        codes = np.empty(at.size, np.int32)
         self._state[k.STATE_ROW] = 0
         while True:
             status = k.intern(

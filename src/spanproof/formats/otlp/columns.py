@@ -84,9 +84,10 @@ class Columns:
         names = [name for name in self._signal.schemas if stretch.rows[name] and name != "residue"]
         first_rows = {name: batch.n_rows for name, batch in self._batches.items()}
         batches = [self._prepare(name, stretch.rows[name], growth) for name in names]
-        for batch in batches:
-            batch.add_texts(stretch)
-        for batch in batches:
+        codes = [batch.encode_texts(stretch) for batch in batches]
+        for batch, texts in zip(batches, codes, strict=True):
+            for column, own in texts.items():
+                batch.write(column, own)
             column, parent = self._signal.parents.get(batch.name, ("request", ""))
             rows = stretch.column(batch.name, column)
             batch.write(column, rows + np.int32(first_rows.get(parent, 0) if parent else message))
@@ -141,10 +142,12 @@ class _Batch:
         self, column: str, values: Numbers | Mask, dtype: npt.DTypeLike | None = None
     ) -> None:
         """Many columns have only zeros, and so need no memory."""
-        if values.any():
+        if values[-1] or values.any():
             self._reserve(column, dtype or values.dtype)[:] = values
 
-    def add_texts(self, stretch: Stretch) -> None:
+    def encode_texts(self, stretch: Stretch) -> dict[str, Int32]:
+        """The codes of each column of texts. Raises NotUtf8."""
+        codes = {}
         for field in self._schema:
             if not pa.types.is_dictionary(field.type):
                 continue
@@ -153,8 +156,8 @@ class _Batch:
                 size = size | np.negative(self._types(stretch) != ValueType.STR.value, dtype="i4")
             else:
                 at, size = stretch.slices(self.name, field.name)
-            codes = self._reserve(field.name, np.int32)
-            self._interners[field.name].codes(stretch.data, at, size, codes)
+            codes[field.name] = self._interners[field.name].codes(stretch.data, at, size)
+        return codes
 
     def _types(self, stretch: Stretch) -> Int32:
         return stretch.column(self.name, "type")
@@ -239,7 +242,7 @@ class _Batch:
     def _read(self, column: str, dtype: npt.DTypeLike, width: int = 1) -> Numbers:
         if column not in self._columns:
             return np.zeros(self.n_rows * width, dtype)
-        return self._columns[column].reserve(0, self.n_rows * width)
+        return self._columns[column].finish(self.n_rows * width)
 
     def _finish_column(self, field: pa.Field) -> pa.Array:
         name, kind, n = field.name, field.type, self.n_rows

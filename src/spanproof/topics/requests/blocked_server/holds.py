@@ -101,16 +101,17 @@ def _send_spans(stretches: Stretches, find_members: partial[Members], part: Reco
         (requests.attributes.http_status[served] != WEBSOCKET) & ~requests.is_call[served]
     ]
     served = served[~are_long_polls(requests, served)]
-    route, entry = np.full(len(requests), -1, np.int64), requests.entry[rows]
-    route[served] = hash_columns(
+    routes = hash_columns(
         hashes.of_services(served), hashes.of_texts(name_requests(requests, served))
     )
+    place, entry = np.full(len(requests), -1, np.int32), take(requests.entry, rows)
+    place[served] = np.arange(served.size)
     columns = identify_spans(requests, rows) | {
         "stretch": stretch,
         "start": take(requests.start, rows),
         "end": take(requests.end, rows),
         "entry": take(requests.positions, entry),
-        "route": take(route, entry),
+        "route": take(np.append(routes, -1), take(place, entry)),
         "name": hashes.of_texts(requests.masked_name.take(rows)),
         "is_call": (requests.of_kind(SpanKind.CLIENT) | requests.is_call)[rows],
         "lost_ns": take(requests.remember(_measure_losses, least), rows),
