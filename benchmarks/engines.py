@@ -46,8 +46,9 @@ def _written(n_spans: int, **options: bool) -> Iterator[World]:
         yield World(Path(folder), bookings.write(Path(folder), n_spans, **options))
 
 
-def _check(world: World, *flags: str) -> Usage:
-    command = [SPANPROOF, "check", str(world.folder), *flags, "--format", "json", "--quiet"]
+def measure_command(*arguments: str) -> tuple[dict, Usage]:
+    """The JSON report of a command of spanproof, and what all its processes used."""
+    command = [SPANPROOF, *arguments, "--format", "json", "--quiet"]
     with tempfile.TemporaryDirectory() as spill, tempfile.TemporaryFile() as output:
         environment = ENVIRONMENT | {"TMPDIR": spill, "SPARK_LOCAL_IP": "127.0.0.1"}
         ticks, memory, disk, begun = {}, 0, 0, time.monotonic()
@@ -60,10 +61,15 @@ def _check(world: World, *flags: str) -> Usage:
                 time.sleep(0.1)
         output.seek(0)
         report = json.load(output)
+    cpu_s = sum(ticks.values()) / os.sysconf("SC_CLK_TCK")
+    return report, Usage(cpu_s, time.monotonic() - begun, memory, disk)
+
+
+def _check(world: World, *flags: str) -> Usage:
+    report, usage = measure_command("check", str(world.folder), *flags)
     unknown = [check["reason"] for check in report["checks"] if check["verdict"] == "unknown"]
     assert (report["counts"], unknown) == (world.planted, []), (report["counts"], unknown)
-    cpu_s = sum(ticks.values()) / os.sysconf("SC_CLK_TCK")
-    return Usage(cpu_s, time.monotonic() - begun, memory, disk)
+    return usage
 
 
 def _size(folder: str | Path) -> int:

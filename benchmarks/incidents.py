@@ -9,15 +9,19 @@ import csv
 import tempfile
 from collections import Counter
 from concurrent.futures import ProcessPoolExecutor
+from itertools import islice
 from pathlib import Path
 
 import services
+import shop_spans
 from benchmarks.incident_scores import Score, blames_in_quiet, score_incident, score_real
+from engines import measure_command
 from measuring import PYTHON, SHARED, Ratio, missing, row, wall
 
 import spanproof
 
 SEEDS = range(1_000_000, 1_001_000)
+BOUNDS = (250 * 10**6, 600 * 10**6)
 
 
 def measure_simulated(_n_spans: int, _repeats: int) -> None:
@@ -110,8 +114,45 @@ def measure_speed(n_spans: int, repeats: int) -> None:
     )
 
 
+def measure_large(n_spans: int, _repeats: int) -> None:
+    """Each period has `n_spans`, and at least 300,000. Needs Linux."""
+    n = max(n_spans, 300_000)
+    for name, write in (("HTTP services", services.write), ("the shop", _write_shop)):
+        with tempfile.TemporaryDirectory() as folder:
+            before, during = Path(folder, "before.otlp"), Path(folder, "during.otlp")
+            write(before, n, faults=False)
+            write(during, n, faults=True)
+            command = ("why", "--before", str(before), "--during", str(during))
+            whole, baseline = measure_command(*command)
+            for bound in BOUNDS:
+                report, usage = measure_command(*command, "--memory", str(bound))
+                share = report["sample"]["share"] if "sample" in report else 1
+                cause = "the same" if _name_cause(report) == _name_cause(whole) else "another"
+                row(
+                    f"`why --memory {bound // 10**6}MB`, twice {n:,} spans of {name}",
+                    f"{usage}; baseline {baseline}; {100 * share:.0f} % of the traces; "
+                    f"{cause} service and operation first",
+                    f"{usage.memory_bytes / bound:.2f} × the bound; "
+                    f"{usage.cpu_s / baseline.cpu_s:.2f} × the processor time in memory",
+                    "≤ 1 × the bound",
+                )
+
+
+def _write_shop(path: Path, n_spans: int, *, faults: bool) -> None:
+    recorded = shop_spans.RECORDED.with_name("slow.jsonl.gz" if faults else "healthy.jsonl.gz")
+    with path.open("wb") as file:
+        rounds = shop_spans.rounds(recorded=recorded)
+        file.writelines(islice(rounds, n_spans // shop_spans.SPANS_PER_ROUND))
+
+
+def _name_cause(report: dict) -> tuple[str, str]:
+    first = report["suspects"][0]
+    return first["service"], first["operation"]
+
+
 PARTS = {
     "why": measure_speed,
+    "why_large": measure_large,
     "why_real": measure_real,
     "why_recorded": measure_recorded,
     "why_simulated": measure_simulated,

@@ -13,7 +13,7 @@ cspm_large, conformance, collector, consensus, simulation, exploration, guided, 
 probe.
 Only when named, since they take long: engines, hundred_million, serve, serve_latency,
 serve_large, serve_queries, serve_fetching, serve_checks, serve_indexing, serve_memory,
-page, mcp, web, backends, why_simulated, cspm_scripts, installing, ci.
+page, mcp, web, backends, why_large, why_simulated, cspm_scripts, installing, ci.
 
 A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
@@ -275,6 +275,7 @@ LONG = (
     "page",
     "mcp",
     "web",
+    "why_large",
     "why_simulated",
     "cspm_scripts",
     "installing",

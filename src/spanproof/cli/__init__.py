@@ -238,6 +238,8 @@ def _run(command: str, arguments: list[str]) -> int:
         hint = "--max-bytes N refuses large input"
         if command in ("check", "critical-path", "info"):
             hint = "--engine local works within a bound, such as --memory 600MB"
+        elif command == "why":
+            hint = "--memory SIZE compares a sample within a bound, such as 600MB"
         elif command == "show":
             hint = "--trace ID --engine local finds one trace in input of any size"
         elif command == "explore":

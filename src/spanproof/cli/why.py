@@ -74,6 +74,14 @@ def parser() -> argparse.ArgumentParser:
         metavar="N",
         help="operations, routes and findings to list (default: 10)",
     )
+    parser.add_argument_group("large input").add_argument(
+        "--memory",
+        default="auto",
+        metavar="SIZE",
+        help="use at most this much memory for all processes, such as 600MB or 2GiB, and compare a "
+        "sample of whole traces if the input needs more (default, if it does not fit: half of what "
+        "is free, at most 1GB for each core)",
+    )
     options.add_config(parser)
     options.add_reading(parser)
     return parser
@@ -97,6 +105,7 @@ def run(args: argparse.Namespace) -> int:
             by=args.by,
             counts=args.counts,
             names=args.config,
+            memory=args.memory,
             **how,
         )
     inputs = Inputs(args.before or args.paths, args.during or args.paths)

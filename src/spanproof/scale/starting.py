@@ -8,9 +8,10 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.errors import UsageError
+from spanproof.formats.how import How
 from spanproof.formats.source import is_remote
 from spanproof.order import Order
 from spanproof.recording import Recording
@@ -23,6 +24,9 @@ from spanproof.scale.held import HeldFeed
 from spanproof.scale.options import Choice, format_size
 from spanproof.scale.parted import Parted
 from spanproof.scale.switching import has_pipes
+
+if TYPE_CHECKING:
+    from spanproof.scale.local.budget import Budget
 
 _PIECES_PER_TASK: Final = 6  # reading a piece and cutting it takes several times its table
 
@@ -54,6 +58,17 @@ def open_dataframe(frame: Any, settings: Recording, choice: Choice) -> Iterator[
 
     with spark_engine(None, choice.memory, frame.sparkSession, settings.how.progress) as engine:
         yield _open_feed(engine, DataFrameFeed(frame, engine, settings.how), settings, choice)
+
+
+@contextmanager
+def open_local_feed(recording: Recording, budget: Budget) -> Iterator[tuple[Engine, Feed]]:
+    """For work that needs no parts, and is not resumed. `recording` has not been read."""
+    from spanproof.scale.local import LocalEngine
+
+    with ExitStack() as stack:
+        feed, _key = _make_feed(recording, budget.task_bytes, Choice(), stack)
+        engine = stack.enter_context(LocalEngine(budget, progress=recording.how.progress))
+        yield engine, _refine_feed(engine, feed, recording.how)
 
 
 def _start_local(
@@ -91,7 +106,7 @@ def _make_feed(
     if any(map(_needs_whole_reading, expand(source))):
         return HeldFeed(read_files(source, how, recording.trace)), None
     if has_pipes(source):
-        return FileFeed(source, how, piece_bytes, _make_spool(choice, stack), recording.trace), None
+        return FileFeed(source, how, piece_bytes, make_spool(choice, stack), recording.trace), None
     spool = choice.spill  # its files there have no names
     feed = FileFeed(source, how, piece_bytes, spool, recording.trace)
     if how.monitor is not None or how.log_map:  # their files may have changed
@@ -107,7 +122,8 @@ def _needs_whole_reading(path: str) -> bool:
     return not is_plain_file(path)
 
 
-def _make_spool(choice: Choice, stack: ExitStack) -> str:
+def make_spool(choice: Choice, stack: ExitStack) -> str:
+    """A private directory for temporary files, which lasts as long as the stack."""
     from spanproof.scale.local.directory import claim_directory, find_parent
 
     directory = claim_directory(find_parent(choice.spill), os.urandom(12).hex())
@@ -115,18 +131,24 @@ def _make_spool(choice: Choice, stack: ExitStack) -> str:
     return directory.path
 
 
-def _open_feed(
-    engine: Engine, feed: Feed, settings: Recording, choice: Choice
-) -> Recording | Parted:
+def _refine_feed(engine: Engine, feed: Feed, how: How) -> Feed:
+    """Without the copies in stores, and with only what the filter selects."""
     if isinstance(feed, FileFeed) and feed.has_stored:
         from spanproof.scale.copies import DistinctFeed
 
         feed = DistinctFeed(feed, engine)
-    if settings.how.where and not isinstance(feed, HeldFeed):  # which was filtered when it was read
+    if how.where and not isinstance(feed, HeldFeed):  # which was filtered when it was read
         from spanproof.scale.selecting import SelectedFeed
 
-        refuse_query(settings.how)
-        feed = SelectedFeed(feed, engine, settings.how.where)
+        refuse_query(how)
+        feed = SelectedFeed(feed, engine, how.where)
+    return feed
+
+
+def _open_feed(
+    engine: Engine, feed: Feed, settings: Recording, choice: Choice
+) -> Recording | Parted:
+    feed = _refine_feed(engine, feed, settings.how)
     if not settings.trace:
         return Parted(engine, feed, names=settings.names, how=settings.how, n_parts=choice.parts)
     from spanproof.scale.one_trace import read_trace

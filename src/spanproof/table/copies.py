@@ -46,7 +46,7 @@ def hash_keys(held: Mixed, kind: str) -> Int64:
 
 def hash_contents(held: Mixed, kind: str) -> Int64:
     """For each item of a kind, the hash of its content. O(bytes of the table)."""
-    return _hash_with_holders(_table_of(held, kind), kind)
+    return hash_rows(_table_of(held, kind), kind)
 
 
 def find_repeats(*columns: Integers) -> Mask:
@@ -96,15 +96,16 @@ def _table_of(held: Mixed, kind: str) -> Batches:
     return {"spans": held.traces, "logs": held.logs}.get(kind, held.metrics)
 
 
-def _hash_with_holders(table: Batches, name: str) -> Int64:
-    own = _hash_rows(table, name)
+def hash_rows(table: Batches, name: str) -> Int64:
+    """For each row of a batch, the hash of its content, with that of its scope and resource."""
+    own = _hash_own(table, name)
     if name not in table.signal.parents:
         return own
     column, holder = table.signal.parents[name]
-    return hash_columns(own, _hash_with_holders(table, holder)[table.numbers(name, column)])
+    return hash_columns(own, hash_rows(table, holder)[table.numbers(name, column)])
 
 
-def _hash_rows(table: Batches, name: str) -> Int64:
+def _hash_own(table: Batches, name: str) -> Int64:
     """Each row of a batch, with its attributes, events and other rows that belong to it."""
     batch = getattr(table, name)
     if not (n := batch.num_rows):
@@ -117,7 +118,7 @@ def _hash_rows(table: Batches, name: str) -> Int64:
                 words.append(views.valid(batch[field.name]).view(np.uint8))
     for child, (column, parent) in table.signal.parents.items():
         if parent == name and child not in _HOLDERS:
-            words.append(_hash_lists(_hash_rows(table, child), table.numbers(child, column), n))
+            words.append(_hash_lists(_hash_own(table, child), table.numbers(child, column), n))
     return hash_columns(*words, _hash_residue(table, name, n))
 
 

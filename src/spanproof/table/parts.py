@@ -117,10 +117,14 @@ def merged_by_position(tables: Iterable[Table]) -> Table:
     return take(table, np.unique(table.positions, return_index=True)[1])
 
 
-def order_texts(table: Table) -> Table:
-    """With the texts of attributes numbered by their first use, as a reader numbers them."""
-    for name in ("span_attributes", "event_attributes"):
-        array = table.batches[name].column("str")
+def order_texts(table: B, *, all_columns: bool = False) -> B:
+    """With the texts of spans' attributes numbered by their first use, as a reader numbers them."""
+    columns = [("span_attributes", "str"), ("event_attributes", "str")]
+    if all_columns:
+        fields = ((name, field) for name, batch in table.batches.items() for field in batch.schema)
+        columns = [(name, each.name) for name, each in fields if pa.types.is_dictionary(each.type)]
+    for name, column in columns:
+        array = table.batches[name].column(column)
         present, codes = views.valid(array), np.zeros(len(array), np.int32)
         used, place = _number(views.values(array.indices)[present])
         first = np.empty(used.size, np.int64)
@@ -129,7 +133,7 @@ def order_texts(table: Table) -> Table:
         codes[present] = np.argsort(order)[place]
         texts = views.computed("take", array.dictionary, views.column(used[order]))
         array = dictionary_array(views.column(codes, present), texts)
-        table = table.with_columns(name, {"str": array})
+        table = table.with_columns(name, {column: array})
     return table
 
 

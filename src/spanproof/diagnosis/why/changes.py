@@ -33,6 +33,7 @@ class Split:
     of_trace: Sides
     n_tried: int = 1
     is_by_time: bool = True  # else both sides are parts of one period
+    share: float = 1.0  # of the input's traces, which the scene has
 
     @cached_property
     def side(self) -> Sides:
@@ -68,7 +69,10 @@ class Split:
 
     @cached_property
     def seconds(self) -> tuple[float, float] | None:
-        """The length of each period without long pauses, if rates can be compared."""
+        """The length of each period without long pauses, if rates can be compared.
+
+        It is multiplied by `share`, so a count in a sample gives the rate in the input.
+        """
         lengths = []
         for traces in map(self.requests, (BEFORE, DURING)):
             roots = self.scene.root[traces[~self.scene.is_background[traces]]]
@@ -78,7 +82,7 @@ class Split:
             n_trimmed = int(_TRIMMED * roots.size)
             gaps = np.diff(np.sort(self.scene.recorded_start[roots])[n_trimmed:-n_trimmed])
             is_pause = gaps > max(_PAUSE_MIN_NS, _PAUSE_FACTOR * np.quantile(gaps, 0.9))
-            lengths.append(float(gaps[~is_pause].mean()) * roots.size / 1e9)
+            lengths.append(float(gaps[~is_pause].mean()) * roots.size * self.share / 1e9)
         return (lengths[0], lengths[1]) if min(lengths) > 0 else None
 
     def divide(self, rows: Int32) -> tuple[Int32, Int32]:

@@ -58,9 +58,9 @@ def place_findings(
             stands_alone = True
         elif finding.code in _AT_CALLEE:
             is_repeated = rows.size > 2  # more than one call and its answer
-            stands_alone = (
-                has_failed and is_repeated and not scene.failed[split.side == BEFORE].any()
-            )
+            # A sample without a failure does not show that the period had none.
+            is_first = split.share == 1 and not scene.failed[split.side == BEFORE].any()
+            stands_alone = has_failed and is_repeated and is_first
         else:
             stands_alone = is_new and finding.code not in LATER_CODES
         if not stands_alone and service not in changed:

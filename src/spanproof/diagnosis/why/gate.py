@@ -16,7 +16,7 @@ import numpy as np
 
 from spanproof.arrays import Int64
 from spanproof.diagnosis.why.changes import BEFORE, DURING, MOST
-from spanproof.diagnosis.why.counts import LOOP_ADVICE, LOOP_MIN, sort_routes
+from spanproof.diagnosis.why.counts import LOOP_ADVICE, LOOP_MIN, CountShifts, sort_routes
 from spanproof.diagnosis.why.coverage import describe_period, list_skipped
 from spanproof.diagnosis.why.figures import list_links
 from spanproof.diagnosis.why.headline import state_repair
@@ -35,7 +35,8 @@ _Changes = list[tuple[int, tuple[int, int]]]  # QUERIES or CALLS, and the reques
 
 def compare_counts(telemetry: Telemetry, division: Division) -> Diagnosis:
     split = division.split
-    every = [*list_routes(split, ~split.scene.failed & (split.scene.attributes.http_status < 400))]
+    intact = ~split.scene.failed & (split.scene.attributes.http_status < 400)
+    every = [*list_routes(split, intact)]
     common = [route for route in every if route.before.size and route.during.size]
     n_equal = sum(route.before.size == route.during.size for route in common)
     changed: dict[Route, tuple[RouteRequests, _Changes]] = {}
@@ -44,6 +45,9 @@ def compare_counts(telemetry: Telemetry, division: Division) -> Diagnosis:
         if changes := [*_find_changes(route, is_same_load=is_same_load)]:
             changed[route.summarise(changes)] = route, changes
     routes = sort_routes([*changed])
+    if split.share < 1:  # the two samples have different requests, even of the same tests
+        sure = {(*route[:2], route.change) for route in CountShifts(split, intact).list_routes()}
+        routes = [route for route in routes if (*route[:2], route.change) in sure]
     rises = [route for route in routes if route.change == "more"]
     too_few = "" if rises else _explain_too_few(telemetry, common)
     if rises:
@@ -109,6 +113,8 @@ def _explain_too_few(telemetry: Telemetry, common: list[RouteRequests]) -> str:
     had_queries, has_queries = (_has_any(common, QUERIES, side) for side in (BEFORE, DURING))
     if not has_queries and (had_queries or not _has_any(common, CALLS, DURING)):
         return "no request has a span for a query; is the database instrumented?"
+    if telemetry.share < 1:
+        return "no count rose clearly, but the requests outside the sample were not counted"
     return unread(telemetry.n_unread) if telemetry.n_unread else ""
 
 

@@ -83,7 +83,8 @@ def find_holders(split: Split, changes: list[Change]) -> Iterator[Change]:
             yield change
             continue
         holder = find_holder(split, waits, holds, resource)
-        n_still = _count_stalls(split, waits) if resource is _WORKERS else 0
+        can_see_stalls = resource is _WORKERS and split.share == 1  # a sample is often still
+        n_still = _count_stalls(split, waits) if can_see_stalls else 0
         if n_still and not holder:
             # Requests that stand still with the process are open too, but wait for a call.
             holder = find_holder(split, waits, _list_own_work(split, change.service), resource)

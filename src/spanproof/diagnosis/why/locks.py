@@ -89,9 +89,10 @@ def _find_lock(split: Split, table: str, changes: list[Change]) -> Iterator[Chan
         f"{released.sum():,} of {rows.size:,} slow statements on {table} end together, "
         f"after {roughly(int(np.median(scene.duration[rows])))} in the median"
     )
+    unseen = "has no span" if split.share == 1 else "was not found in the sample"
     for change in changes:
         name = scene.operations.name(change.operation) if change.operation >= 0 else "it"
-        text = f"{name} waits for a lock whose holder has no span: {evidence}"
+        text = f"{name} waits for a lock whose holder {unseen}: {evidence}"
         yield replace(change, text=text, advice=_UNSEEN_ADVICE) if change in victims else change
 
 

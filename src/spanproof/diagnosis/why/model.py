@@ -187,6 +187,21 @@ class FindingLine(NamedTuple):
     absent_route: str = ""  # if it vanished with all requests of its route: "shop · GET /cart"
 
 
+class Sample(NamedTuple):
+    """What was compared of input that did not fit in memory. Counts are of all inputs together."""
+
+    share: float  # of the traces and log records, the same on both sides
+    memory_bytes: int
+    traces: int
+    input_traces: int  # an estimate
+    spans: int
+    input_spans: int
+    logs: int
+    input_logs: int
+    metric_points: int
+    input_metric_points: int
+
+
 @dataclass(frozen=True, kw_only=True, repr=False)
 class Diagnosis:
     """What changed between two periods, and where it began."""
@@ -208,3 +223,4 @@ class Diagnosis:
     appeared: tuple[FindingLine, ...] = ()  # compared only by counts, or if a route changed
     vanished: tuple[FindingLine, ...] = ()  # also if there is no suspect
     notes: tuple[str, ...] = ()  # what was not compared, and what was assumed
+    sample: Sample | None = None

@@ -29,6 +29,8 @@ _SHARE: Final = re.compile(r"utili[sz]ation")
 # (opentelemetry.io/blog/2025/kubeletstats-receiver-metrics-deprecation).
 _NO_SHARE: Final = re.compile(r"request[._]utili|^(?:k8s\.node|k8s\.pod|container)\.cpu\.utili")
 _USAGE: Final = re.compile(r"(.*)[._](?:usage|used)")
+COMPARED_METRICS: Final = re.compile(rf"{_SHARE.pattern}|[._](?:usage|used|limit)$")
+"""Finds every name that `read_usage` may use."""
 _STATE_KEYS: Final = (
     *("state", "cpu.mode", "system.memory.state", "system.filesystem.state"),
     *("system.paging.state", "db.client.connection.state"),

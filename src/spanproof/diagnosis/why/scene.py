@@ -113,6 +113,13 @@ class Scene:
         self._presume_callees(unanswered)
         self.is_missed = unanswered & (self.callee >= 0)
 
+    def excuse_linked_callees(self) -> None:
+        """In a sample: a consumer that runs in a trace of its own may just not have been chosen."""
+        owner = self.table.numbers("links", "parent_id")
+        owner = owner[self.identity.link_trace != self.trace[owner]]
+        consumers = self.operation[owner[self.kind[owner] == SpanKind.CONSUMER]]
+        self.is_missed &= ~np.isin(self.callee, consumers)
+
     def _find_proxies(self) -> Mask:
         """The spans of services that have no CLIENT span for the requests that they pass on."""
         is_server = self.kind == SpanKind.SERVER

@@ -47,9 +47,12 @@ class _Sizes(NamedTuple):
 
 
 class Telemetry:
-    """One recording, or two whose traces stay apart even if they have the same ids."""
+    """One recording, or two whose traces stay apart even if they have the same ids.
 
-    def __init__(self, first: Recording, second: Recording | None = None) -> None:
+    They have that `share` of the input's traces.
+    """
+
+    def __init__(self, first: Recording, second: Recording | None = None, share: float = 1) -> None:
         whole, logs, self.metrics = first, first.logs, first.metrics
         n_traces = (
             int(
@@ -67,7 +70,9 @@ class Telemetry:
             whole = first.with_identity(Identity(Table.concat([one.table, other.table]), *traces))
             logs = Logs.concat([logs, second.logs])
             self.metrics = Metrics.concat([self.metrics, second.metrics])
-        self.scene = Scene(whole)
+        self.scene, self.share = Scene(whole), share
+        if share < 1:
+            self.scene.excuse_linked_callees()
         n_first = None if second is None else (len(first.spans), self._first.logs)
         self.messages = read_messages(self.scene, logs, n_first)
         self.usage = read_usage(self.scene.places, self.metrics)
@@ -89,7 +94,7 @@ class Telemetry:
 
     def split(self, sides: Sides, n_tried: int = 1, *, is_by_time: bool = True) -> Split:
         sides = np.where(self.is_unsettled, np.int8(NEITHER), sides)
-        return Split(self.scene, sides, n_tried, is_by_time)
+        return Split(self.scene, sides, n_tried, is_by_time, self.share)
 
     @cached_property
     def start_ns(self) -> Int64:

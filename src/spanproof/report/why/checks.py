@@ -78,6 +78,7 @@ def add_findings(
     during: Recording,
     *,
     of_requests_only: bool = False,
+    is_sample: bool = False,
 ) -> Diagnosis:
     """With the findings that appeared and vanished, by their code and their route or service.
 
@@ -94,6 +95,8 @@ def add_findings(
     if gone:
         gone = _weigh_gone(gone, before, during, later, needs_evidence=not by_counts)
     new = {key: each for key, each in now.items() if lists_appeared and key not in was}
+    if is_sample:
+        gone, new = _keep_significant(gone, before, during), _keep_significant(new, during, before)
     notes = _note_gaps([*earlier, *later], is_narrow=is_narrow and not of_requests_only)
     return replace(
         diagnosis,
@@ -126,12 +129,29 @@ def _weigh_gone(
     return weighed
 
 
+def _keep_significant(lines: _Lines, own: Recording, other: Recording) -> _Lines:
+    """Those so frequent in one sample that the other would have them too, if its period did."""
+    n_own, n_other = (_count_requests(each) if lines else Counter() for each in (own, other))
+    kept: _Lines = {}
+    for key, (line, finding) in lines.items():
+        n0, n1 = n_other[key.service, key.route], n_own[key.service, key.route]
+        if not n0:  # the whole route is absent
+            n0, n1 = n_other.total(), n_own.total()
+        if fisher_surprise(0, n0, min(_count_cases(finding), n1), n1) >= SURPRISE_MIN:
+            kept[key] = line, finding
+    return kept
+
+
+def _count_cases(finding: Finding) -> int:
+    n_requests = sum(n for _route, n in finding.impact.requests)
+    return n_requests or (finding.cases.n if finding.cases else 1)
+
+
 def _may_be_chance(finding: Finding, n_before: int, n_during: int) -> bool:
     """From the requests to its route. Few of them suffice for a common finding, unless it is of a
     kind that a hiccup of the machine can cause.
     """
-    n_cases = sum(n for _route, n in finding.impact.requests)
-    n_cases = min(n_cases or (finding.cases.n if finding.cases else 1), n_before)
+    n_cases = min(_count_cases(finding), n_before)
     is_common = n_cases >= _COMMON_SHARE * n_before and not finding.impact.rare_below
     if not n_during:
         return not is_common or n_cases < _CASES_MIN

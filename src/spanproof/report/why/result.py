@@ -26,6 +26,8 @@ class WhyReport(Diagnosis):
     - `appeared`, `vanished`: findings of `check`, with `counts` or if a route changed. `vanished`
       is also filled if there is no suspect.
     - `notes`: what could not be compared.
+    - `sample`: None, unless the input did not fit in `memory`. It then has the `share` of the
+      traces that was compared, and the numbers of `spans` and `input_spans`, among others.
 
     It has no truth value. In a test, write `assert report.exit_status == 0, report`.
     """
@@ -47,7 +49,10 @@ class WhyReport(Diagnosis):
         """Return the report as a JSON document."""
         from spanproof.drawing.json_text import written
 
-        return written({"schema": SCHEMA, **_to_plain(self)})
+        document = {"schema": SCHEMA, **_to_plain(self)}
+        if self.sample is None:
+            del document["sample"]
+        return written(document)
 
     def html(self) -> str:
         """Return the HTML report. It needs no network access."""

@@ -8,7 +8,7 @@ from dataclasses import fields, replace
 from datetime import datetime, timedelta
 from functools import partial
 from time import time_ns
-from typing import Any, Final, Literal, Unpack
+from typing import Any, Final, Unpack
 
 import numpy as np
 
@@ -19,7 +19,7 @@ from spanproof.diagnosis.why.groups import divide_by_attribute
 from spanproof.diagnosis.why.model import Diagnosis
 from spanproof.diagnosis.why.summary import diagnose
 from spanproof.diagnosis.why.telemetry import EARLIEST, LATEST, Division, Interval, Telemetry
-from spanproof.errors import LimitError, UsageError
+from spanproof.errors import UsageError
 from spanproof.findings.durations import moment
 from spanproof.formats.filter import Filter
 from spanproof.formats.moments import DAY_NS, find_latest_real_ns, parse_duration, parse_moment
@@ -28,14 +28,12 @@ from spanproof.recording import Options, Recording, Source
 from spanproof.recording.files import expand, is_backend, plainly_paths
 from spanproof.report.plan import Plan
 from spanproof.report.why.checks import add_findings, find_new, read_plan
+from spanproof.report.why.opening import Names, run_opened
 from spanproof.report.why.result import WhyReport
 from spanproof.table.mixed import Mixed
 from spanproof.table.time_units import is_date
 
-_PEAK_RATIO: Final = 1.25  # of its memory to that of `check`
-_SMALL_BYTES: Final = 32 * 10**6
 _AROUND: Final = "10m"
-Names = str | Literal[False] | None
 
 
 def why(
@@ -48,6 +46,7 @@ def why(
     by: str | None = None,
     counts: bool = False,
     names: Names = None,
+    memory: int | str | None = None,
     **options: Unpack[Options],
 ) -> WhyReport:
     """Find what changed between a good period and a bad one, as `spanproof why` does.
@@ -67,8 +66,13 @@ def why(
 
     `names` is the settings file to use instead of the project's.
 
+    `memory`, in bytes or as a text such as "600MB", bounds the memory for input that is given as
+    paths. If it does not fit, whole traces are sampled, and the report's `sample` says how many.
+    "auto", the command's default, sets the bound of `check` if the input does not fit in the free
+    memory.
+
     Raises UsageError for arguments that do not fit together or do not fit the data, TraceError for
-    unreadable input, and LimitError for input that does not fit in memory.
+    unreadable input, and LimitError for input that does not fit in memory and is not sampled.
     """
     _validate(source, before, during, at, window, by)
     if counts and source is not None and at is None and by is None:
@@ -77,13 +81,29 @@ def why(
     plan = read_plan(names)
     if at is not None and plainly_paths(source) and any(map(is_backend, expand(source))):
         at, options["where"] = _fetch_around(at, window, options.get("where") or Filter())
-    if source is None:
-        first, second = _open([before, during], names, options)
-        return (
-            _count_inputs(plan, first, second) if counts else _compare_inputs(plan, first, second)
-        )
-    (recording,) = _open([source], names, options)
-    telemetry = _prepare(recording)
+    narrow = None
+    if at is not None and window is not None and not options.get("where"):
+        narrow = partial(_select_window, at, window)
+    compare = partial(_compare, plan, at=at, window=window, by=by, counts=counts)
+    sources = [before, during] if source is None else [source]
+    return run_opened(compare, sources, names, options, memory, narrow)
+
+
+def _compare(
+    plan: Plan,
+    recordings: list[Recording],
+    share: float,
+    *,
+    at: str | int | datetime | None,
+    window: str | timedelta | None,
+    by: str | None,
+    counts: bool,
+) -> WhyReport:
+    if len(recordings) == 2:
+        first, second = recordings
+        return (_count_inputs if counts else _compare_inputs)(plan, first, second, share)
+    (recording,) = recordings
+    telemetry = _prepare(recording, share=share)
     if by is not None:
         divisions = [*divide_by_attribute(telemetry, by)]
     elif at is not None:
@@ -163,35 +183,19 @@ def _fetch_around(
     return moment(at_ns), replace(where, since=since, until=until)
 
 
-def _open(sources: list[Any], names: Names, options: Options) -> list[Recording]:
-    recordings = [
-        Recording.of(each, False if isinstance(each, Recording) else names, **options)
-        for each in sources
-    ]
-    paths = [r.source for r in recordings if plainly_paths(r.source)]
-    _refuse_large(paths, recordings[0])
-    return recordings
+def _select_window(
+    at: str | int | datetime, window: str | timedelta, first_ns: int, last_ns: int
+) -> Filter:
+    """For input that does not fit: the rest of it would only thin the sample of both periods."""
+    at_ns, length_ns = parse_moment(at, first_ns, last_ns), parse_duration(window)
+    until_ns = min(at_ns + length_ns, LATEST)
+    return Filter(since=moment(max(at_ns - length_ns, 0)), until=moment(until_ns))
 
 
-def _refuse_large(inputs: list[Any], recording: Recording) -> None:
-    from spanproof.recording.sizes import estimate_table_bytes
-    from spanproof.scale.switching import explain_size
-
-    files = [path for paths in inputs for path in expand(paths)]
-    if files.count("-") > 1:
-        raise UsageError("standard input can be only one of the periods", "save one to a file")
-    table_bytes = int(sum(map(estimate_table_bytes, inputs)) * _PEAK_RATIO)
-    if table_bytes > _SMALL_BYTES and (reason := explain_size(files, recording.how, table_bytes)):
-        raise LimitError(
-            f"why works in memory, but {reason}",
-            hint="use shorter periods or a sample of traces; --max-bytes allows large files",
-        )
-
-
-def _prepare(first: Recording, second: Recording | None = None) -> Telemetry:
+def _prepare(first: Recording, second: Recording | None = None, share: float = 1) -> Telemetry:
     n_spans = sum(len(each.spans) for each in (first, second) if each is not None)
     first.how.progress(f"comparing {n_spans:,} spans")
-    return Telemetry(first, second)
+    return Telemetry(first, second, share)
 
 
 def _place_moment(
@@ -213,21 +217,23 @@ def _place_moment(
     return (max(at_ns - length, EARLIEST), at_ns), (at_ns, min(at_ns + length, LATEST))
 
 
-def _compare_inputs(plan: Plan, first: Recording, second: Recording) -> WhyReport:
+def _compare_inputs(plan: Plan, first: Recording, second: Recording, share: float) -> WhyReport:
     pool = ThreadPoolExecutor(1)  # kernels and most of NumPy release the interpreter's lock
     try:
         reading = pool.submit(lambda: first.spans)
         _ = second.spans
         offset = len(reading.result())
         checking = pool.submit(find_new, plan, second, lambda: first, offset)
-        telemetry = _prepare(first, second)
+        telemetry = _prepare(first, second, share)
         division = telemetry.divide_by_input()
         changes = find_changes(telemetry, division)
         diagnosis = diagnose(telemetry, division, changes, *checking.result())
     finally:
         pool.shutdown(wait=False)
     if _compares_findings(diagnosis):
-        diagnosis = add_findings(plan, diagnosis, first, second, of_requests_only=True)
+        diagnosis = add_findings(
+            plan, diagnosis, first, second, of_requests_only=True, is_sample=share < 1
+        )
     return _report(diagnosis, first, second)
 
 
@@ -253,10 +259,11 @@ def _compares_findings(diagnosis: Diagnosis) -> bool:
     )
 
 
-def _count_inputs(plan: Plan, first: Recording, second: Recording) -> WhyReport:
-    telemetry = _prepare(first, second)
+def _count_inputs(plan: Plan, first: Recording, second: Recording, share: float) -> WhyReport:
+    telemetry = _prepare(first, second, share)
     diagnosis = compare_counts(telemetry, telemetry.divide_by_input())
-    return _report(add_findings(plan, diagnosis, first, second), first, second)
+    diagnosis = add_findings(plan, diagnosis, first, second, is_sample=share < 1)
+    return _report(diagnosis, first, second)
 
 
 def _count_parts(
@@ -272,7 +279,8 @@ def _add_findings_of_parts(
     plan: Plan, diagnosis: Diagnosis, recording: Recording, division: Division
 ) -> Diagnosis:
     before, during = (_open_side(recording, division, side) for side in (BEFORE, DURING))
-    return add_findings(plan, diagnosis, before, during, of_requests_only=True)
+    is_sample = division.split.share < 1
+    return add_findings(plan, diagnosis, before, during, of_requests_only=True, is_sample=is_sample)
 
 
 def _open_side(recording: Recording, division: Division, side: int) -> Recording:

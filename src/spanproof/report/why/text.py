@@ -29,7 +29,7 @@ def render(diagnosis: Diagnosis, *, top: int = 10, inputs: Inputs = Inputs()) ->
     for suspect in diagnosis.suspects[:1]:
         is_stated = suspect.summary.split(": ", 1)[-1] in diagnosis.headline
         lines += [] if is_stated else ["", f"cause: {suspect.summary}"]
-        lines += _describe_first(suspect, inputs)
+        lines += _describe_first(suspect, inputs, ("--engine", "local") if diagnosis.sample else ())
     for suspect in () if diagnosis.by_counts else diagnosis.suspects[1:]:
         lines += ["", *_describe_other(suspect)]
     if changes := [*_list_changes(diagnosis, top)]:
@@ -56,7 +56,7 @@ def _list_changes(diagnosis: Diagnosis, top: int) -> Iterator[str]:
         yield from more(len(findings) - top, "finding")
 
 
-def _describe_first(suspect: Suspect, inputs: Inputs) -> Iterator[str]:
+def _describe_first(suspect: Suspect, inputs: Inputs, flags: Sequence[str]) -> Iterator[str]:
     yield from (f"  also: {evidence.text}" for evidence in suspect.evidence[1:])
     yield f"  harm: {_describe_harm(suspect)}"
     if attribute := suspect.attribute:
@@ -73,7 +73,7 @@ def _describe_first(suspect: Suspect, inputs: Inputs) -> Iterator[str]:
         ("bad", suspect.bad, inputs.during),
     ):
         if example:
-            yield f"  {name}: {_describe_example(example, paths)}"
+            yield f"  {name}: {_describe_example(example, paths, flags)}"
     yield f"  help: {suspect.advice}"
 
 
@@ -91,10 +91,10 @@ def _describe_harm(suspect: Suspect) -> str:
     return ", ".join([plural(suspect.requests, "request"), *parts])
 
 
-def _describe_example(example: Example, paths: Sequence[str]) -> str:
+def _describe_example(example: Example, paths: Sequence[str], flags: Sequence[str]) -> str:
     outcome = roughly(example.duration_ns) + (", failed" if example.failed else "")
     if 0 < len(paths) <= _PATHS_MAX and "-" not in paths:
-        words = (word for path in paths for word in _spell_input(path))
+        words = [*(word for path in paths for word in _spell_input(path)), *flags]
         return f"{outcome}: {shell_line('spanproof', 'show', *words, '--trace', example.trace_id)}"
     return f"{outcome}, trace {example.trace_id}"
 

@@ -1,0 +1,1 @@
+"""A sample of whole traces that fits in memory, from files of any size."""
