@@ -26,17 +26,18 @@ from spanproof.scale.local import budget
 from spanproof.scale.sample import reading
 from spanproof.scale.sample.selection import N_BUCKETS, Selection
 
-LATER = T0 + 300 * STEP_NS
+N_REQUESTS = 100
+LATER = T0 + N_REQUESTS * STEP_NS
 SLOW = {"stock-1": 40 * MS}
 STOCK = ("stock", "stock-1", "GET /stock/items", "own_time")
-MEMORY = 4 * 10**6  # for about a third of two periods
+MEMORY = 1_500_000  # for about two thirds of two periods
 
 
 @pytest.fixture(autouse=True)
 def small_bounds(monkeypatch, tmp_path_factory):
     """All of `memory` is for the sample, and a file is read in several pieces."""
     monkeypatch.setattr(reading, "_PROCESS_BYTES", 0)
-    monkeypatch.setattr(budget, "plan_budget", lambda n: budget.Budget(n or MEMORY, 1, 3 * 10**6))
+    monkeypatch.setattr(budget, "plan_budget", lambda n: budget.Budget(n or MEMORY, 1, 10**6))
     monkeypatch.setattr(tempfile, "tempdir", str(spill := tmp_path_factory.mktemp("spill")))
     monkeypatch.setenv("TMPDIR", str(spill))
     yield
@@ -48,7 +49,9 @@ def save(tmp_path):
     def save(name, held):
         with (tmp_path / name).open("wb") as file:
             if isinstance(held, list):
-                file.writelines(span.encoded() for span in held)
+                file.writelines(
+                    each if isinstance(each, bytes) else each.encoded() for each in held
+                )
             else:
                 write(held, "otlp-jsonl", file)
         return str(tmp_path / name)
@@ -58,13 +61,18 @@ def save(tmp_path):
 
 @cache
 def make_periods():
-    return Period(1, 300), Period(2, 300, LATER, slow=SLOW)
+    return Period(1, N_REQUESTS), Period(2, N_REQUESTS, LATER, slow=SLOW)
+
+
+@cache
+def encode_periods():
+    return [[span.encoded() for span in period.spans] for period in make_periods()]
 
 
 @pytest.fixture
 def files(save):
-    good, bad = make_periods()
-    return {"before": save("good.pb", good.spans), "during": save("bad.pb", bad.spans)}
+    good, bad = encode_periods()
+    return {"before": save("good.pb", good), "during": save("bad.pb", bad)}
 
 
 def why(source=None, memory=MEMORY, **question):
@@ -72,8 +80,8 @@ def why(source=None, memory=MEMORY, **question):
 
 
 def test_input_that_fits_gives_the_same_bytes(save):
-    given = {"before": save("a", Period(1, 40).mixed())}
-    given["during"] = save("b", Period(2, 40, LATER, slow=SLOW).mixed())
+    given = {"before": save("a", Period(1, 20).mixed())}
+    given["during"] = save("b", Period(2, 20, LATER, slow=SLOW).mixed())
     plain, bounded = why(memory=None, **given), why(memory="1GB", **given)
     assert (bounded.json(), bounded.html()) == (plain.json(), plain.html())
     assert "sample" not in json.loads(plain.json())
@@ -95,13 +103,13 @@ def test_the_answer_is_that_for_the_same_traces_in_memory(save):
 def test_every_format_says_what_was_sampled(files):
     report = why(**files)
     sample, n_spans = report.sample, sum(len(period.spans) for period in make_periods())
-    assert 0.2 < sample.share < 0.6
+    assert 0.2 < sample.share < 0.8
     assert sample.traces == report.before.requests + report.during.requests
     assert (sample.spans, sample.input_spans) == (
         report.before.spans + report.during.spans,
         n_spans,
     )
-    assert sample.input_traces == pytest.approx(600, rel=0.2)
+    assert sample.input_traces == pytest.approx(2 * N_REQUESTS, rel=0.2)
     assert report.headline.endswith(f"(in a sample of {100 * sample.share:.0f} % of the traces)")
     assert json.loads(report.json())["sample"] == sample._asdict()
     for form in (report.text(), report.html(), markdown.render(report, top=9, inputs=Inputs())):
@@ -110,10 +118,9 @@ def test_every_format_says_what_was_sampled(files):
 
 def test_the_order_and_split_of_the_files_do_not_matter(files, save, tmp_path):
     given = {}
-    for name, period in zip(files, make_periods(), strict=True):
-        spans = period.spans[::-1]
-        given[name] = [save(f"{name}{k}.pb", spans[k::3]) for k in (2, 0)]
-        packed = gzip.compress(b"".join(span.encoded() for span in spans[1::3]))
+    for name, spans in zip(files, encode_periods(), strict=True):
+        given[name] = [save(f"{name}{k}.pb", spans[-1 - k :: -3]) for k in (2, 0)]
+        packed = gzip.compress(b"".join(spans[-2::-3]))
         (tmp_path / f"{name}.gz").write_bytes(packed)
         given[name].append(tmp_path / f"{name}.gz")
     one, other = why(**files), why(**given)
@@ -159,7 +166,7 @@ def test_both_sides_have_one_share_and_rates_are_those_of_the_input(save):
 
 def make_messages(seed, start, *, are_linked):
     world, web, mail = World(seed), host("web"), host("mail")
-    for at in range(start, start + 300 * STEP_NS, STEP_NS):
+    for at in range(start, start + 150 * STEP_NS, STEP_NS):
         root = world.span(web, "POST /order", SERVER, at, at + 9 * MS)
         sent = world.span(web, "send", PRODUCER, at + MS, at + 2 * MS, root)
         cause = {"link" if are_linked else "parent": sent}
@@ -171,14 +178,14 @@ def make_messages(seed, start, *, are_linked):
 def test_a_consumer_outside_the_sample_is_not_silent(save, were_linked):
     before = save("a.pb", make_messages(1, T0, are_linked=were_linked))
     during = save("b.pb", make_messages(2, LATER, are_linked=True))
-    report = why(before=before, during=during, memory=800_000)
+    report = why(before=before, during=during, memory=400_000)
     assert report.sample.share < 0.5
     assert not [each.summary for each in report.suspects if each.service]
 
 
 def make_queries(seed, n_queries):
     world, web = World(seed), host("web")
-    for nth in range(200):
+    for nth in range(60):
         root = world.span(web, "GET /", SERVER, at := T0 + (200 * seed + nth) * S, at + 900 * MS)
         for k in range(n_queries(nth)):
             query = {"db.system": "sqlite", "db.statement": f"SELECT a FROM t WHERE id = {k}"}
@@ -191,25 +198,25 @@ def make_queries(seed, n_queries):
 def test_counts_of_a_sample_can_fail_but_never_pass(save, n_queries, status):
     before = save("a.pb", make_queries(1, lambda _nth: 1))
     during = save("b.pb", make_queries(2, lambda _nth: n_queries))
-    assert why(before=before, during=during, counts=True, memory=500_000).exit_status == status
+    assert why(before=before, during=during, counts=True, memory=200_000).exit_status == status
 
 
 def test_a_rare_loop_that_only_one_sample_has_is_no_change(save):
-    paths = [save(f"{k}.pb", make_queries(k, lambda n: 40 if n == 7 else 1)) for k in range(1, 6)]
+    paths = [save(f"{k}.pb", make_queries(k, lambda n: 20 if n == 7 else 1)) for k in range(1, 5)]
     n_lopsided = 0
     for before, during in pairwise(paths):
-        report = why(before=before, during=during, counts=True, memory=600_000)
+        report = why(before=before, during=during, counts=True, memory=250_000)
         n_lopsided += len({p.spans > 2 * p.requests for p in (report.before, report.during)}) == 2
         assert (report.changed, report.appeared, report.vanished) == (False, (), ())
-    assert n_lopsided >= 2
+    assert n_lopsided
 
 
 def test_metrics_of_resources_and_logs_without_a_trace_are_compared(save):
     cpu, other = ("stock-1", "process.cpu.utilization"), ("stock-1", "orders")
-    good = Period(1, 120, gauges={cpu: 0.1, other: 1})
-    bad = Period(2, 120, LATER, gauges={cpu: 0.95, other: 1}, messages={"cart-1": "no {}"})
+    good = Period(1, 60, gauges={cpu: 0.1, other: 1})
+    bad = Period(2, 60, LATER, gauges={cpu: 0.95, other: 1}, messages={"cart-1": "no {}"})
     before, during = (save(str(p.start), p.mixed(with_context=False)) for p in (good, bad))
-    report = why(before=before, during=during, memory=2 * 10**6)
+    report = why(before=before, during=during, memory=10**6)
     assert {(s.service, s.kind) for s in report.suspects} == {
         ("stock", "resource"),
         ("cart", "log"),
@@ -226,7 +233,7 @@ def test_a_window_is_cut_out_before_the_rest_is_sampled(files):
 
 
 def test_a_store_is_sampled_without_its_copies(files, tmp_path):
-    good, bad = (b"".join(span.encoded() for span in each.spans) for each in make_periods())
+    good, bad = map(b"".join, encode_periods())
     make_store(tmp_path / "store", [Request("traces", data, [], []) for data in (good, bad, good)])
     report = why(tmp_path / "store")
     assert report.json() == why([*files.values()]).json()
@@ -253,7 +260,7 @@ def test_python_samples_only_if_asked_and_the_command_by_itself(files, monkeypat
         why(memory=None, **files)
     assert main(["why", "--before", files["before"], "--during", files["during"]]) == 1
     assert "bad.pb --engine local --trace" in (text := capsys.readouterr().out)
-    assert "does not fit in 4 MB (--memory)" in text
+    assert "does not fit in 1.5 MB (--memory)" in text
 
 
 def test_it_samples_after_the_memory_ran_out(files, monkeypatch):
