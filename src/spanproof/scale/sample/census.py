@@ -6,7 +6,6 @@ import re
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from functools import partial
 from typing import Final
 
 import numpy as np
@@ -35,8 +34,8 @@ _POINTS_SHARE: Final = 0.25  # of the memory, at most, if not everything fits
 class Census:
     """Sizes are bytes of memory. `by_id` has them by bucket, for whole and for short ids."""
 
-    by_id: Int64 = field(default_factory=partial(np.zeros, (2, N_BUCKETS), np.int64))
-    by_time: Int64 = field(default_factory=partial(np.zeros, N_BUCKETS, np.int64))  # wanted points
+    by_id: Int64 = field(default_factory=lambda: np.zeros((2, N_BUCKETS), np.int64))
+    by_time: Int64 = field(default_factory=lambda: np.zeros(N_BUCKETS, np.int64))  # wanted points
     total: int = 0
     counts: Counter[str] = field(default_factory=Counter)  # of each kind of record
     largest: Counter[str] = field(default_factory=Counter)  # at least that size, by trace id

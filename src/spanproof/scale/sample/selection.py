@@ -64,8 +64,8 @@ class Selection(NamedTuple):
 def read_ids(held: Mixed, kind: str) -> Int64:
     """int64[n, 2]: the trace ids of "spans" or "logs". Without one, a hash of the record."""
     ids = id_words(held.traces if kind == "spans" else held.logs, kind, "trace_id")
-    if (is_alone := ~ids.any(axis=1)).any():
-        ids = np.where(is_alone[:, None], hash_contents(held, kind)[:, None], ids)
+    if (is_alone := ~ids.any(axis=1, keepdims=True)).any():
+        ids = np.where(is_alone, hash_contents(held, kind)[:, None], ids)
     return ids
 
 

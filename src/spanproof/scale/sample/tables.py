@@ -27,11 +27,10 @@ def sort(held: Mixed) -> Mixed:
 
 
 def _map_tables(change: Callable[[Any], Any], held: Mixed) -> Mixed:
-    traces, metrics, logs = (
-        type(table)(**change(table).batches) if len(table) else table.empty()
-        for table in (held.traces, held.metrics, held.logs)
-    )
-    return Mixed(traces=traces, metrics=metrics, logs=logs)
+    def apply(table: B) -> B:
+        return type(table)(**change(table).batches) if len(table) else table.empty()
+
+    return Mixed(traces=apply(held.traces), metrics=apply(held.metrics), logs=apply(held.logs))
 
 
 def _compact(table: B) -> B:
