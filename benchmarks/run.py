@@ -2,7 +2,7 @@
 
     python benchmarks/run.py [--spans 200000] [--repeats 5] [--keep] [NAME …]
 
-Names: protobuf, json, clickhouse, filter, memory, start, first_run, large, kernel_call,
+Names: protobuf, json, clickhouse, filter, memory, start, first_run, large, real, kernel_call,
 order, causes, graphs, pairs, critical_path, requests, precision, why, why_real, why_recorded,
 shop_start, shop, deadlocks, races,
 actors, channels, locks, recording, encoding, fastotel, history_logs, history_appends, isolation,
@@ -19,7 +19,7 @@ A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
 stand beside it, since machines are noisy.
 
-history_logs, linear_logs, cspm, cspm_large, precision, why_recorded and a row of versions and
+real, history_logs, linear_logs, cspm, cspm_large, precision, why_recorded and a row of versions and
 consensus read others' files in ../shared/data. Without it they are left out, and --keep leaves
 their figures. The same holds for the five parts from serve_queries on, which compare the server
 with an earlier release; see serve_release.py.
@@ -186,6 +186,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import plugin
     import precision
     import races
+    import real_check
     import recorder
     import refinement
     import serve_checks
@@ -207,7 +208,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import simulation
 
     own = {"protobuf": protobuf, "json": json, "clickhouse": clickhouse, "memory": memory}
-    own |= starting.PARTS
+    own |= starting.PARTS | real_check.PARTS
     for module in (
         actors,
         aggregation,

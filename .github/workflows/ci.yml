@@ -16,6 +16,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+          fetch-depth: 0 # to see which kernels changed since the last release
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"

@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 import subprocess
 import sys
+from functools import cache
 from pathlib import Path
 
 from tests.support.paths import ROOT
@@ -84,8 +85,13 @@ def tests_of_file(name: str) -> set[str]:
 def importers(folder: Path, package: str, module: str) -> list[Path]:
     """The files in the folder that import `….package.module`."""
     imported = rf"^\s*from \w+\.{package}(\.{module} import| import (\([^)]*|.*)\b{module}\b)"
-    texts = {path: path.read_text("utf-8") for path in folder.rglob("*.py")}
-    return [path for path, text in texts.items() if re.search(imported, text, re.MULTILINE)]
+    naming = ((path, text) for path, text in _read_sources(folder).items() if module in text)
+    return [path for path, text in naming if re.search(imported, text, re.MULTILINE)]
+
+
+@cache
+def _read_sources(folder: Path) -> dict[Path, str]:
+    return {path: path.read_text("utf-8") for path in folder.rglob("*.py")}
 
 
 def select(names: list[str], files: list[str]) -> list[str]:

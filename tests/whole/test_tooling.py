@@ -11,7 +11,7 @@ import tomllib
 import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
-from tests.support import selection
+from tests.support import changed_kernels, selection
 from tests.support.paths import ROOT
 
 TESTS = ROOT / "tests"
@@ -182,3 +182,17 @@ def test_the_lock_files_hold_what_the_project_asks_for():
             versions = [version for name, version in pins if name == canonicalize_name(each.name)]
             assert versions, each
             assert all(version in each.specifier for version in versions), each
+
+
+def test_ci_reruns_the_tests_of_changed_kernels_and_of_changed_callers():
+    def select(*names):
+        changes = {f"src/spanproof/{name}" for name in names}
+        folders = {name.rpartition("/")[0] for name in changed_kernels.select_tests(changes)}
+        return changed_kernels.select_modules(changes), folders - {"tests/kernels"}
+
+    assert select("cli/check.py") == ([], set())
+    assert select("kernels/turing.py") == (["turing"], {"tests/topics/machines"})
+    assert select("table/indexing.py") == ([], {"tests/table"})
+    modules, folders = select("kernels/_steps.py")
+    assert modules == changed_kernels.select_modules(None) == changed_kernels.list_modules()
+    assert {"tests/topics/stores", "tests/whole"} <= folders
