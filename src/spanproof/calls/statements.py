@@ -15,10 +15,13 @@ from typing import Final
 from spanproof.table.texts import MASK
 
 # The patterns are compiled when they are first used: most checks need none of them.
-_COMMENT: Final = r"(?s)/\*(?:(?!/\*).)*?\*/|(?<!\S)-- [^\n]{0,300}\n"
+# A search is several times as fast if each alternative begins with a character, so some look
+# behind only after that.
+_COMMENT: Final = r"(?s)/\*(?:(?!/\*).)*?\*/|-(?<!\S-)- [^\n]{0,300}\n"
+_STANDS_ALONE: Final = rf"(?<![\w{MASK}?:\"'\[\]}}][$:])"
 _PLACEHOLDER: Final = (  # PEP 249's five styles, PostgreSQL's $1 and SQL Server's @p1
-    rf"%\([\w{MASK}]+\)s|%s|\?[\d{MASK}]*|(?<![\w@])@[\w{MASK}]+"
-    rf"|(?<![\w{MASK}?:\"'\[\]}}])(?:[$:][\d{MASK}]+|:[a-z_][\w{MASK}]*)"
+    rf"%\([\w{MASK}]+\)s|%s|\?[\d{MASK}]*|@(?<![\w@]@)[\w{MASK}]+"
+    rf"|\${_STANDS_ALONE}[\d{MASK}]+|:{_STANDS_ALONE}(?:[\d{MASK}]+|[a-z_][\w{MASK}]*)"
 )
 _LITERAL: Final = rf"{MASK}(?:\.{MASK})?"
 _LIST: Final = r"\?(?: ?, ?\?| \?)+"

@@ -148,10 +148,14 @@ class _Groups:
     def join(self, parts: Int32 | Int64, pause: Int64) -> None:
         """Join each part with the one before it where that is allowed, the shortest pause first."""
         at = np.flatnonzero((pause != NO_PAUSE) & (parts != np.roll(parts, 1)))
-        for pair in np.stack([parts[at - 1], parts[at]]).T[np.argsort(pause[at], kind="stable")]:
-            small, large = sorted(map(self._find, pair.tolist()), key=lambda r: len(self._held[r]))
+        at = at[np.argsort(pause[at], kind="stable")]
+        for before, after in zip(parts[at - 1].tolist(), parts[at].tolist(), strict=True):
+            if (small := self._find(before)) == (large := self._find(after)):
+                continue
+            if len(self._held[small]) > len(self._held[large]):
+                small, large = large, small
             few, many = self._held[small], self._held[large]
-            if small == large or any(own.isdisjoint(many.get(k, own)) for k, own in few.items()):
+            if any(own.isdisjoint(many.get(k, own)) for k, own in few.items()):
                 continue
             self._above[small] = large
             for slot, generations in few.items():
