@@ -89,7 +89,7 @@ class Checking:
             setattr(report, NAME, self._outcome)
             capture = self._capturing.current
             if capture and not self._config.option.spanproof_instrument:
-                setattr(report, DATABASES, survey_databases(capture.copy_spans()))
+                setattr(report, DATABASES, survey_databases(capture.copy_spans))
             self._outcome = None
         return report
 

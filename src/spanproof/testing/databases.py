@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import Final
 
@@ -26,15 +26,16 @@ _HOOKED: Final = {  # a module: its `db.system.name`, or "sql"
 _SYSTEMS: Final = _HOOKED | UNHOOKED
 
 
-def survey_databases(spans: Sequence[CapturedSpan]) -> dict[str, bool]:
-    """For each database library that is loaded: whether one of these spans may be of its calls."""
+def survey_databases(copy_spans: Callable[[], Sequence[CapturedSpan]]) -> dict[str, bool]:
+    """For each database library that is loaded: whether one of the spans may be of its calls."""
+    loaded = [module for module in _SYSTEMS if module in sys.modules]
+    if "sqlite3" in loaded and not _is_sqlite_used(len(sys.modules)):
+        loaded.remove("sqlite3")
+    spans = copy_spans() if loaded else ()
     named = (span.attributes.get(key) for span in spans for key in DB_SYSTEM)
     systems = {name if name in _SYSTEMS.values() else "sql" for name in named if name}
     if not systems and any(span.statement for span in spans):
         systems = {"sql"}
-    loaded = [module for module in _SYSTEMS if module in sys.modules]
-    if "sqlite3" in loaded and not _is_sqlite_used(len(sys.modules)):
-        loaded.remove("sqlite3")
     return {module: _SYSTEMS[module] in systems for module in loaded}
 
 

@@ -57,7 +57,8 @@ def _span(read: Any) -> Span:
     for link in read.links:
         span.link(*_context(link.context), _pairs(link), _dropped(link))
     for what in ("attributes", "events", "links"):
-        span.drop(what, _dropped(read, what))
+        if n_dropped := _dropped(read, what):
+            span.drop(what, n_dropped)
     return span
 
 
