@@ -24,7 +24,7 @@ _PLAIN: Final = bytes([*b"\t\n", *range(32, 127)])
 _ACTIVE: Final = (
     "[\x00-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ud800-\udfff]"
 )
-_NO_XML: Final = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+_NO_XML: Final = "[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]"
 
 
 def printable(text: str, n_characters_max: int = CHARACTERS_MAX) -> str:
@@ -50,6 +50,8 @@ def inert(text: str) -> str:
     """Lines of output without controls and marks of direction; JSON keeps its meaning."""
     if text.isascii() and not text.encode().translate(None, _PLAIN):
         return text
+    if text.replace("\n", "").isprintable():
+        return text
     return re.sub(_ACTIVE, lambda m: _visible(m[0]) if m[0] < " " else f"\\u{ord(m[0]):04x}", text)
 
 
@@ -67,7 +69,7 @@ def shell_line(*words: str) -> str:
 
 def escaped(text: str) -> str:
     """The text as XML or HTML holds it between tags and in quotes: what neither can is told."""
-    text = _NO_XML.sub(lambda m: f"\\u{ord(m[0]):04x}", text)
+    text = re.sub(_NO_XML, lambda m: f"\\u{ord(m[0]):04x}", text)
     text = text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     return text.replace('"', "&quot;")
 

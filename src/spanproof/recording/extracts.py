@@ -22,9 +22,7 @@ from spanproof.recording.recording import Extent, Recording
 from spanproof.recording.steps import Steps, gather, keep_first
 from spanproof.vocabulary.attributes import PROCESS_PID, SERVICE_INSTANCE_ID, SERVICE_NAME
 from spanproof.vocabulary.children import UNRECORDED
-from spanproof.vocabulary.concurrency import ACTOR_SUPERVISION, PROGRAM
-from spanproof.vocabulary.interprocess import LAST_FACTS
-from spanproof.vocabulary.standstill import STANDSTILL
+from spanproof.vocabulary.concurrency import ACTOR_SUPERVISION, LAST_FACTS, PROGRAM, STANDSTILL
 
 T = TypeVar("T")
 Select = Callable[[Recording], Mask]

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary import consensus, operations
-from spanproof.vocabulary.standstill import STANDSTILL
 
 if TYPE_CHECKING:
     from spanproof.recording import Recording
@@ -58,7 +57,7 @@ def has_waits(recording: Recording) -> bool:
         names.LOCK_RELEASE,
         names.CONDITION_WAIT,
         names.TASK_JOIN,
-        STANDSTILL,
+        names.STANDSTILL,
     )
     return recording.mentions(*waits, names.PROGRAM) or bool(recording.event_files)
 

@@ -9,6 +9,8 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import Final
 
+from spanproof.vocabulary import concurrency
+
 ROOT_PID: Final = "spanproof.standstill.root_pid"
 CENSUS_NS: Final = "spanproof.standstill.census_time_ns"
 NEEDS: Final = "spanproof.wait.needs"
@@ -16,7 +18,7 @@ SLEEP: Final = "spanproof.wait.sleep"
 RETRIES_NS: Final = "spanproof.wait.retries_since_ns"
 WAIT_KEYS: Final = (NEEDS, SLEEP, RETRIES_NS)
 
-LAST_FACTS: Final = "spanproof.last_facts"  # a span
+LAST_FACTS: Final = concurrency.LAST_FACTS  # a span
 
 PROCESS: Final = "spanproof.process"  # an event
 PID: Final = "spanproof.process.pid"

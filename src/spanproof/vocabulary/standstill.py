@@ -11,10 +11,10 @@ from collections.abc import Sequence
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from spanproof.vocabulary import interprocess
+from spanproof.vocabulary import concurrency, interprocess
 from spanproof.vocabulary.concurrency import CODE_LINE, CODE_PATH, PROC, STACK
 
-STANDSTILL: Final = "spanproof.standstill"
+STANDSTILL: Final = concurrency.STANDSTILL
 STILL_MS: Final = "spanproof.standstill.still_ms"
 WHOLE: Final = "spanproof.standstill.whole"
 INTERRUPTED: Final = "spanproof.standstill.interrupted"

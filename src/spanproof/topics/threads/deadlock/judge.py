@@ -48,8 +48,7 @@ from spanproof.topics.threads.deadlock.waits import LOCK
 from spanproof.topics.threads.executions import of_each
 from spanproof.topics.threads.holds import Holds, holds_of
 from spanproof.vocabulary.children import TEARDOWN
-from spanproof.vocabulary.concurrency import PROGRAM
-from spanproof.vocabulary.standstill import STANDSTILL
+from spanproof.vocabulary.concurrency import PROGRAM, STANDSTILL
 
 NOTHING: Final = "no lock, signal or thread operation was recorded"
 UNENDED: Final = "the program had not ended: it still runs, or was killed"
