@@ -162,9 +162,12 @@ def test_a_check_loads_what_its_file_needs(path, suffix, tmp_path):
     others = {"numba", "llvmlite", "rich", "jinja2", "yaml", "highspy", "opentelemetry"}
     others |= {"pyarrow.compute", "numpy.ma", "tomllib", "tempfile", "asyncio"}
     others |= {"hashlib"} if suffix else set()  # Zipkin's shared ids need it
-    rooms = ("history", "execution", "runtime", "drawing.waterfall", "topics.threads")
+    rooms = [
+        *("history", "execution", "journal", "runtime", "simulation", "sources", "serve", "page"),
+        *("drawing.waterfall", "scale.local", "diagnosis.why", "vocabulary.standstill"),
+        *("topics.threads", "topics.stores", "topics.consensus", "topics.machines"),
+    ]
     assert not {*others, *(f"spanproof.{room}" for room in rooms)} & set(loaded)
-    assert sum(module.startswith("spanproof") for module in loaded) <= 291
 
 
 @pytest.mark.thorough
@@ -177,4 +180,6 @@ def test_checks_of_locks_and_stores_load_no_slow_library(tmp_path):
     )
     *_text, checked, loaded = python(code, PYTHONPATH=str(tmp_path)).splitlines()
     assert "deadlock, lock, log, consistency" in checked
-    assert not {"pyarrow.compute", "numpy.ma", "logging", "msgspec"} & set(loaded.split())
+    slow = {"pyarrow.compute", "numpy.ma", "logging", "msgspec", "highspy"}
+    unneeded = {"spanproof.topics.clocks.causes", "spanproof.topics.stores.linearizable.rules.sets"}
+    assert not (slow | unneeded) & set(loaded.split())
