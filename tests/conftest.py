@@ -10,7 +10,6 @@ from typing import Any
 
 import pytest
 from tests.support import skipping, steady
-from tests.support.changed_kernels import list_modules
 from tests.support.databases import mysql_socket, postgres_folder, redis_socket  # noqa: F401
 from tests.support.kernel_calls import EveryKernel
 from tests.support.transcript import Rewriting
@@ -33,13 +32,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="with --thorough: tests marked `kernels` run a sample of their examples and cases",
     )
-    parser.addoption(
-        "--every-kernel",
-        nargs="?",
-        const=" ".join(list_modules()),
-        metavar="'MODULE …'",
-        help="fail unless each one is called, or each one of these modules",
-    )
+    parser.addoption("--every-kernel", action="store_true", help="fail unless each one is called")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -54,10 +47,10 @@ def pytest_configure(config: pytest.Config) -> None:
     patch.setenv("OPENBLAS_NUM_THREADS", "1")  # idle threads spin in each process that tests start
     for name in [name for name in os.environ if name.startswith("OTEL_")]:
         patch.delenv(name)  # else the spans of tests would go to the developer's receiver
-    if (modules := config.getoption("--every-kernel")) is not None:
+    if config.getoption("--every-kernel"):
         if not steady.INTERPRETED:
             raise pytest.UsageError("--every-kernel needs SPANPROOF_KERNELS=python")
-        config.pluginmanager.register(EveryKernel(patch, modules.split()))
+        config.pluginmanager.register(EveryKernel(patch))
     config.stash[_KEY] = Rewriting(asked=config.getoption("--rewrite"))
 
 

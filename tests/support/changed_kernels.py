@@ -1,6 +1,6 @@
 """Which kernels CI runs interpreted and with bounds checks, and by which tests.
 
-    python -m tests.support.changed_kernels modules|tests [--all]
+    python -m tests.support.changed_kernels [--all]     prints the files of tests
 
 Those whose source or direct callers differ from the last release; all if git does not have that.
 """
@@ -58,5 +58,4 @@ def select_tests(changes: set[str] | None) -> list[str]:
 
 
 if __name__ == "__main__":
-    select = {"modules": select_modules, "tests": select_tests}[sys.argv[1]]
-    print(*select(None if "--all" in sys.argv else list_changes()))
+    print(*select_tests(None if "--all" in sys.argv else list_changes()))

@@ -9,17 +9,16 @@ from importlib import import_module
 
 import pytest
 
-from spanproof.kernels import _jit
+from spanproof.kernels import _jit, _library
 
 
 class EveryKernel:
-    def __init__(self, patch: pytest.MonkeyPatch, modules: list[str]) -> None:
+    def __init__(self, patch: pytest.MonkeyPatch) -> None:
         self.uncalled: set[str] = set()
         declare = _jit.kernel
         patch.setattr(_jit, "kernel", lambda types: lambda f: declare(types)(self._watched(f)))
-        for module in modules:
+        for module in _library.modules():
             import_module(f"spanproof.kernels.{module}")
-        patch.setattr(_jit, "kernel", declare)
 
     def _watched(self, function):
         name = f"{function.__module__}.{function.__name__}"
