@@ -8,7 +8,7 @@ from itertools import islice
 from spanproof.arrays import Bytes
 from spanproof.formats.otlp.frames import fields, is_message
 
-_TELLING = {  # (field, wire type): whose it is
+_SIGNAL_OF_FIELD = {  # (field, wire type): whose it is
     (7, 1): "traces",  # start
     (8, 1): "traces",  # end
     (1, 1): "logs",  # time
@@ -49,11 +49,11 @@ def signal_of(data: Bytes, start: int, stop: int) -> str:
     votes: list[str] = []
     for begin, end in islice(_records(data, start, stop), _SAMPLE):
         shape = {(number, kind) for number, kind, _b, _e in fields(data, begin, end)}
-        told = [signal for field, signal in _TELLING.items() if field in shape]
-        if told and _outweighs(told, shape):
-            if told[0] in votes + told[1:] or told == ["metrics"]:
-                return told[0]
-            votes.append(told[0])
+        signals = [signal for field, signal in _SIGNAL_OF_FIELD.items() if field in shape]
+        if signals and _outweighs(signals, shape):
+            if signals[0] in votes + signals[1:] or signals == ["metrics"]:
+                return signals[0]
+            votes.append(signals[0])
             continue
         if any(
             (number, kind) in _TIMES
@@ -61,7 +61,7 @@ def signal_of(data: Bytes, start: int, stop: int) -> str:
             for number, kind, _b, _e in fields(data, at, after)
         ):
             return "metrics"
-        if not shape & _OF_SPANS["logs"] and not told and _has_text_body(data, begin, end):
+        if not shape & _OF_SPANS["logs"] and not signals and _has_text_body(data, begin, end):
             return "logs"
     return votes[0] if votes else "traces"
 
@@ -71,8 +71,8 @@ def _has_text_body(data: Bytes, begin: int, end: int) -> bool:
     return any(b < e and is_message(data, b, e) for b, e in _blocks(data, begin, end, 5))
 
 
-def _outweighs(told: list[str], shape: set[tuple[int, int]]) -> bool:
+def _outweighs(signals: list[str], shape: set[tuple[int, int]]) -> bool:
     """Whether more fields speak for the first of these signals than for a span."""
     if shape & {(1, 1), (11, 1)}:  # the times of a log record
         return True
-    return told.count(told[0]) > len(shape & _OF_SPANS.get(told[0], set()))
+    return signals.count(signals[0]) > len(shape & _OF_SPANS.get(signals[0], set()))
