@@ -1,6 +1,7 @@
 """Tables that are cut into messages and joined again have the records that were sent."""
 
 import numpy as np
+import pyarrow as pa
 import pytest
 from tests.support.paths import ROOT
 
@@ -96,3 +97,35 @@ def test_narrow_rows_keep_their_types_and_order():
     assert types_of(rows) == types_of(columns) == types_of(join_rows(types_of(columns), []))
     assert rows["a"].tolist() == rows["c"].tolist() == [1, 4, 7, 0, 3, 6]
     assert rows["b"].tolist() == [False, True, False, True, False, True]
+
+
+@pytest.mark.skipif(not hasattr(pa.MemoryPool, "num_allocations"), reason="needs a newer pyarrow")
+def test_the_work_of_arrow_does_not_grow_with_the_pairs_of_parts():
+    """Every part sends to every other, so sixteen times the messages must not mean more arrays."""
+    whole = share_scopes(spanproof.read(SHOP))
+    pool, everyone = pa.default_memory_pool(), np.arange(len(whole))
+
+    def count_allocations(n_parts):
+        before, to = pool.num_allocations(), everyone % n_parts
+        join_tables(Table, [message for _, message in cut_table(whole, everyone, to)], {})
+        columns = {"row": everyone}
+        join_rows(types_of(columns), [message for _, message in cut_rows(columns, to)])
+        return pool.num_allocations() - before
+
+    assert count_allocations(128) < count_allocations(8) + 60
+
+
+def test_a_message_has_few_bytes_beyond_those_of_its_records():
+    whole = spanproof.Recording({"resourceSpans": [{"scopeSpans": [{"spans": [{}]}]}]}).spans
+    one = np.zeros(1, np.int64)
+    ((_, spans),), ((_, rows),) = cut_table(whole, one, one), cut_rows({"row": one}, one)
+    assert spans.size < 1600
+    assert rows.size == 16
+
+
+@pytest.mark.parametrize("n_messages", [1, 3])
+def test_joined_columns_are_aligned_and_read_only(n_messages):
+    columns = {kind: np.arange(7).astype(kind) for kind in ("u1", "i4", "?", "f8", "u2", "i8")}
+    messages = [message for _, message in cut_rows(columns, np.arange(7) % n_messages)]
+    for values in join_rows(types_of(columns), messages).values():
+        assert (values.flags.aligned, values.flags.writeable) == (True, False)

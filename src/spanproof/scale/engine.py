@@ -12,7 +12,7 @@ from spanproof.scale.options import format_size
 
 
 class Task(Protocol):
-    """One task of a stage, as its work sees it. Messages are Arrow IPC, or other opaque bytes."""
+    """One task of a stage, as its work sees it. Messages are opaque bytes."""
 
     @property
     def number(self) -> int: ...
