@@ -45,6 +45,10 @@ class Directory(NamedTuple):
 
         return open(name, mode, buffering=0 if mode == "rb" else 2**16, opener=opener)
 
+    def open_to_read(self, name: str) -> int:
+        """A descriptor, which the caller closes. It costs far less than a file object."""
+        return os.open(name, os.O_RDONLY, dir_fd=self.descriptor)
+
     def write(self, name: str, data: bytes) -> None:
         """Write a file with a checksum, so that it is there whole or not at all."""
         with self.explaining_errors():
@@ -99,15 +103,17 @@ class Directory(NamedTuple):
         try:
             yield
         except OSError as error:
-            parent = Path(self.path).parent
-            if error.errno not in FULL:
-                raise _unusable(str(parent), error) from None
-            written = format_size(sum(map(self.measure, self.list_names())))
-            raise LimitError(
-                f"there is no room for temporary files in {parent} after {written}: "
-                f"{error.strerror}",
-                hint=f"free some space, or {_ELSEWHERE}",
-            ) from None
+            raise self.explain(error) from None
+
+    def explain(self, error: OSError) -> LimitError | UsageError:
+        parent = Path(self.path).parent
+        if error.errno not in FULL:
+            return _unusable(str(parent), error)
+        written = format_size(sum(map(self.measure, self.list_names())))
+        return LimitError(
+            f"there is no room for temporary files in {parent} after {written}: {error.strerror}",
+            hint=f"free some space, or {_ELSEWHERE}",
+        )
 
     def describe_damage(self) -> UsageError:
         return UsageError(

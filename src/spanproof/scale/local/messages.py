@@ -6,6 +6,7 @@ import os
 import zlib
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
+from functools import lru_cache
 from hashlib import sha256
 from itertools import groupby
 from struct import Struct
@@ -47,7 +48,12 @@ class Inbox(NamedTuple):
 
 
 def name_file(stage: str, owner: int | str, channel: str) -> str:
-    return f"{stage}.{owner}.{sha256(channel.encode()).hexdigest()[:16]}"
+    return f"{stage}.{owner}.{_digest_channel(channel)}"
+
+
+@lru_cache(maxsize=256)
+def _digest_channel(channel: str) -> str:
+    return sha256(channel.encode()).hexdigest()[:16]
 
 
 class _Outbox:
@@ -89,26 +95,28 @@ class FileTask:
         inbox, codec = self._inboxes[channel], pa.Codec(_CODEC)
         try:
             for sender, entries in groupby(inbox.entries.tolist(), lambda entry: entry[1]):
-                with self._directory.open(name_file(inbox.stage, sender, channel), "rb") as file:
+                descriptor = self._directory.open_to_read(name_file(inbox.stage, sender, channel))
+                try:
                     for _to, _sender, offset, n_stored, size, checksum in entries:
-                        stored = _read_at(file.fileno(), offset, n_stored)
+                        stored = _read_at(descriptor, offset, n_stored)
                         if inbox.is_inherited and zlib.crc32(stored) != checksum:
                             raise EOFError  # noqa: TRY301 - the same answer as for a short file
                         yield codec.decompress(stored, size) if n_stored < size else stored
+                finally:
+                    os.close(descriptor)
         except (OSError, EOFError) as error:
             self._failure = self._directory.describe_damage()
             raise self._failure from error
 
     def send(self, channel: str, to: int, message: pa.Buffer) -> None:
         try:
-            with self._directory.explaining_errors():
-                if channel not in self._outboxes:
-                    name = name_file(self._stage, self.number, channel)
-                    self._outboxes[channel] = _Outbox(self._directory, name, self.number)
-                self._outboxes[channel].append(to, message)
-        except SpanproofError as error:
-            self._failure = error
-            raise
+            if channel not in self._outboxes:
+                name = name_file(self._stage, self.number, channel)
+                self._outboxes[channel] = _Outbox(self._directory, name, self.number)
+            self._outboxes[channel].append(to, message)
+        except OSError as error:
+            self._failure = self._directory.explain(error)
+            raise self._failure from None
 
     def finish(self) -> dict[str, bytes]:
         """The index of each channel that was written, as bytes.

@@ -58,8 +58,7 @@ class Runner:
         except OSError as error:
             if error.errno not in FULL:
                 raise
-            with self._directory.explaining_errors():  # the temporary file of a reader
-                raise
+            raise self._directory.explain(error) from None  # the temporary file of a reader
         except MemoryError:
             raise LimitError(
                 "a task of the local engine ran out of memory", "", LESS_MEMORY
