@@ -16,11 +16,11 @@ from spanproof.recording.inputs import Input
 from spanproof.recording.rules.rewriting import with_ids
 from spanproof.scale.engine import Task
 from spanproof.scale.fragments import join_tables
-from spanproof.scale.prepare import Kept, WholeIds
+from spanproof.scale.prepare import Derived, Kept, WholeIds
 from spanproof.scale.scatter import Channels
 from spanproof.table import Table
 from spanproof.table.hashes import id_words
-from spanproof.table.identity import identify
+from spanproof.table.identity import Identity, identify
 from spanproof.table.logs import Logs
 from spanproof.table.metrics import Metrics
 from spanproof.table.part import TASK_BITS
@@ -44,7 +44,7 @@ class Layout(NamedTuple):
     def reads(self) -> tuple[str, ...]:
         """The channels that a part is read from."""
         kept, channels = self.kept, self.channels
-        return kept.spans, kept.touched, kept.targets, channels.metrics, channels.logs
+        return kept.spans, kept.derived, kept.targets, channels.metrics, channels.logs
 
 
 class SomeSpans(Contents):
@@ -79,9 +79,13 @@ class PartContents(SomeSpans):
         spans = join_tables(
             Table, self._task.receive(self._layout.kept.spans), self._layout.surveys
         )
-        (message,) = self._task.receive(self._layout.kept.touched)
-        touched = {each.rule: each for each in pickle.loads(message)}  # noqa: S301 - our own
-        identity = identify(_with_whole_ids(spans, self._layout.whole_ids))
+        (message,) = self._task.receive(self._layout.kept.derived)
+        derived: Derived = pickle.loads(message)  # noqa: S301 - our own
+        if self._layout.whole_ids:
+            identity = identify(_with_whole_ids(spans, self._layout.whole_ids))
+        else:
+            identity = Identity(spans, derived.trace, derived.link_trace)
+        touched = {each.rule: each for each in derived.touched}
         return Repaired(identity, touched, np.zeros(0, np.int64))
 
     @cached_property
@@ -104,8 +108,6 @@ class PartContents(SomeSpans):
 
 def _with_whole_ids(spans: Table, whole_ids: WholeIds) -> Table:
     """With the links to cut trace ids of other parts repaired, as those within a part are."""
-    if not whole_ids:
-        return spans
     high, low = id_words(spans, "links", "trace_id").T
     rows = np.flatnonzero((high == 0) & np.isin(low, list(whole_ids))).astype(np.int32)
     return with_ids(spans, "links", "trace_id", rows, [whole_ids[w] for w in low[rows].tolist()])

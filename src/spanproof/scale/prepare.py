@@ -36,13 +36,21 @@ class Kept(NamedTuple):
     """The channels that one attempt at this stage writes."""
 
     spans: str
-    touched: str
+    derived: str
     targets: str
     edges: str
 
     @classmethod
     def of(cls, attempt: int) -> Kept:
         return cls(*(f"normalised {name} {attempt}" for name in cls._fields))
+
+
+class Derived(NamedTuple):
+    """What a part keeps beside its spans: the repairs, and the numbers of an `Identity`."""
+
+    touched: list[Touched]
+    trace: Int32
+    link_trace: Int32
 
 
 class Prepared(NamedTuple):
@@ -93,7 +101,8 @@ class Prepare(NamedTuple):
         everyone = np.arange(len(identity.table))
         for to, message in cut_table(identity.table, everyone, np.full_like(everyone, task.number)):
             task.send(self.kept.spans, to, message)
-        task.send(self.kept.touched, task.number, pa.py_buffer(pickle.dumps(touched)))
+        derived = pickle.dumps(Derived(touched, identity.trace, identity.link_trace))
+        task.send(self.kept.derived, task.number, pa.py_buffer(derived))
         surveys = {survey.name: survey.take(identity) for survey in SURVEYS}
         latest = latest_ns(replace(identity.table, part=None))
         return Prepared(facts, n_targets, surveys, whole_ids, edges["cause"].size, latest)
