@@ -23,10 +23,14 @@ from spanproof.scale.packing import Packing, Sliced
 from spanproof.table import views
 from spanproof.table.batches import Batches, no_rows
 from spanproof.table.grouping import number_keys
+from spanproof.table.logs import LOGS
+from spanproof.table.metrics import METRICS
 from spanproof.table.part import Part
 from spanproof.table.parts import dictionary_array, take_groups
+from spanproof.table.schema import TRACES
 
 B = TypeVar("B", bound=Batches)
+_SIGNALS: Final = {signal.name: signal for signal in (TRACES, METRICS, LOGS)}
 _POSITIONS: Final = "positions"
 
 
@@ -37,12 +41,13 @@ def cut_table(table: Batches, records: Integers, to: Integers) -> Iterator[tuple
         return
     group = np.repeat(np.arange(len(receivers), dtype=np.int32), np.diff(bounds))
     arrays = _flatten(*take_groups(table, records[order], group), len(receivers))
-    yield from zip(receivers, _make_packing(type(table)).pack(arrays, len(receivers)), strict=True)
+    messages = _make_packing(table.signal.name).pack(arrays, len(receivers))
+    yield from zip(receivers, messages, strict=True)
 
 
 def join_tables(kind: type[B], messages: Iterable[pa.Buffer], surveys: Mapping[str, Any]) -> B:
     """The records of these messages, in order, with their positions."""
-    arrays, signal = _make_packing(kind).unpack(messages), kind.signal
+    arrays, signal = _make_packing(kind.signal.name).unpack(messages), kind.signal
     bounds = {
         name: arrays[f"{name}.{fields[0].name}"].bounds for name, fields in signal.schemas.items()
     }
@@ -91,9 +96,9 @@ def _sort_by_receiver(to: Integers) -> tuple[Int64, list[int], Int64]:
 
 
 @cache
-def _make_packing(kind: type[Batches]) -> Packing:
+def _make_packing(signal: str) -> Packing:
     types = {_POSITIONS: "<i8"}
-    for name, fields in kind.signal.schemas.items():
+    for name, fields in _SIGNALS[signal].schemas.items():
         types[f"{name} present"] = np.min_scalar_type(2 ** len(_list_nullable(fields)) - 1).str
         for field in fields:
             key = f"{name}.{field.name}"

@@ -100,7 +100,7 @@ class FileTask:
                     for _to, _sender, offset, n_stored, size, checksum in entries:
                         stored = _read_at(descriptor, offset, n_stored)
                         if inbox.is_inherited and zlib.crc32(stored) != checksum:
-                            raise EOFError  # noqa: TRY301 - the same answer as for a short file
+                            raise EOFError  # the same answer as for a short file
                         yield codec.decompress(stored, size) if n_stored < size else stored
                 finally:
                     os.close(descriptor)
