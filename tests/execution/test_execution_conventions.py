@@ -14,6 +14,7 @@ from spanproof.runtime.memory import TracedCell
 from spanproof.runtime.recorder import Recorder
 from spanproof.table import Table
 from spanproof.vocabulary import concurrency as names
+from spanproof.vocabulary import standstill
 from spanproof.vocabulary.conventions import COMMON, EVENTS, REQUIRED, SPANS, WITHIN
 from spanproof.vocabulary.meanings import ATTRIBUTES
 
@@ -84,7 +85,7 @@ def test_what_is_written_stands_in_the_conventions(recorded: Table) -> None:
 
 
 def test_every_name_of_an_attribute_has_a_meaning() -> None:
-    known = {*SPANS, *EVENTS, *WITHIN}
+    known = {*SPANS, *EVENTS, *WITHIN, *standstill.SPANS}
     spelt = {
         value
         for name, value in vars(names).items()
