@@ -1,4 +1,4 @@
-"""Sets of nodes as bits, handed on along the edges of a numbered graph.
+"""One pass in order: sets of nodes handed on along a graph's edges, and gaps between intervals.
 
 Oracle: tests/oracles/comparison.py (closure by definition).
 """

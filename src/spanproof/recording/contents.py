@@ -15,7 +15,8 @@ import numpy as np
 
 from spanproof.arrays import Int64
 from spanproof.formats.how import How
-from spanproof.formats.readers import Reading, read_bytes
+from spanproof.formats.readers import read_bytes
+from spanproof.formats.reading import Reading
 from spanproof.order import Order
 from spanproof.recording.files import Paths, apply_filter, read_files, refuse_query
 from spanproof.recording.inputs import Input, described

@@ -11,7 +11,7 @@ from spanproof.errors import UsageError
 from spanproof.findings.durations import plural
 from spanproof.formats.how import How, Options
 from spanproof.formats.otlp.residue import n_unknown_fields
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.formats.writers import FORMATS, by_ending, write
 from spanproof.order.vouched import NOTHING
 from spanproof.recording.assumptions import Groups, vouched_for

@@ -15,7 +15,8 @@ from typing import Final, TypeGuard, TypeVar
 
 from spanproof.errors import NotATraceError, SpanproofError, TraceError, UsageError
 from spanproof.formats.how import AS_USUAL, How
-from spanproof.formats.readers import SEGMENT, STORE, Reading, read_file
+from spanproof.formats.readers import read_file
+from spanproof.formats.reading import SEGMENT, STORE, Reading
 from spanproof.formats.source import has_store, is_remote, is_stored, locate
 from spanproof.table import Table
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.table.facts import Facts, facts_of
 from spanproof.table.identity import Identity, identify
 

@@ -20,7 +20,7 @@ import numpy as np
 import pyarrow as pa
 
 from spanproof.errors import UsageError, suggestion
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.recording.settings import settings
 from spanproof.table import Table, views
 from spanproof.table.schema import ATTRIBUTES_OF

@@ -18,7 +18,7 @@ from spanproof.arrays import Int64, Integers, Mask
 from spanproof.calls.attributes import CallAttributes
 from spanproof.errors import ExtractError, TraceError, UsageError
 from spanproof.formats.how import AS_USUAL, How, Options
-from spanproof.formats.readers import Reading, Unsettled
+from spanproof.formats.reading import Reading, Unsettled
 from spanproof.order import Order, build
 from spanproof.order.resolution import resolution_ns
 from spanproof.order.vouched import NOTHING, Vouched
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from spanproof.execution import Execution
     from spanproof.execution.records import Records
     from spanproof.formats.journals.lines import Lines
-    from spanproof.formats.readers import Reading
+    from spanproof.formats.reading import Reading
     from spanproof.history.recorded import Mapping, Recorded
     from spanproof.journal import Journal
     from spanproof.order.runs import Runs

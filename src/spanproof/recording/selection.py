@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from spanproof.errors import UsageError
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.order.names import Names
 from spanproof.recording.steps import Steps, collect
 from spanproof.table import Table

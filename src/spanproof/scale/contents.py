@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int64
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.recording.contents import Circles, Contents, Repaired
 from spanproof.recording.inputs import Input
 from spanproof.recording.rules.rewriting import with_ids

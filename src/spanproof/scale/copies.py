@@ -14,7 +14,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.formats.store.input import without_copies
 from spanproof.scale.engine import Engine, Stage, Task
 from spanproof.scale.files import FileFeed

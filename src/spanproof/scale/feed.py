@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Protocol
 
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.scale.engine import Task
 
 

@@ -21,7 +21,7 @@ from spanproof.formats.pieces.content import Room
 from spanproof.formats.pieces.reading import read_share
 from spanproof.formats.pieces.shares import PIECES_PER_SHARE, Share, plan_shares
 from spanproof.formats.pieces.summary import Ending, join_shares
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.formats.source import is_remote, is_stored, over_limit
 from spanproof.formats.storage import Uri, refuse_change, stamp_of
 from spanproof.formats.store.input import StoredInput, open_stored

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Unpack
 import numpy as np
 
 from spanproof.arrays import Int64
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.recording import Recording, Source
 from spanproof.recording.inputs import Input
 from spanproof.recording.steps import collect

@@ -12,7 +12,7 @@ import pyarrow as pa
 
 from spanproof.arrays import Mask
 from spanproof.errors import LimitError, UsageError
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.recording.files import is_whole_id
 from spanproof.recording.selection import keep_spellings, list_traces, spell_trace, with_records
 from spanproof.scale.engine import Engine, Stage, Task

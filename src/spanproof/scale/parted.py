@@ -13,7 +13,7 @@ import numpy as np
 from spanproof.arrays import Int64
 from spanproof.errors import TraceError
 from spanproof.formats.how import AS_USUAL, How
-from spanproof.formats.readers import Reading, Unsettled
+from spanproof.formats.reading import Reading, Unsettled
 from spanproof.order.vouched import NOTHING, Vouched
 from spanproof.recording import Recording
 from spanproof.recording.assumptions import NOTHING_KNOWN, Threads

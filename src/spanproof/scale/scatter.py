@@ -13,7 +13,7 @@ from typing import Final, NamedTuple, TypeVar
 import numpy as np
 
 from spanproof.arrays import Int64, Integers
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.recording.names import find_used, rename_reading
 from spanproof.recording.rules.time_unit import TIME_RANGES, TimeRanges
 from spanproof.scale.engine import Task

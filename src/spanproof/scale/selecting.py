@@ -11,7 +11,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.formats.filter import Condition, Filter
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.scale.engine import Engine, Stage, Task
 from spanproof.scale.feed import Feed
 from spanproof.scale.fragments import receive_rows, send_rows

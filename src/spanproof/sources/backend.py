@@ -17,7 +17,8 @@ from spanproof.errors import NotATraceError, TraceError
 from spanproof.formats.filter import Condition
 from spanproof.formats.how import How
 from spanproof.formats.moments import DAY_NS
-from spanproof.formats.readers import Reading, read_bytes
+from spanproof.formats.readers import read_bytes
+from spanproof.formats.reading import Reading
 from spanproof.guards.http import CONNECTIONS, Answer, Client
 from spanproof.sources.limits import Limits
 from spanproof.table import Table

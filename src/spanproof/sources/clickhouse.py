@@ -21,7 +21,7 @@ from spanproof.errors import LimitError, TraceError
 from spanproof.findings.printable import printable
 from spanproof.formats.filter import Condition
 from spanproof.formats.moments import DAY_NS
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.guards.http import Answer, Client
 from spanproof.sources.backend import Backend, Page, Search, Window
 from spanproof.sources.limits import Limits

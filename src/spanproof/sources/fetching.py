@@ -12,7 +12,7 @@ from spanproof.errors import TraceError, UsageError
 from spanproof.findings.durations import moment
 from spanproof.formats.filter import Condition
 from spanproof.formats.moments import DAY_NS
-from spanproof.formats.readers import Reading, Unsettled
+from spanproof.formats.reading import Reading, Unsettled
 from spanproof.guards.http import Client
 from spanproof.guards.urls import Remote
 from spanproof.sources.backend import Backend, Search, Window

@@ -13,7 +13,7 @@ from spanproof.errors import LimitError, TraceError
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.formats.incomplete import incomplete
-from spanproof.formats.readers import Reading, Unsettled
+from spanproof.formats.reading import Reading, Unsettled
 from spanproof.formats.store.input import QUIET_NS, ROOTLESS_NS
 from spanproof.sources.backend import Backend, Page, find_ends, index_traces
 from spanproof.table import Table

@@ -12,7 +12,8 @@ from spanproof.errors import TraceError
 from spanproof.formats.filter import Condition
 from spanproof.formats.how import How
 from spanproof.formats.incomplete import incomplete
-from spanproof.formats.readers import Reading, read_file
+from spanproof.formats.readers import read_file
+from spanproof.formats.reading import Reading
 from spanproof.formats.source import MAX_BYTES
 from spanproof.guards.urls import Remote, Url
 from spanproof.sources.backend import index_traces

@@ -18,7 +18,7 @@ from spanproof.errors import UsageError, suggestion
 from spanproof.findings.durations import moment, plural
 from spanproof.findings.printable import printable
 from spanproof.formats.filter import Condition, Filter
-from spanproof.formats.readers import Reading, Unsettled, count_signals
+from spanproof.formats.reading import Reading, Unsettled, count_signals
 from spanproof.sources.dating import (
     Dating,
     Measures,

@@ -21,7 +21,7 @@ from typing import Final
 import msgspec
 
 from spanproof.formats.moments import DAY_NS
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.guards.http import Answer
 from spanproof.sources.backend import Backend, Page, Search, Window, fetch_each, is_missing
 from spanproof.sources.limits import Limits

@@ -24,7 +24,7 @@ import msgspec
 
 from spanproof.formats.filter import Condition
 from spanproof.formats.moments import DAY_NS
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.guards.http import Client
 from spanproof.sources.backend import Backend, Page, Search, Window, fetch_each, is_missing
 from spanproof.sources.limits import Limits

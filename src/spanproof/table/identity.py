@@ -15,27 +15,34 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.table.ids import (
+    MISSING,
+    SPAN_BYTES,
+    FirstRows,
+    Ids,
+    join_halves,
+    number_ids,
+    number_pairs,
+    raw_ids,
+)
 from spanproof.table.indexing import mask_of, rows_where, take
 from spanproof.table.interning import SEED, Numbering
 from spanproof.table.resources import same_resource
 from spanproof.table.table import Table
 from spanproof.table.texts import no_codes
-from spanproof.table.views import valid
 from spanproof.vocabulary.attributes import LOCAL_ADDRESS, SERVICE_NAME
 from spanproof.vocabulary.dialects import Dialect
-from spanproof.vocabulary.otlp import Message, SpanKind, WireType
+from spanproof.vocabulary.otlp import SpanKind
+
+__all__ = ["MISSING", "NO_PARENT", "Doubt", "Identity", "find_resources", "identify", "raw_ids"]
 
 Doubt = tuple[Int32, Int64, Int32, Int64]
 """Children and the class of each one's likely parents; rows and the class of each."""
 
 NO_PARENT = -1
-MISSING = -2
 
-_SPAN_BYTES: Final = 8
 _DEFAULT_SERVICE: Final = "unknown_service"  # semantic conventions, service.name
-_LOW: Final = 0xFFFFFFFF
-_FIELDS: Final = {"trace_id": 1, "span_id": 2, "parent_span_id": 4}
 
 
 @dataclass(frozen=True)
@@ -74,17 +81,17 @@ class Identity:
     @property
     def nameless(self) -> Mask:
         """bool[n]: `span < 0`, mostly without numbering the ids."""
-        ids = _Ids(self.table, "spans", "span_id")
+        ids = Ids(self.table, "spans", "span_id")
         return self.span < 0 if ids.raw else ~ids.valid | (ids.words == 0)
 
     @cached_property
     def _numbers(self) -> list[Int32]:
-        links = _Ids(self.table, "links", "span_id")
-        return _numbered(_Ids(self.table, "spans", "span_id"), self._named_ids, links)
+        links = Ids(self.table, "links", "span_id")
+        return number_ids(Ids(self.table, "spans", "span_id"), self._named_ids, links)
 
     @cached_property
-    def _named_ids(self) -> _Ids:
-        return _Ids(self.table, "spans", "parent_span_id")
+    def _named_ids(self) -> Ids:
+        return Ids(self.table, "spans", "parent_span_id")
 
     @cached_property
     def n_traces(self) -> int:
@@ -131,14 +138,14 @@ class Identity:
     @cached_property
     def key(self) -> Int64:
         """int64[n]: (trace, span) as one number; −1 where either is missing."""
-        return _joined(self.trace, self.span)
+        return join_halves(self.trace, self.span)
 
     @cached_property
     def duplicate(self) -> Mask:
         """bool[n]: another span before this one has the same key."""
         if self._plain is not None:
             return np.zeros(self.trace.size, np.bool_)
-        first = _First(self.key).rows_of(self.key)
+        first = FirstRows(self.key).rows_of(self.key)
         return (first != np.arange(self.key.size)) & (self.key >= 0)
 
     @cached_property
@@ -171,16 +178,16 @@ class Identity:
         """int32[m]: the row that each link points to (the first of its key), or MISSING."""
         if not self.link_trace.size:
             return np.zeros(0, np.int32)
-        ids, wanted = (_Ids(self.table, batch, "span_id") for batch in ("spans", "links"))
+        ids, wanted = (Ids(self.table, batch, "span_id") for batch in ("spans", "links"))
         if ids.raw or wanted.raw:
-            return _First(self.key).rows_of(_joined(self.link_trace, self.link_span))
+            return FirstRows(self.key).rows_of(join_halves(self.link_trace, self.link_span))
         # Only the spans of the traces that links name need numbers.
         is_named = mask_of(self.link_trace, int(np.append(self.trace, self.link_trace).max()) + 2)
         rows = rows_where(take(is_named, self.trace))
-        numbering = Numbering(_SPAN_BYTES, rows.size)
-        keys = _joined(self.trace[rows], numbering.numbers(ids.words[rows], ids.valid[rows]))
-        targets = _joined(self.link_trace, numbering.numbers(wanted.words, wanted.valid))
-        found = _First(keys).rows_of(targets)
+        numbering = Numbering(SPAN_BYTES, rows.size)
+        keys = join_halves(self.trace[rows], numbering.numbers(ids.words[rows], ids.valid[rows]))
+        targets = join_halves(self.link_trace, numbering.numbers(wanted.words, wanted.valid))
+        found = FirstRows(keys).rows_of(targets)
         found[found >= 0] = rows[found[found >= 0]]
         return found
 
@@ -210,7 +217,7 @@ class Identity:
         from spanproof.kernels.event_graph import by_cause
         from spanproof.kernels.identifiers import DONE, parents_within
 
-        ids, named = _Ids(self.table, "spans", "span_id"), self._named_ids
+        ids, named = Ids(self.table, "spans", "span_id"), self._named_ids
         if ids.raw or named.raw:
             return None
         n = int(self.trace.max(initial=-1)) + 1
@@ -230,8 +237,8 @@ class Identity:
         """Parents, and what is in doubt; `near`: addresses count as well as services."""
         if self._plain is not None:
             return self._plain, []
-        keys = _joined(self.trace, self.named)
-        parent = _First(self.key).rows_of(keys)
+        keys = join_halves(self.trace, self.named)
+        parent = FirstRows(self.key).rows_of(keys)
         parent[self.named < 0] = NO_PARENT
         if not self.duplicate.any():
             return parent, []
@@ -242,7 +249,7 @@ class Identity:
         shared = (self.table.numbers("spans", "dialect") & Dialect.SHARED_ID) != 0
         servers = np.flatnonzero(shared & (kinds == SpanKind.SERVER)).astype(np.int32)
         clients = np.flatnonzero(kinds == SpanKind.CLIENT).astype(np.int32)
-        found = _First(self.key[clients]).rows_of(self.key[servers])
+        found = FirstRows(self.key[clients]).rows_of(self.key[servers])
         halves = servers[found >= 0]
         parent[halves] = clients[found[found >= 0]]
         return parent, [
@@ -259,9 +266,9 @@ class Identity:
         left = np.flatnonzero(eligible & (parent >= 0)).astype(np.int32)
         left = left[doubled[key[parent[left]]]]
         kinds = self.table.numbers("spans", "kind")
-        place = _grouped(self.service, self._number_values(LOCAL_ADDRESS)[self.resource])
+        place = number_pairs(self.service, self._number_values(LOCAL_ADDRESS)[self.resource])
         alike = np.zeros(key.size, np.int64)
-        everyone = _grouped(key, alike)
+        everyone = number_pairs(key, alike)
         doubts = []
         for trait, among, known in (
             (place, rows if near else rows[:0], True),
@@ -272,9 +279,9 @@ class Identity:
             # A class is a key with a trait; the child's class has the parent's key.
             both = np.concatenate([key[among], key[parent[left]]])
             traits = np.concatenate([trait[among], trait[left]])
-            numbers = _grouped(both, traits)
+            numbers = number_pairs(both, traits)
             classes, wanted = numbers[: among.size], numbers[among.size :]
-            found = _First(classes.astype(np.int64)).rows_of(wanted.astype(np.int64))
+            found = FirstRows(classes.astype(np.int64)).rows_of(wanted.astype(np.int64))
             hit = found >= 0
             size = np.bincount(classes, minlength=int(numbers.max(initial=-1)) + 1)
             if known:
@@ -300,110 +307,8 @@ def _find_resources(table: Table) -> Int32:
 
 def identify(table: Table) -> Identity:
     """Resolve a table's ids. O(spans · log spans)."""
-    trace, link_trace = _numbered(
-        _Ids(table, "spans", "trace_id"), _Ids(table, "links", "trace_id")
-    )
+    trace, link_trace = number_ids(Ids(table, "spans", "trace_id"), Ids(table, "links", "trace_id"))
     return Identity(table, trace, link_trace)
-
-
-class _Ids:
-    """One id column: those of the right length as words, raw ones by row."""
-
-    def __init__(self, table: Table, batch: str, column: str) -> None:
-        array = getattr(table, batch).column(column)
-        self.width = array.type.byte_width
-        self.valid = valid(array)
-        data = np.frombuffer(array.buffers()[1], np.int64) if len(array) else np.zeros(0, np.int64)
-        words = self.width // 8
-        self.words = data[array.offset * words :][: len(array) * words]
-        self.raw = raw_ids(table, batch, column)
-
-
-def raw_ids(table: Table, batch: str, column: str) -> dict[int, bytes]:
-    """Row → bytes of the ids in that column that are not of their length."""
-    owner = Message.SPAN if batch == "spans" else Message.LINK
-    wires = table.residue_of(owner, _FIELDS[column])
-    # The same number with another wire type is an unknown field, and no id.
-    return {row: _content(wire) for row, wire in wires.items() if wire[0] & 7 == WireType.LEN}
-
-
-def _content(wire: bytes) -> bytes:
-    """What a length-delimited field contains; its tag (of one byte) and length taken off."""
-    at = 1
-    while wire[at] & 0x80:
-        at += 1
-    return wire[at + 1 :]
-
-
-def _numbered(*columns: _Ids) -> list[Int32]:
-    """Numbers by first appearance across the columns; −1 for those that name nobody."""
-    # Nearly every span has an id of its own; traces have several spans.
-    n = columns[0].valid.size
-    numbering = Numbering(columns[0].width, n if columns[0].width == _SPAN_BYTES else n // 16)
-    numbers = [numbering.numbers(column.words, column.valid) for column in columns]
-    if not any(column.raw for column in columns):
-        return numbers
-    odd: dict[bytes, int] = {}  # ids of another length are none of the others
-    for found, column in zip(numbers, columns, strict=True):
-        for row, raw in column.raw.items():
-            found[row] = odd.setdefault(raw, len(numbering) + len(odd)) if any(raw) else -1
-    return _by_appearance(numbers)
-
-
-def _by_appearance(numbers: list[Int32]) -> list[Int32]:
-    """The same numbers in the order in which they are met."""
-    every = np.concatenate(numbers)
-    known, first = np.unique(every, return_index=True)
-    place = np.full(int(every.max(initial=-1)) + 2, -1, np.int32)
-    known, first = known[known >= 0], first[known >= 0]
-    place[known[np.argsort(first, kind="stable")]] = np.arange(known.size, dtype=np.int32)
-    return np.split(place[every], np.cumsum([column.size for column in numbers])[:-1])
-
-
-def _joined(high: Int32, low: Int32) -> Int64:
-    """Two numbers as one; −1 where either is."""
-    return np.where((high < 0) | (low < 0), -1, (high.astype(np.int64) << 32) | low)
-
-
-def _grouped(a: Integers, b: Integers) -> Int64:
-    """A dense number for each pair."""
-    pairs = (a.astype(np.int64) << 32) | (b.astype(np.int64) & 0xFFFFFFFF)
-    return np.unique(pairs, return_inverse=True)[1]
-
-
-class _First:
-    """Key → the first row that has it.
-
-    Two halves make a key, both dense numbers. Mostly the lower one alone tells keys apart (no
-    two traces share a span id): then a table of that half answers, else a search.
-    """
-
-    def __init__(self, keys: Int64) -> None:
-        self._keys = keys
-        rows = np.flatnonzero(keys >= 0)[::-1].astype(np.int32)
-        low = keys[rows] & _LOW
-        self._table = np.full(int(low.max(initial=-1)) + 1, -1, np.int32)
-        self._table[low] = rows  # the last one written, which is the first row, stays
-        self._order: Int32 | None = None
-        if (keys[self._table[low]] != keys[rows]).any():
-            self._order = np.argsort(keys, kind="stable").astype(np.int32)
-            self._keys = keys[self._order]
-
-    def rows_of(self, keys: Int64) -> Int32:
-        """int32: the first row of each key; MISSING where there is none, or the key is −1."""
-        rows = np.full(keys.size, MISSING, np.int32)
-        if self._order is None:
-            at = np.where(keys >= 0, keys & _LOW, 0)
-            hit = (at < self._table.size) & (keys >= 0)
-            found = self._table[at[hit]]
-            hit[hit] = (found >= 0) & (self._keys[found] == keys[hit])
-            rows[hit] = self._table[at[hit]]
-            return rows
-        at = np.searchsorted(self._keys, keys)
-        hit = (at < self._keys.size) & (keys >= 0)
-        hit[hit] = self._keys[at[hit]] == keys[hit]
-        rows[hit] = self._order[at[hit]]
-        return rows
 
 
 def _beside(children: Int32, wanted: Int64, gone: Int32) -> tuple[Int32, Int64]:

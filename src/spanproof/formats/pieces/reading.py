@@ -34,7 +34,7 @@ from spanproof.formats.pieces.shares import (
     recognise_head,
 )
 from spanproof.formats.pieces.summary import Ending, Summary
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.formats.recognition import UTF8_BOM
 from spanproof.formats.source import Source, compression_of
 from spanproof.table import Table

@@ -10,7 +10,7 @@ from spanproof.errors import LimitError, TraceError
 from spanproof.findings.skipped import UNKNOWN_KEY
 from spanproof.formats.incomplete import INCOMPLETE
 from spanproof.formats.pieces.piece import shift_lines
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.formats.unknown_keys import NAMES_MAX, OTHERS, count_misspelt, report_misspelt
 from spanproof.table import Table
 

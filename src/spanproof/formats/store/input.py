@@ -22,7 +22,7 @@ from spanproof.errors import TraceError
 from spanproof.findings.skipped import COPIES, EMPTY_STORE, EVICTED
 from spanproof.formats.how import How
 from spanproof.formats.otlp.wire import Wire
-from spanproof.formats.readers import SEGMENT, STORE, Reading, Unsettled, count_signals, read_wires
+from spanproof.formats.reading import SEGMENT, STORE, Reading, Unsettled, count_signals, read_wires
 from spanproof.formats.source import MAX_BYTES, Source, over_limit
 from spanproof.formats.storage import stamp_of
 from spanproof.formats.store.directory import LOCK, Listing, Mark

@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 
 from spanproof.errors import LimitError
 from spanproof.formats.filter import Filter
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.recording import Recording
 from spanproof.scale.engine import Engine, Stage, Task
 from spanproof.scale.feed import Feed

@@ -20,7 +20,7 @@ from spanproof.formats.clickhouse import blocks, layout
 from spanproof.formats.clickhouse.reader import table_of
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.parquet.rows import find_columns, read_rows
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.scale.engine import Task
 from spanproof.scale.spark.engine import SparkEngine, translating_errors
 from spanproof.table.mixed import Mixed

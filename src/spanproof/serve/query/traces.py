@@ -19,7 +19,7 @@ from spanproof.formats.how import How
 from spanproof.formats.otlp.outline import Outline, read_outline, select_items
 from spanproof.formats.otlp.protobuf_reader import collect
 from spanproof.formats.otlp.wire import Wire
-from spanproof.formats.readers import read_wires
+from spanproof.formats.reading import read_wires
 from spanproof.formats.source import Source
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.records import Record

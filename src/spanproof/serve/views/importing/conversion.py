@@ -23,7 +23,8 @@ from spanproof.formats.histories.spans_writer import spans_of
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.otlp.outline import read_outline, select_items
 from spanproof.formats.otlp.protobuf_writer import Messages, encode
-from spanproof.formats.readers import Reading, read_source
+from spanproof.formats.readers import read_source
+from spanproof.formats.reading import Reading
 from spanproof.formats.recognition import UTF8_BOM
 from spanproof.formats.source import allowance, source_of
 from spanproof.formats.store.input import read_stored

@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import Final
 
 from spanproof.errors import UsageError
-from spanproof.formats.readers import Reading
+from spanproof.formats.reading import Reading
 from spanproof.recording import Recording
 from spanproof.table import Table
 from spanproof.topics.processes import loading

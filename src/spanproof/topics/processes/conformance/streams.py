@@ -14,7 +14,8 @@ from typing import Final
 
 from spanproof.errors import LimitError, TraceError, UsageError
 from spanproof.formats.how import How, Options
-from spanproof.formats.readers import Reading, read_file
+from spanproof.formats.readers import read_file
+from spanproof.formats.reading import Reading
 from spanproof.formats.source import MAX_BYTES, is_remote, is_stored
 from spanproof.recording.files import expand, read_files
 from spanproof.topics.processes.conformance.cases import HEAD, holds_cases, id_of, objects

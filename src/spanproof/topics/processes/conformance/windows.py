@@ -7,8 +7,9 @@ from collections.abc import Iterable, Iterator
 import numpy as np
 
 from spanproof.errors import TraceError
+from spanproof.formats.dispatch import READERS
 from spanproof.formats.how import How
-from spanproof.formats.readers import READERS, Reading
+from spanproof.formats.reading import Reading
 from spanproof.formats.source import Source
 from spanproof.table import Table
 
