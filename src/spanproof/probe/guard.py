@@ -7,11 +7,12 @@ runs exactly once whatever the hook does. A hook that has nothing to do returns 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from functools import cache, wraps
+from functools import cache, partial, wraps
 from typing import Any, Final
 
 from . import spool
 from .import_hooks import hide_frame
+from .wrapping import wrap_attribute
 
 Function = Callable[..., Any]
 Steps = Iterator[None]
@@ -70,7 +71,8 @@ def around(owner: Any, *names: str, is_async: bool = False) -> Callable[[Hook], 
 
     def install(hook: Hook) -> Hook:
         for name in names:
-            setattr(owner, name, wrap(getattr(owner, name), hook, name, is_async=is_async))
+            change = partial(wrap, hook=hook, name=name, is_async=is_async)
+            setattr(owner, name, wrap_attribute(owner, name, change))
         return hook
 
     return install

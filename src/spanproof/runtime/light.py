@@ -21,6 +21,7 @@ from spanproof.runtime.recording import Span, SpanWriter
 # none of the user's code. These are not even observed; the queues next to them are.
 _SERVER_INTERNALS: Final = {
     "WorkerThread.__init__": "anyio._backends._asyncio",
+    "WorkerThreadPool.__init__": "anyio._backends._asyncio",
     "AsyncIOBackend.run_sync_in_worker_thread": "anyio._backends._asyncio",
     "ThreadWorker.enqueue_req": "gunicorn.workers.gthread",
     "ThreadWorker.get_thread_pool": "gunicorn.workers.gthread",

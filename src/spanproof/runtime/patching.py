@@ -8,6 +8,7 @@ from functools import partial, wraps
 from typing import Any, Final
 
 from spanproof.errors import UsageError
+from spanproof.probe.wrapping import wrap_attribute
 from spanproof.runtime.tracebacks import transparent
 
 Function = Callable[..., Any]
@@ -34,8 +35,11 @@ class Patches:
 
     def wrap(self, owner: Any, name: str, make: Callable[[Function], Function]) -> None:
         """Replace a function by `make(original)`, which keeps its name and leaves no traceback."""
-        original = getattr(owner, name)
-        self.replace(owner, name, transparent(wraps(original)(make(original))))
+
+        def change(original: Function) -> Function:
+            return transparent(wraps(original)(make(original)))
+
+        self.replace(owner, name, wrap_attribute(owner, name, change))
 
     def on_undo(self, action: Callable[[], object]) -> None:
         """Have `undo` call this."""

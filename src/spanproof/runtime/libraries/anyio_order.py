@@ -9,6 +9,9 @@ installed only once the program accesses traced memory, so other programs do not
 from __future__ import annotations
 
 import asyncio
+import sys
+from itertools import islice
+from traceback import walk_stack
 from types import ModuleType
 from typing import Any
 
@@ -20,6 +23,7 @@ from spanproof.runtime.import_hooks import call_after_import
 from spanproof.runtime.libraries.hooks import call_after, call_before
 from spanproof.runtime.libraries.scopes import ANYIO
 from spanproof.runtime.patching import Patches
+from spanproof.runtime.tracebacks import is_ours
 
 
 def observe_order(tracer: Tracer | None, patches: Patches) -> None:
@@ -48,8 +52,10 @@ class _Order:
             call_after(module, f"{name}.acquire{suffix}_nowait", self._take, patches)
         for method in "WorkerThread._report_result", "_AsyncioTaskStatus.started":
             call_before(module, method, self._give_to_loop, patches)
-        # A task returns its token as soon as it has the result of its worker thread.
+        # Once a task has the result of its worker thread, it returns its token; since anyio 4.17
+        # it only leaves a scope. That call may be under way, so it cannot be wrapped itself.
         call_before(module, "CapacityLimiter.release", self._take_from_loop, patches)
+        call_before(module, "CancelScope._restart_cancellation_in_parent", self._end_job, patches)
         call_after(module, "TaskGroup.start", self._take_from_loop, patches)
         call_after(module, "TaskGroup.__aexit__", self._take, patches)
         call_before(module, "TaskGroup.__aexit__", self._give_ended_tasks, patches)
@@ -79,6 +85,13 @@ class _Order:
 
     def _take_from_loop(self, *_args: object) -> None:
         self._take(None, asyncio._get_running_loop())
+
+    def _end_job(self, _scope: object) -> None:
+        callers = (
+            f.f_code.co_name for f, _line in walk_stack(sys._getframe()) if not is_ours(f.f_globals)
+        )
+        if list(islice(callers, 2)) == ["__exit__", "run_sync_in_worker_thread"]:
+            self._take_from_loop()
 
     def _give_ended_tasks(self, group: object, *_args: object) -> None:
         """It was a callback of the loop that saw them end."""

@@ -28,6 +28,7 @@ from spanproof.runtime.standstill import frames
 from spanproof.runtime.standstill.futures import Wait, name_function
 from spanproof.vocabulary.standstill import Doing, EndsBy
 
+_ANYIO_TO_THREAD: Final = f"{ANYIO}.AsyncIOBackend.run_sync_in_worker_thread"
 _TO_THREAD: Final = "trio._threads.to_thread_run_sync"
 _ON_TRIO: Final = "anyio._backends._trio"
 _PERMITS_MAX: Final = 10_000  # of one semaphore whose holders are kept
@@ -110,7 +111,9 @@ def _read_semaphore(call: Call) -> Wait:
 def _read_limiter(call: Call) -> Wait:
     scene = call.scene
     borrowers = [
-        scene.name_of(borrower) or scene.find_callers(_TO_THREAD, "placeholder", borrower)
+        scene.name_of(borrower)
+        or scene.find_callers(_TO_THREAD, "placeholder", borrower)
+        or scene.find_callers(_ANYIO_TO_THREAD, "borrower", borrower)
         for borrower in list(call["self"]._borrowers)
     ]
     on = sorted({name for names in borrowers for name in names})
@@ -179,9 +182,17 @@ def _read_trio_from_thread(call: Call) -> Wait:
 
 
 def _read_anyio_to_thread(call: Call) -> Wait | None:
-    if "worker" not in call.variables:
+    if "worker" in call.variables:  # until anyio 4.16
+        on = call.scene.name_of(call["worker"])
+    elif "future" in call.variables:
+        on = call.scene.find_callers(f"{ANYIO}.WorkerThread._run_job", "future", call["future"])
+    else:
         return None
-    return _describe_job(Doing.JOB, call["func"], call.scene.name_of(call["worker"]))
+    return _describe_job(Doing.JOB, call["func"], on)
+
+
+def _read_anyio_worker(call: Call) -> Wait | None:
+    return None if "func" in call.variables or call.is_in("_run_job") else _IDLE
 
 
 def _read_anyio_from_thread(call: Call) -> Wait:
@@ -242,9 +253,9 @@ READERS: Final[dict[str, LibraryReader]] = {
     f"{ANYIO}.Event.wait": partial(_read_signal, Doing.EVENT),
     f"{ANYIO}.TaskGroup.__aexit__": _read_task_group,
     f"{ANYIO}.TaskGroup.start": partial(_read_handle, "handle"),
-    f"{ANYIO}.AsyncIOBackend.run_sync_in_worker_thread": _read_anyio_to_thread,
+    _ANYIO_TO_THREAD: _read_anyio_to_thread,
     f"{ANYIO}.AsyncIOBackend.run_sync_from_thread": _read_anyio_from_thread,
-    f"{ANYIO}.WorkerThread.run": lambda call: None if "func" in call.variables else _IDLE,
+    f"{ANYIO}.WorkerThread.run": _read_anyio_worker,
     f"{ANYIO}.SocketStream.receive": _always(Wait(Doing.SOCKET, object="receive")),
     f"{ANYIO}.SocketStream.send": _always(Wait(Doing.SOCKET, object="send")),
     f"{ANYIO}.TCPSocketListener.accept": _always(Wait(Doing.SOCKET, object="accept")),
