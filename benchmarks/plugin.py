@@ -64,7 +64,7 @@ def plugin(_n_spans: int, repeats: int) -> None:
                 f"pytest {option} on {N_TESTS} tests of 25 spans",
                 f"{r.piece:.2f} s; baseline {r.baseline:.2f} s; {more_ms:.1f} ms",
                 f"{r.of(lambda a, b: a / b)} × without the option",
-                "≤ 20 ms more a test",
+                "≤ 10 ms more a test",
             )
 
 

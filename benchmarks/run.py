@@ -2,7 +2,7 @@
 
     python benchmarks/run.py [--spans 200000] [--repeats 5] [--keep] [NAME …]
 
-Names: protobuf, json, clickhouse, filter, memory, start, first_run, large, real, kernel_call,
+Names: protobuf, json, clickhouse, filter, memory, start, first_run, real, kernel_call,
 order, causes, graphs, pairs, critical_path, requests, precision, why, why_real, why_recorded,
 shop_start, shop, deadlocks, races,
 actors, channels, locks, recording, encoding, fastotel, history_logs, history_appends, isolation,

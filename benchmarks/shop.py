@@ -44,7 +44,7 @@ def start(_n_spans: int, repeats: int) -> None:
             lambda command: _process_time(command, OPENBLAS_NUM_THREADS="1"),
             "",
         ),
-        ("elapsed time", wall, wall, ""),
+        ("elapsed time", wall, wall, "≤ 2.6"),
     ):
         r = Ratio(lambda f=piece: f(check), lambda f=baseline: f(bare), max(repeats, 15))
         row(

@@ -1,6 +1,6 @@
 """What a user waits for: whole processes, the first of an installation, and a call of a kernel.
 
-python benchmarks/run.py start first_run large kernel_call
+python benchmarks/run.py start first_run kernel_call
 """
 
 from __future__ import annotations
@@ -86,23 +86,6 @@ def first_run(_n_spans: int, repeats: int) -> None:
     )
 
 
-def large(_n_spans: int, repeats: int) -> None:
-    data = corpus.protobuf(1_000_000)
-    with _stored(data) as path:
-        command = [SPANPROOF, "check", path]
-        parse = (
-            "from opentelemetry.proto.trace.v1.trace_pb2 import TracesData\n"
-            f"TracesData.FromString(open({path!r}, 'rb').read())"
-        )
-        r = Ratio(lambda: wall(command), lambda: wall([PYTHON, "-c", parse]), repeats)
-        row(
-            f"`spanproof check`, 1,000,000 spans ({len(data) / 1e6:.0f} MB of protobuf)",
-            f"{r.piece:.2f} s, {_peak_mb(command) / 1000:.2f} GB; baseline {r.baseline:.2f} s",
-            f"{r.of(lambda a, b: a / b)} × a process that only parses it with the official classes",
-            "≤ 3 s, ≤ 0.9 GB",
-        )
-
-
 def kernel_call(_n_spans: int, repeats: int) -> None:
     from spanproof.kernels.rules_lives import fit
 
@@ -124,4 +107,4 @@ def kernel_call(_n_spans: int, repeats: int) -> None:
     )
 
 
-PARTS = {"start": start, "first_run": first_run, "large": large, "kernel_call": kernel_call}
+PARTS = {"start": start, "first_run": first_run, "kernel_call": kernel_call}

@@ -44,16 +44,17 @@ SECTIONS: Final = (
     Section(
         "Reading and checking traces",
         (
-            Row("start", 0, "`spanproof check` on 1,000 spans, including start-up",
+            Row("real", 0, "`spanproof check` on 500,000 real spans (207 MB of protobuf): "
+                "processor time",
+                "only parsing the file with the official protobuf classes: {1}", LONGER),
+            Row("real", 1, "The same: elapsed time", "its processor time", LONGER),
+            Row("real", 2, "The same: peak memory", "the file", _LARGE),
+            Row("shop_start", 2, "`spanproof check` on the shop's 485 spans, including start-up",
                 "starting Python and importing NumPy and PyArrow: {1}", LONGER),
-            Row("shop_start", 2, "`spanproof check` on the shop's 485 spans, which give work to "
-                "most checks", "the same imports: {1}", LONGER),
             Row("shop", 2, "All checks on 200,000 of the shop's spans, as one long run",
                 "only `causality`, `structure` and `skew`: {1}", LONGER),
             Row("shop", 3, "The same, not counting start-up and reading",
                 "the same three checks: {1}", LONGER),
-            Row("large", 0, "`spanproof check` on 1,000,000 spans (265 MB of protobuf)",
-                "only parsing the file with the official protobuf classes: {1}", LONGER),
             Row("requests", 1, "`spanproof check` on 1,000,000 spans of HTTP services and "
                 "databases, with faults in 5% of the requests",
                 "only `causality`, `structure`, `skew` and `status.origin`: {1}", LONGER),
@@ -76,6 +77,9 @@ SECTIONS: Final = (
             Row("why", 0, "`spanproof why` on 1,000,000 spans against 1,000,000",
                 "`spanproof check` on both files: {1}", LONGER),
         ),
+        "The real spans are recordings of open-source applications, mixed and repeated with new "
+        "ids; they are not in this repository. The parser's work grows with the bytes and most of "
+        "ours with the spans, so longer statements give lower ratios. "
         "Rows that compare all checks with a few give processor time. "
         "Commands are timed without a terminal. On a terminal they also import rich, which adds to "
         "their start-up time.",

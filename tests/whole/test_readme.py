@@ -18,7 +18,8 @@ README = (ROOT / "README.md").read_text("utf-8")
 
 def test_the_speed_figures_are_those_of_the_benchmarks():
     figures = json.loads((ROOT / "benchmarks/figures.json").read_text("utf-8"))
-    measured = [figures[part]["rows"][0][1] for part in ("start", "large", "linear_register")]
+    rows = ("real", 0), ("shop_start", 2), ("linear_register", 0)
+    measured = [figures[part]["rows"][index][1] for part, index in rows]
     section = README.partition("\n## Speed\n")[2].partition("\n## ")[0]
     seconds = re.compile(r"[\d.]+ s\b")
     assert seconds.findall(section) == seconds.findall(" ".join(measured))
