@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import random
 import struct
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 
@@ -72,18 +72,21 @@ def protobuf(n_spans: int, seed: int = 1) -> bytes:
 
 
 def otlp_json(n_spans: int, seed: int = 1) -> bytes:
+    return to_json(message.SerializeToString() for message in messages(n_spans, seed))
+
+
+def to_json(requests: Iterable[bytes]) -> bytes:
     """OTLP/JSON, one request a line."""
     from google.protobuf.json_format import MessageToDict
 
     lines = []
-    for message in messages(n_spans, seed):
-        document = MessageToDict(message, use_integers_for_enums=True)
-        for group in document["resourceSpans"]:
-            for scope in group.get("scopeSpans", []):
-                for span in scope.get("spans", []):
-                    for key in ("traceId", "spanId", "parentSpanId"):
-                        if key in span:
-                            span[key] = _hex(span[key])
+    for request in requests:
+        document = MessageToDict(TracesData.FromString(request), use_integers_for_enums=True)
+        scopes = (s for group in document["resourceSpans"] for s in group.get("scopeSpans", []))
+        for span in (span for scope in scopes for span in scope.get("spans", [])):
+            for each in span, *span.get("links", []):
+                for key in each.keys() & {"traceId", "spanId", "parentSpanId"}:
+                    each[key] = _hex(each[key])
         lines.append(json.dumps(document, separators=(",", ":")))
     return ("\n".join(lines) + "\n").encode()
 

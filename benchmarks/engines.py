@@ -18,10 +18,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 import bookings
+import real_spans
 from measuring import ENVIRONMENT, row, sample_processes
+from real_check import write_spans
 from starting import SPANPROOF
 
 N_SPANS = 3_000_000
+N_REAL_SPANS = 2_000_000
 LOCAL = ("--engine", "local", "--memory", "600MB")
 
 
@@ -111,6 +114,19 @@ def engines(_n_spans: int, _repeats: int) -> None:
             )
 
 
+def real_engine(_n_spans: int, _repeats: int) -> None:
+    """Real spans have no planted faults, so both engines must count the same findings."""
+    if real_spans.are_missing():
+        return
+    with tempfile.TemporaryDirectory() as folder:
+        write_spans(path := Path(folder, "spans.otlp"), N_REAL_SPANS)
+        whole, plain = measure_command("check", str(path), "--engine", "memory")
+        parted, local = measure_command("check", str(path), *LOCAL)
+    assert parted["counts"] == whole["counts"], (parted["counts"], whole["counts"])
+    work = f"`check {' '.join(LOCAL)}`, {N_REAL_SPANS:,} real spans"
+    _compare(work, local, plain, "in memory", ("≤ 2", "≤ 0.35"))
+
+
 def _collected(n_spans: int) -> None:
     from tests.support.parts import InProcessEngine, check_in_parts
 
@@ -141,4 +157,4 @@ def hundred_million(_n_spans: int, _repeats: int) -> None:
     )
 
 
-PARTS = {"engines": engines, "hundred_million": hundred_million}
+PARTS = {"engines": engines, "real_engine": real_engine, "hundred_million": hundred_million}

@@ -1,9 +1,9 @@
-"""What a newcomer and a contributor wait for, beside the release 125cdd4.
+"""What a newcomer and a contributor wait for.
 
     python benchmarks/run.py installing ci
 
 Each command runs once, in a fresh clone, with an empty cache of kernels. These parts run only when
-named: they need a package index, and take about 20 and 35 minutes on two cores.
+named, since they take long and need a package index. `ci` also runs the last release.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from typing import NamedTuple
 from measuring import row
 
 ROOT = Path(__file__).parents[1]
-RELEASE = "125cdd4"
+RELEASE = "68f2152b"
 
 
 class Times(NamedTuple):
@@ -54,9 +54,9 @@ def _measure(clone: Path, *command: str) -> Times:
     return Times(time.perf_counter() - begun, cpu)
 
 
-def _install(clone: Path) -> Times:
+def _install(clone: Path, *wanted: str) -> Times:
     _measure(clone, sys.executable, "-m", "venv", "--clear", "../venv")
-    return _measure(clone, "../venv/bin/pip", "install", "--quiet", ".")
+    return _measure(clone, "../venv/bin/pip", "install", "--quiet", *wanted)
 
 
 def _compare(work: str, now: Times, before: Times, goal: str = "") -> None:
@@ -69,14 +69,13 @@ def _compare(work: str, now: Times, before: Times, goal: str = "") -> None:
 
 
 def installing(_n_spans: int, _repeats: int) -> None:
-    with _clone(RELEASE) as old, _clone("HEAD") as new:
-        before = _install(old)
-        _compare("`pip install .`", _install(new), before, "≤ 0.5 × the CPU")
-        _compare("`pip install .` again, with the cache filled", _install(new), before)
-    with _clone(RELEASE) as old, _clone("HEAD") as new:
-        _compare("`./run demo`", _measure(new, "./run", "demo"), _measure(old, "./run", "demo"))
-        now, before = (_measure(clone, "./run", "test", "-q") for clone in (new, old))
-        _compare("`./run test`, after the demo", now, before, "≤ 0.5 × the time")
+    with _clone("HEAD") as new:
+        libraries = _install(new, "numpy", "pyarrow")
+        _compare("`pip install .`", _install(new, "."), libraries)
+        _compare("`pip install .` again, with the cache filled", _install(new, "."), libraries)
+    with _clone("HEAD") as new:
+        row("`./run demo`", str(_measure(new, "./run", "demo")), "", "")
+        row("`./run test`, after the demo", str(_measure(new, "./run", "test", "-q")), "", "")
         for when in ("with mypy's cache empty", "again"):
             now = _measure(new, "./run", "quick", "threads")
             row(f"`./run quick threads`, {when}", str(now), "", "≤ 120 s")
@@ -84,7 +83,7 @@ def installing(_n_spans: int, _repeats: int) -> None:
 
 def ci(_n_spans: int, _repeats: int) -> None:
     with _clone(RELEASE) as old, _clone("HEAD") as new:
-        _compare("`.ci/run`", _measure(new, ".ci/run"), _measure(old, ".ci/run"), "0.7 × the time")
+        _compare("`.ci/run`", _measure(new, ".ci/run"), _measure(old, ".ci/run"), "≤ 1,200 s")
 
 
 PARTS = {"installing": installing, "ci": ci}

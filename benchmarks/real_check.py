@@ -17,7 +17,6 @@ from measuring import ENVIRONMENT, PYTHON, row
 from starting import SPANPROOF
 
 N_SPANS = 500_000
-START_NS = 1_767_225_600 * 10**9
 PARSE = """
 import struct, sys
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
@@ -51,10 +50,8 @@ def measure(*command: str) -> Usage:
 def write_spans(path: Path, n_spans: int) -> None:
     """As the Collector's file exporter writes them: each request behind its length."""
     with path.open("wb") as file:
-        for batch in real_spans.play_batches(START_NS):
-            file.write(struct.pack(">I", len(batch.data)) + batch.data)
-            if (n_spans := n_spans - batch.n_spans) <= 0:
-                return
+        for data in real_spans.list_requests(n_spans):
+            file.write(struct.pack(">I", len(data)) + data)
 
 
 def _summarise(ratios: list[float]) -> str:

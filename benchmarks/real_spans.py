@@ -27,6 +27,7 @@ FOLDERS = [SHARED / "field" / name for name in ("real-python", "real-systems", "
 SPANS_PER_SECOND = 200
 SDK_PERIOD_NS = 5 * 10**9  # the default of OTEL_BSP_SCHEDULE_DELAY
 OFTEN_FAILING, RARELY_FAILING = "shop", "bakery"  # 2,236 and 5 failed spans in a round
+_START_NS = 1_767_225_600 * 10**9
 _TRACE_NS = 120 * 10**9  # a longer pause within a trace is not noticed where traces are cut
 _ID_STEP = np.uint64(0x9E3779B97F4A7C15)  # odd, so that an id never repeats
 _VARINT, _FIXED64, _BYTES = 0, 1, 2  # protobuf's wire types; the only other one is fixed32
@@ -82,6 +83,16 @@ def play_batches(
         if due_ns >= skip_ns:
             playing = begun * len(_read_recordings()) + template.recording + 1
             yield template.play(playing, start_ns + due_ns - template.batch.due_ns)
+
+
+def list_requests(n_spans: int) -> list[bytes]:
+    """The first requests, up to the one that reaches this many spans. Always the same bytes."""
+    requests = []
+    for batch in play_batches(_START_NS):
+        requests.append(batch.data)
+        if (n_spans := n_spans - batch.n_spans) <= 0:
+            break
+    return requests
 
 
 def play_until_now(n_spans: int) -> Iterator[Batch]:

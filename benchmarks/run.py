@@ -11,7 +11,7 @@ versions, turing, busy_beaver, universal, meta_tracing, aggregates, metric_group
 metric_histograms, signals, minimisation, weak_minimisation, explanations, refinement, cspm, pi,
 cspm_large, conformance, collector, consensus, simulation, exploration, guided, store, flp, pytest,
 probe.
-Only when named, since they take long: engines, hundred_million, serve, serve_latency,
+Only when named, since they take long: engines, real_engine, hundred_million, serve, serve_latency,
 serve_large, serve_queries, serve_fetching, serve_checks, serve_indexing, serve_memory,
 page, mcp, web, backends, why_large, why_simulated, cspm_scripts, installing, ci.
 
@@ -19,10 +19,10 @@ A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
 stand beside it, since machines are noisy.
 
-real, history_logs, linear_logs, cspm, cspm_large, precision, why_recorded and a row of versions and
-consensus read others' files in ../shared/data. Without it they are left out, and --keep leaves
-their figures. The same holds for the five parts from serve_queries on, which compare the server
-with an earlier release; see serve_release.py.
+protobuf, json, memory, real, real_engine, history_logs, linear_logs, cspm, cspm_large, precision,
+why_recorded and a row of versions and consensus read others' files in ../shared/data. Without it
+they are left out, and --keep leaves their figures. The same holds for the five parts from
+serve_queries on, which compare the server with an earlier release; see serve_release.py.
 """
 
 from __future__ import annotations
@@ -49,18 +49,20 @@ FIGURES = Path(__file__).with_name("figures.json")
 
 def protobuf(n_spans: int, repeats: int) -> None:
     import baselines
-    import corpus
+    import real_spans
 
     from spanproof.formats.otlp.protobuf_reader import decode
 
-    data = corpus.protobuf(n_spans)
+    if real_spans.are_missing():
+        return
+    data = b"".join(real_spans.list_requests(n_spans))  # joined messages merge
     r = Ratio(
         lambda: cpu(lambda: decode(_wire(data))),
         lambda: cpu(lambda: baselines.protobuf_loop(data)),
         repeats,
     )
     row(
-        f"protobuf, {n_spans:,} spans ({len(data) / 1e6:.0f} MB) → Arrow tables",
+        f"protobuf, {n_spans:,} real spans ({len(data) / 1e6:.0f} MB) → Arrow tables",
         f"{n_spans / r.piece / 1e6:.2f} M spans/s; baseline {n_spans / r.baseline / 1e6:.2f} M",
         f"{r.of(lambda a, b: b / a)} × official classes + loop",
         "≥ 5",
@@ -71,11 +73,14 @@ def json(n_spans: int, repeats: int) -> None:
     import baselines
     import corpus
     import numpy as np
+    import real_spans
 
     from spanproof.formats.otlp import json_reader as otlp_json
     from spanproof.formats.otlp.protobuf_reader import decode
 
-    data = corpus.otlp_json(n_spans)
+    if real_spans.are_missing():
+        return
+    data = corpus.to_json(real_spans.list_requests(n_spans))
     view = np.frombuffer(data, np.uint8)
     r = Ratio(
         lambda: cpu(lambda: decode(otlp_json.to_wire(view, lines=True))),
@@ -120,9 +125,12 @@ def _wire(data: bytes):
 
 def memory(n_spans: int, _repeats: int) -> None:
     import corpus
+    import real_spans
 
-    n = max(n_spans, 420_000)
-    for name, made in (("protobuf", corpus.protobuf(n)), ("OTLP/JSON", corpus.otlp_json(n // 2))):
+    if real_spans.are_missing():
+        return
+    requests = real_spans.list_requests(max(n_spans, 200_000))
+    for name, made in (("protobuf", b"".join(requests)), ("OTLP/JSON", corpus.to_json(requests))):
         with tempfile.NamedTemporaryFile(suffix=".traces") as file:
             file.write(made)
             file.flush()
@@ -263,6 +271,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
 PARTS = _parts()
 LONG = (
     "engines",
+    "real_engine",
     "hundred_million",
     "backends",
     "serve",

@@ -58,9 +58,9 @@ SECTIONS: Final = (
             Row("requests", 1, "`spanproof check` on 1,000,000 spans of HTTP services and "
                 "databases, with faults in 5% of the requests",
                 "only `causality`, `structure`, `skew` and `status.origin`: {1}", LONGER),
-            Row("protobuf", 0, "Read OTLP protobuf",
+            Row("protobuf", 0, "Read real spans from OTLP protobuf",
                 "the official protobuf classes and a Python loop: {1} spans/s"),
-            Row("json", 0, "Read OTLP/JSON", "orjson and a Python loop: {1} spans/s"),
+            Row("json", 0, "The same from OTLP/JSON", "orjson and a Python loop: {1} spans/s"),
             Row("clickhouse", 2, "Read a Parquet export from ClickHouse",
                 "a Python loop over the rows: {1} spans/s"),
             Row("backends", 0, "Fetch 48,500 spans from ClickHouse's engine",
@@ -70,7 +70,7 @@ SECTIONS: Final = (
             Row("backends", 2, "The same by Jaeger's older API, from Jaeger, with raw times",
                 "one search for one service, with adjusted times: {1}", LONGER),
             Row("filter", 0, "Read 200,000 spans with `--service`", "reading all: {1}", LONGER),
-            Row("memory", 0, "Peak memory while reading 111 MB of protobuf",
+            Row("memory", 0, "Peak memory while reading 78 MB of protobuf",
                 "the size of the input", "as large"),
             Row("critical_path", 1, "Find critical paths",
                 "CRISP's algorithm in Python: {1} spans/s"),
@@ -87,12 +87,10 @@ SECTIONS: Final = (
     Section(
         "Large inputs",
         (
-            Row("engines", 0, "`--engine local --memory 600MB` on 3,000,000 spans: time",
+            Row("real_engine", 0, "`--engine local --memory 600MB` on 2,000,000 real spans: time",
                 "in memory: {1}", LONGER),
-            Row("engines", 1, "The same: memory", "in memory: {1}", "as large"),
-            Row("engines", 2, "The same on 30,000,000 spans: time",
+            Row("engines", 2, "The same on 30,000,000 lean spans: time",
                 "a tenth of the spans: {1}", LONGER),
-            Row("engines", 3, "The same: memory", "a tenth of the spans: {1}", "as large"),
             Row("engines", 4, "What the coordinating process collects of 300,000 spans without "
                 "links", "the spans' table: {1}", "as large"),
             Row("engines", 5, "`--engine spark` on 3,000,000 spans",
@@ -101,9 +99,9 @@ SECTIONS: Final = (
                 "of protobuf)", "–", "", "{0} elapsed, {1} of processor time, {2} of memory, {3} "
                 "of disk"),
         ),
-        "Each command ran once, on lean spans with planted faults that it had to find. Times are "
-        "the processor time of all processes, and memory is the peak of their sum. Ratios of times "
-        "vary by up to 30% between runs.",
+        "Each command ran once. Except in the first row, the spans are lean, with planted faults "
+        "that it had to find. Times are the processor time of all processes, and memory is the "
+        "peak of their sum. Ratios of times vary by up to 30% between runs.",
     ),
     Section(
         "The server",
@@ -296,13 +294,12 @@ SECTIONS: Final = (
     Section(
         "Installing and testing",
         (
-            Row("installing", 0, "`pip install .`", "version 0.2.0: {1}", LONGER),
-            Row("installing", 2, "`./run demo`", "version 0.2.0: {1}", LONGER),
-            Row("installing", 3, "`./run test`, after the demo",
-                "version 0.2.0, which also ran the slow tests: {1}", LONGER),
+            Row("installing", 0, "`pip install .`", "–", ""),
+            Row("installing", 2, "`./run demo`", "–", ""),
+            Row("installing", 3, "`./run test`, after the demo", "–", ""),
         ),
         "Each command ran once in a fresh clone on an AMD EPYC, with no compiled kernels cached "
-        "and a nearby package index. These ratios vary by about 10% between runs.",
+        "and a nearby package index. These times vary by about 10% between runs.",
     ),
 )  # fmt: skip
 
