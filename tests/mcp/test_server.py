@@ -41,9 +41,8 @@ def test_the_sdk_s_client_finds_fixes_and_confirms_an_n_plus_one_under_dev(tmp_p
             assert 'add select_related("author")' in text
             assert "spanproof.orm.relation: Book.author" in tools.ask("finding", id=found[1])
 
-            sent = []
-            fix_django(tmp_path, lambda: sent.append(open_books()) or sent[-1])
-            text = wait_until_checked(tools, requests=len(sent))
+            fix_django(tmp_path, open_books)
+            text = wait_until_checked(tools)
             needed = int(re.search(r"It takes (\d+) clean requests", text)[1])
             for _ in range(needed - 2):
                 open_books()

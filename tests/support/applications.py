@@ -20,6 +20,7 @@ SHOP = """import sys, pathlib
 from examples.shop.__main__ import hosts_for, parser, run_shop
 args = parser("").parse_args(["--faults", sys.argv[1], "--seed", sys.argv[1]])
 run_shop(args, hosts_for(args), pathlib.Path(sys.argv[2]), sys.argv[3])"""
+_MARK = 'Path(__file__).with_name("loaded").touch()'
 
 
 def run_shop(faults, folder, endpoint):
@@ -74,15 +75,16 @@ def running_django(folder, *, is_fixed=False):
 
 def _write_fix(folder):
     source = (folder / "manage.py").read_text()
-    fixed = source.replace("objects.all()", 'objects.select_related("author")[:19]')
-    (folder / "manage.py").write_text(fixed)
+    fixed = source.replace("objects.all()", 'objects.select_related("author")')
+    (folder / "manage.py").write_text(fixed.replace("\nurlpatterns", f"\n{_MARK}\nurlpatterns"))
 
 
 def fix_django(folder, open_books):
-    """Returns after the first request without the N+1. The fix drops a book, to be recognised."""
+    """Sends one request, without the N+1. The old process gets none: a reload can cut it off."""
     _write_fix(folder)
-    for _ in range(5 * PATIENCE_S):
-        if "Author 20" not in open_books():
+    for _ in range(20 * PATIENCE_S):
+        if (folder / "loaded").exists():
+            assert "Author 20" in open_books()
             return
-        time.sleep(0.2)  # Django looks for changes once a second
+        time.sleep(0.05)  # Django looks for changes once a second
     raise TimeoutError
