@@ -12,15 +12,18 @@ from concurrent.futures import ProcessPoolExecutor
 from itertools import islice
 from pathlib import Path
 
+import real_spans
 import services
 import shop_spans
 from benchmarks.incident_scores import Score, blames_in_quiet, score_incident, score_real
 from engines import measure_command
 from measuring import PYTHON, SHARED, Ratio, missing, row, wall
+from real_check import write_requests
 
 import spanproof
 
 SEEDS = range(1_000_000, 1_001_000)
+N_REAL_SPANS = 1_000_000
 BOUNDS = (250 * 10**6, 600 * 10**6)
 
 
@@ -95,19 +98,22 @@ def measure_real(_n_spans: int, _repeats: int) -> None:
     )
 
 
-def measure_speed(n_spans: int, repeats: int) -> None:
-    n, command = max(n_spans, services.SPANS), [PYTHON, "-m", "spanproof"]
+def measure_speed(_n_spans: int, repeats: int) -> None:
+    if real_spans.are_missing():
+        return
+    command, requests = [PYTHON, "-m", "spanproof"], real_spans.list_requests(N_REAL_SPANS)
+    middle = len(requests) // 2
     with tempfile.TemporaryDirectory() as folder:
         before, during = (str(Path(folder, name)) for name in ("before.otlp", "during.otlp"))
-        services.write(Path(before), n, faults=False)
-        services.write(Path(during), n, faults=True)
+        write_requests(Path(before), requests[:middle])
+        write_requests(Path(during), requests[middle:])
         r = Ratio(
             lambda: wall([*command, "why", "--before", before, "--during", during]),
             lambda: sum(wall([*command, "check", path]) for path in (before, during)),
             repeats,
         )
     row(
-        f"`why` of {n:,} spans against {n:,} with faults",
+        f"`why` of one half of {N_REAL_SPANS:,} real spans against the other",
         f"{r.piece:.2f} s; baseline {r.baseline:.2f} s",
         f"{r.of(lambda a, b: a / b)} × the time of `check` on both",
         "≤ 1.5",

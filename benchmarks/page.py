@@ -4,7 +4,7 @@
     python benchmarks/run.py page --spans 10000 --repeats 1   # small
 
 It needs Linux. The store has 50 times --spans, with the log records and metrics of their time. The
-trace has a quarter of --spans, and is also opened in Jaeger and in a release; see serve_release.py.
+trace has a quarter of --spans, and is also opened in Jaeger.
 
 Each visit has a new browser context with empty caches, and is timed from navigation to paint. New
 telemetry arrives before each visit to the store, so that no server can repeat its last answer. The
@@ -27,7 +27,6 @@ import jaeger
 from browsing import Scroll, Transfer, measure_transfer, scroll, visit
 from measuring import Ratio, missing_program, row
 from senders import HOST, TIMEOUT_S, Shop
-from serve_release import RELEASE, find_release
 from shop_signals import ShopSignals
 from shop_spans import FAULTY
 from shop_trace import TRACE_ID, make_trace
@@ -175,7 +174,9 @@ def _open_trace(browser, server: Server, viewer: Viewer, n_spans: int, motions=(
     with visit(browser, _locate(server, viewer.path), viewer.bar) as (tab, (seconds,)):
         height_px = tab.eval_on_selector(viewer.scroller, "list => list.scrollHeight")
         row_px = tab.eval_on_selector(viewer.row, "row => row.offsetHeight")
-        assert height_px >= n_spans * row_px, "not all spans are listed"
+        if viewer is _JAEGERS:  # it estimates the height of rows that it has not drawn
+            row_px -= 1
+        assert height_px >= n_spans * row_px, f"not all spans are listed in {height_px} pixels"
         figures = {"opening": seconds, "transfer": measure_transfer(tab)}
         return figures | {one: scroll(tab, viewer.scroller, viewer.row, *one) for one in motions}
 
@@ -194,37 +195,23 @@ def _compare_with_jaeger(browser, n_spans: int, repeats: int) -> None:
             partial(_open_trace, browser, theirs, _JAEGERS, n_spans, motions),
             min(repeats, _SCROLLS_MAX),
         )
+        transfer = _open_trace(browser, ours, _OURS, n_spans)["transfer"]
         for server in (ours, theirs):  # only now, since asking would warm them up
             (trace,) = server.get(f"/api/traces/{TRACE_ID}")["data"]
             assert len({span["spanID"] for span in trace["spans"]}) == n_spans, "spans were lost"
     work = f"the page, a trace of {n_spans:,} spans"
+    _print_transfer(f"{work}, with the page's files", transfer)
     visits.print_seconds("opening", f"{work}: open it with all rows listed", "Jaeger", "2 s")
     for motion in motions:
         visits.print_frames(motion, f"{work}, scrolled by {motion[0]:,} pixels a frame")
 
 
-def _compare_with_release(browser, release: str, n_spans: int, repeats: int) -> None:
-    requests, start = make_trace(n_spans), partial(start_spanproof, "64M", *CHECKING)
-    with start() as ours, start(release=release) as theirs:
-        for server in (ours, theirs):
-            server.send("HTTP", requests)
-            server.finish(n_spans)
-        sides = [partial(_open_trace, browser, one, _OURS, n_spans) for one in (ours, theirs)]
-        visits, transfer = Visits(*sides, repeats), sides[0]()["transfer"]
-    work = f"the page, a trace of {n_spans:,} spans"
-    _print_transfer(f"{work}, with the page's files", transfer)
-    visits.print_seconds(
-        "opening", f"{work}: open it with all rows listed", f"release {RELEASE}", "≤ 1"
-    )
-
-
 def page(n_spans: int, repeats: int) -> None:
     if missing_program(CHROMIUM or "chromium", "install it with your system's package manager"):
         return
-    has_jaeger, release = not missing_program(jaeger.PROGRAM, jaeger.ADVICE), find_release()
+    has_jaeger = not missing_program(jaeger.PROGRAM, jaeger.ADVICE)
     with running_browser() as browser:
         _measure_store(browser, n_spans, min(repeats, _VISITS_MAX))
-        _compare_with_release(browser, release, n_spans // 4, repeats)
         if has_jaeger:
             _compare_with_jaeger(browser, n_spans // 4, repeats)
 

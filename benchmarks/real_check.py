@@ -48,9 +48,13 @@ def measure(*command: str) -> Usage:
 
 
 def write_spans(path: Path, n_spans: int) -> None:
+    write_requests(path, real_spans.list_requests(n_spans))
+
+
+def write_requests(path: Path, requests: list[bytes]) -> None:
     """As the Collector's file exporter writes them: each request behind its length."""
     with path.open("wb") as file:
-        for data in real_spans.list_requests(n_spans):
+        for data in requests:
             file.write(struct.pack(">I", len(data)) + data)
 
 

@@ -20,9 +20,8 @@ thread or wall time of a whole process; the median of the ratios is the figure, 
 stand beside it, since machines are noisy.
 
 protobuf, json, memory, real, real_engine, history_logs, linear_logs, cspm, cspm_large, precision,
-why_recorded and a row of versions and consensus read others' files in ../shared/data. Without it
-they are left out, and --keep leaves their figures. The same holds for the five parts from
-serve_queries on, which compare the server with an earlier release; see serve_release.py.
+why, why_recorded, the five parts from serve_queries on, and a row of versions and consensus read
+others' files in ../shared/data. Without it they are left out, and --keep leaves their figures.
 """
 
 from __future__ import annotations

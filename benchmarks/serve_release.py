@@ -1,11 +1,12 @@
-"""The server beside that of release 68f2152b, on the real recordings of ../shared. Needs Linux.
+"""The server on the real recordings of ../shared. Needs Linux.
 
     python benchmarks/run.py serve_queries serve_fetching serve_indexing serve_memory
     python benchmarks/run.py serve_queries --spans 4000 --repeats 1   # small
 
-SPANPROOF_RELEASE may name the release's program. Otherwise it is built from this repository into
-a temporary environment, which needs a package index. Sizes grow with --spans, as in serve.py.
---keep stores these rows too, but the manual does not show ratios to an earlier version.
+The first two parts also ask the server of release 68f2152b, which must give the same answers. The
+manual does not show those ratios. SPANPROOF_RELEASE may name the release's program. Otherwise it
+is built from this repository into a temporary environment, which needs a package index.
+Sizes grow with --spans, as in serve.py.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ from typing import Any, NamedTuple
 from installing import ROOT
 from measuring import PYTHON, Ratio, row, wait_until_idle
 from real_spans import OFTEN_FAILING, RARELY_FAILING, are_missing
-from senders import SPANS_PER_REQUEST, RealSpans, Shop, Spans
+from senders import SPANS_PER_REQUEST, RealSpans, Spans
 from shop_trace import TRACE_ID, make_trace
 
 from serve import Load, Server, segment_bytes, start_rotel, start_spanproof
@@ -202,22 +203,16 @@ def serve_indexing(n_spans: int, repeats: int) -> None:
     if are_missing():
         return
     ours = partial(start_spanproof, segment_bytes(n_spans), "--no-check")
-    baselines = (
-        ("rotel, discarding", start_rotel, "> 1"),
-        (f"release {RELEASE}, which indexes only ids", partial(ours, release=find_release()), ""),
+    load = Load(n_spans, RealSpans(5 * n_spans))
+    r = Ratio(*(partial(load.measure_cpu, each, "HTTP") for each in (ours, start_rotel)), repeats)
+    rates = [load.n_spans / seconds / 1e3 for seconds in (r.piece, r.baseline)]
+    row(
+        f"`serve`, {load.n_spans:,} spans of real recordings by HTTP, {SPANS_PER_REQUEST} a "
+        "request: acknowledged, sealed and indexed",
+        f"{rates[0]:,.0f} k spans a CPU second; baseline {rates[1]:,.0f} k",
+        f"{r.of(lambda a, b: b / a)} × rotel, discarding",
+        "> 1",
     )
-    for source, spans in (("real recordings", RealSpans(5 * n_spans)), ("the shop", Shop())):
-        load = Load(n_spans, spans)
-        for name, start, goal in baselines:
-            r = Ratio(*(partial(load.measure_cpu, each, "HTTP") for each in (ours, start)), repeats)
-            rates = [load.n_spans / seconds / 1e3 for seconds in (r.piece, r.baseline)]
-            row(
-                f"`serve`, {load.n_spans:,} spans of {source} by HTTP, {SPANS_PER_REQUEST} a "
-                "request: acknowledged, sealed and indexed",
-                f"{rates[0]:,.0f} k spans a CPU second; baseline {rates[1]:,.0f} k",
-                f"{r.of(lambda a, b: b / a)} × {name}",
-                goal,
-            )
 
 
 def _measure_memory(server: Server) -> int:
@@ -234,18 +229,20 @@ def serve_memory(n_spans: int, _repeats: int) -> None:
         return
     n_tenth, n_all = 5 * n_spans, 50 * n_spans
     spans, sizes = RealSpans(n_all), []
-    with start_pair(segment_bytes(n_spans)) as pair:
+    with start_spanproof(segment_bytes(n_spans)) as server:
         for n_stored in (n_tenth, n_all):
-            pair.fill(spans, n_stored)
-            sizes.append([_measure_memory(server) for server in pair])
-    sides = (("`serve`", "≤ 1.2"), (f"release {RELEASE}", ""))
-    for (name, goal), early, late in zip(sides, *sizes, strict=True):
-        row(
-            f"{name}: memory after storing, checking and searching {n_all:,} real spans",
-            f"{late / 1e6:,.0f} MB; baseline {early / 1e6:,.0f} MB",
-            f"{late / early:.2f} × after {n_tenth:,}",
-            goal,
-        )
+            requests = spans.make_requests(n_stored - spans.n_spans)
+            while some := list(islice(requests, _REQUESTS_AT_ONCE)):
+                server.send("HTTP", some)
+            server.finish(spans.n_spans, allow_unchecked=True)
+            sizes.append(_measure_memory(server))
+    early, late = sizes
+    row(
+        f"`serve`: memory after storing, checking and searching {n_all:,} real spans",
+        f"{late / 1e6:,.0f} MB; baseline {early / 1e6:,.0f} MB",
+        f"{late / early:.2f} × after {n_tenth:,}",
+        "≤ 1.2",
+    )
 
 
 PARTS = {
