@@ -6,7 +6,6 @@ import json
 import re
 import textwrap
 from pathlib import Path
-from string import ascii_uppercase
 from typing import Final, NamedTuple
 
 from cells import code, table
@@ -51,36 +50,27 @@ SECTIONS: Final = (
             Row("real", 2, "The same: peak memory", "the file", _LARGE),
             Row("shop_start", 2, "`spanproof check` on the shop's 485 spans, including start-up",
                 "starting Python and importing NumPy and PyArrow: {1}", LONGER),
-            Row("shop", 2, "All checks on 200,000 of the shop's spans, as one long run",
-                "only `causality`, `structure` and `skew`: {1}", LONGER),
-            Row("shop", 3, "The same, not counting start-up and reading",
-                "the same three checks: {1}", LONGER),
-            Row("requests", 1, "`spanproof check` on 1,000,000 spans of HTTP services and "
-                "databases, with faults in 5% of the requests",
-                "only `causality`, `structure`, `skew` and `status.origin`: {1}", LONGER),
             Row("protobuf", 0, "Read real spans from OTLP protobuf",
                 "the official protobuf classes and a Python loop: {1} spans/s"),
             Row("json", 0, "The same from OTLP/JSON", "orjson and a Python loop: {1} spans/s"),
-            Row("clickhouse", 2, "Read a Parquet export from ClickHouse",
-                "a Python loop over the rows: {1} spans/s"),
-            Row("backends", 0, "Fetch 48,500 spans from ClickHouse's engine",
+            Row("backends", 0, "Fetch 48,500 of the shop's spans from ClickHouse's engine",
                 "one request without a limit: {1}", LONGER),
             Row("backends", 1, "The same by Jaeger's current API, from `spanproof serve`",
                 "likewise: {1}", LONGER),
             Row("backends", 2, "The same by Jaeger's older API, from Jaeger, with raw times",
                 "one search for one service, with adjusted times: {1}", LONGER),
-            Row("filter", 0, "Read 200,000 spans with `--service`", "reading all: {1}", LONGER),
-            Row("memory", 0, "Peak memory while reading 78 MB of protobuf",
+            Row("filter", 0, "Read 200,000 of the shop's spans with `--service`",
+                "reading all: {1}", LONGER),
+            Row("memory", 0, "Peak memory while reading 78 MB of real spans",
                 "the size of the input", "as large"),
-            Row("critical_path", 1, "Find critical paths",
+            Row("critical_path", 1, "Find critical paths in generated traces",
                 "CRISP's algorithm in Python: {1} spans/s"),
-            Row("why", 0, "`spanproof why` on 1,000,000 spans against 1,000,000",
-                "`spanproof check` on both files: {1}", LONGER),
+            Row("why", 0, "`spanproof why` on one half of 1,000,000 real spans against the other",
+                "`spanproof check` on both: {1}", LONGER),
         ),
         "The real spans are recordings of open-source applications, mixed and repeated with new "
         "ids; they are not in this repository. The parser's work grows with the bytes and most of "
         "ours with the spans, so longer statements give lower ratios. "
-        "Rows that compare all checks with a few give processor time. "
         "Commands are timed without a terminal. On a terminal they also import rich, which adds to "
         "their start-up time.",
     ),
@@ -94,10 +84,7 @@ SECTIONS: Final = (
             Row("engines", 4, "What the coordinating process collects of 300,000 spans without "
                 "links", "the spans' table: {1}", "as large"),
             Row("engines", 5, "`--engine spark` on 3,000,000 spans",
-                "the local engine: {1}", LONGER, "{0}, after {2} to start"),
-            Row("hundred_million", 0, "`--engine local --memory 2GB` on 100,000,000 spans (7.4 GB "
-                "of protobuf)", "–", "", "{0} elapsed, {1} of processor time, {2} of memory, {3} "
-                "of disk"),
+                "the local engine", LONGER, "{0}, after {2} to start"),
         ),
         "Each command ran once. Except in the first row, the spans are lean, with planted faults "
         "that it had to find. Times are the processor time of all processes, and memory is the "
@@ -108,21 +95,17 @@ SECTIONS: Final = (
         (
             Row("serve", 0, "Acknowledge spans on disk, by HTTP", _DISCARDING),
             Row("serve", 1, "The same by gRPC", _DISCARDING),
-            Row("serve_indexing", 2, "By HTTP, and also seal and index them", _DISCARDING),
+            Row("serve", 2, "By HTTP, and also seal and index them", _DISCARDING),
             Row("serve_indexing", 0, "The same with real recordings", _DISCARDING),
             Row("serve", 3, "Also check causality, structure, skew, status and requests",
                 _DISCARDING),
             Row("serve_latency", 0, "99th percentile of acknowledgements by HTTP, at half of the "
                 "highest load", "rotel, discarding the same load: {1}", LONGER, "{0} at {2}"),
             Row("serve_latency", 1, "The same by gRPC", "rotel: {1}", LONGER, "{0} at {2}"),
-            Row("serve_large", 0, "Get a trace by its id among 10,000,000 spans",
-                _SMALL_STORE, LONGER),
             Row("serve_queries", 0, "Search 10,000,000 real spans for one service's errors", "–",
                 "", _WITH_FIRST),
             Row("serve_queries", 2, "Count the services and endpoints of 10,000,000 real spans",
                 "–", "", _WITH_FIRST),
-            Row("serve_fetching", 3, "Get a trace of 48,500 real spans by Jaeger's current API",
-                "–", ""),
             Row("serve_memory", 0, "Memory after checking and searching 10,000,000 real spans",
                 "after a tenth: {1}", "as large"),
         ),
@@ -149,12 +132,12 @@ SECTIONS: Final = (
                 ))
             ),
             Row("page", 10, "Bytes sent for Findings, with the page's files", _UNPACKED, _LARGE),
-            Row("page", 13, "Open a trace of 50,000 spans, with all rows listed",
+            Row("page", 12, "Open a trace of 50,000 spans, with all rows listed",
                 "Jaeger: {1}; the first time {3}", LONGER, _WITH_FIRST),
             Row("page", 11, "Bytes sent for that trace, with the page's files", _UNPACKED, _LARGE),
-            Row("page", 14, "Scroll it by 100 pixels a frame: median / 95th percentile / worst "
+            Row("page", 13, "Scroll it by 100 pixels a frame: median / 95th percentile / worst "
                 "frame", "Jaeger: {1}", LONGER),
-            Row("page", 15, "The same by 20,000 pixels, as when dragging the scroll bar",
+            Row("page", 14, "The same by 20,000 pixels, as when dragging the scroll bar",
                 "Jaeger: {1}", LONGER),
         ),
         "Times run from navigation to paint in Chromium, at 1280 × 800, with empty caches and no "
@@ -235,7 +218,7 @@ SECTIONS: Final = (
                 "plain Python"),
             Row("consensus", 0, "Check 13 properties of Raft on events in memory",
                 "plain Python, checking 6 of them: {1} events/s"),
-            Row("simulation", 7, "Simulate Raft on 5 nodes with disks",
+            Row("simulation", -1, "Simulate Raft on 5 nodes with disks",
                 "an event queue that runs no protocol: {1} deliveries/s"),
             Row("exploration", 0, "`explore` two-phase commit with 6 participants (50,816 states)",
                 "a Python search written for this protocol, without properties: {1} states/s"),
@@ -258,7 +241,8 @@ SECTIONS: Final = (
             Row("conformance", 3, "Check 10,000 traces of 50 events against a mutex specification",
                 "plain Python, timed on a tenth of the traces"),
             Row("refinement", 1, "Check that 12 buffers refine a queue in the "
-                "failures-divergences model, from files", "mCRL2: {2}", result="{1}"),
+                "failures-divergences model, from files",
+                "mCRL2, in a separate run: {2}", "", "{1}"),
             Row("cspm_large", 0, "Check `go -> NET`, a CSPm process of 262,145 states",
                 "the network alone: {1}", LONGER),
             Row("cspm_large", 3, "`refine wide-input.csp`, whose partner allows one of many inputs",
@@ -268,14 +252,15 @@ SECTIONS: Final = (
             Row("cspm_large", 6, "Check a network of 1,048,576 states on two cores",
                 "on one core: {1}"),
             Row("minimisation", 1, "Minimise a random system of 10⁶ transitions by strong "
-                "bisimilarity", "mCRL2: {1}"),
+                "bisimilarity", "mCRL2, in a separate run: {1}", ""),
             Row("turing", 0, "Run the five-state busy beaver for 47,176,870 steps",
                 "automata-lib: {1} steps/s"),
         ),
-        "mCRL2 202607 runs in the same benchmark if its tools are on the `PATH`. For refinement, "
-        "its `ltscompare` is timed as a whole process, while spanproof reads the same files in an "
-        "interpreter that is already running. For minimisation, both start with the system in "
-        "memory.",
+        "mCRL2 202607 was measured once, also on two cores, so treat the comparison as "
+        "approximate. The benchmarks run it themselves if its tools are on the `PATH`. For "
+        "refinement, its `ltscompare` is timed as a whole process, while spanproof reads the same "
+        "files in an interpreter that is already running. For minimisation, both start with the "
+        "system in memory.",
     ),
     Section(
         "The probe of dev",
@@ -291,25 +276,15 @@ SECTIONS: Final = (
         "application's process; `dev` receives and checks the spans in others. The times of a "
         "start are the best of 101.",
     ),
-    Section(
-        "Installing and testing",
-        (
-            Row("installing", 0, "`pip install .`", "–", ""),
-            Row("installing", 2, "`./run demo`", "–", ""),
-            Row("installing", 3, "`./run test`, after the demo", "–", ""),
-        ),
-        "Each command ran once in a fresh clone on an AMD EPYC, with no compiled kernels cached "
-        "and a nearby package index. These times vary by about 10% between runs.",
-    ),
 )  # fmt: skip
 
 INTRODUCTION: Final = """\
 # Speed
 
-Each row compares spanproof with a baseline. The machine is shared and its timings vary, so the
-ratios are more reliable than the times. Unless a row states otherwise, spanproof and the baseline
-alternate in one run. The ratio is the median over those pairs, with its range in parentheses, so
-it can differ from the ratio of the two times shown. A second figure in MB or GB is peak memory.
+The machine is shared, and its speed varies by a factor of two, so the ratios to a baseline are more
+reliable than the times. Unless a row states otherwise, spanproof and the baseline alternate in one
+run. The ratio is the median over those pairs, with its range in parentheses, so it can differ from
+the ratio of the two times shown. A second figure in MB or GB is peak memory.
 
 To repeat a measurement, install the baselines with `./run install`, then pass the name from the
 last column:
@@ -318,28 +293,23 @@ last column:
 .venv/bin/python benchmarks/run.py protobuf
 ```
 
-The letter after each name identifies the [machine](#machines). This page is a selection.
-[benchmarks/figures.json](../../benchmarks/figures.json) has all {n_rows} results.
+Measured on {machines}.
 """
 
 
 def page() -> str:
     stored = json.loads(FIGURES.read_text("utf-8"))
     used = (stored[row.benchmark]["machine"] for section in SECTIONS for row in section.rows)
-    letters = dict(zip(dict.fromkeys(used), ascii_uppercase, strict=False))
-    text = INTRODUCTION.format(n_rows=sum(len(each["rows"]) for each in stored.values()))
+    text = INTRODUCTION.format(machines=", and on ".join(dict.fromkeys(used)))
     for section in SECTIONS:
         rows = (
-            (
-                *_cells(row, *stored[row.benchmark]["rows"][row.index][:3]),
-                f"{code(row.benchmark)} ({letters[stored[row.benchmark]['machine']]})",
-            )
+            (*_cells(row, *stored[row.benchmark]["rows"][row.index][:3]), code(row.benchmark))
             for row in section.rows
         )
         text += f"\n## {section.title}\n\n"
         text += table(("task", "spanproof", "baseline", "ratio", "benchmark"), rows)
         text += f"\n{textwrap.fill(section.note, 100, break_on_hyphens=False)}\n"
-    return f"{text}\n## Machines\n\n{_machines(letters)}"
+    return text
 
 
 def _cells(row: Row, work: str, measured: str, ratio: str) -> tuple[str, str, str, str]:
@@ -349,18 +319,10 @@ def _cells(row: Row, work: str, measured: str, ratio: str) -> tuple[str, str, st
     figures = [re.sub(r"^\D.*? (?=\d)", "", part) for part in f"{measured}; {ratio}".split("; ")]
     figures = [re.sub(r", O\(n.*", "", figure) for figure in figures]  # how the time grows
     median, _, spread = ratio.partition(" ×")[0].partition(" ")
+    spread = re.sub(r"\((\S+) to \1\)", "", spread)  # of a single pair
     compared = f"{median}× {row.ratio} {spread}".strip() if row.ratio else "–"
     return row.task, row.result.format(*figures), row.baseline.format(*figures), compared
 
 
 def _numbers(text: str) -> set[str]:
     return set(re.findall(r"\d+(?:[,.]\d+)*[⁰¹²³⁴-⁹]*", text))
-
-
-def _machines(letters: dict[str, str]) -> str:
-    """Each machine once, with the sets of software that ran on it."""
-    software: dict[str, str] = {}
-    for setup, letter in letters.items():
-        machine, _, versions = setup.partition("; ")
-        software[machine] = software.get(machine, "") + f"- {letter}: {versions}\n"
-    return "\n".join(f"Measured on {machine}:\n\n{lines}" for machine, lines in software.items())

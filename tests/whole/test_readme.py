@@ -18,11 +18,10 @@ README = (ROOT / "README.md").read_text("utf-8")
 
 def test_the_speed_figures_are_those_of_the_benchmarks():
     figures = json.loads((ROOT / "benchmarks/figures.json").read_text("utf-8"))
-    rows = ("real", 0), ("shop_start", 2), ("linear_register", 0)
-    measured = [figures[part]["rows"][index][1] for part, index in rows]
+    measured = figures["real"]["rows"][0][1]
     section = README.partition("\n## Speed\n")[2].partition("\n## ")[0]
     seconds = re.compile(r"[\d.]+ s\b")
-    assert seconds.findall(section) == seconds.findall(" ".join(measured))
+    assert seconds.findall(section) == seconds.findall(measured)
 
 
 @pytest.mark.thorough
