@@ -319,7 +319,7 @@ def _cells(row: Row, work: str, measured: str, ratio: str) -> tuple[str, str, st
     figures = [re.sub(r"^\D.*? (?=\d)", "", part) for part in f"{measured}; {ratio}".split("; ")]
     figures = [re.sub(r", O\(n.*", "", figure) for figure in figures]  # how the time grows
     median, _, spread = ratio.partition(" ×")[0].partition(" ")
-    spread = re.sub(r"\((\S+) to \1\)", "", spread)  # of a single pair
+    spread = re.sub(r"\((\S+) to \1\)", "", spread)  # a range with equal ends
     compared = f"{median}× {row.ratio} {spread}".strip() if row.ratio else "–"
     return row.task, row.result.format(*figures), row.baseline.format(*figures), compared
 
