@@ -39,6 +39,9 @@ def pytest_configure(config: pytest.Config) -> None:
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         # As in a shell's background job. Programs under test inherit it, and would never end.
         signal.signal(signal.SIGINT, signal.default_int_handler)
+    if hasattr(signal, "SIGHUP") and signal.getsignal(signal.SIGHUP) is signal.SIG_IGN:
+        # As under `nohup`. A handler keeps the tests alive too, but is not inherited.
+        signal.signal(signal.SIGHUP, lambda _number, _frame: None)
     patch = pytest.MonkeyPatch()
     config.add_cleanup(patch.undo)
     steady.examples(patch, random=config.getoption("--random"))
