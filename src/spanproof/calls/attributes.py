@@ -70,6 +70,17 @@ class CallAttributes(AttributeColumns):
         """The host that a client called, else the name of that service."""
         return self.texts(names.PEER)
 
+    def read_stable_peers(self, rows: Integers, keys: tuple[str, ...] = names.PEER) -> Texts:
+        """For these rows: the peer as it stands in keys and fingerprints.
+
+        The host that our probe records for a database is left out. It differs between a laptop and
+        CI, and released baselines know these queries without it.
+        """
+        peer, is_probed = self.texts(keys).take(rows), self.has(names.CONNECTION)[rows]
+        if not is_probed.any():
+            return peer
+        return peer.only(~is_probed).otherwise(self.texts(keys[1:]).take(rows))
+
     @property
     def peer_service(self) -> Texts:
         return self.texts(names.PEER_SERVICE)
@@ -197,6 +208,15 @@ class CallAttributes(AttributeColumns):
         """For these rows: the codes of the host, the port and the database's name, or −1."""
         port, name = (self.identifiers(keys, rows) for keys in (names.PEER_PORT, names.DATABASE))
         return self.peer.codes[rows], port.codes, name.codes
+
+    def identify_connections(self, rows: Integers) -> Int32:
+        """For these rows: a code for the connection within its process, or −1."""
+        return self.identifiers(names.CONNECTION, rows).codes
+
+    @property
+    def transaction_mode(self) -> Texts:
+        """Of a BEGIN without a statement: IMMEDIATE or EXCLUSIVE."""
+        return self.texts(names.TRANSACTION_MODE)
 
     @property
     def db_system(self) -> Texts:

@@ -110,7 +110,7 @@ def find_keys(requests: Requests, rows: Integers) -> Keys:
         attributes.method.take(rows),
         attributes.read_urls(rows).templates(Style.URL_SHAPE),
         attributes.url_template.take(rows).otherwise(route),
-        attributes.peer_service.take(rows).otherwise(attributes.peer.take(rows)),
+        attributes.peer_service.take(rows).otherwise(attributes.read_stable_peers(rows)),
     )
     name = requests.masked_name.take(rows)
     number, distinct = list_distinct([name, *(texts.only(is_call) for texts in columns)])

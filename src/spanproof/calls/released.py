@@ -39,7 +39,7 @@ def find_entry(requests: Requests, row: int) -> int:
 def name_call(requests: Requests, row: int) -> tuple[str, str]:
     """(the shape of a call in a loop, its peer)."""
     attributes = requests.attributes
-    peer = attributes.texts(_PEER).at(row)
+    peer = attributes.read_stable_peers(np.array([row]), _PEER).at(0)
     if shape := attributes.statement.template_at(row, Style.RELEASED_SHAPE):
         return shape.replace(MASK, "?").strip(), peer
     if method := attributes.texts(RPC_METHOD).at(row):

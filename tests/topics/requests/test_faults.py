@@ -7,6 +7,7 @@ from tests.support.field_worlds import CLIENT, INTERNAL, MS, SERVER, host
 from tests.support.request_worlds import Script, asks
 
 import spanproof
+from spanproof.probe.otlp import merge_attributes
 
 WEB, STOCK = host("web"), host("stock")
 ONE_ROW = "SELECT a FROM t WHERE id = 7"
@@ -140,6 +141,13 @@ def test_duplicates_and_slow_queries_of_a_loop_are_its_effects():
         ("oracle", "BEGIN refresh(); END;|call|COMMIT", False),
         ("sqlite", "BEGIN|SELECT 1|call|COMMIT", False),
         ("sqlite", "BEGIN|INSERT INTO t VALUES (?)|call|COMMIT", True),
+        ("sqlite", "BEGIN IMMEDIATE|call|COMMIT", True),
+        ("sqlite", "begin exclusive transaction|call|COMMIT", True),
+        ("sqlite", "BEGIN DEFERRED|call|COMMIT", False),
+        ("sqlite", "1:BEGIN|2:INSERT INTO t VALUES (?)|call|1:COMMIT", False),
+        ("postgresql", "1:BEGIN|2:BEGIN|2:COMMIT|call|1:COMMIT", True),
+        ("postgresql", "1:BEGIN|2:BEGIN|1:COMMIT|call|2:COMMIT", True),
+        ("postgresql", "1:BEGIN|call|2:COMMIT", False),
     ],
 )
 def test_a_call_between_begin_and_commit(system, steps, is_found):
@@ -149,8 +157,35 @@ def test_a_call_between_begin_and_commit(system, steps, is_found):
         if step == "call":
             world.add(WEB, "GET", CLIENT, 110 * nth, 100, request, asks("mail/send"))
         else:
-            query(world, request, 110 * nth, 1, step, {"db.system.name": system})
+            connection, _, statement = step.rpartition(":")
+            more = {"spanproof.db.connection": int(connection)} if connection else {}
+            query(world, request, 110 * nth, 1, statement, {"db.system.name": system} | more)
     assert list_codes(world) == ["pattern.call_in_transaction"] * is_found
+
+
+def find_loops(describe):
+    world = Script()
+    request = serve(world, 0, 100)
+    for nth in range(12):
+        query(world, request, 2 * nth, 1, "SELECT a FROM t WHERE id = ?", describe(nth))
+    return world.findings("pattern.n_plus_one")
+
+
+@pytest.mark.parametrize("key", ["db.namespace", "server.address", "server.port"])
+@pytest.mark.parametrize(("n_databases", "n_loops"), [(2, 1), (6, 0), (12, 0)])
+def test_a_query_to_each_database_is_no_loop(key, n_databases, n_loops):
+    loops = find_loops(lambda nth: {"spanproof.db.connection": 1, key: str(nth % n_databases)})
+    assert len(loops) == n_loops
+
+
+@pytest.mark.parametrize("of_sdk", [{}, {"server.address": "db"}, {"net.peer.name": "db"}])
+def test_a_baseline_knows_a_loop_whatever_host_the_probe_records(of_sdk):
+    own = {"spanproof.db.connection": 1, "server.address": "laptop", "db.namespace": "shop"}
+    [released], [now] = (
+        find_loops(lambda _: of_sdk),
+        find_loops(lambda _: merge_attributes(own, of_sdk)),
+    )
+    assert (now.identity, now.subject) == (released.identity, released.subject)
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,9 @@
       POST mail          ━━━━━━━━━━━━━━━━
       COMMIT                             ━━
 
-SQLite holds nothing before the first write, so there only later calls count.
+Each connection has its own transactions; spans that name no connection are taken to share one.
+SQLite holds nothing before the first write, so there only later calls count, unless the
+transaction is IMMEDIATE or EXCLUSIVE (SQLite's documentation, "Transaction").
 """
 
 from __future__ import annotations
@@ -37,7 +39,7 @@ from spanproof.rules.tallies import (
     number_operations,
     tally,
 )
-from spanproof.table.grouping import Groups, mask_of, rows_where
+from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.wording import describe_cost, name_place
 from spanproof.vocabulary.otlp import SpanKind
@@ -50,6 +52,7 @@ _BEGIN: Final = (
     r"(?i)\W*(?:(?:BEGIN|START TRANSACTION)\b(?!.*\b(?:END|BATCH)\b)|sql\.conn\.begin_tx$)"
 )
 _END: Final = r"(?i)\W*(?:sql\.tx\.)?(?:(?:COMMIT|ROLLBACK)\b(?!.*\bTO\b)|END;?$)"
+_LOCKING: Final = r"(?i)\W*BEGIN\s+(?:IMMEDIATE|EXCLUSIVE)\b"
 _START_MAX: Final = 400  # characters at the start of a statement that are looked at
 
 
@@ -119,20 +122,49 @@ def _find_enclosed(requests: Requests, near: Int32) -> _Enclosed | None:
         return None
     calls, keys = find_calls(requests, near)
     in_request = requests.by_start(Groups.by(calls, requests.entry[calls]))
-    rows, attributes = in_request.rows, requests.attributes
-    begins, ends = _find_control(requests, rows)
-    control, remote = rows_where(begins | ends), rows_where(_are_remote(requests, rows))
-    at = np.searchsorted(control, remote)
-    is_inner = (at > 0) & (at < control.size)
-    remote, before, after = remote[is_inner], control[at[is_inner] - 1], control[at[is_inner]]
-    chosen = begins[before] & ends[after] & (in_request.number[before] == in_request.number[after])
-    chosen &= requests.end[rows[remote]] <= requests.start[rows[after]] + MS
-    is_lazy = attributes.db_system.take(rows[before]).matches("sqlite".__eq__)
-    if (chosen & is_lazy).any():
-        n_writes = np.cumsum(attributes.statement.take(rows).matches(statements.is_write))
-        chosen &= ~is_lazy | (n_writes[remote] > n_writes[before])
-    found, before, after = (rows[places[chosen]] for places in (remote, before, after))
+    rows = in_request.rows  # every other array here holds places in this one
+    begins, holds, ends = _list_transactions(requests, in_request)
+    if not begins.size:
+        return None
+    # Of the transactions that hold something before a call, take the one that ends last.
+    order = np.argsort(holds)
+    begins, holds, ends = begins[order], holds[order], ends[order]
+    is_longest = ends == np.maximum.accumulate(ends)
+    begins, holds, ends = begins[is_longest], holds[is_longest], ends[is_longest]
+    remote = rows_where(_are_remote(requests, rows))
+    nth = np.searchsorted(holds, remote) - 1
+    is_inside = (nth >= 0) & (remote < ends[nth])
+    is_inside &= requests.end[rows[remote]] <= requests.start[rows[ends[nth]]] + MS
+    found, before, after = (rows[places[is_inside]] for places in (remote, begins[nth], ends[nth]))
     return _Enclosed(found, keys.take(np.searchsorted(calls, found)), before, after)
+
+
+def _list_transactions(requests: Requests, calls: Groups) -> tuple[Int32, Int32, Int32]:
+    """As places among these calls: where each begins, first holds something, and ends."""
+    attributes = requests.attributes
+    # The calls of each connection in each request follow each other, still in their order.
+    connection = number_keys(calls.number, attributes.identify_connections(calls.rows))
+    places = np.argsort(connection, kind="stable").astype(np.int32)
+    rows, connection = calls.rows[places], connection[places]
+    is_begin, is_end = _find_control(requests, rows)
+    control = rows_where(is_begin | is_end)
+    begins, ends = control[:-1], control[1:]
+    is_pair = is_begin[begins] & is_end[ends] & (connection[begins] == connection[ends])
+    begins, ends = begins[is_pair], ends[is_pair]
+    # Outside SQLite, a transaction holds its connection from its BEGIN on.
+    is_sqlite = attributes.db_system.take(rows).matches("sqlite".__eq__)
+    takes_hold = (is_begin & ~is_sqlite) | attributes.transaction_mode.present[rows]
+    if is_sqlite[begins].any():
+        takes_hold |= attributes.statement.take(rows).matches(_takes_lock)
+    holding = np.append(rows_where(takes_hold), rows.size)
+    holds = holding[np.searchsorted(holding, begins)]
+    is_held = holds < ends
+    return places[begins[is_held]], places[holds[is_held]], places[ends[is_held]]
+
+
+def _takes_lock(text: str) -> bool:
+    words = statements.drop_comments(text[:_START_MAX])
+    return bool(statements.is_write(text) or re.match(_LOCKING, words))
 
 
 def _count_enclosed(part: Recording, _wanted: frozenset[Key]) -> Counter[Key]:

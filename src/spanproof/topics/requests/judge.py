@@ -6,12 +6,14 @@ services compares two clocks; every other rule holds for any offsets.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace
 from importlib import import_module
 from typing import Any
 
 from spanproof.calls.services import Service, StableNames
+from spanproof.calls.unfinished import count_unfinished, describe_unfinished
 from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.harm import RARE_CASES, RARE_REQUESTS
 from spanproof.findings.verdicts import find_harm, total
@@ -22,7 +24,7 @@ from spanproof.rules.stretches import STRETCH_SPANS
 from spanproof.topics.requests.codes import CODES
 from spanproof.vocabulary.thresholds import Threshold, Thresholds
 
-_Overview = tuple[dict[str, int], Thresholds, frozenset[Service]]
+_Overview = tuple[dict[str, int], Thresholds, frozenset[Service], Counter[str]]
 
 
 def load_rule(code: str) -> Rule:
@@ -43,7 +45,7 @@ def list_thresholds() -> dict[str, Threshold[Any]]:
 
 def analyse_rules(check: str, codes: Iterable[str], limit: int | None) -> Steps[Judgement]:
     """Worst first, and what may be minor last; at most `limit` findings of a code."""
-    covered, limits, services = yield from collect(_look_over, _merge_overviews)
+    covered, limits, services, unfinished = yield from collect(_look_over, _merge_overviews)
     if check == "status":  # it needs neither kinds nor times
         covered = {"spans": covered["spans"]}
     elif check == "convention":  # one trace shows names and kinds as well as many do
@@ -51,12 +53,15 @@ def analyse_rules(check: str, codes: Iterable[str], limit: int | None) -> Steps[
     results = yield from together(apply_rule(load_rule(code), limits) for code in codes)
     names = StableNames(services)
     findings = (_rename(finding, names) for result in results for finding in result.findings)
+    lacking = [result.lacking for result in results if result.lacking]
+    if unfinished and check == "pattern":
+        lacking.append(describe_unfinished(unfinished))
     return Judgement.of(
         check,
         sorted(findings, key=_rank),
         limit,
         covered=total([covered, *(result.covered for result in results)]),
-        lacking="; ".join(result.lacking for result in results if result.lacking),
+        lacking="; ".join(lacking),
     )
 
 
@@ -76,8 +81,8 @@ def _rename(finding: Finding, names: StableNames) -> Finding:
 
 def _look_over(part: Recording) -> _Overview:
     covered = part.requests.coverage() | ({"selected_traces": 1} if part.trace else {})
-    return covered, part.thresholds, part.requests.services
+    return covered, part.thresholds, part.requests.services, count_unfinished(part.requests)
 
 
 def _merge_overviews(first: _Overview, second: _Overview) -> _Overview:
-    return total((first[0], second[0])), first[1], first[2] | second[2]
+    return total((first[0], second[0])), first[1], first[2] | second[2], first[3] + second[3]

@@ -66,7 +66,7 @@ def tally_series(part: Recording) -> Tally:
     limits = limits.with_default(MANY, min(max(limits[CALLS], MANY.default), _MANY_MAX))
     least = min(limits[CALLS], limits[MANY], limits[AT_ONCE])
     series, keys = group_calls(requests, least)
-    for test in (_are_long, _are_per_item, _are_unpaused):
+    for test in (_are_long, _repeat_in_one_database, _are_per_item, _are_unpaused):
         chosen = test(requests, series, keys, limits) if len(series) else np.zeros(0, np.bool_)
         series, keys = series.keep(chosen), keys.take(rows_where(chosen))
     if not len(series):
@@ -134,6 +134,17 @@ def _are_long(requests: Requests, series: Groups, keys: Keys, limits: Thresholds
         statements.is_for_one_item
     )
     return np.asarray(chosen | items | (queries & (series.sizes >= limits[AT_ONCE])))
+
+
+def _repeat_in_one_database(
+    requests: Requests, series: Groups, _keys: Keys, limits: Thresholds
+) -> Mask:
+    """Not one query to each of several databases, which no JOIN or batch could replace."""
+    attributes = requests.attributes
+    place = number_keys(series.number, *attributes.identify_databases(series.rows))
+    n_in_busiest = series.max(np.bincount(place)[place])
+    is_enough = n_in_busiest >= min(limits[CALLS], limits[MANY], limits[AT_ONCE])
+    return np.asarray(is_enough | ~attributes.is_database[series.first])
 
 
 def _count_in_turn(requests: Requests, series: Groups) -> Int64:
@@ -278,7 +289,7 @@ def _count_distinct_reads(requests: Requests, calls: Int32, basis: Basis) -> int
         if not statements.is_read(texts.at(0)):
             return 0
         if (hashes := attributes.hash_query_values(calls)).min() >= 0:
-            return len(set(hashes.tolist()))
+            return len(set(zip(hashes, *attributes.identify_databases(calls), strict=True)))
         if not statements.shows_values(texts.at(0)):
             return 0
     n_distinct = len(set(texts.codes.tolist()))
