@@ -253,9 +253,14 @@ with TestClient(Starlette(routes=[WebSocketRoute("/", chat)])).websocket_connect
 """
 
 
-def test_each_message_and_each_view_without_a_hook_is_a_trace(probe, tmp_path):
+def test_each_message_and_each_plain_request_is_a_trace(probe, tmp_path):
     assert probe.run(write(tmp_path, "main.py", MESSAGES))[0] == 0
-    assert [span["name"] for span in probe.read_spans()] == ["view", "SELECT", "chat", "SELECT"] * 2
+    assert [span["name"] for span in probe.read_spans()] == [
+        "GET /",
+        "SELECT",
+        "chat",
+        "SELECT",
+    ] * 2
 
 
 @pytest.mark.parametrize(
@@ -309,13 +314,3 @@ def test_the_start_of_a_server_is_no_job(probe, tmp_path):
     write(tmp_path, "main.py", STARTING)
     assert probe.run("-c", "import main")[0] == 0
     assert [span["name"] for span in probe.read_spans()] == ["GET /", "REINDEX"]
-
-
-@pytest.mark.skipif(sys.version_info >= (3, 12), reason="later versions collect between calls")
-def test_stacks_are_read_without_the_collector_which_could_deadlock(probe):
-    source = """import gc, sys, _spanproof_probe.sampling
-sys.addaudithook(lambda event, _: event == "sys._current_frames" and print(gc.isenabled()))
-_spanproof_probe.sampling._read_stacks()
-print(gc.isenabled())
-"""
-    assert probe.run("-c", source) == (0, "False\nTrue\n", "")

@@ -78,6 +78,10 @@ def test_sqlite(probe, python):
 def test_postgres(probe, python, postgres_folder):
     spans = probe.follow("with_postgres.py", postgres_folder, python=python)
     assert find_names(spans, "db.system.name") == {"postgresql"}
+    calls = probe.read_spans(CLIENT)
+    assert {(call["db.namespace"], call["server.port"]) for call in calls} == {("postgres", "5432")}
+    assert {call["server.address"] for call in calls} == {postgres_folder}
+    assert len({call["spanproof.db.connection"] for call in calls}) == 6
     rows = {span.get("db.query.text"): span.get("db.response.returned_rows") for span in spans}
     assert rows["SELECT x, ? FROM t"] == "2"
     assert rows["SELECT x FROM t WHERE x = %s"] == "1"
@@ -88,6 +92,10 @@ def test_postgres(probe, python, postgres_folder):
 def test_mysql(probe, python, mysql_socket):
     spans = probe.follow("with_mysql.py", mysql_socket, python=python)
     assert "SELECT x FROM shop.t WHERE x IN (?, ?)" in find_names(spans, "db.query.text")
+    last = {
+        (span["db.namespace"], span["server.address"]) for span in spans if span["name"] == "DO"
+    }
+    assert last == {("shop", mysql_socket)}
 
 
 @pytest.mark.thorough
@@ -95,6 +103,10 @@ def test_mysql(probe, python, mysql_socket):
 def test_redis_and_celery(probe, python, redis_socket):
     spans = probe.follow("with_redis.py", redis_socket, python=python)
     assert {"SET user:?:name ?", "GET user:?:name"} <= find_names(spans, "db.query.text")
+    databases = {
+        span["name"]: (span.get("db.namespace"), span.get("server.address")) for span in spans
+    }
+    assert (databases["SET"], databases["GET"]) == (("0", redis_socket), ("3", redis_socket))
     sent, tasks = probe.read_spans(PRODUCER), probe.read_spans(CONSUMER)
     assert [task["parentSpanId"] for task in tasks] == [one["spanId"] for one in sent]
     assert [task["messaging.message.id"] for task in tasks] == [

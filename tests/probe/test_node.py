@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import resource
 import shutil
 import signal
 import subprocess
@@ -242,7 +243,7 @@ def test_npm_start_traces_only_the_application_up_to_process_exit(spool):
         assert child.communicate(timeout=PATIENCE) == ("", "")
         assert child.returncode == 7
     (file,) = spool.folder.iterdir()
-    notice, spans = spool.read_lines()
+    notice, *_, spans = spool.read_lines()
     assert notice == STARTED
     assert flatten(spans["resourceSpans"][0]["resource"]["attributes"]) == {
         "service.name": "my shop",
@@ -254,12 +255,42 @@ def test_npm_start_traces_only_the_application_up_to_process_exit(spool):
 
 
 @needs_node
+@pytest.mark.parametrize("ending", ["killed", "given up and killed", "given up and answered"])
+def test_a_request_is_kept_as_far_as_it_got(spool, ending):
+    with spool.serve("node", "server.cjs") as (child, port):
+        with closing(HTTPConnection("127.0.0.1", port, timeout=PATIENCE)) as client:
+            client.request("GET", "/books/7/slow")
+            assert child.stdout.readline() == "waiting\n"
+            if ending == "killed":
+                child.kill()
+                child.wait()
+        assert child.stdout.readline() == ("" if ending == "killed" else "closed\n")
+        if ending.endswith("answered"):
+            assert get(port, "/answer")[0] == 200
+    request = spool.read_spans(SERVER)[0]
+    assert request["name"] == "GET /books/:id/slow"
+    assert ("spanproof.unfinished" in request) == ending.endswith("killed")
+    assert len(spool.read_calls("/books/:id/slow")) == 1
+
+
+@needs_node
+def test_a_write_that_fails_is_reported(spool):
+    (spool.folder / "complete").touch()
+    with spool.serve("node", "server.cjs") as (child, port):
+        for n_bytes in (0, resource.RLIM_INFINITY):
+            resource.prlimit(child.pid, resource.RLIMIT_FSIZE, (n_bytes, resource.RLIM_INFINITY))
+            assert get(port, "/books/1") == (200, b"a book")
+            assert not (spool.folder / "complete").exists()
+    assert spool.read_notices()[-1]["cause"] == "EFBIG: file too large"
+
+
+@needs_node
 def test_the_application_outlives_the_spool(spool):
     with spool.serve("node", "server.cjs") as (child, port):
         (file,) = spool.folder.iterdir()
         file.unlink()
         assert get(port, "/books/1")[0] == 200
-        assert file.read_bytes().startswith(b'{"resourceSpans"')
+        assert b'"resourceSpans"' in file.read_bytes()
         shutil.rmtree(spool.folder)
         assert get(port, "/exit") == (200, b"bye")
         assert child.communicate(timeout=PATIENCE) == ("", "")

@@ -2,6 +2,8 @@
 
 import json
 import math
+import os
+import subprocess
 
 import pytest
 from hypothesis import given
@@ -41,7 +43,7 @@ def test_a_file_may_be_taken_within_a_write(tmp_path_factory, cuts):
     followed.spool.read(5)
     followed.spool.read(10)
     assert (followed.stored, followed.warnings) == ([*range(6)], [])
-    assert list(folder.iterdir()) == []
+    assert list(folder.iterdir()) == [folder / "complete"]
 
 
 def test_an_open_root_is_stored_once_in_its_last_version(followed):
@@ -70,3 +72,51 @@ def test_a_line_that_was_cut_is_a_loss(followed):
     followed.spool.read(math.inf)
     assert followed.stored == [1]
     assert followed.spool.list_losses() == followed.warnings != []
+
+
+def make_line(name, state, end=0):
+    """A span of the request "GET /"."""
+    times = {"startTimeUnixNano": "1", "endTimeUnixNano": str(end)}
+    span = {"name": name, "kind": 2 if name == "GET /" else 3, "attributes": [], **times}
+    part = {"resource": {}, "scopeSpans": [{"scope": {}, "spans": [span]}]}
+    return {"request": "GET /", "span": name, "state": state, "resourceSpans": [part]}
+
+
+def list_stored(followed):
+    """The name of each span, and whether it is marked as unfinished."""
+    spans = [span for part in followed.stored for span in part["scopeSpans"][0]["spans"]]
+    assert all(int(span["endTimeUnixNano"]) > 1 for span in spans)
+    return [(span["name"], bool(span["attributes"])) for span in spans]
+
+
+BEGUN = [*(make_line(name, "running") for name in ("GET /", "a", "b")), make_line("a", "ended", 2)]
+
+
+@pytest.mark.parametrize("state", ["ended", "stopped"])
+def test_a_request_is_stored_when_it_ends_and_a_later_call_by_itself(followed, state):
+    followed.file = followed.file.with_stem(f"{os.getpid()}-a")
+    followed.write(*BEGUN)
+    for now in (0, 1000):
+        followed.spool.read(now)
+    assert followed.stored == []
+    followed.write(make_line("GET /", state, 3), make_line("b", "ended", 4))
+    followed.spool.read(1001)
+    assert list_stored(followed) == [("a", False), ("GET /", state == "stopped"), ("b", False)]
+    assert bool(followed.spool.list_losses()) == (state == "stopped")
+
+
+@pytest.mark.parametrize("is_answered", [False, True])
+@pytest.mark.parametrize("ending", ["exit", "exec"])
+def test_a_request_is_closed_when_its_process_has_ended(followed, ending, is_answered):
+    with subprocess.Popen(["true"]) as process:
+        pid = process.pid if ending == "exit" else os.getpid()
+    followed.file = followed.file.with_stem(f"{pid}-a")
+    followed.write(*BEGUN, make_line("GET /", "running", 3 if is_answered else 0))
+    followed.spool.read(0)
+    if ending == "exec":
+        followed.file = followed.file.with_stem(f"{pid}-b")
+        followed.write({"started": "Python"})
+    followed.spool.read(0)
+    assert list_stored(followed) == [("a", False), ("b", True), ("GET /", not is_answered)]
+    losses = [] if is_answered else ["1 unfinished request could be checked only in part: GET /"]
+    assert followed.spool.list_losses() == losses

@@ -9,14 +9,17 @@ from collections import Counter
 from dataclasses import dataclass
 from pathlib import Path
 
+import msgspec
 import pytest
 from tests.support.paths import ROOT
 from tests.support.pythons import SECONDS_MAX
 
 from spanproof.serve.dev.environment import add_probe
+from spanproof.serve.dev.requests import RunningRequests
 
 INTERNAL, SERVER, CLIENT, PRODUCER, CONSUMER = range(1, 6)
 PROGRAMS = ROOT / "tests/probe/programs"
+WATCHED = {"PYTHONPATH": str(PROGRAMS / "watching")}
 
 
 def list_pythons(*releases):
@@ -43,7 +46,8 @@ class Spool:
 
     def read_lines(self):
         files = sorted(self.folder.glob("*.jsonl"))
-        return [json.loads(line) for file in files for line in file.read_bytes().splitlines()]
+        lines = (line for file in files for line in file.read_bytes().splitlines())
+        return [json.loads(line) for line in lines if line]
 
     def read_notices(self):
         return [
@@ -63,17 +67,23 @@ class Spool:
         ]
 
     def read_spans(self, kind=None):
-        """In the order of their starts, with their attributes as further keys."""
+        """As `dev` would store them, by start, with their attributes as further keys."""
+        requests, parts, jobs = RunningRequests(lambda _sentence: None), [], {}
+        for line in self.read_lines():
+            own = [msgspec.Raw(json.dumps(part)) for part in line.get("resourceSpans", ())]
+            if "request" in line:
+                parts += requests.add("", line["request"], line["span"], line["state"], *own)
+            elif "open" in line:
+                [jobs[line["open"]]] = own
+            else:
+                parts += own
         spans = [
-            span | flatten(span["attributes"]) | {"is_open": "open" in line}
-            for line in self.read_lines()
-            for resource in line.get("resourceSpans", ())
-            for scope in resource["scopeSpans"]
+            span | flatten(span["attributes"])
+            for part in (*jobs.values(), *parts, *requests.close("", 0))
+            for scope in json.loads(bytes(part))["scopeSpans"]
             for span in scope["spans"]
             if kind in (None, span["kind"])
         ]
-        roots = {span["spanId"]: span for span in spans if span["is_open"]}
-        spans = [*roots.values(), *(span for span in spans if not span["is_open"])]
         return sorted(spans, key=lambda span: int(span["startTimeUnixNano"]))
 
     def read_calls(self, route):
@@ -82,7 +92,7 @@ class Spool:
 
 
 class PythonSpool(Spool):
-    def run(self, *words, python=sys.executable, is_probed=True, **variables):
+    def run(self, *words, python=sys.executable, is_probed=True, seconds=SECONDS_MAX, **variables):
         """The exit status, standard output and standard error of `python WORDS`."""
         environment = {**os.environ, "PYTHONDONTWRITEBYTECODE": "", "no_proxy": "*", **variables}
         done = subprocess.run(
@@ -92,7 +102,7 @@ class PythonSpool(Spool):
             capture_output=True,
             text=True,
             check=False,
-            timeout=SECONDS_MAX,
+            timeout=seconds,
         )
         return done.returncode, done.stdout, done.stderr
 
@@ -102,10 +112,12 @@ class PythonSpool(Spool):
     def follow(self, program, *arguments, also=(), **options):
         """Run a program. Its calls must be those that the `# calls:` of its lines and `also` list.
 
-        Its traces must be whole, and no value that contains "secret" may be recorded.
+        Its traces must be whole, and no value that contains "secret" may be recorded. The probe
+        must call no code of the program or its libraries.
         """
-        status, _out, errors = self.run(PROGRAMS / program, *arguments, **options)
+        status, _out, errors = self.run(PROGRAMS / program, *arguments, **WATCHED, **options)
         assert status == 0, errors
+        assert not re.findall("the probe called .*", errors), errors
         assert not (unseen := self.read_unseen()), unseen
         spans = self.read_spans()
         calls = (span for span in spans if span["kind"] in (CLIENT, PRODUCER))

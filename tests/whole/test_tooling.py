@@ -173,7 +173,9 @@ def test_the_lock_files_hold_what_the_project_asks_for():
         for r in project["optional-dependencies"][name]
     ]
     main = [*settings["build-system"]["requires"], *project["dependencies"], *extras, *groups["ci"]]
-    others = ((name, groups[name]) for name in ("newest-sdk", "oldest-libraries"))
+    others = (
+        (name, groups[name]) for name in ("newest-sdk", "oldest-libraries", "newest-libraries")
+    )
     for file, wanted in (("requirements", main), *others):
         pins = re.findall(
             r"^([\w.-]+)==(\S+)", (ROOT / f".ci/{file}.lock").read_text(), re.MULTILINE

@@ -9,18 +9,22 @@ import re
 from collections.abc import Callable
 from typing import Any, Final
 
+from .connections import Database
 from .files import TOOL, USER
 from .guard import Call, Steps
 from .jobs import find_job
 from .masks import mask_query
+from .objects import count_items, peek_first, read_text
+from .otlp import VALUES
 from .places import find_caller
 from .spans import CLIENT, PRODUCER, Links, Span, adopt, find_parent
 from .statements import hash_values, read_statement
 
 RELATION: Final = "spanproof.orm.relation"
 FIX: Final = "spanproof.orm.fix"
-VALUES: Final = "spanproof.query.values_hash"
+MODE: Final = "spanproof.db.transaction_mode"
 
+_LOCKING: Final = r"(?i)\s*BEGIN\s+(IMMEDIATE|EXCLUSIVE)\b"
 _URL: Final = re.compile(r"(\w+://)(?:[^/?#]*@)?(\[[^]]*]|[^/?#:]*)(?::(\d{1,5})\b)?([^#]*)")
 _THIS_MACHINE: Final = re.compile(r"127(\.\d+){3}|0\.0\.0\.0|\[?::1]?|(.*\.)?localhost")
 
@@ -33,7 +37,7 @@ def is_nested() -> bool:
 
 def start_call(name: str, attributes: dict[str, Any], kind: int = CLIENT) -> Span:
     """Return a span with its place in the program. That of a tool's call belongs to no work."""
-    parent, place = find_parent(), find_caller(attributes)
+    parent, place = find_parent(), find_caller(attributes, 5)  # up to `run_hooked`
     if name != "SELECT" and RELATION in attributes:  # the ORM saves changes before it loads
         del attributes[RELATION], attributes[FIX]
     if place.rank == TOOL:
@@ -41,7 +45,7 @@ def start_call(name: str, attributes: dict[str, Any], kind: int = CLIENT) -> Spa
     if parent is None:
         parent = find_job(place, is_lazy_load=RELATION in attributes)
     elif place.rank != USER and parent.work:
-        handler = parent.work.find_handler() or place
+        handler = parent.work.handler
         place = handler if handler.rank < place.rank else place
     attributes.update(place.describe())
     if parent and not parent.is_hooked and parent.kind == kind and parent.name != "connect":
@@ -51,7 +55,7 @@ def start_call(name: str, attributes: dict[str, Any], kind: int = CLIENT) -> Spa
 
 def trace_query(
     call: Call,
-    system: str,
+    database: Database,
     statement: object,
     values: object,
     *,
@@ -60,15 +64,19 @@ def trace_query(
     is_in_transaction: Callable[[], bool] | None = None,
 ) -> Steps:
     """The steps of a hook. A query that opens a transaction by itself gets a BEGIN before it."""
-    if isinstance(statement, (bytes, bytearray)):
-        statement = statement.decode(errors="replace")
-    if not isinstance(statement, str) or is_nested():
+    if type(statement) is not str and not (statement := read_text(statement)):
         return
+    if is_nested():
+        # An ORM sends this statement within our span for the start of its transaction.
+        if (mode := re.match(_LOCKING, statement)) and (outer := find_parent()):
+            outer.attributes[MODE] = mode[1].upper()
+        return
+    system = database["db.system.name"]
     operation, text, literals = read_statement(statement, system)
-    attributes: dict[str, Any] = {"db.system.name": system, "db.query.text": text}
+    attributes = {**database, "db.query.text": text}
     if is_batch:
         # The size of an iterator is not known. Any size but 1 marks a batch.
-        attributes["db.operation.batch.size"] = len(values) if hasattr(values, "__len__") else 0
+        attributes["db.operation.batch.size"] = count_items(values)
     elif digest := hash_values(literals, values):
         attributes[VALUES] = digest
     may_begin = (
@@ -76,26 +84,41 @@ def trace_query(
     )
     with start_call(operation, attributes) as span:
         yield
-        span.fail(call.error)
-        if operation == "SELECT" and (n_rows := getattr(cursor, "rowcount", None) or 0) > 0:
+        if call.error is not None:
+            span.fail(call.error)
+        if operation == "SELECT" and system != "sqlite" and (n_rows := _count_rows(cursor)) > 0:
             span.attributes["db.response.returned_rows"] = n_rows
         if may_begin and is_in_transaction and span.parent and is_in_transaction():
             place = {key: value for key, value in attributes.items() if key.startswith("code.")}
-            begin = Span("BEGIN", CLIENT, _describe_control(system, "BEGIN") | place, span.parent)
+            begin = Span("BEGIN", CLIENT, _describe_control(database, "BEGIN") | place, span.parent)
+            begin.begin()
             begin.start = begin.end = max(span.start - 1, span.parent.start)
-            begin.begin().finish()
+            begin.finish()
 
 
-def trace_transaction(call: Call, system: str, operation: str) -> Steps:
+def _count_rows(cursor: object) -> int:
+    """Where `rowcount` is a property, it gives a private field, or asks the cursor below it.
+
+    SQLite does not count the rows of a SELECT.
+    """
+    for _ in range(3):
+        if type(n_rows := peek_first(cursor, "rowcount", "_rowcount")) is int:
+            return n_rows
+        if (cursor := peek_first(cursor, "_cursor", "cursor", "__wrapped__")) is None:
+            break
+    return 0
+
+
+def trace_transaction(call: Call, database: Database, operation: str) -> Steps:
     """The steps of a hook for BEGIN, COMMIT or ROLLBACK, which have no statement of their own."""
     if not is_nested():
-        with start_call(operation, _describe_control(system, operation)) as span:
+        with start_call(operation, _describe_control(database, operation)) as span:
             yield
             span.fail(call.error)
 
 
-def _describe_control(system: str, operation: str) -> dict[str, Any]:
-    return {"db.system.name": system, "db.operation.name": operation}
+def _describe_control(database: Database, operation: str) -> dict[str, Any]:
+    return {**database, "db.operation.name": operation}
 
 
 def start_http_call(method: str, url: str) -> Span:

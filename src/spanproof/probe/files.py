@@ -19,9 +19,10 @@ _ANY_PROBE: Final = "/spanproof/probe/".replace("/", os.sep)  # the pytest plugi
 # By the start of a path within the installed packages or the standard library.
 _PREFIXES: Final = {
     # These call the program's handlers. Beyond them are only middleware and the server's start.
-    DISPATCHER: """asgiref/current_thread_executor.py asyncio/events.py asyncio/runners.py
-        celery/app/trace.py django/core/handlers/ fastapi/middleware/ fastapi/routing.py
-        flask/app.py socketserver.py starlette/middleware/ starlette/routing.py twisted/internet/
+    DISPATCHER: """aiohttp/web_protocol.py asgiref/current_thread_executor.py asyncio/events.py
+        asyncio/runners.py celery/app/trace.py django/core/handlers/ falcon/app.py
+        falcon/asgi/app.py fastapi/middleware/ fastapi/routing.py flask/app.py pyramid/router.py
+        socketserver.py starlette/middleware/ starlette/routing.py twisted/internet/
         wsgiref/handlers.py""",
     # Their calls are not the program's work: they run tests, prepare data or connections,
     # or report.
@@ -35,12 +36,13 @@ _PREFIXES: Final = {
         unittest/loader.py unittest/suite.py""",
     APPLICATION: "django/contrib/",
 }
-_LIBRARIES: Final = """aiohttp aiosqlite amqp anyio asgiref asyncpg billiard cachalot celery click
-    coverage daphne databases debug_toolbar django eventlet fastapi flask flask_sqlalchemy gevent
-    greenlet gunicorn httpcore httpcore2 httpx httpx2 hypercorn jinja2 kombu marshmallow
-    opentelemetry peewee.py playhouse pluggy psycopg psycopg2 psycopg_pool pydantic pymysql pytest
-    redis requests rest_framework sentry_sdk sqlalchemy sqlmodel starlette tortoise typer urllib3
-    uvicorn uvloop valkey waitress werkzeug wrapt"""
+_LIBRARIES: Final = """aiohttp aiosqlite amqp anyio asgiref asyncpg billiard bottle.py cachalot
+    celery cheroot click coverage daphne databases debug_toolbar django eventlet falcon fastapi
+    flask flask_sqlalchemy gevent granian greenlet gunicorn httpcore httpcore2 httpx httpx2
+    hypercorn jinja2 kombu litestar marshmallow opentelemetry peewee.py playhouse pluggy psycopg
+    psycopg2 psycopg_pool pydantic pymysql pyramid pytest quart redis requests rest_framework
+    sentry_sdk sqlalchemy sqlmodel starlette tornado tortoise typer urllib3 uvicorn uvloop valkey
+    waitress webob webtest werkzeug wrapt"""
 
 
 def find_installed(path: str) -> str:

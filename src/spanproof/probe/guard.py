@@ -8,10 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import cache, partial, wraps
+from types import CoroutineType, FunctionType
 from typing import Any, Final
 
 from . import spool
 from .import_hooks import hide_frame
+from .objects import find_in_class, get_class_name, get_module_name, list_bases
+from .signatures import copy_parameters
 from .wrapping import wrap_attribute
 
 Function = Callable[..., Any]
@@ -20,18 +23,25 @@ _COROUTINE: Final = 0x80  # `inspect.CO_COROUTINE`; that module is slow to impor
 
 
 class Call:
-    """A call of a library's function. After the `yield`, it has a `result` or an `error`."""
+    """A call of a library's function. After the `yield`, it has a `result` or an `error`.
 
-    __slots__ = ("args", "error", "kwargs", "name", "result")
+    `drive` gets the coroutine of an asynchronous call, and returns what is awaited in its place.
+    """
 
-    def __init__(self, name: str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
-        self.name, self.args, self.kwargs = name, args, kwargs
+    __slots__ = ("args", "drive", "error", "is_async", "kwargs", "name", "result")
+
+    def __init__(
+        self, name: str, args: tuple[Any, ...], kwargs: dict[str, Any], is_async: bool
+    ) -> None:
+        self.name, self.args, self.kwargs, self.is_async = name, args, kwargs, is_async
+        self.drive: Function | None = None
         self.result: Any = None
         self.error: BaseException | None = None
 
-    def get(self, position: int, keyword: str = "") -> Any:
-        """Return an argument, or None."""
-        return self.args[position] if position < len(self.args) else self.kwargs.get(keyword)
+    def get(self, position: int, keyword: str = "", default: object = None) -> Any:
+        """Return an argument, or the default if it was left out."""
+        args = self.args
+        return args[position] if position < len(args) else self.kwargs.get(keyword, default)
 
     def put(self, position: int, keyword: str, value: object) -> None:
         """Set an argument."""
@@ -39,6 +49,14 @@ class Call:
             self.args = (*self.args[:position], value, *self.args[position + 1 :])
         else:
             self.kwargs[keyword] = value
+
+    def release(self) -> None:
+        """A traceback can keep the hook's frame, which must not keep the program's objects."""
+        self.args, self.kwargs, self.error = (), {}, None
+
+    def take_result(self) -> Any:
+        result, self.result = self.result, None
+        return result
 
 
 Hook = Callable[[Call], Steps]
@@ -49,8 +67,8 @@ _failed: Final[set[Function]] = set()
 def switch_off(hook: Function, error: Exception) -> None:
     """A program that exhausts its stack in a hook is about to get that error itself."""
     if not isinstance(error, RecursionError):
-        _failed.add(hook)
         spool.report_failure(hook.__module__.rpartition(".")[2], error)
+        _failed.add(hook)
 
 
 def guarded(function: Function) -> Function:
@@ -80,10 +98,20 @@ def around(owner: Any, *names: str, is_async: bool = False) -> Callable[[Hook], 
 
 def wrap(original: Function, hook: Hook, name: str = "", *, is_async: bool = False) -> Function:
     """Return the function with the hook around it. `is_async`: a plain one returns a coroutine."""
+    flags = getattr(getattr(original, "__code__", None), "co_flags", 0)
+    is_async = is_async or (isinstance(flags, int) and bool(flags & _COROUTINE))
+    hooked = attach(original, hook, name, is_async=is_async)
+    if is_async and type(original) is FunctionType:
+        hooked = copy_parameters(original, hooked)
+    return wraps(original)(hooked)
+
+
+def attach(original: Function, hook: Hook, name: str = "", *, is_async: bool = False) -> Function:
+    """The same for a callable of the program, of which nothing is read, not even its name."""
 
     def run_hooked(*args: Any, **kwargs: Any) -> Any:
         __tracebackhide__ = True
-        call = Call(name, args, kwargs)
+        call = Call(name, args, kwargs, is_async)
         steps = None if hook in _failed else _advance(hook, hook(call))
         try:
             call.result = original(*call.args, **call.kwargs)
@@ -93,27 +121,31 @@ def wrap(original: Function, hook: Hook, name: str = "", *, is_async: bool = Fal
             raise
         finally:
             _advance(hook, steps)
-            call.error = None  # its traceback may refer to this frame
-        return call.result
+            del args, kwargs, steps
+            call.release()
+        return call.take_result()
 
     async def await_hooked(*args: Any, **kwargs: Any) -> Any:
         __tracebackhide__ = True
-        call = Call(name, args, kwargs)
+        call = Call(name, args, kwargs, is_async)
         steps = None if hook in _failed else _advance(hook, hook(call))
         try:
-            call.result = await original(*call.args, **call.kwargs)
+            awaited = original(*call.args, **call.kwargs)
+            if call.drive and type(awaited) is CoroutineType:
+                awaited = call.drive(awaited)
+            call.result = await awaited
         except BaseException as error:
             hide_frame(error)
             call.error = error
             raise
         finally:
             _advance(hook, steps)
-            call.error = None
-        return call.result
+            del args, kwargs, steps
+            awaited = None
+            call.release()
+        return call.take_result()
 
-    flags = getattr(getattr(original, "__code__", None), "co_flags", 0)
-    is_async = is_async or (isinstance(flags, int) and bool(flags & _COROUTINE))
-    return wraps(original)(await_hooked if is_async else run_hooked)
+    return await_hooked if is_async else run_hooked
 
 
 def _advance(hook: Hook, steps: Steps | None) -> Steps | None:
@@ -128,7 +160,7 @@ def _advance(hook: Hook, steps: Steps | None) -> Steps | None:
 @cache
 def subclass(base: Any, add_hooks: Callable[[type], None]) -> Any:
     """Return a look-alike with hooks, for a class in C or one derived from it."""
-    if getattr(base, _MARK, None) is add_hooks:
+    if find_in_class(base, _MARK) is add_hooks or _notices_subclasses(base):
         return base
     namespace = {"__module__": base.__module__, "__slots__": (), _MARK: add_hooks}
     made = type(base)(base.__name__, (base,), namespace)
@@ -141,8 +173,22 @@ def put_hooks_below(kind: Any, hooked: Any) -> Any:
     """Return a look-alike whose own methods reach the hooks when they call their base class."""
     if kind is hooked.__base__:
         return hooked
-    if issubclass(kind, hooked) or not issubclass(kind, hooked.__base__):
+    if (
+        issubclass(kind, hooked)
+        or not issubclass(kind, hooked.__base__)
+        or _notices_subclasses(kind)
+    ):
         return kind
     if hasattr(kind, _MARK):  # by a second copy of the probe, whose hooks call no base class
         return subclass(kind, getattr(hooked, _MARK))
     return type(kind)(kind.__name__, (kind, hooked), {"__module__": kind.__module__})
+
+
+def _notices_subclasses(kind: type) -> bool:
+    """Whether a subclass would run code of the program. The class then stays without hooks."""
+    makers = [base for base in list_bases(kind) if "__init_subclass__" in vars(base)]
+    if {*map(get_module_name, (type(kind), *makers))} <= {"abc", "builtins", "typing"}:
+        return False
+    reason = "it has a metaclass or __init_subclass__"
+    spool.notify("unseen", f"the queries of {get_class_name(kind)} are not traced: {reason}")
+    return True

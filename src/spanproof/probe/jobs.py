@@ -33,11 +33,17 @@ _TEST_CALLERS: Final = ("pytest_pyfunc_call", "_callTestMethod")  # of pytest an
 class Job(Work):
     """No hook sees its end, so each call is written at once, with the root as it is so far."""
 
+    def explain_time(self, until: int) -> None:
+        """Nobody waits for a job, so its time needs no explanation."""
+
     def is_over(self) -> bool:
         now, root = read_clock(), self.root
         return now > (root.end or root.start) + _PAUSE_NS or now > root.start + _AGE_NS
 
-    def add(self, span: Span) -> None:
+    def announce(self, span: Span) -> None:
+        """A job is never unfinished."""
+
+    def add(self, span: Span, _state: str) -> None:
         self.open_calls.discard(span)
         self.root.end = max(self.root.end, span.end)
         otlp.write_with_open_root(span, self.root)

@@ -11,29 +11,70 @@ import sys
 
 from . import spool
 from .import_hooks import ImportWatcher
+from .system import Interpreter
 
 TYPE_CHECKING = False  # importing `typing` would slow down the start of every process
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from types import ModuleType
 
+# Where a server or a test client has its application. A row names the protocol, and then either an
+# attribute with the functions that call it, or a function that gets it as its first argument.
+GATEWAYS = {
+    "cheroot.wsgi": "WSGI Server.wsgi_app respond",
+    "daphne.server": "ASGI Server.application create_application",
+    "eventlet.wsgi": "WSGI HttpProtocol.application handle_one_response",
+    "gevent.pywsgi": "WSGI WSGIHandler.application run_application",
+    "granian.asgi": "ASGI _callback_wrapper",
+    "granian.wsgi": "WSGI _callback_wrapper",
+    "gunicorn.asgi.protocol": "ASGI ASGIProtocol.app _handle_http_request _handle_http2_request",
+    "gunicorn.workers.base": "WSGI Worker.wsgi handle_request handle_http2_request",
+    "httpx._transports.asgi": "ASGI ASGITransport.app handle_async_request",
+    "httpx._transports.wsgi": "WSGI WSGITransport.app handle_request",
+    "httpx2._transports.asgi": "ASGI ASGITransport.app handle_async_request",
+    "httpx2._transports.wsgi": "WSGI WSGITransport.app handle_request",
+    "hypercorn.app_wrappers": "ASGI ASGIWrapper.app __call__; WSGI WSGIWrapper.app run_app",
+    "starlette.testclient": "ASGI _TestClientTransport.app handle_request run_app",
+    "tornado.wsgi": "WSGI WSGIContainer.wsgi_application __call__ handle_request",
+    "uvicorn.protocols.http.h11_impl": "ASGI RequestResponseCycle.run_asgi",
+    "uvicorn.protocols.http.httptools_impl": "ASGI RequestResponseCycle.run_asgi",
+    "uvicorn.protocols.http.zttp_h2_impl": "ASGI RequestResponseCycle.run_asgi",
+    "uvicorn.protocols.http.zttp_impl": "ASGI RequestResponseCycle.run_asgi",
+    "waitress.server": "WSGI BaseWSGIServer.application execute",
+    "webtest.app": "WSGI TestApp.app do_request",
+    "werkzeug.serving": "WSGI BaseWSGIServer.app run_wsgi",
+    "werkzeug.test": "WSGI Client.application run_wsgi_app",
+    "wsgiref.handlers": "WSGI BaseHandler.run",
+}
+TEST_CLIENTS = ("httpx", "starlette", "webtest", "werkzeug.test")
 HOOKS = {  # a module: the file in hooks/ and its function
+    **dict.fromkeys(GATEWAYS, "servers.trace_requests"),
     "aiohttp.client": "aiohttp.trace_calls",
+    "aiohttp.web": "aiohttp.trace_requests",
     "aiosqlite": "aiosqlite.trace_queries",
     "asyncpg.connection": "asyncpg.trace_queries",
+    "bottle": "frameworks.trace_bottle",
     "celery.app.base": "celery.trace_sending",
     "celery.app.trace": "celery.trace_tasks",
     "django.core.handlers.base": "django.trace_requests",
     "django.core.handlers.exception": "django.trace_errors",
     "django.db.backends.base.base": "django_orm.trace_queries",
+    "django.http.response": "django.follow_streams",
     "django.template.base": "django.find_template_lines",
+    "falcon.app": "frameworks.trace_falcon",
+    "falcon.asgi.app": "frameworks.trace_async_falcon",
+    "fastapi.routing": "starlette.find_included_routes",
     "flask.app": "flask.trace_requests",
     "http.client": "http_client.trace_calls",
     "httpx": "httpx.trace_calls",
     "httpx2": "httpx.trace_calls",
+    "litestar.app": "frameworks.trace_litestar",
     "psycopg": "psycopg.trace_queries",
     "psycopg2": "psycopg2.trace_queries",
     "pymysql": "pymysql.trace_queries",
+    "pyramid.router": "frameworks.trace_pyramid",
+    "pyramid.urldispatch": "frameworks.find_pyramid_routes",
+    "quart.app": "flask.trace_quart",
     "redis.asyncio.client": "redis.trace_commands",
     "redis.asyncio.cluster": "redis.trace_commands",
     "redis.client": "redis.trace_commands",
@@ -41,8 +82,10 @@ HOOKS = {  # a module: the file in hooks/ and its function
     "sqlalchemy.engine.base": "sqlalchemy.trace_queries",
     "sqlite3": "sqlite3.trace_queries",
     "starlette.applications": "starlette.trace_requests",
-    "starlette.routing": "starlette.watch_handlers",
+    "starlette.routing": "starlette.find_routes",
     "starlette.websockets": "starlette.separate_messages",
+    "tornado.routing": "tornado.find_routes",
+    "tornado.web": "tornado.trace_requests",
 }
 SDK_HOOKS = {  # the pytest plugin has its own way to the program's spans
     "opentelemetry.exporter.otlp.proto.grpc._log_exporter": "opentelemetry.skip_copied_records",
@@ -94,9 +137,16 @@ _started: set[int] = set()  # the ids of tables of hooks
 def start() -> None:
     """Begin to trace this process for `spanproof dev`."""
     spool.folder = os.environ["SPANPROOF_SPOOL"]
-    spool.notify("started", "Python")
+    if Interpreter.is_main:
+        spool.notify("started", "Python")
+    Interpreter.watch_audit_hooks()
+    ImportWatcher(("_interpreters", "_xxsubinterpreters"), _watch_interpreters).start()
     install_hooks()
     _watch(SDK_HOOKS)
+
+
+def _watch_interpreters(_name: str, module: ModuleType) -> None:
+    Interpreter.forbid_sampling_before(module, "create")
 
 
 def install_hooks() -> None:

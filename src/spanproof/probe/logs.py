@@ -7,13 +7,15 @@ from __future__ import annotations
 
 import sys
 from typing import Any, Final
-from weakref import WeakValueDictionary
 
 from . import otlp
+from .exceptions import describe_error
 from .files import USER
 from .masks import mask_message
+from .objects import Notes, count_items, is_a, peek, read_number, read_text
 from .places import Place
 from .spans import Span, find_parent
+from .statements import is_plain
 
 _RECORDS_MAX: Final = 1000  # of one request
 _TEXT_MAX: Final = 4000
@@ -25,24 +27,25 @@ _OF_ACCESS: Final = """aiohttp.access django.channels.server django.server grani
     gunicorn.access hypercorn.access uvicorn.access werkzeug"""
 _LEFT_OUT: Final = tuple(f"{name}." for name in f"{_OF_QUERIES} {_OF_ACCESS}".split())
 
-_seen: Final[WeakValueDictionary[int, Any]] = WeakValueDictionary()  # several handlers get a record
+_seen: Final[Notes[bool]] = Notes()  # several handlers get a record
 written_times: Final[dict[int, None]] = {}  # of the latest records, as an SDK would stamp them
 
 
 def write_record(record: Any, message: object) -> None:
     """Write a record of `logging` once. `message` is its text, as the program has formatted it."""
-    span, name = find_parent(), str(record.name)
-    if not (span and span.work) or id(record) in _seen or f"{name}.".startswith(_LEFT_OUT):
+    span, name = find_parent(), read_text(peek(record, "name"))
+    if not (span and span.work) or _seen.get(record) or f"{name}.".startswith(_LEFT_OUT):
         return
-    if record.thread not in (None, sys.modules["threading"].get_ident()):  # from a queue
+    if peek(record, "thread") not in (None, sys.modules["threading"].get_ident()):  # from a queue
         return
-    _seen[id(record)] = record
+    _seen.put(record, value=True)
     span.work.n_records += 1
     if span.work.n_records <= _RECORDS_MAX:
-        text = mask_message(str(message))
+        text = mask_message(read_text(message) or (str(message) if is_plain(message) else ""))
         text = text if len(text) <= _TEXT_MAX else text[: _TEXT_MAX - 1] + "…"
-        otlp.write_log(span, name, _rate(record.levelno or 0), text, _describe(record, span))
-        written_times[int(record.created * 1e9)] = None
+        severity = _rate(read_number(peek(record, "levelno")))
+        otlp.write_log(span, name, severity, text, _describe(record, span))
+        written_times[int((peek(record, "created") or 0) * 1e9)] = None
         if len(written_times) > _TIMES_MAX:
             for time in list(written_times)[: _TIMES_MAX // 10]:
                 written_times.pop(time, None)
@@ -58,10 +61,11 @@ def _rate(level: int) -> tuple[int, str]:
 
 
 def _describe(record: Any, span: Span) -> dict[str, Any]:
-    attributes = Place(USER, record.pathname, record.lineno, record.funcName).describe()
-    error = record.exc_info[1] if isinstance(record.exc_info, tuple) else None
-    if isinstance(error, BaseException):
-        described = otlp.describe_error(error)
-        span.logged_error = otlp.summarise_error(error, described)
+    path, line, function, raised = (
+        peek(record, name) for name in ("pathname", "lineno", "funcName", "exc_info")
+    )
+    attributes = Place(USER, read_text(path), read_number(line), read_text(function)).describe()
+    if count_items(raised) == 3 and is_a(raised[1], BaseException):
+        span.logged_error, described = describe_error(raised[1])
         attributes.update(described)
     return attributes

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from . import spool
-from .masks import mask_message
 from .spool import quote
 from .system import Held, read_clock
 
@@ -17,15 +16,16 @@ if TYPE_CHECKING:
     from .spans import Span
 
 SCOPE: Final = "spanproof.probe"
-_LINE_SPANS: Final = 200
+CONNECTION: Final = "spanproof.db.connection"
+VALUES: Final = "spanproof.query.values_hash"
 _TEXT_MAX: Final = 16_384
-_FRAMES_MAX: Final = 40
 
 
 class Service:
     """The attributes of this process's resource. The program's own SDK may add to them."""
 
     attributes: dict[str, Any] = {}  # noqa: RUF012 - there is no instance
+    encoded: tuple[object, int, str] = (None, 0, "")  # attributes, a process id, and their JSON
 
 
 def describe_service() -> dict[str, Any]:
@@ -43,17 +43,18 @@ _FOLDER: Final = os.path.basename(os.getcwd()) or "app"
 Service.attributes = describe_service()
 
 
-def write_spans(spans: Sequence[Span]) -> None:
-    if spool.folder and spans:
-        parts = (spans[at : at + _LINE_SPANS] for at in range(0, len(spans), _LINE_SPANS))
-        spool.append("".join(f"{{{_encode_request(part)}}}\n" for part in parts))
+def write_span(span: Span, root: Span, state: str) -> None:
+    """Write a span of a request as it is now. `serve/dev/requests.py` explains the states."""
+    if spool.folder:
+        keys = f'"request":"{root.span_id}","span":"{span.span_id}","state":"{state}"'
+        spool.append(f"{{{keys},{_encode_request(span)}}}\n")
 
 
 def write_with_open_root(span: Span, root: Span) -> None:
     """`dev` stores the last version of the root that it gets."""
     if spool.folder:
-        provisional = f'"open":"{root.span_id}",{_encode_request([root])}'
-        spool.append(f"{{{_encode_request([span])}}}\n{{{provisional}}}\n")
+        provisional = f'"open":"{root.span_id}",{_encode_request(root)}'
+        spool.append(f"{{{_encode_request(span)}}}\n{{{provisional}}}\n")
 
 
 def write_log(
@@ -69,21 +70,32 @@ def write_log(
 
 
 def _encode_resource() -> str:
-    attributes = _encode_attributes({**Service.attributes, "process.pid": Held.getpid()})
-    return f'"resource":{{"attributes":[{attributes}]}}'
+    attributes, pid, text = Service.encoded
+    if attributes is not Service.attributes or pid != Held.getpid():
+        own, pid = Service.attributes, Held.getpid()
+        text = f'"resource":{{"attributes":[{_encode_attributes({**own, "process.pid": pid})}]}}'
+        Service.encoded = own, pid, text
+    return text
 
 
-def _encode_request(spans: Iterable[Span]) -> str:
+def _encode_request(span: Span) -> str:
     return (
         f'"resourceSpans":[{{{_encode_resource()},"scopeSpans":[{{"scope":'
-        f'{{"name":"{SCOPE}"}},"spans":[{",".join(map(_encode_span, spans))}]}}]}}]'
+        f'{{"name":"{SCOPE}"}},"spans":[{_encode_span(span)}]}}]}}]'
     )
 
 
 def _encode_span(span: Span) -> str:
-    more = ""
+    more, own = "", span.attributes.copy()  # another thread may add one
     if span.foreign is not None:
-        merge_foreign(span)
+        attributes = _encode_attributes(merge_attributes(own, span.foreign.attributes))
+    elif digest := own.pop(VALUES, ""):  # the queries of a loop differ only in this
+        last = f'{{"key":"{VALUES}","value":{{"stringValue":"{digest}"}}}}'
+        attributes = f"{_encode_own(*own, *own.values())},{last}"
+    else:
+        attributes = _encode_own(*own, *own.values())
+    if span.foreign is not None and span.is_finished:
+        _merge_outcome(span)
         links = [link.context for link in tuple(span.foreign.links)]
         ids = (f'{{"traceId":"{to.trace_id:032x}","spanId":"{to.span_id:016x}"}}' for to in links)
         more += f',"links":[{",".join(ids)}]'
@@ -100,19 +112,25 @@ def _encode_span(span: Span) -> str:
         f'{{"traceId":"{span.trace_id}","spanId":"{span.span_id}","parentSpanId":'
         f'"{span.parent_id}","name":{quote(span.name)},"kind":{span.kind},"startTimeUnixNano":'
         f'"{span.start}","endTimeUnixNano":"{span.end}",'
-        f'"attributes":[{_encode_attributes(span.attributes)}]{more}}}'
+        f'"attributes":[{attributes}]{more}}}'
     )
 
 
-def merge_foreign(span: Span) -> None:
-    """Add what the program's own span says. Ours stays where both have a value.
+def merge_attributes(own: Mapping[str, Any], foreign: Mapping[str, Any]) -> dict[str, Any]:
+    """Add those of the program's own span. Ours stay where both have a value."""
+    merged = {**foreign, **own}
+    if "db.query.text" in own:
+        merged.pop("db.statement", None)  # it may have values
+    if CONNECTION in own and "server.address" in foreign:
+        # Baselines know a query by the SDK's host, but not by ours (`calls/attributes.py`).
+        merged["net.peer.name"] = foreign["server.address"]
+    return merged
 
-    The times stay ours too, since the SDK's clock may be frozen by a test.
-    """
+
+def _merge_outcome(span: Span) -> None:
+    """The times stay ours, since the SDK's clock may be frozen by a test."""
     other = span.foreign
-    span.name, span.attributes = other.name, {**other.attributes, **span.attributes}
-    if span.is_hooked and "db.query.text" in span.attributes:
-        span.attributes.pop("db.statement", None)  # it may have values
+    span.name = other.name
     if other.status.status_code.name == "ERROR":
         span.error = span.error or other.status.description or ""
     known = {name for name, _time, _attributes in span.events}
@@ -120,6 +138,12 @@ def merge_foreign(span: Span) -> None:
         if event.name not in known:
             time = min(span.start + max(event.timestamp - other.start_time, 0), span.end or 2**63)
             span.events += ((event.name, time, dict(event.attributes or {})),)
+
+
+@lru_cache(256)
+def _encode_own(*keys_and_values: Any) -> str:
+    n_keys = len(keys_and_values) // 2
+    return ",".join(map(_encode_common_pair, keys_and_values[:n_keys], keys_and_values[n_keys:]))
 
 
 def _encode_attributes(attributes: Mapping[str, Any]) -> str:
@@ -148,31 +172,3 @@ def _encode_value(value: object) -> str:
     return (
         f'{{"stringValue":{quote((value if isinstance(value, str) else str(value))[:_TEXT_MAX])}}}'
     )
-
-
-def name_type(error: BaseException) -> str:
-    kind = type(error)
-    return f"{kind.__module__}.{kind.__qualname__}".removeprefix("builtins.")
-
-
-def summarise_error(error: BaseException, described: Mapping[str, Any]) -> str:
-    """Return the message of a failed span's status, as OpenTelemetry's SDK words it."""
-    return ": ".join(filter(None, (type(error).__name__, described["exception.message"])))
-
-
-def describe_error(error: BaseException) -> dict[str, Any]:
-    """Return the attributes of an exception's event. Its stack has no source text."""
-    try:
-        message = mask_message(str(error))[:1000]
-    except Exception:  # noqa: BLE001 - the program's own `__str__`
-        message = ""
-    lines, entry = [], error.__traceback__
-    while entry:
-        code = entry.tb_frame.f_code
-        lines.append(f'  File "{code.co_filename}", line {entry.tb_lineno}, in {code.co_name}\n')
-        entry = entry.tb_next
-    name = name_type(error)
-    stack = (
-        f"Traceback (most recent call last):\n{''.join(lines[-_FRAMES_MAX:])}{name}: {message}\n"
-    )
-    return {"exception.type": name, "exception.message": message, "exception.stacktrace": stack}

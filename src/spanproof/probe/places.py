@@ -7,15 +7,26 @@ frame of an installed application.
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextvars import ContextVar
 from functools import lru_cache
-from types import FrameType
+from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple, Optional
 
 from .files import APPLICATION, DISPATCHER, LIBRARY, TOOL, USER, find_installed, rank_file
 from .guard import guarded
+from .objects import (
+    get_class_name,
+    get_module_name,
+    get_qualified_name,
+    is_a,
+    peek,
+    peek_first,
+    read_text,
+)
+from .system import Held, is_from_signal_handler
 
 
 class Place(NamedTuple):
@@ -41,6 +52,7 @@ NOWHERE: Final = Place(LIBRARY)
 caller: Final[ContextVar[Place]] = ContextVar("spanproof.caller", default=NOWHERE)
 
 _FILES_MAX: Final = 2**14
+_SOURCE_BYTES_MAX: Final = 2**22
 _readers: Final[dict[str, dict[str, Reader]]] = {}  # by the end of a path, and function
 _files: Final[dict[str, tuple[int, dict[str, Reader] | None]]] = {}
 
@@ -62,37 +74,42 @@ def walk_frames(frame: FrameType | None) -> Iterator[FrameType]:
         yield frame
         frame = frame.f_back
     greenlet = getattr(sys.modules.get("greenlet"), "getcurrent", lambda: None)()
-    if (parent := getattr(greenlet, "parent", None)) and "sqlalchemy" in type(greenlet).__module__:
+    if (
+        "sqlalchemy" in get_module_name(type(greenlet))
+        and (parent := peek(greenlet, "parent")) is not None
+    ):
         frame = parent.gr_frame.f_back  # a driver that `greenlet_spawn` runs is a tool's
         while frame is not None:
             yield frame
             frame = frame.f_back
 
 
-def find_place(frames: Iterable[FrameType], attributes: dict[str, Any]) -> Place:
-    """Return the best place among these frames. Its rank is TOOL if a tool makes the call."""
+def find_caller(attributes: dict[str, Any], n_skipped: int = 1) -> Place:
+    """Return the place of the running code, or else that of the code that handed it over.
+
+    Its rank is TOOL if a tool makes the call. `n_skipped` frames are known to be the probe's.
+    """
     best = NOWHERE
-    for frame in frames:
+    for frame in walk_frames(sys._getframe(n_skipped)):
         code = frame.f_code
         rank, readers = _files.get(code.co_filename) or _examine(code.co_filename)
         if readers and code.co_name in readers:
-            place = readers[code.co_name](frame, attributes) or NOWHERE
+            if (place := readers[code.co_name](frame, attributes)) is None:
+                continue
+        elif rank == LIBRARY:
+            continue
+        elif rank == TOOL:
+            return Place(TOOL)
+        elif rank == DISPATCHER:
+            break
         elif rank < best.rank:
             place = _locate_frame(frame, rank)
-        elif rank > LIBRARY:
-            return best if rank == DISPATCHER else Place(TOOL)
         else:
             continue
         if place.rank == USER:
             return place
         best = place if place.rank < best.rank else best
-    return best
-
-
-def find_caller(attributes: dict[str, Any]) -> Place:
-    """Return the place of the running code, or else that of the code that handed it over."""
-    place = find_place(walk_frames(sys._getframe(1)), attributes)
-    return caller.get() if USER < place.rank < TOOL and caller.get().rank < place.rank else place
+    return caller.get() if caller.get().rank < best.rank else best
 
 
 def rank_path(path: str) -> int:
@@ -115,33 +132,49 @@ def _examine(path: str) -> tuple[int, dict[str, Reader] | None]:
 def _locate_frame(frame: FrameType, rank: int) -> Place:
     """Jinja compiles a template to Python, under the template's own path."""
     code, line = frame.f_code, frame.f_lineno or 0
-    if template := frame.f_globals.get("__jinja_template__"):
-        return Place(rank, code.co_filename, template.get_corresponding_lineno(line))
+    if (template := frame.f_globals.get("__jinja_template__")) is not None:
+        lines = read_text(peek(template, "_debug_info"))
+        return Place(rank, code.co_filename, _find_template_line(lines, line))
     return Place(rank, code.co_filename, line, getattr(code, "co_qualname", code.co_name))
+
+
+@lru_cache(1024)
+def _find_template_line(lines: str, compiled: int) -> int:
+    """`lines` is like "1=12&3=17": line 3 of the template begins at line 17 of its code."""
+    pairs = (pair.split("=") for pair in reversed(lines.split("&")) if pair)
+    return next((int(own) for own, start in pairs if int(start) <= compiled), 1)
 
 
 def locate_definition(handler: Any) -> Place:
     """Return the first line of a function or class, if it is the user's or an application's."""
     for _ in range(20):  # decorators, methods and partial functions
-        names = () if isinstance(handler, type) else ("__func__", "__wrapped__", "func")
-        if not (inner := next(filter(None, (getattr(handler, n, None) for n in names)), None)):
+        if (inner := peek_first(handler, "__func__", "__wrapped__", "func")) is None:
             break
         handler = inner
-    if code := getattr(handler, "__code__", None):
-        place = Place(rank_path(code.co_filename), code.co_filename, code.co_firstlineno)
+    if is_a(code := peek(handler, "__code__"), CodeType):
+        path, line = code.co_filename, code.co_firstlineno
+        name = read_text(peek(handler, "__qualname__"))
     else:
-        handler = handler if isinstance(handler, type) else type(handler)
-        path = getattr(sys.modules.get(handler.__module__), "__file__", None) or "<unknown>"
-        place = Place(rank_path(path), path, _find_class(path, handler.__name__))
-    is_known = place.line and place.rank <= APPLICATION
-    return place._replace(function=handler.__qualname__) if is_known else NOWHERE
+        kind = handler if is_a(handler, type) else type(handler)
+        path = read_text(peek(sys.modules.get(get_module_name(kind)), "__file__")) or "<unknown>"
+        line, name = _find_class(path, get_class_name(kind)), get_qualified_name(kind)
+    rank = rank_path(path)
+    return Place(rank, path, line, name) if line and rank <= APPLICATION else NOWHERE
 
 
 @lru_cache(1024)
 def _find_class(path: str, name: str) -> int:
-    """Classes know their line only since Python 3.13."""
-    import linecache
-
-    starts = (f"class {name}(", f"class {name}:")
-    lines = enumerate(linecache.getlines(path), 1)
+    """Classes know their line only since Python 3.13. A test may have replaced `open`."""
+    try:
+        file = Held.open(path, os.O_RDONLY)
+        try:
+            source = Held.read(file, _SOURCE_BYTES_MAX)
+        finally:
+            Held.close(file)
+    except OSError as error:
+        if is_from_signal_handler(error):
+            raise
+        return 0
+    starts = (f"class {name}(".encode(), f"class {name}:".encode())
+    lines = enumerate(source.splitlines(), 1)
     return next((number for number, line in lines if line.lstrip().startswith(starts)), 0)

@@ -1,97 +1,184 @@
-"""Starts the spans of requests and tasks.
+"""Starts the spans of requests and tasks, and names them.
 
+Several hooks may see one request: that of its server, of its framework, and of an application that
+is mounted in it. The outermost one owns the span, and the others add what they know.
 Source: OpenTelemetry semantic conventions 1.37, for HTTP server spans.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any, Final
+from functools import lru_cache
+from typing import Any, Final, NamedTuple
 
-from .guard import guarded
+from .calls import note_response
+from .guard import Call
+from .objects import read_number
 from .places import NOWHERE, Place, caller, locate_definition
 from .sampling import watch
 from .spans import CONSUMER, SERVER, Span, Work, adopt, current, find_parent
+from .system import read_clock
 
 # A parent that was not sampled has no span anywhere.
 _TRACEPARENT: Final = re.compile(r"00-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-.[13579bdf]")
+# A segment of a path with a digit, unless it is a word such as `v2`, `oauth2`, `i18n` or `2fa`.
+_ID: Final = r"(?i)(?<=/)(?!(?:[a-z]+\d\d?[a-z]*|v\d\.\d|2fa)(?:/|$))(?=[^/]*\d)[^/]+"
+_PATH_MAX: Final = 300
 
 
-@contextmanager
-def serve_request(method: str, path: str, scheme: str, traceparent: object) -> Iterator[Span]:
-    """An application that is mounted in another one shares its span.
+class Head(NamedTuple):
+    """What is known of a request at its start."""
+
+    method: str
+    path: str
+    scheme: str
+    traceparent: str
+
+
+def open_request(head: Head, *, is_framework: bool) -> tuple[Span, bool]:
+    """Return the request's span, and whether the caller owns it and so has to finish it.
 
     A request has no other parent than that of its header, or an unanswered request that calls it
     directly. uvicorn can carry the context of one request into the next of its connection.
     """
+    method, path, scheme, traceparent = head
     attributes = {"http.request.method": method, "url.path": path, "url.scheme": scheme}
-    parent = find_parent()
-    outer = parent.work.root if parent and parent.work and not parent.work.is_answered else None
-    if outer is None or outer.kind != SERVER or outer.is_finished:
-        span = start_work(method, SERVER, attributes, traceparent)
-    elif not outer.is_hooked:
-        span = adopt(outer, attributes)
-    elif outer.attributes["url.path"].endswith(path):
-        with watch(outer):
-            yield outer
-        return
+    name = f"{method} {_mask_ids(path)}"  # until a framework finds a route
+    parent, is_owner = find_parent(), True
+    work = parent and parent.work
+    if not (parent and work) or work.is_answered or work.root.kind != SERVER or work.root.end:
+        span = start_work(name, SERVER, attributes, traceparent)
+    elif not work.root.is_hooked:
+        span = adopt(work.root, attributes)
+    elif is_framework and not work.has_framework:  # middleware may have changed the path
+        span, is_owner = adopt(work.root, attributes), False
+        span.name = name
+    elif is_framework and work.root.attributes["url.path"].endswith(path):  # it is mounted
+        span, is_owner = work.root, False
     else:
-        span = start_work(method, SERVER, attributes, parent and parent.traceparent)
-    with run_work(span):
-        yield span
+        span = start_work(name, SERVER, attributes, parent.traceparent)
+    assert span.work
+    span.work.has_framework = span.work.awaits_route = is_framework
+    return span, is_owner
 
 
-def start_task(name: str, attributes: dict[str, Any], traceparent: object) -> Span:
+def start_task(name: str, attributes: dict[str, Any], traceparent: str) -> Span:
     parent = find_parent()
     if parent and parent.kind == CONSUMER and not parent.is_hooked:
         return adopt(parent, attributes)
-    return start_work(name, CONSUMER, attributes, traceparent or (parent and parent.traceparent))
+    traceparent = traceparent or (parent.traceparent if parent else "")
+    return start_work(name, CONSUMER, attributes, traceparent)
 
 
-def start_work(name: str, kind: int, attributes: dict[str, Any], traceparent: object) -> Span:
+def start_work(name: str, kind: int, attributes: dict[str, Any], traceparent: str) -> Span:
     span = Span(name, kind, attributes)
-    if isinstance(traceparent, str) and (ids := _TRACEPARENT.fullmatch(traceparent)):
+    if ids := _TRACEPARENT.fullmatch(traceparent):
         span.trace_id, span.parent_id = ids.groups()
     Work(span)
     return span.begin()
 
 
 @contextmanager
-def run_work(span: Span) -> Iterator[None]:
-    """Within a hook: the span is current and sampled, and ends afterwards."""
-    before = caller.get()
-    caller.set(NOWHERE)
+def work_for(span: Span | None, place: Place = NOWHERE) -> Iterator[None]:
+    """Meanwhile, calls belong to this span, and to this place if they have none of their own."""
+    before = current.get(), caller.get()
+    current.set(span)
+    caller.set(place)
     try:
-        with span, watch(span):
-            yield
+        yield
     finally:
-        caller.set(before)
+        if current.get() is span:  # another context may close an abandoned coroutine
+            current.set(before[0])
+            caller.set(before[1])
+
+
+@contextmanager
+def run_work(call: Call, span: Span) -> Iterator[None]:
+    """Within a hook: its call works for the span, is sampled, and gives the span its error."""
+    with work_for(span), watch(call, span):
+        yield
+    span.fail(call.error)
 
 
 def find_request() -> Span | None:
     """Return the span of the running request."""
     span = current.get()
-    return span.work.root if span and span.work and span.work.root.kind == SERVER else None
+    root = span.work.root if span and span.work else None
+    return root if root and root.kind == SERVER and root.is_hooked else None
 
 
-def note_route(span: Span, route: str) -> None:
-    span.attributes["http.route"] = route
-    span.name = f"{span.attributes['http.request.method']} {route}"
+def find_unrouted_request() -> Span | None:
+    """The same, once for each framework. A view may use the router again, for another URL."""
+    span = find_request()
+    if not (span and span.work and span.work.awaits_route):
+        return None
+    span.work.awaits_route = False
+    return span
 
 
-def note_handler(span: Span, find: Callable[[], object]) -> None:
-    """`find` gives the request's function or class, or None while that is not chosen."""
+def note_route(span: Span, route: str, handler: object = None) -> None:
+    """`handler` is the request's function or class. "" says that no route fits the path."""
+    assert span.work
+    if handler is not None:
+        span.work.handler = locate_definition(handler)
+    if not route:
+        span.name = span.name if "http.route" in span.attributes else span.name.partition(" ")[0]
+    elif route != span.attributes.get("http.route"):
+        span.attributes["http.route"] = route
+        span.name = f"{span.attributes['http.request.method']} {route}"
+        span.work.announce(span)
 
-    def locate() -> Place:
-        return _locate_handler(find) or NOWHERE
 
-    if span.work:
-        span.work.find_handler = locate
+def note_mount(span: Span, root: str, matched: str, template: str) -> None:
+    """`matched` is the start of the path up to this mount, from the application's `root` on."""
+    assert span.work
+    span.work.mount = matched, (span.work.mount[1] or root) + template
+    path = restore_mounts(span, span.attributes["url.path"])
+    span.name = f"{span.attributes['http.request.method']} {_mask_ids(path)}"
 
 
-@guarded
-def _locate_handler(find: Callable[[], object]) -> Place:
-    handler = find()
-    return NOWHERE if handler is None else locate_definition(handler)
+def restore_mounts(span: Span, path: str) -> str:
+    """Return the start of a path, with the templates of the request's mounts for their values."""
+    value, template = span.work.mount if span.work else ("", "")
+    return template + path[len(value) :] if path.startswith(value) else path
+
+
+def _mask_ids(path: str) -> str:
+    """`/books/7` becomes `/books/{id}`."""
+    return re.sub(_ID, "{id}", path[:_PATH_MAX]) or "/"
+
+
+@lru_cache(1024)
+def simplify_pattern(route: str) -> str:
+    """`^books/(?P<pk>[^/.]+)/$` becomes `books/<pk>/`."""
+    named = re.sub(r"\(\?P(<\w+>)(?:[^()]|\([^()]*\))*\)", r"\1", route)
+    return re.sub(r"(?<!\[)\^|\$$|\\Z|\\(?=[.-])", "", named)
+
+
+def note_status(span: Span, status: object) -> None:
+    if number := read_number(status):
+        note_response(span, number)
+
+
+def begin_response(span: Span) -> None:
+    """What follows is not sampled: a stream may wait for news."""
+    if span.work and not span.work.is_answered:
+        span.work.explain_time(read_clock())
+        span.work.is_answered = True
+
+
+def end_response(span: Span) -> None:
+    """Call it before the last bytes go out: the client may then end its span, or the server."""
+    if span.work and not span.end:
+        begin_response(span)
+        span.end = read_clock()
+        span.work.announce(span)
+
+
+def resume_response(span: Span) -> None:
+    """Take `end_response` back, because more is being sent."""
+    if span.work and span.end and not span.is_finished:
+        span.end = 0
+        span.work.announce(span)

@@ -6,23 +6,27 @@ import os
 from collections import Counter
 from collections.abc import Callable
 from contextvars import ContextVar
+from itertools import count
 from typing import Any, Final
 
 from . import otlp, spool
-from .files import USER
+from .exceptions import describe_error, unwrap_group
+from .objects import is_a
 from .places import NOWHERE, Place
+from .sampling import stop_watching, weigh_places
 from .system import make_id, read_clock
 
 INTERNAL, SERVER, CLIENT, PRODUCER, CONSUMER = range(1, 6)
 
-_SPANS_MAX: Final = 50_000  # of one request, which are kept until its end
+_SPANS_MAX: Final = 50_000  # of one request, which `dev` keeps until its end
 _LATE_NS: Final = 10**9  # after its end, a request's threads and tasks still work for it
 _SAMPLED_NS: Final = 10**8  # a shorter time without a call gets no span
+_ID_STEP: Final = 0x9E3779B97F4A7C15  # odd, so the ids of one request all differ
+_QUICK_NS: Final = 10**7
+_QUICK_MAX: Final = 2000
 
-# These stand for all samples of work that is expected to be slow.
-IMPORT: Final = Place(USER, function="import")
-PASSWORD: Final = Place(USER, function="hash password")
-
+# The statements that were quick the last time. To save a write, they are written only at their end.
+_quick: Final[set[str]] = set()
 current: Final[ContextVar[Span | None]] = ContextVar("spanproof.span", default=None)
 
 if hasattr(os, "register_at_fork"):  # a request ends only in the parent
@@ -44,9 +48,9 @@ class Span:
     """
 
     __slots__ = (
-        "attributes", "before", "end", "error", "events", "foreign", "is_finished", "is_hooked",
-        "kind", "logged_error", "name", "parent", "parent_id", "span_id", "start", "trace_id",
-        "work",
+        "attributes", "before", "end", "error", "events", "foreign", "is_finished",
+        "is_hooked", "kind", "logged_error", "name", "parent", "parent_id", "span_id", "start",
+        "trace_id", "work",
     )  # fmt: skip
 
     def __init__(
@@ -60,10 +64,10 @@ class Span:
     ) -> None:
         self.name, self.kind, self.attributes = name, kind, attributes
         self.parent, self.before, self.foreign = parent, parent, foreign
-        self.span_id = make_id(8)
         self.trace_id: str = parent.trace_id if parent else make_id(16)
         self.parent_id: str = parent.span_id if parent else ""
         self.work: Work | None = parent.work if parent else None
+        self.span_id: str = f"{next(self.work.ids) % 2**64:016x}" if self.work else make_id(8)
         self.events: tuple[tuple[str, int, dict[str, Any]], ...] = ()
         self.error: str | None = None  # the message of the status
         self.logged_error = ""  # that message, if the span fails without an exception
@@ -72,7 +76,7 @@ class Span:
 
     def begin(self) -> Span:
         """Announce it, once its ids and its work are set."""
-        if self.work and self.work.root is not self:
+        if self.work:
             self.work.note_start(self)
         if Links.on_start:
             Links.on_start(self)
@@ -89,24 +93,24 @@ class Span:
         self.before = None
         self.finish()
 
-    def finish(self) -> None:
-        """End it now, unless `end` is set. Only the first call counts."""
+    def finish(self, error: BaseException | None = None) -> None:
+        """End it now, unless `end` is set. Only the first call counts.
+
+        A request is unfinished if a cancellation, an exit or Ctrl-C ends it before its answer.
+        """
         if not self.is_finished:
+            is_stopped = error is not None and not is_a(error, Exception) and not self.end
             self.is_finished, self.end = True, self.end or read_clock()
             if self.work:
-                self.work.add(self)
+                self.work.add(self, "stopped" if is_stopped else "ended")
 
     def fail(self, error: BaseException | None) -> None:
         """Record an exception. A cancellation or an exit is none."""
-        while type(error).__name__ == "ExceptionGroup":  # a task group's
-            inner: Any = getattr(error, "exceptions", ())
-            if len(inner) != 1:
-                break
-            error = inner[0]
-        if isinstance(error, Exception) and all(event[0] != "exception" for event in self.events):
-            described = otlp.describe_error(error)
+        if error is None or any(event[0] == "exception" for event in self.events):
+            return
+        if is_a(inner := unwrap_group(error), Exception):
+            self.error, described = describe_error(inner)
             self.attributes["error.type"] = described["exception.type"]
-            self.error = otlp.summarise_error(error, described)
             self.events += (("exception", self.end or read_clock(), described),)
 
     @property
@@ -116,63 +120,90 @@ class Span:
 
 
 class Work:
-    """A request or task: its spans wait here, and are written together when it ends.
-
-    `samples` has the nanoseconds by place since its last call, as `sampling` counts them.
-    """
+    """A request or task. Spans are written as they begin and end, since a kill may follow."""
 
     def __init__(self, root: Span) -> None:
         self.root, root.work = root, self
-        self.find_handler: Callable[[], Place | None] = lambda: NOWHERE
-        self.samples: Counter[Place] = Counter()
+        self.ids = count(int(make_id(8), 16), _ID_STEP)
         self.open_calls: set[Span] = set()
-        self.is_answered = False
+        self.is_answered = False  # its response has begun
         self.n_records = 0  # that it has logged
-        self._idle_since = root.start
-        self._finished: list[Span] = []
+        self._n_spans = 0
+        self._held: set[Span] = set()  # they have ended, but not their twins in the program's SDK
+
+        # For `requests`:
+        self.handler = NOWHERE
+        self.has_framework = self.awaits_route = False
+        self.mount = "", ""  # the part of the path that mounts have matched, and its template
+
+        # For `sampling`:
+        self.marked: set[int] = set()  # the ids of the frames that run for it
+        self.waits: dict[Place, int] = {}  # the nanoseconds awaited since its last call
+        self.idle_since = self.ran_until = self.blocked_until = root.start
 
     def is_over(self) -> bool:
         """Return whether later calls no longer belong to it."""
         return self.root.is_finished and read_clock() > self.root.end + _LATE_NS
 
     def note_start(self, span: Span) -> None:
-        if self.samples:
-            self.explain_time(span.start)
-        self.open_calls.add(span)
+        if span is not self.root:
+            if self.waits or span.start - self.idle_since >= _SAMPLED_NS:
+                self.explain_time(span.start)
+            self.open_calls.add(span)
+        if span.attributes.get("db.query.text") not in _quick:
+            self.announce(span)
+            if span.kind == CLIENT:
+                span.start = read_clock()  # the writing is no part of the call
+
+    def announce(self, span: Span) -> None:
+        """Write what is known of a span that goes on."""
+        if not self.root.is_finished and (self._n_spans < _SPANS_MAX or span is self.root):
+            otlp.write_span(span, self.root, "running")
 
     def explain_time(self, until: int) -> None:
         """Add a span for the function that ran longest since the last call, if that is long ago."""
-        samples, self.samples = self.samples.copy(), Counter()
-        if samples and not self.open_calls and until - self._idle_since >= _SAMPLED_NS:
-            place = samples.most_common(1)[0][0]
+        since, waits, self.waits = self.idle_since, self.waits, {}
+        if until - since < _SAMPLED_NS or self.open_calls or self.is_answered:
+            return
+        places = Counter(waits.copy())
+        for place, expected, weight in weigh_places(self.root.span_id, since, until):
+            places[expected or place] += weight
+        if places:
+            place = places.most_common(1)[0][0]
             activity = "code" if place.path else "expected"
             attributes = {"spanproof.sampled": activity, **place.describe()}
-            span = Span(place.function or "template", INTERNAL, attributes, self.root)
-            span.start, span.end = self._idle_since, until
-            self._finished.append(span)
+            span = Span(place.function, INTERNAL, attributes, self.root)
+            span.start, span.end = since, until
+            otlp.write_span(span, self.root, "ended")
 
-    def add(self, span: Span) -> None:
+    def add(self, span: Span, state: str) -> None:
         """Take a span that has ended."""
         if span is self.root:
             self.explain_time(span.end)
-            self.find_handler = lambda: NOWHERE  # it keeps the request alive
+            stop_watching(self)
+            for held in self._held.copy():
+                self.release(held)
         self.open_calls.discard(span)
-        self._idle_since = span.end
-        if len(self._finished) < _SPANS_MAX or span is self.root:
-            self._finished.append(span)
-        else:
+        if statement := span.attributes.get("db.query.text"):
+            if len(_quick) > _QUICK_MAX:
+                _quick.clear()
+            (_quick.add if span.end - span.start < _QUICK_NS else _quick.discard)(statement)
+        self.idle_since, self._n_spans = span.end, self._n_spans + 1
+        if self._n_spans > _SPANS_MAX and span is not self.root:
             text = f"a request made over {_SPANS_MAX:,} calls, and the later ones were not kept"
             spool.notify("unseen", text)
-        if self.root.is_finished:
-            self.write()
+        elif span.foreign is not None and not self.root.is_finished and span.foreign.is_recording():
+            self._held.add(span)
+        else:
+            otlp.write_span(span, self.root, state)
 
-    def write(self) -> None:
-        spans = []
+    def release(self, span: Span) -> None:
+        """Write a span that has waited for the program's own one, if it has."""
         try:
-            while True:  # another thread may add or take one at any time
-                spans.append(self._finished.pop())
-        except IndexError:
-            otlp.write_spans(spans[::-1])
+            self._held.remove(span)
+        except KeyError:
+            return
+        otlp.write_span(span, self.root, "ended")
 
 
 def find_parent() -> Span | None:
@@ -191,4 +222,6 @@ def adopt(copy: Span, attributes: dict[str, Any]) -> Span:
     """Return the copy of a span of the program's SDK as our span for the same operation."""
     copy.is_hooked = True
     copy.attributes.update(attributes)
+    if copy.work and copy.kind != SERVER:
+        copy.work.announce(copy)
     return copy

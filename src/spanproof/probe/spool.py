@@ -9,13 +9,19 @@ from __future__ import annotations
 import os
 from _json import encode_basestring_ascii
 
-from .system import Held, make_id
+from .system import Held, is_from_signal_handler, make_id
 
+TYPE_CHECKING = False  # importing `typing` would slow down the start of every process
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+COMPLETE = "complete"  # the file that exists as long as no write has failed
 _FLAGS = os.O_WRONLY | os.O_APPEND | os.O_CREAT
 _RUN = make_id(4)  # process ids are used again
 
 folder = ""  # without one, nothing is written
 notices: set[tuple[str, str, str]] = set()  # all so far, as (kind, text, library)
+_failures: dict[str, int] = {}  # the writes that failed and are not reported yet, by cause
 
 
 def quote(text: str) -> str:
@@ -26,17 +32,37 @@ def quote(text: str) -> str:
 
 
 def append(lines: str) -> None:
-    """The file is opened each time, because `dev` takes it away."""
+    """A failure is reported at once by deleting a file, which needs no space and no descriptor."""
     if not folder:
         return
+    if cause := _try(_write, lines):
+        _failures[cause] = _failures.get(cause, 0) + 1
+        _try(Held.unlink, f"{folder}{os.sep}{COMPLETE}")
+    elif _failures:
+        for cause in _failures.copy():
+            _try(_write, f'{{"unwritten":{_failures.pop(cause, 0)},"cause":{quote(cause)}}}\n')
+
+
+def _write(lines: str) -> None:
+    """The file is opened each time: `dev` takes it away, and a program may close any descriptor."""
+    data = ("\n" + lines if _failures else lines).encode()  # a line may have been cut
+    file = Held.open(f"{folder}{os.sep}{Held.getpid()}-{_RUN}.jsonl", _FLAGS, 0o600)
     try:
-        file = Held.open(f"{folder}{os.sep}{Held.getpid()}-{_RUN}.jsonl", _FLAGS, 0o600)
-        try:
-            Held.write(file, lines.encode())
-        finally:
-            Held.close(file)
-    except OSError:  # the process has outlived `dev`
-        pass
+        while data:
+            data = data[Held.write(file, data) :]
+    finally:
+        Held.close(file)
+
+
+def _try(action: Callable[[str], None], argument: str) -> str:
+    """Return why it failed, or ""."""
+    try:
+        action(argument)
+    except OSError as error:
+        if is_from_signal_handler(error):
+            raise
+        return error.strerror or "an error"
+    return ""
 
 
 def notify(kind: str, text: str, library: str = "") -> None:
@@ -48,6 +74,8 @@ def notify(kind: str, text: str, library: str = "") -> None:
 
 def report_failure(hook: str, error: Exception) -> None:
     """Say that a hook is off. The error's text is left out, since it may quote the user's data."""
+    if is_from_signal_handler(error):
+        raise error
     entry = error.__traceback__
     while entry and entry.tb_next:
         entry = entry.tb_next

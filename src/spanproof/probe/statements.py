@@ -7,6 +7,7 @@ from _blake2 import blake2s  # `hashlib` would load OpenSSL
 from functools import lru_cache
 from typing import Any, Final
 
+from .objects import get_module_name
 from .system import Held
 
 _TEXT_MAX: Final = 16_000
@@ -22,8 +23,10 @@ _TOKENS: Final = {  # the first group is kept, and all else is a literal
     "": rf"""({_KEPT}|"[^"]*")|\bE{_ESCAPED.format(chr(39))}|'(?:[^']|'')*(?:'|\Z)|{_NUMBER}"""
     r"|(?P<tag>\$(?:[a-z_]\w*)?\$).*?(?:(?P=tag)|\Z)",
 }
-_PLAIN: Final = frozenset({bool, bytes, float, int, str, type(None)})
-_PLAIN_MODULES: Final = frozenset({"datetime", "decimal", "ipaddress", "uuid"})
+_PLAIN: Final = frozenset(
+    map(id, (bool, bytes, float, int, str, type(None)))
+)  # a class may hash itself
+_PLAIN_MODULES: Final = frozenset({"datetime", "decimal", "ipaddress", "uuid", "zoneinfo"})
 
 
 def read_statement(statement: str, system: str) -> tuple[str, str, str]:
@@ -54,27 +57,43 @@ def _mask(statement: str, is_mysql: bool) -> tuple[str, str, str]:
 
 def hash_values(literals: str, values: object) -> str:
     """Return a text that is equal for equal values, or "" if they cannot be compared."""
-    shown = _show(values, _DEPTH_MAX)
+    try:
+        shown = _show(values, _DEPTH_MAX)
+    except ValueError:  # a number with too many digits
+        return ""
     if shown is None:
         return ""
     data = f"{literals}\0{shown}".encode(errors="replace")
     return blake2s(data, digest_size=8, key=_KEY).hexdigest()
 
 
+def is_plain(value: Any, depth: int = _DEPTH_MAX) -> bool:
+    """Return whether only the standard library's code runs to show it."""
+    kind = type(value)
+    if kind is dict:
+        return is_plain([*value.items()], depth)
+    if kind is list or kind is tuple:
+        return depth > 0 and all(is_plain(item, depth - 1) for item in value)
+    if id(kind) in _PLAIN:
+        return True
+    return get_module_name(kind) in _PLAIN_MODULES and is_plain(getattr(value, "tzinfo", None))
+
+
 def _show(value: Any, depth: int) -> str | None:
     """None for an unknown object: its `repr` could run a query, or show only its address."""
-    if type(value) is tuple and _PLAIN.issuperset(map(type, value)):  # the usual case
-        return repr(value)
-    if type(value) in _PLAIN or type(value).__module__ in _PLAIN_MODULES:
-        return repr(value)
-    for plain in (str, int, float, bytes):  # enumerations, and the adapters of drivers
-        if issubclass(type(value), plain):
-            return plain.__repr__(value)
     if issubclass(type(value), dict):
         value = tuple(dict.items(value))
-    if type(value) not in (list, tuple) or not depth:
-        return None
-    if _PLAIN.issuperset(map(type, value)):
+    kind = type(value)
+    if kind is tuple or kind is list:
+        if _PLAIN.issuperset(map(id, map(type, value))):  # the usual case
+            return repr(value)
+        parts = [_show(item, depth - 1) for item in value] if depth else [None]
+        return None if None in parts else repr(parts)
+    if is_plain(value):
         return repr(value)
-    parts = [_show(item, depth - 1) for item in value]
-    return None if None in parts else repr(parts)
+    if get_module_name(kind) == "datetime":  # its time zone is a library's
+        return f"{value.replace(tzinfo=None)!r} {id(value.tzinfo)}"
+    for plain in (str, int, float, bytes):  # enumerations, and the adapters of drivers
+        if issubclass(kind, plain):
+            return plain.__repr__(value)
+    return None

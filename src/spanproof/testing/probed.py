@@ -72,7 +72,10 @@ class ProbedSpan:
             name=other.name,
             end_time=own.end_time or end,
             status=other.status if span.error is None else failed,
-            attributes={**other.attributes, **own.attributes},
+            attributes={
+                **other.attributes,
+                **otlp.merge_attributes(own.attributes, other.attributes),
+            },
             events=other.events or own.events,
             links=other.links,
             instrumentation_scope=other.instrumentation_scope,

@@ -42,7 +42,8 @@ def pay():
 async def resize():
     root = sys.modules["_spanproof_probe.spans"].current.get().work.root
     while not root.events:  # until the probe has noticed it, however slow the machine
-        time.sleep(0.05)  # finds: pattern.blocked_server
+        time.sleep(0.2)  # finds: pattern.blocked_server
+        await asyncio.sleep(0)
 
 
 async def main():

@@ -16,13 +16,14 @@ app.conf.broker_transport_options = {"polling_interval": 0.01}
 @app.task(name="report")
 def report(fails):
     client.rpush("done", "secret")  # calls: 2 × RPUSH
+    assert "spanproof" not in repr(vars(report.request))
     if fails:
         raise KeyError(1)
 
 
 async def read():
-    other = redis.asyncio.Redis(unix_socket_path=sys.argv[1])
-    assert await other.get("user:17:name")  # calls: GET
+    other = redis.asyncio.Redis(unix_socket_path=sys.argv[1], db=3)
+    assert not await other.get("user:17:name")  # calls: GET
     await other.pipeline().get("a").get("b").execute()  # calls: PIPELINE batch
     await other.connection_pool.disconnect()
 

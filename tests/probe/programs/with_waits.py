@@ -17,13 +17,14 @@ def get_work():
 
 
 def is_sampled(work):
-    return sum(work.samples.copy().values()) > 2e8
+    samples = sys.modules["_spanproof_probe.sampling"].weigh_places(work.root.span_id, work.idle_since, 2**63)
+    return sum(weight for *_, weight in samples) + sum(work.waits.values()) > 2e8
 
 
 def compute():
     work = get_work()
     while not is_sampled(work):
-        time.sleep(0.05)
+        time.sleep(0.25)
 
 
 @app.get("/thread")

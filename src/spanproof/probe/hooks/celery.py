@@ -5,12 +5,16 @@ Source of the attributes: OpenTelemetry semantic conventions 1.37, for messaging
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 from ..calls import is_nested, start_call
 from ..guard import Call, Steps, around, wrap
-from ..requests import note_handler, run_work, start_task
+from ..objects import is_a, peek, peek_item, read_text
+from ..places import locate_definition
+from ..requests import run_work, start_task
 from ..spans import PRODUCER
+
+_HEADER: Final = "spanproof-traceparent"
 
 
 def trace_sending(module: Any) -> None:
@@ -18,17 +22,15 @@ def trace_sending(module: Any) -> None:
     def send(call: Call) -> Steps:
         if is_nested():
             return
-        name = str(call.get(1, "name"))
+        name = read_text(call.get(1, "name"))
         with start_call(f"send {name}", _describe(name, "send"), PRODUCER) as span:
-            headers = dict(call.kwargs.get("headers") or {})
-            headers.pop("spanproof-traceparent", None)  # a retry has its predecessor's
-            if span.work:
-                headers["spanproof-traceparent"] = span.traceparent
-                call.kwargs["headers"] = headers
+            headers = call.kwargs.get("headers")
+            if span.work and (headers is None or type(headers) is dict):
+                call.kwargs["headers"] = {**(headers or {}), _HEADER: span.traceparent}
             yield
             span.fail(call.error)
-            if identifier := getattr(call.result, "id", None):
-                span.attributes["messaging.message.id"] = str(identifier)
+            if identifier := read_text(peek(call.result, "id")):
+                span.attributes["messaging.message.id"] = identifier
 
 
 def trace_tasks(module: Any) -> None:
@@ -36,24 +38,34 @@ def trace_tasks(module: Any) -> None:
 
     @around(module, "build_tracer")
     def build(building: Call) -> Steps:
-        name, task = str(building.get(0, "name")), building.get(1, "task")
+        name, task = read_text(building.get(0, "name")), building.get(1, "task")
 
         def run(call: Call) -> Steps:
-            request = call.get(3, "request") or {}
-            attributes = {**_describe(name, "process"), "messaging.message.id": str(call.get(0))}
-            span = start_task(f"process {name}", attributes, request.get("spanproof-traceparent"))
-            with run_work(span):
-                note_handler(span, lambda: task.run)
+            attributes = _describe(name, "process") | {
+                "messaging.message.id": read_text(call.get(0))
+            }
+            span = start_task(f"process {name}", attributes, _take_header(call.get(3, "request")))
+            assert span.work
+            span.work.handler = locate_definition(peek(task, "run"))
+            with run_work(call, span):
                 yield
-                outcome = getattr(call.result, "info", None)  # of a failure or a retry
-                error = getattr(outcome, "retval", None)
-                if getattr(outcome, "state", "") in ("FAILURE", "RETRY"):
-                    span.fail(getattr(error, "exc", None) or error)
-                span.fail(call.error)
+            outcome = peek(call.result, "info")  # of a failure or a retry
+            if read_text(peek(outcome, "state")) in ("FAILURE", "RETRY"):
+                cause = peek(error := peek(outcome, "retval"), "exc")
+                span.fail(error if cause is None else cause)
+            span.finish(call.error)
 
         yield
         if building.error is None:
             building.result = wrap(building.result, run)
+
+
+def _take_header(request: Any) -> str:
+    """Remove it, so that the task does not see it. Where it is depends on the protocol."""
+    below = peek_item(peek_item(request, "properties"), "application_headers")
+    places = request, peek_item(request, "headers"), below
+    found = [read_text(dict.pop(place, _HEADER, "")) for place in places if is_a(place, dict)]
+    return max(found, default="")
 
 
 def _describe(task: str, operation: str) -> dict[str, Any]:

@@ -10,16 +10,29 @@ from types import FrameType
 from typing import Any, Final
 
 from .. import spool
-from ..calls import FIX, RELATION, trace_query, trace_transaction
+from ..calls import FIX, RELATION, is_nested, start_call, trace_query, trace_transaction
+from ..connections import Database, describe_address, describe_connection
 from ..guard import Call, Steps, around
+from ..objects import (
+    Notes,
+    count_items,
+    find_in_class,
+    get_class_name,
+    get_namespace,
+    list_bases,
+    peek,
+    peek_item,
+    read_text,
+)
 from ..places import read_frames
 
 _DESCRIPTORS: Final = "django/db/models/fields/related_descriptors.py"
 _CHANGES: Final = (  # after which a query does not use what is prefetched
-    "annotations", "distinct", "is_sliced", "order_by", "select_related", "values_select",
+    "annotations", "distinct", "low_mark", "order_by", "select_related", "values_select",
 )  # fmt: skip
-_GET_LIMIT: Final = 21  # `MAX_GET_RESULTS`
 _SYSTEMS: Final = {"microsoft": "microsoft.sql_server", "oracle": "oracle.db"}
+_loads: Final[Notes[tuple[str, str]]] = Notes()  # by descriptor
+_databases: Final[Notes[Database]] = Notes()  # by Django's connection, until it connects again
 
 
 def trace_queries(module: Any) -> None:
@@ -28,25 +41,30 @@ def trace_queries(module: Any) -> None:
     @around(sys.modules["django.db.backends.utils"].CursorWrapper, "_execute", "_executemany")
     def execute(call: Call) -> Steps:
         wrapper, is_batch = call.get(0), call.name == "_executemany"
-        system, values = _name_system(wrapper.db), call.get(2, "params")
+        database, values = _describe(peek(wrapper, "db")), call.get(2, "params")
         yield from trace_query(
-            call, system, call.get(1, "sql"), values, cursor=wrapper.cursor, is_batch=is_batch
+            call, database, call.get(1, "sql"), values, cursor=wrapper, is_batch=is_batch
         )
 
     @around(module.BaseDatabaseWrapper, "connect")
     def connect(call: Call) -> Steps:
-        driver = getattr(getattr(call.get(0), "Database", None), "__name__", "")
+        driver = read_text(peek(call.get(0), "Database", "__name__"))
         spool.notify("seen", "Django", driver.partition(".")[0])
         yield
+        _databases.pop(call.get(0))
 
     @around(module.BaseDatabaseWrapper, "set_autocommit")
     def begin(call: Call) -> Steps:
-        if not call.get(1, "autocommit"):
-            yield from trace_transaction(call, _name_system(call.get(0)), "BEGIN")
+        if call.get(1, "autocommit") is False and not is_nested():
+            attributes = {**_describe(call.get(0)), "db.operation.name": "BEGIN"}
+            with start_call("BEGIN", attributes) as span:
+                yield
+                span.fail(call.error)
+                span.attributes.update(_describe(call.get(0)))  # it may have connected just now
 
     @around(module.BaseDatabaseWrapper, "commit", "rollback")
     def end(call: Call) -> Steps:
-        yield from trace_transaction(call, _name_system(call.get(0)), call.name.upper())
+        yield from trace_transaction(call, _describe(call.get(0)), call.name.upper())
 
     read_frames("django/db/models/query.py", "_fetch_all", "count", "exists")(_read_queryset)
     read_frames(_DESCRIPTORS, "count", "exists")(_read_manager)
@@ -54,78 +72,96 @@ def trace_queries(module: Any) -> None:
         read_frames(file, "__get__")(_read_descriptor)
 
 
-def _name_system(database: Any) -> str:
-    return _SYSTEMS.get(database.vendor, database.vendor)
+def _describe(database: object) -> Database:
+    if known := _databases.get(database):
+        return known
+    vendor, settings = read_text(peek(database, "vendor")), peek(database, "settings_dict")
+    configured = describe_address(*(peek_item(settings, key) for key in ("NAME", "HOST", "PORT")))
+    described = describe_connection(_SYSTEMS.get(vendor, vendor), peek(database, "connection"))
+    return described if database is None else _databases.put(database, configured | described)
 
 
 def _read_descriptor(frame: FrameType, attributes: dict[str, Any]) -> None:
     """`book.author`, `user.profile`, a generic foreign key, or a deferred field."""
     names = frame.f_locals
     descriptor, instance = names.get("self"), names.get("instance")
-    field: Any = getattr(descriptor, "field", descriptor)
-    if hasattr(field, "ct_field"):
-        _note(attributes, instance, field.name, f'prefetch_related("{field.name}")')
-    elif related := getattr(descriptor, "related", None):
-        _note(
-            attributes, instance, related.get_accessor_name(), f'select_related("{related.name}")'
-        )
-    elif hasattr(descriptor, "get_object"):
-        _note(attributes, instance, field.name, f'select_related("{field.name}")')
-    elif name := getattr(field, "attname", None):
-        _note(attributes, instance, name, "defer(None)")
+    name, fix = _loads.get(descriptor) or _loads.put(descriptor, _name_load(descriptor))
+    if name:
+        _note(attributes, instance, name, fix)
+
+
+def _name_load(descriptor: object) -> tuple[str, str]:
+    """Return the attribute that it loads, and the code that loads that eagerly."""
+    field = peek(descriptor, "field")
+    field = descriptor if field is None else field
+    name = read_text(peek(field, "name"))
+    if peek(field, "ct_field") is not None:
+        return name, f'prefetch_related("{name}")'
+    if find_in_class(type(descriptor), "get_object") is not None:
+        return name, f'select_related("{name}")'
+    if (related := peek(descriptor, "related")) is not None:
+        name = read_text(peek(related, "related_name"))
+        name = name or read_text(peek(related, "field", "opts", "model_name"))
+        in_query = read_text(peek(related, "related_query_name")) or name
+        return name, f'select_related("{in_query}")'
+    return read_text(peek(field, "attname")), "defer(None)"
 
 
 def _read_queryset(frame: FrameType, attributes: dict[str, Any]) -> None:
     """`author.book_set` or `book.tags`, whose managers leave the instance as a hint."""
-    queryset: Any = frame.f_locals.get("self")
-    instance = getattr(queryset, "_hints", {}).get("instance")
+    outer = frame.f_back and frame.f_back.f_back
+    if outer and outer.f_code.co_name == "get" and outer.f_globals is frame.f_globals:
+        return  # `QuerySet.get` calls `len`, and loads no collection
+    queryset = frame.f_locals.get("self")
+    instance = peek_item(peek(queryset, "_hints"), "instance")
     if instance is None or RELATION in attributes:
         return
-    query = queryset.query
-    if query.high_mark == _GET_LIMIT:  # a descriptor's
-        return
-    conditions = query.where.children
-    keys = [
-        getattr(one.lhs, "target", None)
-        for one in conditions
-        if getattr(one, "lookup_name", "") == "exact"
-    ]
-    for field in instance._meta.get_fields():
-        is_many = field.one_to_many or field.many_to_many
-        if is_many and field.related_model is query.model and _is_loaded_by(field, keys):
-            name = _name_accessor(field)
-            is_plain = len(conditions) == 1 and not query.deferred_loading[0]
-            is_plain = is_plain and not any(getattr(query, change) for change in _CHANGES)
-            what = f'"{name}"' if is_plain else f'Prefetch("{name}", queryset=…, to_attr=…)'
-            _note(attributes, instance, name, f"prefetch_related({what})")
-            return
+    query = peek(queryset, "_query")  # the property `query` applies a filter that was put off
+    limit = peek(query, "high_mark")
+    conditions = peek(query, "where", "children") or ()
+    keys = [peek(one, "lhs", "target") for one in conditions if peek(one, "lookup_name") == "exact"]
+    if name := _find_accessor(instance, peek(query, "model"), keys):
+        is_plain = count_items(conditions) == 1 and limit is None
+        is_plain = is_plain and not peek(query, "deferred_loading")[0]
+        is_plain = is_plain and not any(peek(query, change) for change in _CHANGES)
+        what = f'"{name}"' if is_plain else f'Prefetch("{name}", queryset=…, to_attr=…)'
+        _note(attributes, instance, name, f"prefetch_related({what})")
 
 
 def _read_manager(frame: FrameType, attributes: dict[str, Any]) -> None:
     """`book.tags.count()` asks only the table between the two."""
-    manager: Any = frame.f_locals.get("self")
-    for field in manager.instance._meta.get_fields():
-        if field.many_to_many and field.name == manager.prefetch_cache_name:
-            name = _name_accessor(field)
-            _note(attributes, manager.instance, name, f'prefetch_related("{name}")')
+    manager = frame.f_locals.get("self")
+    instance, key = peek(manager, "instance"), peek(manager, "source_field")
+    if name := _find_accessor(instance, peek(manager, "model"), [key]):
+        _note(attributes, instance, name, f'prefetch_related("{name}")')
 
 
-def _name_accessor(field: Any) -> str:
-    return field.get_accessor_name() if field.auto_created else field.name
+def _find_accessor(instance: object, model: object, keys: list[Any]) -> str:
+    """Return the name of the instance's collection of that model which these keys select, or ""."""
+    collection = sys.modules[
+        "django.db.models.fields.related_descriptors"
+    ].ReverseManyToOneDescriptor
+    for base in list_bases(type(instance)):
+        namespace = get_namespace(base)
+        for name, value in namespace.copy().items() if "_meta" in namespace else ():
+            if issubclass(type(value), collection) and _is_loaded_by(value, model, keys):
+                return name
+    return ""
 
 
-def _is_loaded_by(field: Any, keys: list[Any]) -> bool:
-    """Whether one of these foreign keys leads from the field's objects back to their owner."""
-    if field.one_to_many:
-        return field.auto_created and any(key is field.field for key in keys)
-    forward = field.field if field.auto_created else field
-    if not hasattr(forward, "m2m_field_name"):
-        return False
-    name = forward.m2m_reverse_field_name() if field.auto_created else forward.m2m_field_name()
-    through = forward.remote_field.through
-    return any(getattr(key, "model", None) is through and key.name == name for key in keys)
+def _is_loaded_by(descriptor: object, model: object, keys: list[Any]) -> bool:
+    """Whether one of these foreign keys leads from the model's objects back to their owner."""
+    field = peek(descriptor, "field")
+    if (is_reverse := peek(descriptor, "reverse")) is None:  # one to many
+        return any(key is field for key in keys) and peek(field, "model") is model
+    # The manager has asked for the names of both keys, so the field has them cached.
+    name = peek(field, "_m2m_reverse_name_cache" if is_reverse else "_m2m_name_cache")
+    relation = peek(descriptor, "rel")
+    through = peek(relation, "through")
+    is_model = peek(field if is_reverse else relation, "model") is model
+    return is_model and any(peek(k, "model") is through and peek(k, "name") == name for k in keys)
 
 
 def _note(attributes: dict[str, Any], instance: object, name: str, fix: str) -> None:
-    attributes.setdefault(RELATION, f"{type(instance).__name__}.{name}")
+    attributes.setdefault(RELATION, f"{get_class_name(type(instance))}.{name}")
     attributes.setdefault(FIX, fix)

@@ -1,41 +1,47 @@
-"""Flask's requests. Source: Flask 2.2 to 3.1, `app.py`."""
+"""The requests of Flask, and of Quart, its twin for ASGI. Source: Flask 2.0 to 3.1; Quart 0.22."""
 
 from __future__ import annotations
 
+import sys
 from typing import Any
 
-from ..calls import note_response
+from ..gateways import serve_asgi, serve_wsgi
 from ..guard import Call, Steps, around
-from ..requests import find_request, note_handler, note_route, serve_request
+from ..objects import peek, peek_first, peek_item, read_text
+from ..requests import find_request, find_unrouted_request, note_route, restore_mounts
 
 
 def trace_requests(module: Any) -> None:
-    @around(module.Flask, "wsgi_app")
-    def serve(call: Call) -> Steps:
-        environ = call.get(1, "environ")
-        method, scheme = environ.get("REQUEST_METHOD", ""), environ.get("wsgi.url_scheme", "http")
-        path = environ.get("SCRIPT_NAME", "") + environ.get("PATH_INFO", "")
-        path = path.encode("latin-1", "replace").decode(errors="replace")  # PEP 3333
-        with serve_request(method, path, scheme, environ.get("HTTP_TRACEPARENT")) as span:
-            yield
-            span.fail(call.error)
+    around(module.Flask, "wsgi_app")(serve_wsgi)
+    around(module.Flask, "handle_exception")(_handle_exception)
+    _find_routes(sys.modules["flask.ctx"])
 
-    @around(module.Flask, "full_dispatch_request")
-    def dispatch(call: Call) -> Steps:
-        if (span := find_request()) and module.request and (rule := module.request.url_rule):
-            view = call.get(0).view_functions.get(rule.endpoint)
-            note_route(span, module.request.script_root + rule.rule)
-            note_handler(span, lambda: getattr(view, "view_class", view))
-        yield
 
-    @around(module.Flask, "finalize_request")
-    def finalize(call: Call) -> Steps:
-        yield
-        if (span := find_request()) and call.result is not None:
-            note_response(span, call.result.status_code)
+def trace_quart(module: Any) -> None:
+    around(module.Quart, "asgi_app")(serve_asgi)
+    around(module.Quart, "handle_exception")(_handle_exception)
+    _find_routes(sys.modules["quart.ctx"])
 
-    @around(module.Flask, "handle_exception")
-    def handle(call: Call) -> Steps:
-        if span := find_request():
-            span.fail(call.args[-1])
+
+def _find_routes(contexts: Any) -> None:
+    @around(peek_first(contexts, "RequestContext", "AppContext"), "match_request")
+    def match(call: Call) -> Steps:
         yield
+        context = call.get(0)
+        request = peek_first(context, "request", "_request", "request_websocket")
+        if not (span := find_unrouted_request()):
+            return
+        if (rule := peek(request, "url_rule")) is None:
+            note_route(span, "")
+            return
+        view = peek_item(peek(context, "app", "view_functions"), read_text(peek(rule, "endpoint")))
+        view_class = peek(view, "view_class")
+        prefix = restore_mounts(span, read_text(peek(request, "root_path")))
+        route = prefix + read_text(peek(rule, "rule"))
+        note_route(span, route, view if view_class is None else view_class)
+
+
+def _handle_exception(call: Call) -> Steps:
+    if span := find_request():
+        span.fail(call.args[-1])
+    yield

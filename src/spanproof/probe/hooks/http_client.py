@@ -9,8 +9,10 @@ from typing import Any, Final
 
 from ..calls import choose_traceparent, is_nested, note_response, start_http_call
 from ..guard import Call, Steps, around
+from ..objects import Notes, peek, peek_first, read_number, read_text
+from ..spans import Span
 
-_SPAN: Final = "_spanproof_span"
+_spans: Final[Notes[Span]] = Notes()  # by connection
 _HEADER: Final = b"traceparent:"
 
 
@@ -21,49 +23,51 @@ def trace_calls(module: Any) -> None:
         yield
         _finish(connection)
         if call.error is None and not is_nested():
-            span = start_http_call(str(method), _complete_url(connection, str(url)))
-            setattr(connection, _SPAN, span)
+            span = start_http_call(read_text(method), _complete_url(connection, read_text(url)))
+            _spans.put(connection, span)
 
     @around(module.HTTPConnection, "endheaders")
     def send_headers(call: Call) -> Steps:
         connection = call.get(0)
-        if span := getattr(connection, _SPAN, None):
-            lines = connection._buffer
+        if span := _spans.get(connection):
+            lines = peek(connection, "_buffer") or []
             others = [line for line in lines if not line.lower().startswith(_HEADER)]
             if header := choose_traceparent(span, has_one=len(others) < len(lines)):
                 lines[:] = [*others, _HEADER + b" " + header.encode()]
             yield
-            if call.error:
+            if call.error is not None:
                 span.fail(call.error)
                 _finish(connection)
 
     @around(module.HTTPConnection, "getresponse")
     def read_headers(call: Call) -> Steps:
-        if span := vars(call.get(0)).pop(_SPAN, None):
+        if span := _spans.pop(call.get(0)):
             with span:
                 yield
                 span.fail(call.error)
-                if isinstance(status := getattr(call.result, "status", None), int):
+                if status := read_number(peek(call.result, "status")):
                     note_response(span, status)
 
     @around(module.HTTPConnection, "close")
     def close(call: Call) -> Steps:
         """Without a socket, a connection is closed while it fails to connect."""
-        if getattr(call.get(0), "sock", None) is not None:
+        if peek(call.get(0), "sock") is not None:
             _finish(call.get(0))
         yield
 
 
 def _finish(connection: Any) -> None:
-    if span := vars(connection).pop(_SPAN, None):
+    if span := _spans.pop(connection):
         span.finish()
 
 
 def _complete_url(connection: Any, url: str) -> str:
     if not url.startswith("/"):  # to a proxy
         return url
-    host = connection._tunnel_host or connection.host
-    port = connection._tunnel_port or connection.port
-    scheme = "https" if connection.default_port == 443 else "http"
+    # In urllib3, `host` is a property that gives `_dns_host` without its final dot.
+    host = read_text(peek_first(connection, "_tunnel_host", "host", "_dns_host")).rstrip(".")
+    usual = read_number(peek(connection, "default_port"))
+    port = read_number(peek_first(connection, "_tunnel_port", "port")) or usual
+    scheme = "https" if usual == 443 else "http"
     host = f"[{host}]" if ":" in host and not host.startswith("[") else host
-    return f"{scheme}://{host}{'' if port == connection.default_port else f':{port}'}{url}"
+    return f"{scheme}://{host}{'' if port == usual else f':{port}'}{url}"

@@ -11,6 +11,7 @@ from typing import Any
 
 from ..guard import Call, Steps, around
 from ..logs import write_record
+from ..objects import is_a, peek, read_text
 
 
 def copy_records(logging: Any) -> None:
@@ -18,5 +19,5 @@ def copy_records(logging: Any) -> None:
     def format_record(call: Call) -> Steps:
         yield
         record = call.get(1, "record")
-        if call.error is None and isinstance(record, logging.LogRecord):
-            write_record(record, getattr(record, "message", "") or call.result)
+        if call.error is None and is_a(record, logging.LogRecord):
+            write_record(record, read_text(peek(record, "message")) or call.result)

@@ -10,12 +10,14 @@ import os
 import re
 import sys
 from contextvars import ContextVar
+from functools import wraps
 from typing import Any, Final
 
 from ..files import TOOL
 from ..guard import Call, Steps, around, guarded
 from ..jobs import find_job
 from ..logs import write_record, written_times
+from ..objects import Notes, read_text
 from ..otlp import Service
 from ..places import find_caller
 from ..spans import CLIENT, CONSUMER, INTERNAL, PRODUCER, SERVER, Links, Span, Work
@@ -25,6 +27,7 @@ _STARTUP: Final = os.path.join(os.path.dirname(os.path.dirname(__file__)), "star
 _PORTS: Final = os.environ.get("SPANPROOF_PORTS", "").split(",")
 _COPIES_MAX: Final = 10_000  # instrumentations abandon some spans
 _copies: Final[dict[int, Span]] = {}  # by the id of the program's span, until that ends
+_is_for_dev: Final[Notes[bool]] = Notes()  # by exporter
 _latest: Final[ContextVar[Span | None]] = ContextVar("spanproof.copy", default=None)
 
 
@@ -90,7 +93,9 @@ def _remember(foreign: Any, span: Span) -> None:
 def _finish_copy(foreign: Any) -> None:
     span = _copies.pop(foreign.get_span_context().span_id, None)
     if span and not span.is_hooked:
-        span.finish()
+        span.finish(sys.exc_info()[1] if span.kind in (SERVER, CONSUMER) else None)
+    elif span and span.work:
+        span.work.release(span)
 
 
 def _find_foreign() -> Span | None:
@@ -105,13 +110,15 @@ def _find_foreign() -> Span | None:
 
 def silence_exporter(module: Any) -> None:
     """What an exporter would send to `dev` has been copied already. Others send as before."""
+    _note_exporters(module.OTLPSpanExporter, "TRACES")
+    success = sys.modules["opentelemetry.sdk.trace.export"].SpanExportResult.SUCCESS
+    send = module.OTLPSpanExporter.export
 
-    @around(module.OTLPSpanExporter, "__init__")
-    def silence(call: Call) -> Steps:
-        yield
-        if _points_at_dev(call, "TRACES"):
-            success = sys.modules["opentelemetry.sdk.trace.export"].SpanExportResult.SUCCESS
-            call.get(0).export = lambda *_spans, **_options: success
+    @wraps(send)
+    def export(exporter: object, *args: Any, **kwargs: Any) -> Any:
+        return success if _is_for_dev.get(exporter) else send(exporter, *args, **kwargs)
+
+    module.OTLPSpanExporter.export = export
 
 
 def copy_records(module: Any) -> None:
@@ -128,24 +135,28 @@ def copy_records(module: Any) -> None:
 
 def skip_copied_records(module: Any) -> None:
     """An exporter sends `dev` only the other records. Ours have the ids of our traces."""
+    _note_exporters(module.OTLPLogExporter, "LOGS")
 
+    @around(module.OTLPLogExporter, "export")
     def export(call: Call) -> Steps:
-        batch = call.get(0, "batch")
-        call.put(0, "batch", [r for r in batch if r.log_record.timestamp not in written_times])
+        if _is_for_dev.get(call.get(0)):
+            batch = call.get(1, "batch")
+            call.put(1, "batch", [r for r in batch if r.log_record.timestamp not in written_times])
         yield
 
-    @around(module.OTLPLogExporter, "__init__")
-    def skip(call: Call) -> Steps:
+
+def _note_exporters(kind: type, signal: str) -> None:
+    @around(kind, "__init__")
+    def note(call: Call) -> Steps:
+        _is_for_dev.put(call.get(0), _points_at_dev(call, signal))
         yield
-        if _points_at_dev(call, "LOGS"):
-            around(call.get(0), "export")(export)
 
 
 def _points_at_dev(call: Call, signal: str) -> bool:
     """Of the call that makes an exporter."""
     names = (f"OTEL_EXPORTER_OTLP_{signal}_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT")
     given = (call.get(1, "endpoint"), *map(os.environ.get, names))
-    endpoint = str(next(filter(None, given), ""))
+    endpoint = next(filter(None, map(read_text, given)), "")
     port = re.match(r"(?:\w+://)?(?:127\.0\.0\.1|localhost|\[::1]):(\d+)", endpoint)
     return bool(port and port[1] in _PORTS)
 

@@ -7,7 +7,9 @@ from __future__ import annotations
 from typing import Any, Final
 
 from ..calls import is_nested, trace_query, trace_transaction
+from ..connections import describe_connection
 from ..guard import Call, Steps, around, put_hooks_below, subclass
+from ..objects import is_a, peek
 from .psycopg import render_query
 
 _IDLE, _UNKNOWN = 0, 4  # libpq's `PGTransactionStatusType`
@@ -21,8 +23,9 @@ _KEYWORDS: Final = {  # of the statement and its values
 
 def trace_queries(module: Any) -> None:
     def make_cursor(call: Call) -> Steps:
-        chosen = call.get(2, "cursor_factory") or call.get(0).cursor_factory
-        if isinstance(factory := chosen or module.extensions.cursor, type):
+        choices = call.get(2, "cursor_factory"), peek(call.get(0), "cursor_factory")
+        factory = next((one for one in choices if one is not None), module.extensions.cursor)
+        if is_a(factory, type):
             call.put(2, "cursor_factory", subclass(factory, _hook_cursor))
         yield
 
@@ -34,8 +37,8 @@ def trace_queries(module: Any) -> None:
 
     @around(module, "connect")
     def connect(call: Call) -> Steps:
-        factory = call.get(1, "connection_factory") or module.extensions.connection
-        if isinstance(factory, type):
+        chosen = call.get(1, "connection_factory")
+        if is_a(factory := module.extensions.connection if chosen is None else chosen, type):
             call.put(1, "connection_factory", put_hooks_below(factory, hooked))
         yield
 
@@ -45,25 +48,29 @@ def _hook_cursor(kind: type) -> None:
 
 
 def _is_in_transaction(connection: Any) -> bool:
-    return not connection.closed and connection.info.transaction_status not in (_IDLE, _UNKNOWN)
+    is_open = not peek(connection, "closed")
+    return is_open and peek(connection, "info", "transaction_status") not in (_IDLE, _UNKNOWN, None)
 
 
 def _execute(call: Call) -> Steps:
     cursor, is_batch = call.get(0), call.name == "executemany"
     if not is_nested():
         keywords = _KEYWORDS[call.name]
-        query = render_query(call.get(1, keywords[0]), cursor)
+        literals: list[object] = []
+        query, values = render_query(call.get(1, keywords[0]), literals), call.get(2, keywords[1])
+        connection = peek(cursor, "connection")
         yield from trace_query(
             call,
-            "postgresql",
+            describe_connection("postgresql", connection),
             f"CALL {query}(?)" if call.name == "callproc" else query,
-            call.get(2, keywords[1]),
+            (literals, values) if literals and not is_batch else values,
             cursor=cursor,
             is_batch=is_batch,
-            is_in_transaction=lambda: _is_in_transaction(cursor.connection),
+            is_in_transaction=lambda: _is_in_transaction(connection),
         )
 
 
 def _end(call: Call) -> Steps:
     if _is_in_transaction(call.get(0)):
-        yield from trace_transaction(call, "postgresql", call.name.upper())
+        database = describe_connection("postgresql", call.get(0))
+        yield from trace_transaction(call, database, call.name.upper())

@@ -5,9 +5,12 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
-from ..calls import VALUES, is_nested, start_call
+from ..calls import is_nested, start_call
+from ..connections import Database, describe_address, describe_connection
 from ..guard import Call, Steps, around
 from ..jobs import end_job
+from ..objects import count_items, is_a, peek, peek_first, peek_item, read_text
+from ..otlp import VALUES
 from ..statements import hash_values
 
 _CLIENTS: Final = ("Redis", "RedisCluster")
@@ -38,7 +41,7 @@ def _execute(call: Call) -> Steps:
     if arguments and not name.startswith(_WITHOUT_KEY):
         shown[0] = re.sub(_VARIABLE, "?", _decode(arguments[0])[:200])
     attributes = {
-        "db.system.name": "redis",
+        **_describe(call.get(0)),
         "db.operation.name": name,
         "db.query.text": " ".join([name, *shown]),
     }
@@ -51,14 +54,29 @@ def _execute(call: Call) -> Steps:
 
 
 def _execute_pipeline(call: Call) -> Steps:
-    if (size := len(call.get(0))) and not is_nested():
-        attributes = {"db.system.name": "redis", "db.operation.name": "PIPELINE"}
+    owners = call.get(0), peek(call.get(0), "_execution_strategy")  # the second is a cluster's
+    queues = (
+        peek_first(one, "command_stack", "_command_stack", "_command_queue") for one in owners
+    )
+    if (size := max(map(count_items, queues))) and not is_nested():
+        attributes = {**_describe(call.get(0)), "db.operation.name": "PIPELINE"}
         with start_call("PIPELINE", {**attributes, "db.operation.batch.size": size}) as span:
             yield
             span.fail(call.error)
 
 
+def _describe(client: object) -> Database:
+    """Each command takes any connection of the pool, so the pool stands for its connection."""
+    pool = peek(client, "connection_pool")
+    described = describe_connection("redis", pool)
+    settings = peek_first(pool, "connection_kwargs", "_connection_kwargs")
+    if settings is None:  # a cluster has many hosts
+        return described
+    number, path, host, port = (peek_item(settings, key) for key in ("db", "path", "host", "port"))
+    return described | describe_address(
+        read_text(number) or "0", host if path is None else path, port
+    )
+
+
 def _decode(word: object) -> str:
-    if isinstance(word, bytes):
-        return word.decode(errors="replace")
-    return word if isinstance(word, str) else "?"
+    return read_text(word) if is_a(word, (str, bytes)) else "?"

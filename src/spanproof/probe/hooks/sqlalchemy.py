@@ -10,11 +10,26 @@ from typing import Any, Final
 
 from .. import spool
 from ..calls import FIX, RELATION, trace_query, trace_transaction
+from ..connections import Database, describe_address, describe_connection
 from ..guard import Call, Steps, around
+from ..objects import (
+    Notes,
+    count_items,
+    find_in_class,
+    get_class_name,
+    peek,
+    peek_first,
+    peek_item,
+    read_text,
+)
 from ..places import read_frames
 
 _SYSTEMS: Final = {"mssql": "microsoft.sql_server", "oracle": "oracle.db"}
-_hooked: Final[set[type]] = set()
+_hooked: Final[Notes[bool]] = Notes()  # the classes of dialects
+_addresses: Final[Notes[Database]] = Notes()  # by dialect, of which each engine has its own
+# By checked-out connection, until its next transaction:
+_is_autocommit: Final[Notes[bool]] = Notes()  # by SQLAlchemy's isolation level
+_has_begun: Final[Notes[bool]] = Notes()  # by a statement, whatever the driver's mode
 
 
 def trace_queries(module: Any) -> None:
@@ -22,13 +37,30 @@ def trace_queries(module: Any) -> None:
 
     @around(module.Connection, "__init__")
     def connect(call: Call) -> Steps:
-        dialect = getattr(call.get(1, "engine"), "dialect", None)
-        if dialect is not None and (kind := type(dialect)) not in _hooked:
-            _hooked.add(kind)
+        engine = call.get(1, "engine")
+        kind = type(dialect := peek(engine, "dialect"))
+        is_mock = find_in_class(kind, "do_execute") is None
+        if is_mock or _addresses.get(dialect) is not None:
+            return
+        parts = (peek(engine, "url", name) for name in ("database", "host", "port"))
+        _addresses.put(dialect, describe_address(*parts))
+        if not _hooked.get(kind):
+            _hooked.put(kind, value=True)
             around(kind, "do_execute", "do_executemany", "do_execute_no_params")(_execute)
             around(kind, "do_begin", "do_commit", "do_rollback")(_control)
-            for driver in (getattr(dialect.dbapi, "__name__", ""), dialect.driver):
-                spool.notify("seen", "SQLAlchemy", driver.partition(".")[0])
+            for driver in (peek(dialect, "dbapi", "__name__"), peek(dialect, "driver")):
+                spool.notify("seen", "SQLAlchemy", read_text(driver).partition(".")[0])
+        yield
+
+    @around(module.RootTransaction, "__init__")
+    def begin(call: Call) -> Steps:
+        connection = call.get(1, "connection")
+        if (pooled := peek(connection, "_dbapi_connection")) is not None:
+            level = read_text(peek_item(peek(connection, "_execution_options"), "isolation_level"))
+            usual = peek_first(
+                peek(connection, "dialect"), "_on_connect_isolation_level", "isolation_level"
+            )
+            _is_autocommit.put(pooled, (level or read_text(usual)).upper() == "AUTOCOMMIT")
         yield
 
     read_frames("sqlalchemy/orm/strategies.py", "_load_for_state")(_read_loader)
@@ -36,41 +68,61 @@ def trace_queries(module: Any) -> None:
     read_frames("sqlalchemy/orm/persistence.py", *flushing)(_read_flush)
 
 
-def _name_system(dialect: Any) -> str:
-    return _SYSTEMS.get(dialect.name, dialect.name)
+def _describe(dialect: object, pooled: object) -> Database:
+    name, connection = read_text(peek(dialect, "name")), peek(pooled, "dbapi_connection")
+    configured = _addresses.get(dialect) or {}
+    return configured | describe_connection(_SYSTEMS.get(name, name), connection)
 
 
 def _execute(call: Call) -> Steps:
-    system, cursor = _name_system(call.get(0)), call.get(1, "cursor")
-    values = None if call.name == "do_execute_no_params" else call.get(3, "parameters")
-    is_batch = call.name == "do_executemany"
+    has_values, is_batch = call.name != "do_execute_no_params", call.name == "do_executemany"
+    values = call.get(3, "parameters") if has_values else None
+    pooled = peek(call.get(4 if has_values else 3, "context"), "_dbapi_connection")
+    database, statement = _describe(call.get(0), pooled), read_text(call.get(2, "statement"))
+    if pooled is not None and statement[:5].upper() == "BEGIN":
+        _has_begun.put(pooled, value=True)
     yield from trace_query(
-        call, system, call.get(2, "statement"), values, cursor=cursor, is_batch=is_batch
+        call, database, statement, values, cursor=call.get(1, "cursor"), is_batch=is_batch
     )
 
 
 def _control(call: Call) -> Steps:
-    system, pooled = _name_system(call.get(0)), call.get(1, "dbapi_connection")
-    connection = getattr(pooled, "dbapi_connection", pooled)  # None after a disconnect
-    if system == "sqlite":
-        is_autocommit = getattr(connection, "isolation_level", "") is None
+    pooled, operation = call.get(1, "dbapi_connection"), call.name.removeprefix("do_").upper()
+    database = _describe(call.get(0), pooled)
+    if _has_begun.get(pooled):  # the usual way to BEGIN IMMEDIATE is a listener that sends it
+        is_sent = operation != "BEGIN" and _has_begun.pop(pooled)
     else:
-        is_autocommit = getattr(connection, "autocommit", None) is True
-    if not is_autocommit:
-        yield from trace_transaction(call, system, call.name.removeprefix("do_").upper())
+        is_sent = not (_is_autocommit.get(pooled) or _is_driver_in_autocommit(pooled, database))
+    if is_sent:
+        yield from trace_transaction(call, database, operation)
+
+
+def _is_driver_in_autocommit(pooled: object, database: Database) -> bool:
+    """The fields are those of PyMySQL, of psycopg, and of psycopg2 and sqlite3."""
+    connection = peek(pooled, "dbapi_connection")  # None after a disconnect
+    if (inner := peek(connection, "_connection")) is not None:  # below an adapter for asyncio
+        connection = inner
+    if peek_first(connection, "autocommit_mode", "_autocommit", "autocommit") is True:
+        return True
+    # aiosqlite's own connection has no such fields; that below it belongs to another thread.
+    is_sqlite = (
+        database["db.system.name"] == "sqlite" and peek(connection, "in_transaction") is False
+    )
+    return is_sqlite and peek(connection, "isolation_level") is None
 
 
 def _read_loader(frame: FrameType, attributes: dict[str, Any]) -> None:
     """The loader of a lazy relationship, or of a deferred column."""
-    mapped = getattr(frame.f_locals.get("self"), "parent_property", None)
+    mapped = peek(frame.f_locals.get("self"), "parent_property")
     if mapped is not None and RELATION not in attributes:
-        is_list = getattr(mapped, "uselist", None)
+        is_list = peek(mapped, "uselist")
         option = "undefer" if is_list is None else "selectinload" if is_list else "joinedload"
-        attributes[RELATION] = relation = f"{mapped.parent.class_.__name__}.{mapped.key}"
+        owner = get_class_name(peek(mapped, "parent", "class_"))
+        attributes[RELATION] = relation = f"{owner}.{read_text(peek(mapped, 'key'))}"
         attributes[FIX] = f"options({option}({relation}))"
 
 
 def _read_flush(frame: FrameType, attributes: dict[str, Any]) -> None:
     """One flush of many objects is a batch, even if the database needs a statement for each."""
-    if isinstance(records := frame.f_locals.get("records"), list) and len(records) > 1:
-        attributes.setdefault("db.operation.batch.size", len(records))
+    if (n_records := count_items(frame.f_locals.get("records"))) > 1:
+        attributes.setdefault("db.operation.batch.size", n_records)

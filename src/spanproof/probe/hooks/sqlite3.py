@@ -8,8 +8,10 @@ from itertools import islice
 from typing import Any, Final
 
 from ..calls import trace_query, trace_transaction
+from ..connections import describe_connection, note_sqlite
 from ..guard import Call, Function, Steps, around, put_hooks_below, subclass, wrap
 from ..import_hooks import hide_frame
+from ..objects import is_a, peek
 from ..places import walk_frames
 
 # aiosqlite runs each query on another thread, where the request is not known.
@@ -18,17 +20,16 @@ _METHODS: Final = ("execute", "executemany", "executescript")
 
 
 def trace_queries(module: Any) -> None:
+    cursor_class = module.Cursor
+
     def is_in_transaction(connection: Any) -> bool:
-        try:
-            return bool(connection.in_transaction)
-        except module.Error:  # it is closed
-            return False
+        return peek(connection, "in_transaction") is True
 
     def execute(call: Call) -> Steps:
-        connection = call.get(0).connection
+        connection = peek(call.get(0), "connection")
         yield from trace_query(
             call,
-            "sqlite",
+            describe_connection("sqlite", connection),
             call.get(1),
             call.get(2),
             is_batch=call.name == "executemany",
@@ -38,13 +39,14 @@ def trace_queries(module: Any) -> None:
     def end(call: Call) -> Steps:
         if is_in_transaction(call.get(0)):
             is_rollback = call.name == "rollback" or call.get(1) is not None
-            yield from trace_transaction(call, "sqlite", "ROLLBACK" if is_rollback else "COMMIT")
+            database = describe_connection("sqlite", call.get(0))
+            yield from trace_transaction(call, database, "ROLLBACK" if is_rollback else "COMMIT")
 
     def hook_cursor(kind: type) -> None:
         around(kind, *_METHODS)(execute)
 
     def make_cursor(call: Call) -> Steps:
-        if isinstance(factory := call.get(1, "factory") or module.Cursor, type):
+        if _is_class(factory := call.get(1, "factory", cursor_class), cursor_class):
             call.put(1, "factory", subclass(factory, hook_cursor))
         yield
 
@@ -58,12 +60,18 @@ def trace_queries(module: Any) -> None:
 
     def connect(call: Call) -> Steps:
         callers = (frame.f_globals.get("__name__") for frame in walk_frames(sys._getframe()))
-        factory = call.get(5, "factory") or module.Connection
-        if isinstance(factory, type) and _WITH_OWN_HOOKS.isdisjoint(islice(callers, 8)):
+        factory = call.get(5, "factory", hooked.__base__)
+        if _is_class(factory, hooked.__base__) and _WITH_OWN_HOOKS.isdisjoint(islice(callers, 8)):
             call.put(5, "factory", put_hooks_below(factory, hooked))
         yield
+        if call.error is None:
+            note_sqlite(call.result, call.get(0, "database"))
 
     module.connect = module.dbapi2.connect = _BuiltIn(wrap(module.connect, connect))
+
+
+def _is_class(factory: Any, base: type) -> bool:
+    return is_a(factory, type) and issubclass(factory, base)
 
 
 def _make_shortcut(kind: Any, name: str) -> Function:

@@ -5,33 +5,54 @@ Only the probe's own context is passed on; the program's variables stay as they 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager
+import sys
+from contextlib import suppress
 from contextvars import Context
-from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from ..files import LIBRARY
-from ..guard import Call, Function, Steps, around, guarded, wrap
+from ..guard import Call, Steps, around, attach, guarded
 from ..jobs import find_job
+from ..objects import Notes, peek
 from ..places import Place, caller, find_caller
+from ..requests import work_for
 from ..sampling import watch
 from ..spans import Span, current, find_parent
 
+_origins: Final[Notes[tuple[Span, Place]]] = Notes()  # by thread or job, until that runs
+
 
 def follow_threads(threading: Any) -> None:
-    @around(threading.Thread, "start")
-    def start(call: Call) -> Steps:
-        thread = call.get(0)
-        if find_parent():
-            thread.run = _carry(partial(_run_once, thread, vars(thread).get("run")))
+    around(threading.Thread, "start")(_note_origin)
+    around(threading.Thread, "_bootstrap_inner")(_run_for_origin)
+
+
+def _note_origin(call: Call) -> Steps:
+    if span := find_parent():
+        _origins.put(call.get(0), (span, find_caller({})))
+    yield
+
+
+def _run_for_origin(call: Call) -> Steps:
+    if origin := _origins.pop(call.get(0)):
+        # Since Python 3.14, a thread runs its function in a context that it has brought along.
+        if type(context := peek(call.get(0), "_context")) is Context and sys.version_info >= (
+            3,
+            14,
+        ):
+            with suppress(RuntimeError):  # it is in use, which the thread is about to notice
+                _prepare_context(context, *origin)
+        yield from _run_for(call, *origin)
+
+
+def _prepare_context(context: Context, span: Span, place: Place) -> None:
+    context.run(current.set, span)
+    context.run(caller.set, place)
+
+
+def _run_for(call: Call, span: Span, place: Place) -> Steps:
+    with work_for(span, place), watch(call, span):
         yield
-
-
-def _run_once(thread: Any, own: Function | None) -> Any:
-    """`own` is what another library, such as Sentry's SDK, has put in the same place."""
-    vars(thread).pop("run", None)  # a cycle would delay the end of the thread's objects
-    return (own or thread.run)()
 
 
 def follow_greenlets(gevent: Any) -> None:
@@ -41,18 +62,19 @@ def follow_greenlets(gevent: Any) -> None:
     def start(greenlet: Any) -> None:
         if (span := find_parent()) and greenlet.gr_context is None:
             greenlet.gr_context = Context()
-            greenlet.gr_context.run(current.set, span)
-            greenlet.gr_context.run(caller.set, find_caller({}))
+            _prepare_context(greenlet.gr_context, span, find_caller({}))
 
     gevent.Greenlet.add_spawn_callback(start)
 
 
 def follow_jobs(module: Any) -> None:
-    @around(module.ThreadPoolExecutor, "submit")
-    def submit(call: Call) -> Steps:
-        if find_parent() and callable(call.get(1)):
-            call.put(1, "fn", _carry(call.get(1)))
-        with _work_for(None, caller.get()):  # a worker that starts now will serve others too
+    """The job's function stays as it is: an `InterpreterPoolExecutor` has to serialize it."""
+    around(module._WorkItem, "__init__")(_note_origin)
+    around(module._WorkItem, "run")(_run_for_origin)
+
+    @around(module.ThreadPoolExecutor, "_adjust_thread_count")
+    def start_worker(_call: Call) -> Steps:
+        with work_for(None):  # it will serve others too
             yield
 
 
@@ -61,8 +83,9 @@ def follow_anyio(module: Any) -> None:
 
     @around(module, "run_sync")
     def run_sync(call: Call) -> Steps:
-        if find_parent() and callable(call.get(0, "func")):
-            call.put(0, "func", _carry(call.get(0, "func")))
+        if (span := find_parent()) and callable(function := call.get(0, "func")):
+            place = find_caller({})
+            call.put(0, "func", attach(function, lambda run: _run_for(run, span, place)))
         yield
 
 
@@ -84,28 +107,5 @@ def _hand_over(call: Call) -> Steps:
     if place.rank < LIBRARY:
         if parent is None and call.name in ("gather", "__call__"):
             parent = find_job(place)
-        with _work_for(parent, place):
+        with work_for(parent, place):
             yield
-
-
-def _carry(function: Function) -> Function:
-    span, place = find_parent(), find_caller({})
-
-    def run(_call: Call) -> Steps:
-        assert span
-        with _work_for(span, place), watch(span):
-            yield
-
-    return wrap(partial(function), run)  # never a coroutine function
-
-
-@contextmanager
-def _work_for(span: Span | None, place: Place) -> Iterator[None]:
-    before = current.get(), caller.get()
-    current.set(span)
-    caller.set(place)
-    try:
-        yield
-    finally:
-        current.set(before[0])
-        caller.set(before[1])

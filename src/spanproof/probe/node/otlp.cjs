@@ -53,8 +53,9 @@ const resource = {
   }),
 };
 
-function encodeSpan({ span, kind, start, end, place }) {
+function encodeSpan({ span, kind, start, end = 0n, place, route }) {
   const attributes = { ...span.attributes };
+  if (route) attributes["http.route"] = route;
   const system = attributes["db.system.name"] ?? attributes["db.system"] ?? "";
   for (const key of Object.keys(attributes)) {
     if (kind !== span.kind && key.startsWith("db."))
@@ -73,14 +74,14 @@ function encodeSpan({ span, kind, start, end, place }) {
     traceId,
     spanId,
     parentSpanId: span.parentSpanContext?.spanId,
-    name: span.name,
+    name: route ? `${attributes["http.request.method"]} ${route}` : span.name,
     kind: kind + 1, // the API counts from INTERNAL, OTLP from UNSPECIFIED
     startTimeUnixNano: String(start),
     endTimeUnixNano: String(end),
     attributes: encodeAttributes(attributes),
     events: span.events.map(({ name, time: [seconds, nanoseconds], attributes }) => {
       const time = BigInt(seconds) * 1_000_000_000n + BigInt(Math.round(nanoseconds));
-      const inside = time < start ? start : time > end ? end : time; // it is by the SDK's clock
+      const inside = time < start ? start : end && time > end ? end : time; // it is by the SDK's clock
       return { name, timeUnixNano: String(inside), attributes: encodeAttributes(attributes) };
     }),
     links: span.links.map(({ context: { traceId, spanId } }) => ({ traceId, spanId })),
@@ -88,15 +89,11 @@ function encodeSpan({ span, kind, start, end, place }) {
   };
 }
 
-/** One export request for the records of spans.cjs. */
-function encode(records) {
-  const scopes = new Map();
-  for (const record of records) {
-    const { name, version } = record.span.instrumentationScope;
-    if (!scopes.has(name)) scopes.set(name, { scope: { name, version }, spans: [] });
-    scopes.get(name).spans.push(encodeSpan(record));
-  }
-  return { resourceSpans: [{ resource, scopeSpans: [...scopes.values()] }] };
+/** An export request for a record of spans.cjs. */
+function encode(record) {
+  const { name, version } = record.span.instrumentationScope;
+  const scopeSpans = [{ scope: { name, version }, spans: [encodeSpan(record)] }];
+  return { resourceSpans: [{ resource, scopeSpans }] };
 }
 
 module.exports = { encode, maskLiterals };

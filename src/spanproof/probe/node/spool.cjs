@@ -1,18 +1,31 @@
 // This process's file in the spool folder: a line is OTLP/JSON, or a notice.
 
-const { appendFileSync } = require("node:fs");
+const { appendFileSync, unlinkSync } = require("node:fs");
 const path = require("node:path");
 
 const random = Math.floor(Math.random() * 2 ** 48).toString(16);
 const file = path.resolve(process.env.SPANPROOF_SPOOL, `${process.pid}-${random}.jsonl`);
 const reported = new Set();
+const failures = new Map(); // the writes that failed and are not reported yet, by cause
 
-/** Appends one line. The file is opened anew, since `dev` renames it and deletes it. */
+/**
+ * Appends one line. The file is opened anew, since `dev` renames it and deletes it.
+ * A failure is reported at once by deleting a file, which needs no space and no descriptor.
+ */
 function write(value) {
+  const notices = [...failures].map(([cause, unwritten]) => ({ unwritten, cause }));
+  const lines = [...notices, value].map((line) => `${JSON.stringify(line)}\n`).join("");
   try {
-    appendFileSync(file, `${JSON.stringify(value)}\n`);
-  } catch {
-    // The folder is gone: the application has outlived `dev`.
+    appendFileSync(file, notices.length > 0 ? `\n${lines}` : lines); // a line may have been cut
+    failures.clear();
+  } catch (error) {
+    const cause = describe(error).split(",")[0];
+    failures.set(cause, (failures.get(cause) ?? 0) + 1);
+    try {
+      unlinkSync(path.join(path.dirname(file), "complete"));
+    } catch {
+      // It is gone already.
+    }
   }
 }
 

@@ -48,11 +48,12 @@ function endWithResponse(span, response) {
     }
     sdk.spans.endRequest(span);
   });
+  sdk.spans.followResponse(span, response);
   const ownEnd = Object.hasOwn(response, "end") ? response.end : undefined;
   response.end = function end(...values) {
     const [body] = values;
     const isValid = !body || ArrayBuffer.isView(body) || /string|function/.test(typeof body);
-    if (isValid && span.isRecording()) finish(); // else `end` throws, and an error page follows
+    if (isValid) finish(); // else `end` throws, and an error page follows
     return (ownEnd ?? Object.getPrototypeOf(this).end).apply(this, values);
   };
 }
@@ -84,7 +85,7 @@ function createSdk() {
     fields: () => headers.fields(),
   });
   api.context.setGlobalContextManager(new contexts.AsyncLocalStorageContextManager().enable());
-  const spanProcessors = [spans.createProcessor(api)];
+  const spanProcessors = [spans.createProcessor(api, core)];
   api.trace.setGlobalTracerProvider(new BasicTracerProvider({ sampler, spanProcessors }));
   return { api, core, spans };
 }

@@ -1,19 +1,27 @@
 """Follows the folder to which the probes append, and passes their spans and logs to the server.
 
-Each process appends whole lines to a file `*.jsonl`, which it opens anew each time. A line is
+Each process appends whole lines to a file `PID-RUN.jsonl`, which it opens anew each time:
 
     {"resourceSpans": […]}                  spans, as OTLP/JSON
     {"resourceLogs": […]}                   log records, likewise
     {"open": ID, "resourceSpans": […]}      a root that may grow; its last version counts
+    {"request": ID, "span": ID, "state": STATE, "resourceSpans": […]}
+                                            one span of a request (`requests`)
     {"started": LANGUAGE}                   a probe has started
     {"unseen": SENTENCE, "library": NAME}   something is not traced; the library is optional
     {"seen": BY, "library": NAME}           that library is traced after all
+    {"unwritten": N, "cause": TEXT}         so many earlier writes have failed
+
+A probe whose write fails also deletes the file `complete`, since it may never write again.
 """
 
 from __future__ import annotations
 
+import math
+import os
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -23,12 +31,18 @@ from typing import Final, Self
 
 import msgspec
 
+from spanproof.calls.unfinished import describe_unfinished
+from spanproof.findings.durations import plural
+from spanproof.probe.spool import COMPLETE
+from spanproof.serve.dev.requests import RunningRequests
+
 _PERIOD_S: Final = 0.1
 _TAKEN_S: Final = 5  # for which a process may still write to a file that it had opened
 _OPEN_S: Final = 10  # the probe begins a new trace after half of this
 _BATCH_BYTES: Final = 1 << 20
 _CLOSED_MAX: Final = 100_000
 _NOTICES_MAX: Final = 20
+_UNWRITTEN: Final = "the application could not write some of its spans"
 _KEYS: Final = {"traces": "resourceSpans", "logs": "resourceLogs"}
 
 
@@ -40,6 +54,11 @@ class _Line(msgspec.Struct, rename="camel"):
     unseen: str = ""
     seen: str = ""
     library: str = ""
+    request: str = ""
+    span: str = ""
+    state: str = ""
+    unwritten: int = 0
+    cause: str = ""
 
 
 @dataclass
@@ -66,11 +85,16 @@ class Spool:
         self._closed: dict[str, None] = {}
         self._unseen: dict[str, str] = {}  # a sentence, and its library
         self._seen: set[str] = set()
+        self._requests = RunningRequests(warn)
+        self._last_read_ns = time.time_ns()
+        self._unwritten: Counter[str] = Counter()  # by cause
+        self._is_complete = True
+        folder.mkdir(exist_ok=True)
+        (folder / COMPLETE).touch()
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=self._follow, name="spool", daemon=True)
 
     def __enter__(self) -> Self:
-        self._folder.mkdir()
         self._thread.start()
         return self
 
@@ -80,15 +104,24 @@ class Spool:
 
     def list_losses(self) -> list[str]:
         """Return a sentence for each thing that the probes did not see."""
-        return [text for text, library in self._unseen.items() if library not in self._seen]
+        losses = [text for text, library in self._unseen.items() if library not in self._seen]
+        if self._unwritten:
+            n_failed = plural(self._unwritten.total(), "write")
+            losses.append(f"{_UNWRITTEN}: {n_failed} failed ({', '.join(sorted(self._unwritten))})")
+        elif not self._is_complete:
+            losses.append(f"{_UNWRITTEN}: its disk was full, or it had no file descriptor left")
+        if unfinished := self._requests.unfinished:
+            losses.append(describe_unfinished(unfinished))
+        return losses
 
     def _follow(self) -> None:
-        try:
-            while not self._stopping.wait(_PERIOD_S):
-                self.read(time.monotonic())
-            self.read(float("inf"))
-        except OSError as error:
-            self._note_loss(f"cannot read the probes' files: {error.strerror or error}")
+        is_last = False
+        while not is_last:
+            is_last = self._stopping.wait(_PERIOD_S)
+            try:
+                self.read(math.inf if is_last else time.monotonic())
+            except OSError as error:
+                self._note_loss(f"cannot read the probes' files: {error.strerror or error}")
 
     def read(self, now: float) -> None:
         """Store what has been written. `now` is in seconds, and infinite at the end."""
@@ -101,15 +134,29 @@ class Spool:
             batches.setdefault(signal, []).append(part)
             size += len(part)
         self._store_batches(batches)
+        if self._is_complete and not (self._folder / COMPLETE).exists():
+            self._is_complete = False
+            self._warn(f"{_UNWRITTEN}; check the free space in {self._folder}, and `ulimit -n`")
 
     def _store_batches(self, batches: dict[str, list[msgspec.Raw]]) -> None:
         for signal, batch in batches.items():
             self._store(signal, msgspec.json.encode({_KEYS[signal]: batch}))
 
     def _list_parts(self, now: float) -> Iterator[tuple[str, msgspec.Raw]]:
-        for line in self._list_lines(now):
-            if line.started:
+        # A process that is gone before this reading has written all that it will.
+        gone = set(filter(_has_ended, self._requests.list_writers()))
+        last_seen_ns, self._last_read_ns = self._last_read_ns, time.time_ns()
+        for writer, line in self._list_lines(now):
+            if line.request:
+                keys = writer, line.request, line.span, line.state
+                yield from (("traces", p) for p in self._requests.add(*keys, *line.resource_spans))
+            elif line.unwritten:
+                self._unwritten[line.cause] += line.unwritten
+            elif line.started:
                 self.languages.add(line.started)
+                # A reloader may replace its program by `exec`, which keeps the process id.
+                others = self._requests.list_writers() - {writer}
+                gone |= {one for one in others if _read_pid(one) == _read_pid(writer)}
             elif line.seen:
                 self._seen |= {line.library} - {""}
             elif line.unseen:
@@ -119,22 +166,25 @@ class Spool:
                 yield from (("logs", part) for part in line.resource_logs)
             elif line.open not in self._closed:
                 self._open[line.open] = now, line.resource_spans
+        for writer in sorted(self._requests.list_writers() if now == math.inf else gone):
+            yield from (("traces", part) for part in self._requests.close(writer, last_seen_ns))
         for root in [root for root, (since, _) in self._open.items() if now >= since + _OPEN_S]:
             yield from (("traces", part) for part in self._open.pop(root)[1])
             self._closed[root] = None
             if len(self._closed) > _CLOSED_MAX:
                 del self._closed[next(iter(self._closed))]
 
-    def _list_lines(self, now: float) -> Iterator[_Line]:
+    def _list_lines(self, now: float) -> Iterator[tuple[str, _Line]]:
+        """Each with its writer, `PID-RUN`."""
         for path in sorted(self._folder.glob("*.jsonl")):
             with suppress(PermissionError):  # on Windows, while it is open
                 taken = path.rename(path.with_suffix(f".{next(self._numbers)}"))
                 self._taken.append(_Taken(taken, now))
         for file in self._taken[:]:
-            is_last = now >= file.since + _TAKEN_S
-            for text in _read_further(file, is_last=is_last):
+            is_last, writer = now >= file.since + _TAKEN_S, file.path.stem
+            for text in filter(bytes.strip, _read_further(file, is_last=is_last)):
                 try:
-                    yield msgspec.json.decode(text, type=_Line)
+                    yield writer, msgspec.json.decode(text, type=_Line)
                 except (msgspec.DecodeError, UnicodeDecodeError):
                     self._note_loss("a process was ended while it wrote spans, or the disk is full")
             if is_last:
@@ -146,6 +196,20 @@ class Spool:
             self._unseen[sentence] = library
             if library not in self._seen:
                 self._warn(sentence)
+
+
+def _read_pid(writer: str) -> str:
+    return writer.partition("-")[0]
+
+
+def _has_ended(writer: str) -> bool:
+    """Windows cannot ask without sending a signal, so there requests are closed only at the end."""
+    try:
+        if os.name == "posix":
+            os.kill(int(_read_pid(writer)), 0)
+    except OSError as error:
+        return isinstance(error, ProcessLookupError)
+    return False
 
 
 def _read_further(file: _Taken, *, is_last: bool) -> Iterator[bytes]:

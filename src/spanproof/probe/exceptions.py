@@ -1,0 +1,69 @@
+"""Describes an exception without calling its `__str__`, which may be the program's own code."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from .masks import mask_message
+from .objects import (
+    count_items,
+    find_in_class,
+    get_class_name,
+    get_module_name,
+    get_qualified_name,
+    is_a,
+    peek,
+    peek_first,
+    read_text,
+)
+from .statements import is_plain
+
+_FRAMES_MAX: Final = 40
+_DEPTH_MAX: Final = 3
+# What the built-in exceptions show besides their arguments.
+_SHOWN: Final = ("errno", "strerror", "filename", "filename2", "msg", "encoding", "reason")
+
+
+def unwrap_group(error: Any) -> Any:
+    """Return the only exception of a task group, or else the error itself."""
+    while get_class_name(type(error)) == "ExceptionGroup":
+        inner = peek_first(error, "exceptions", "_exceptions")  # the second is the backport's
+        if count_items(inner) != 1:
+            break
+        error = inner[0]
+    return error
+
+
+def describe_error(error: BaseException) -> tuple[str, dict[str, Any]]:
+    """Return a status message, as OpenTelemetry's SDK words it, and the attributes of an event.
+
+    The stack has no source text.
+    """
+    kind, message = type(error), mask_message(_read_message(error, _DEPTH_MAX))[:1000]
+    lines, entry = [], peek(error, "__traceback__")
+    while entry:
+        code = entry.tb_frame.f_code
+        lines.append(f'  File "{code.co_filename}", line {entry.tb_lineno}, in {code.co_name}\n')
+        entry = entry.tb_next
+    name = f"{get_module_name(kind)}.{get_qualified_name(kind)}".removeprefix("builtins.")
+    stack = (
+        f"Traceback (most recent call last):\n{''.join(lines[-_FRAMES_MAX:])}{name}: {message}\n"
+    )
+    event = {"exception.type": name, "exception.message": message, "exception.stacktrace": stack}
+    return ": ".join(filter(None, (get_class_name(kind), message))), event
+
+
+def _read_message(error: Any, depth: int) -> str:
+    """Python's own wording of plain values; else the texts and errors among the arguments."""
+    if not is_a(error, BaseException):
+        return read_text(error)
+    arguments = vars(BaseException)["args"].__get__(error)
+    owner = peek(find_in_class(type(error), "__str__"), "__objclass__")
+    is_built_in = owner is not None and get_module_name(owner) == "builtins"
+    if is_built_in and is_plain(
+        [*arguments, *(peek(error, n) for n in _SHOWN if n in vars(owner))]
+    ):
+        return str(error)
+    texts = (_read_message(one, depth - 1) for one in arguments) if depth else ()
+    stored = peek_first(error, "message", "msg", "detail", "description", "log_message")
+    return ", ".join(filter(None, texts)) or read_text(stored)

@@ -1,0 +1,139 @@
+"""Keeps the spans of running requests, and closes the requests that will never end.
+
+A process can be killed at any time, so a probe writes each span of a request at once, in a state:
+
+    running   It has begun. If it has an end all the same, its answer has gone out.
+    ended     This is its last version.
+    stopped   Likewise, but an exit, a cancellation or Ctrl-C has cut it short.
+
+A request is stored in one piece when its root has ended. If its process ends first, the running
+spans end at the time when that was last seen. They and the stopped ones are marked as unfinished.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from typing import Any, Final, NamedTuple
+
+import msgspec
+
+from spanproof.vocabulary.calls import UNFINISHED
+from spanproof.vocabulary.otlp import SpanKind
+
+_PART_SPANS: Final = 200
+_HELD_SPANS_MAX: Final = 60_000  # a larger request is stored in several pieces
+_MARK: Final = {"key": UNFINISHED[0], "value": {"boolValue": True}}
+
+
+class _Scope(msgspec.Struct):
+    scope: msgspec.Raw
+    spans: list[msgspec.Raw]
+
+
+class _Resource(msgspec.Struct, rename="camel"):
+    resource: msgspec.Raw
+    scope_spans: list[_Scope]
+
+
+class _Span(NamedTuple):
+    """Its parts are JSON."""
+
+    state: str
+    resource: bytes
+    scope: bytes
+    text: bytes
+
+
+@dataclass
+class _Request:
+    writer: str
+    spans: dict[str, _Span] = field(default_factory=dict)  # by id, with the root
+
+
+class RunningRequests:
+    """The methods return what is ready to be stored, as items of `resourceSpans`.
+
+    `warn` gets a sentence for the first unfinished request of each name.
+    """
+
+    def __init__(self, warn: Callable[[str], None]) -> None:
+        self.unfinished: Counter[str] = Counter()  # by name
+        self._warn = warn
+        self._requests: dict[str, _Request] = {}  # by the id of the root
+
+    def list_writers(self) -> set[str]:
+        return {request.writer for request in self._requests.values()}
+
+    def add(
+        self, writer: str, root_id: str, span_id: str, state: str, part: msgspec.Raw
+    ) -> list[msgspec.Raw]:
+        """`part` has the one span."""
+        is_root = span_id == root_id
+        if not is_root and root_id not in self._requests:  # it has outlived its request
+            return [] if state == "running" else [part]
+        request = self._requests.setdefault(root_id, _Request(writer))
+        decoded = msgspec.json.decode(part, type=_Resource)
+        scope = decoded.scope_spans[0]
+        texts = map(bytes, (decoded.resource, scope.scope, scope.spans[0]))
+        request.spans[span_id] = _Span(state, *texts)
+        if not is_root or state == "running":
+            is_full = len(request.spans) % _HELD_SPANS_MAX == 0
+            return _take_ended(request) if is_full else []
+        if state == "stopped":
+            request.spans[root_id] = self._mark_unfinished(request.spans[root_id], 0)
+        return _take_ended(self._requests.pop(root_id))
+
+    def close(self, writer: str, last_seen_ns: int) -> Iterator[msgspec.Raw]:
+        """End the requests of a process that is gone."""
+        for root_id in [key for key, one in self._requests.items() if one.writer == writer]:
+            spans = [*self._requests.pop(root_id).spans.values()]
+            times = [_read_times(span) for span in spans]
+            end_ns = max(last_seen_ns, *map(max, times))
+            yield from _join_spans(
+                [
+                    span if own_end else self._mark_unfinished(span, end_ns)
+                    for span, (_start, own_end) in zip(spans, times, strict=True)
+                ]
+            )
+
+    def _mark_unfinished(self, span: _Span, end_ns: int) -> _Span:
+        """With 0, it keeps its end."""
+        fields: dict[str, Any] = msgspec.json.decode(span.text)
+        fields["attributes"].append(_MARK)
+        if end_ns:
+            fields["endTimeUnixNano"] = str(end_ns)
+        if fields["kind"] in (SpanKind.SERVER, SpanKind.CONSUMER):
+            self.unfinished[name := _name_request(fields)] += 1
+            if self.unfinished[name] == 1:
+                self._warn(f"{name} is unfinished, and is checked as far as it got")
+        return span._replace(text=msgspec.json.encode(fields))
+
+
+def _take_ended(request: _Request) -> list[msgspec.Raw]:
+    ended = [key for key, span in request.spans.items() if span.state != "running"]
+    return [*_join_spans([*map(request.spans.pop, ended)])] if ended else []
+
+
+def _read_times(span: _Span) -> tuple[int, int]:
+    fields = msgspec.json.decode(span.text)
+    return int(fields["startTimeUnixNano"]), int(fields["endTimeUnixNano"])
+
+
+def _name_request(fields: dict[str, Any]) -> str:
+    """Until a request has a route, its name may be only its method."""
+    values = {one["key"]: one["value"].get("stringValue") for one in fields["attributes"]}
+    is_method = fields["name"] == values.get("http.request.method") and values.get("url.path")
+    return f"{fields['name']} {values['url.path']}" if is_method else str(fields["name"])
+
+
+def _join_spans(spans: list[_Span]) -> Iterator[msgspec.Raw]:
+    """The root came first. It goes last, since the server takes a trace with one for complete."""
+    resource, spans = msgspec.Raw(spans[0].resource), [*spans[1:], spans[0]]
+    for at in range(0, len(spans), _PART_SPANS):
+        scopes: dict[bytes, list[msgspec.Raw]] = {}
+        for span in spans[at : at + _PART_SPANS]:
+            scopes.setdefault(span.scope, []).append(msgspec.Raw(span.text))
+        joined = _Resource(resource, [_Scope(msgspec.Raw(key), own) for key, own in scopes.items()])
+        yield msgspec.Raw(msgspec.json.encode(joined))
