@@ -2,6 +2,8 @@
 
 import re
 import shutil
+from contextlib import chdir
+from itertools import count
 
 import pytest
 from tests.support.applications import fix_django, running_django
@@ -11,6 +13,7 @@ from tests.support.paths import ROOT
 from tests.support.server import running_server
 from tests.support.web import serving
 
+from spanproof.cli import dev
 from spanproof.mcp.answers import CLOSING, OPENING
 
 QUICK = ("--quiet-time", "0.1")
@@ -180,3 +183,21 @@ def test_only_the_given_server_is_asked_and_its_words_are_data(tmp_path):
             assert given.requests[-1].path == "/api/view/traces/..%2F..%2Fclear%3Fmode%3Ddelete"
         assert not other.requests
         assert "not understood" in open_tools(tmp_path, other.url).fail("check")
+
+
+@pytest.mark.thorough
+def test_the_dev_of_another_project_gives_no_answer(tmp_path):
+    def choose_port(folder):
+        folder.mkdir()
+        with chdir(folder):
+            return dev.choose_port()
+
+    port = choose_port(own := tmp_path / "shop")
+    other = next(one for n in count() if choose_port(one := tmp_path / f"shop{n}") == port)
+    with running_django(other), connected(own, "--server", "dev") as (_client, _await, tools):
+        for tool, arguments in (
+            ("check", {}),
+            ("search", {"query": "a"}),
+            ("wait", {"seconds": 0}),
+        ):
+            assert "is not the `dev` of this project" in tools.fail(tool, **arguments)

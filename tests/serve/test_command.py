@@ -13,7 +13,7 @@ import pytest
 from tests.support.server import PATIENCE_S, SERVE, clean_environment, running_server
 
 from spanproof import cli
-from spanproof.serve.command import point_exporters, run_command
+from spanproof.serve.command import exempt_from_proxy, point_exporters, run_command
 
 RECORDED = Path(__file__).parents[2] / "examples/shop/recorded"
 EXPORTING = """
@@ -73,9 +73,22 @@ def test_exporters_lose_the_settings_for_another_server():
         "OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:9",
         "OTEL_EXPORTER_OTLP_HEADERS": "authorization=Bearer%20a%3Db",
         "OTEL_SERVICE_NAME": "cart",
-        "NO_PROXY": "db,127.0.0.1",
-        "no_proxy": "db,127.0.0.1",
+        "NO_PROXY": "db",
     }
+
+
+@pytest.mark.parametrize(
+    ("before", "changed"),
+    [
+        ({"http_proxy": ""}, {}),
+        ({"http_proxy": "p"}, {"no_proxy": "127.0.0.1"}),
+        ({"HTTPS_PROXY": "p"}, {"NO_PROXY": "127.0.0.1"}),
+        ({"http_proxy": "p", "NO_PROXY": "db"}, {"NO_PROXY": "db,127.0.0.1"}),
+        ({"ALL_PROXY": "p", "NO_PROXY": "*", "no_proxy": "db, 127.0.0.1"}, {}),
+    ],
+)
+def test_only_a_proxy_that_is_set_is_bypassed_and_in_the_spelling_in_use(before, changed):
+    assert exempt_from_proxy(before, "127.0.0.1") == changed
 
 
 @pytest.mark.thorough

@@ -10,17 +10,17 @@ import signal
 import socket
 import subprocess
 import sys
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, suppress
 from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
+from tests.support.dev_runs import DEV, find_port, get, read_until, running
 from tests.support.paths import ROOT
 from tests.support.server import PATIENCE_S, clean_environment
 
 from spanproof import cli
 
-DEV = [sys.executable, "-m", "spanproof", "dev"]
 NODE = ROOT / "tests/probe/node"
 MANUAL = (ROOT / "docs/dev.md").read_text("utf-8")
 LOOP = """import sqlite3
@@ -37,53 +37,6 @@ def _isolate(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.setenv("PATH", f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}")
     monkeypatch.delenv("SPANPROOF_TOKEN", raising=False)
-
-
-@contextmanager
-def running(*words, **variables):
-    """In a session of its own, whose standard error is a pipe."""
-    pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "stdin": subprocess.DEVNULL}
-    environment = clean_environment() | variables
-    with subprocess.Popen(
-        [*DEV, *words], env=environment, text=True, start_new_session=True, **pipes
-    ) as process:
-        signal.signal(signal.SIGALRM, lambda *_: os.killpg(process.pid, signal.SIGKILL))
-        signal.alarm(PATIENCE_S)
-        try:
-            yield process
-        finally:
-            signal.alarm(0)
-            with suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)
-
-
-def read_until(process, pattern):
-    """Standard error up to the first line that matches."""
-    text = ""
-    for line in process.stderr:
-        text += line
-        if re.search(pattern, line):
-            return text
-    raise AssertionError(text)
-
-
-def get(process, port, path):
-    """Waits for the server to listen."""
-    while True:
-        connection = HTTPConnection("127.0.0.1", port, timeout=PATIENCE_S)
-        try:
-            connection.request("GET", path)
-            return connection.getresponse().read().decode()
-        except ConnectionError:
-            with suppress(subprocess.TimeoutExpired):
-                pytest.fail(f"status {process.wait(0.05)}: {process.stderr.read()}")
-        finally:
-            connection.close()
-
-
-def find_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
 
 
 def read_recipe(stack):

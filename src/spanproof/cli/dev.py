@@ -7,7 +7,7 @@ import os
 import sys
 import zlib
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, nullcontext
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -18,13 +18,14 @@ from spanproof.cli.report_outputs import read_outputs
 from spanproof.cli.terminal import complain
 
 if TYPE_CHECKING:
+    from spanproof.serve.dev.ownership import Supervised
     from spanproof.serve.dev.spool import Spool
     from spanproof.serve.faults.findings import StoredFinding
-    from spanproof.serve.server import ServerOptions
+    from spanproof.serve.server import Server, ServerOptions
     from spanproof.serve.status import Status
 
 _SIGNALLED: Final = 128  # and above: the status of a command that a signal has ended
-_QUIET_S: Final = 0.5  # a probe writes all spans of a request at once
+_QUIET_S: Final = 0.5  # all spans of a request are stored at once
 _PAGE_PORTS: Final = range(23000, 24000)  # no usual server's, and below the ephemeral ones
 
 _EPILOG: Final = """\
@@ -59,16 +60,24 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
+    from spanproof.serve.dev.ownership import Supervised
+
     command_runs.require_server("dev")
-    return command_runs.run_and_check(args, partial(_receive, args))
+    with Supervised() if os.name == "posix" else nullcontext() as command:
+        return command_runs.run_and_check(args, partial(_receive, args, command))
 
 
 def _receive(
-    args: argparse.Namespace, directory: Path, temporary: Path
+    args: argparse.Namespace, command: Supervised | None, directory: Path, temporary: Path
 ) -> tuple[int, Callable[[], int]]:
+    if command:
+        command.remove_at_end(temporary)  # before the slow imports
+
+    from spanproof.findings.durations import plural
     from spanproof.serve.announcing import format_change
-    from spanproof.serve.command import run_command
+    from spanproof.serve.command import run_command, start_process
     from spanproof.serve.dev import environment, node
+    from spanproof.serve.dev.ownership import claim_folder
     from spanproof.serve.dev.spool import Spool
     from spanproof.serve.printing import Printer
     from spanproof.serve.server import Server
@@ -91,27 +100,57 @@ def _receive(
 
     with ExitStack() as stack:
         stack.callback(printer.close)
+        is_first = stack.enter_context(claim_folder(Path.cwd()))
         server = stack.enter_context(Server(chosen, announce, warn, announce_change))
         spool = stack.enter_context(Spool(temporary / "spool", server.receive, warn))
         pointed, port = stack.enter_context(command_runs.open_endpoint(server))
         ports = port, server.http.port, server.grpc.port
         probed = environment.add_probe(pointed, args.command, temporary / "spool", ports)
         if not args.quiet:
-            complain(f"spanproof: findings appear here, and on the page at {server.http_url}/\n")
-            if advice := environment.advise_language(args.command):
-                complain(f"spanproof: only Python and Node are traced unchanged; {advice}\n")
-        status = run_command(args.command, node.add_probe(probed, packages), relays_signals=True)
+            _describe_start(args, server, probed)
+        if neighbour := _describe_neighbour(server, is_first=is_first):
+            complain(f"spanproof: {command_runs.format_warning(neighbour)}")
+        probed, start = (
+            node.add_probe(probed, packages),
+            command.start if command else start_process,
+        )
+        status = run_command(args.command, probed, relays_signals=True, start=start)
+        if command and command.n_left_behind and not args.quiet:
+            n_processes = plural(command.n_left_behind, "process")
+            say(f"ended {n_processes} that the command had left running\n")
     if sys.stdout.isatty() and not args.quiet:
         sys.stdout.write("\n")  # the terminal has echoed Ctrl-C
     has_failed = 0 < status < _SIGNALLED
     return status, partial(_check, args, server.read_status(), spool, has_failed=has_failed)
 
 
+def _describe_start(args: argparse.Namespace, server: Server, probed: dict[str, str]) -> None:
+    from spanproof.serve.dev.environment import advise_language
+    from spanproof.serve.shared_port import HOST
+
+    complain(f"spanproof: findings appear here, and on the page at {server.http_url}/\n")
+    if advice := advise_language(args.command):
+        complain(f"spanproof: only Python and Node are traced unchanged; {advice}\n")
+    if names := [n for n in ("no_proxy", "NO_PROXY") if probed.get(n) != os.environ.get(n)]:
+        complain(f"spanproof: added {HOST} to {' and '.join(names)}, so that spans pass no proxy\n")
+
+
+def _describe_neighbour(server: Server, *, is_first: bool) -> str:
+    """Return why an open page or `mcp --server dev` may not show this run, or ""."""
+    advice = f"for this one, open {server.http_url}/ or give that address to `mcp --server`"
+    if not is_first:
+        return f"this is a second `dev`: another one is already running in this folder; {advice}"
+    if (usual := server.options.preferred_port) not in (0, server.http.port):
+        return f"another program has taken this folder's usual port, {usual}; {advice}"
+    return ""
+
+
 def _read_options(args: argparse.Namespace, directory: Path) -> ServerOptions:
     judging = serve_options.read_judge_options(args)
     judging = replace(judging, plan=judging.plan.report_fast_loops(), quiet=_QUIET_S)
     options = serve_options.read_server_options(args, directory)
-    return replace(options, judging=judging, preferred_port=0 if args.http else choose_port())
+    port, folder = 0 if args.http else choose_port(), Path.cwd().as_uri()
+    return replace(options, judging=judging, preferred_port=port, project=folder)
 
 
 def choose_port() -> int:

@@ -72,7 +72,8 @@ def run(args: argparse.Namespace) -> int:
         from spanproof.mcp.running_server import RunningServer
         from spanproof.mcp.tools import Tools
 
-        return Tools(Folders(folders), server and RunningServer(*server))
+        projects = folders if args.server == "dev" else []
+        return Tools(Folders(folders), server and RunningServer(*server, projects))
 
     if sys.stdin.isatty():
         complain("spanproof: waiting for an assistant on standard input; see docs/mcp.md\n")
@@ -95,8 +96,8 @@ def _locate_server(text: str, project: str) -> tuple[Remote, str]:
     if text == "dev":
         text = f"http://127.0.0.1:{(port := choose_port())}"
         hint = (
-            f"run the application as `spanproof dev -- COMMAND` in {project}, or in another "
-            f"folder with `--http {port}`; if it does not reload by itself, add `--data DIR`, "
+            f"run the application as `spanproof dev -- COMMAND` in {project}, or below "
+            f"it with `--http {port}`; if it does not reload by itself, add `--data DIR`, "
             "a new folder, which keeps the requests across restarts"
         )
     remote = parse_remote(text)

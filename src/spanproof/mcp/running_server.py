@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import time
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Final, TypeVar
 from urllib.parse import quote, urlencode
 
@@ -47,15 +48,25 @@ class _Refusal(msgspec.Struct):
 
 
 class RunningServer:
-    """Thread-safe. `start_hint` says how to start the server."""
+    """Thread-safe. `start_hint` says how to start the server.
+
+    With `projects`, it must be a `dev` in or below one of these folders. That is checked before
+    each question, since another project's server may get the same port at any time.
+    """
 
     hint: Final = "check lists the server's findings; for one of files, give the same paths"
 
-    def __init__(self, remote: Remote, start_hint: str) -> None:
+    def __init__(self, remote: Remote, start_hint: str, projects: Sequence[str] = ()) -> None:
         self._remote, self._start_hint = remote, start_hint
+        self._projects = tuple(Path(one).as_uri().removesuffix("/") + "/" for one in projects)
 
     def read_status(self) -> Status:
-        return self._get(Status, "/api/status")
+        status = self._fetch(Status, "/api/status")
+        if self._projects and not f"{status.project}/".startswith(self._projects):
+            found = "the server at this port is not the `dev` of this project"
+            hint = "stop it, or give `mcp --server` the address that this project's `dev` prints"
+            raise UnreachableError(found, "", hint, self._remote.url.origin)
+        return status
 
     def read_findings(self) -> Findings:
         return self._get(Findings, "/api/view/findings")
@@ -122,6 +133,11 @@ class RunningServer:
         return Matches(first, len(first), cursor is None, notes)
 
     def _get(self, kind: type[T], path: str, **parameters: object) -> T:
+        if self._projects:
+            self.read_status()
+        return self._fetch(kind, path, **parameters)
+
+    def _fetch(self, kind: type[T], path: str, **parameters: object) -> T:
         given = {name: value for name, value in parameters.items() if value not in (None, "")}
         query = urlencode(given, doseq=True, quote_via=quote, errors="replace")
         seconds = _QUICK_SECONDS if kind in (Status, NewRequests) else _SLOW_SECONDS

@@ -10,10 +10,10 @@ import re
 import signal
 import subprocess
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Final
+from typing import Final, Protocol
 from urllib.parse import quote, urlsplit
 
 from spanproof.errors import UsageError
@@ -22,6 +22,7 @@ _FOR_OTHER_SERVER: Final = re.compile(
     r"OTEL_EXPORTER_OTLP_((TRACES|METRICS|LOGS)_)?"
     r"(ENDPOINT|HEADERS|INSECURE|CERTIFICATE|CLIENT_KEY|CLIENT_CERTIFICATE)"
 )
+_PROXIES: Final = ("all_proxy", "grpc_proxy", "http_proxy", "https_proxy")  # gRPC uses the last
 _RELAYED: Final = ("SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2")
 _GROUP_S: Final = 2  # in which a command ends by itself if SIGINT went to the whole group
 
@@ -34,15 +35,41 @@ def point_exporters(
     pointed["OTEL_EXPORTER_OTLP_ENDPOINT"] = endpoint
     if token:
         pointed["OTEL_EXPORTER_OTLP_HEADERS"] = "authorization=" + quote(f"Bearer {token}", safe="")
-    for name in ("no_proxy", "NO_PROXY"):
-        direct = environment.get(name) or environment.get(name.swapcase())
-        if direct != "*":
-            pointed[name] = ",".join(filter(None, (direct, urlsplit(endpoint).hostname)))
-    return pointed
+    return pointed | exempt_from_proxy(environment, urlsplit(endpoint).hostname or "")
+
+
+def exempt_from_proxy(environment: Mapping[str, str], host: str) -> dict[str, str]:
+    """Return the variables that have to change so that calls to this host pass no proxy.
+
+    A variable that the user did not set would hide the application's own: Python prefers the lower
+    case (`urllib.request.getproxies_environment`), and loaders of `.env` files keep what is set.
+    """
+    proxies = [name for name, value in environment.items() if value and name.lower() in _PROXIES]
+    names = [name for name in ("no_proxy", "NO_PROXY") if name in environment and proxies]
+    changed = {}
+    for name in names or ["NO_PROXY" if one.isupper() else "no_proxy" for one in proxies]:
+        direct = environment.get(name, "")
+        if not {"*", host} & {one.strip() for one in direct.split(",")}:
+            changed[name] = f"{direct},{host}" if direct else host
+    return changed
+
+
+class Process(Protocol):
+    def send_signal(self, number: int, /) -> None: ...
+    def kill(self) -> None: ...
+    def wait(self) -> int: ...
+
+
+def start_process(words: Sequence[str], environment: Mapping[str, str]) -> Process:
+    return subprocess.Popen(words, env=environment)  # noqa: S603 - the user's own command
 
 
 def run_command(
-    words: Sequence[str], environment: Mapping[str, str], *, relays_signals: bool = False
+    words: Sequence[str],
+    environment: Mapping[str, str],
+    *,
+    relays_signals: bool = False,
+    start: Callable[[Sequence[str], Mapping[str, str]], Process] = start_process,
 ) -> int:
     """Its exit status, as a shell gives it. For the main thread.
 
@@ -75,15 +102,14 @@ def run_command(
             if before != signal.SIG_IGN:  # which the command inherits
                 signal.signal(number, lambda number, _frame: early.append(number))
         try:
-            process = subprocess.Popen(words, env=environment)  # noqa: S603 - the user's own command
+            process = start(words, environment)
         except OSError as error:
             raise UsageError(f"cannot run {words[0]}: {error.strerror}") from None
-        with process:
-            for number, handler in handlers.items():
-                signal.signal(number, handler)
-            for received in early:
-                process.send_signal(received)
-            status = process.wait()
+        for number, handler in handlers.items():
+            signal.signal(number, handler)
+        for received in early:
+            process.send_signal(received)
+        status = process.wait()
     return status if status >= 0 else 128 - status
 
 

@@ -67,6 +67,7 @@ class Status(msgspec.Struct, frozen=True):
     `failures` says why a part does not work: store, disk, checks or findings. The figures of
     such a part may be out of date. `mode` is "dev" if the server ends with a command that it runs,
     and "file" below the address of an open file. `started` is when it did, in RFC 3339.
+    `project` is the folder in which `dev` runs, as a file URL.
     """
 
     received: Received
@@ -75,3 +76,4 @@ class Status(msgspec.Struct, frozen=True):
     failures: dict[str, str] = {}
     mode: Mode = "serve"
     started: str = ""
+    project: str = ""

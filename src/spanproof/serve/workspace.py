@@ -8,6 +8,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final, Literal, Self
 
+import msgspec
+
 from spanproof.formats.store.directory import damage_listeners
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.retention import Retention
@@ -57,6 +59,7 @@ class WorkspaceOptions:
     segment_bytes: int
     judging: JudgeOptions | None
     names: str | Literal[False] | None = None
+    project: str = ""  # as in `Status`
 
 
 def _ignore(_news: object) -> None:
@@ -167,4 +170,5 @@ class Workspace:
             dict(counts.repaired),
         )
         judge = self._judge.status() if self._judge else None  # first: the store only grows
-        return self._monitor.read_status(received, self._writer.problem, judge)
+        status = self._monitor.read_status(received, self._writer.problem, judge)
+        return msgspec.structs.replace(status, project=self._options.project)
