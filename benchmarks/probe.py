@@ -3,16 +3,19 @@
 python benchmarks/run.py probe
 
 The baseline is the official instrumentation of Django and sqlite3, with its batch processor and
-OTLP exporter. Neither figure includes the process that receives the spans.
+OTLP exporter. Neither figure includes the process that receives the spans. The last row
+compares with the probe of the last release, and needs the repository's history.
 """
 
 from __future__ import annotations
 
 import resource
 import shutil
+import signal
 import subprocess
 import tempfile
 import threading
+from contextlib import ExitStack
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
@@ -20,7 +23,9 @@ from measuring import ENVIRONMENT, PYTHON, Ratio, missing_peer, row
 
 from spanproof.serve.dev.environment import add_probe
 
-N_REQUESTS = 300
+ROOT = Path(__file__).parents[1]
+RELEASE = "ed165520"
+N_TURNS, N_REQUESTS = 30, 5  # the speed of a shared machine changes within a second
 REQUESTS = f"""
 import sys, time
 import manage
@@ -41,12 +46,11 @@ if endpoint := "".join(sys.argv[1:]):
     flush = provider.force_flush
 
 client = Client(SERVER_NAME="127.0.0.1")
-for n in (20, {N_REQUESTS}):
-    begun = time.process_time()
-    for _ in range(n):
+while sys.stdin.readline():
+    for _ in range({N_REQUESTS}):
         assert b"Author 20" in client.get("/books").content
-    flush()
-print((time.process_time() - begun) / n)
+    print(time.process_time(), flush=True)
+flush()
 """
 
 
@@ -73,7 +77,7 @@ def probe(_n_spans: int, repeats: int) -> None:
     ):
         threading.Thread(target=server.serve_forever, daemon=True).start()
         folder = Path(name)
-        shutil.copytree(Path(__file__).parents[1] / "examples/dev", folder, dirs_exist_ok=True)
+        shutil.copytree(ROOT / "examples/dev", folder, dirs_exist_ok=True)
         (folder / "spool").mkdir()
         plain = ENVIRONMENT | {"no_proxy": "*"}
         probed = add_probe(plain, [PYTHON], folder / "spool", ())
@@ -84,17 +88,18 @@ def probe(_n_spans: int, repeats: int) -> None:
             after = resource.getrusage(resource.RUSAGE_CHILDREN)
             return out.decode(), after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
 
-        alone: list[float] = []
-
-        def add_to_request(environment: dict[str, str], *words: str) -> float:
-            alone.append(float(run(plain, REQUESTS)[0]))
-            return float(run(environment, REQUESTS, *words)[0]) - alone[-1]
-
         endpoint = f"http://127.0.0.1:{server.server_port}/v1/traces"
-        r = Ratio(lambda: add_to_request(probed), lambda: add_to_request(plain, endpoint), repeats)
+        kinds = {"alone": (plain, ""), "probe": (probed, ""), "official": (plain, endpoint)}
+        if released := _unpack_release(folder):
+            (folder / "released").mkdir()
+            paths = {"PYTHONPATH": str(released), "SPANPROOF_SPOOL": str(folder / "released")}
+            kinds["release"] = probed | paths, ""
+        # Two equal processes differ by some percent, so there are many short rounds.
+        rounds = [_time_requests(folder, kinds) for _ in range(3 * repeats)]
         written = b"".join(path.read_bytes() for path in (folder / "spool").iterdir())
-        n_queries = 21 * (N_REQUESTS + 20) * (repeats + 1)
+        n_queries = 21 * N_REQUESTS * N_TURNS * len(rounds)
         assert min(written.count(b"db.query.text"), _Discarding.n_queries) >= n_queries
+        r, alone = _compare(rounds, "official"), [one["alone"] for one in rounds]
         row(
             "processor time that the probe adds to a Django request of 21 queries",
             f"{r.piece * 1e3:.2f} ms; baseline {r.baseline * 1e3:.2f} ms; "
@@ -117,6 +122,53 @@ def probe(_n_spans: int, repeats: int) -> None:
                 "≤ 20 ms more",
             )
         server.shutdown()
+        if released:
+            r = _compare(rounds, "release")
+            row(
+                "processor time that the probe adds to that request, beside the release",
+                f"{r.piece * 1e3:.2f} ms; baseline {r.baseline * 1e3:.2f} ms",
+                f"{r.of(lambda a, b: a / b)} × the probe of {RELEASE}",
+                "≤ 1.2",
+            )
+
+
+def _time_requests(folder: Path, kinds: dict[str, tuple[dict[str, str], str]]) -> dict[str, float]:
+    """Processor seconds for a request. Each kind has a process, and these take short turns.
+
+    Between its turns a process is stopped, or the waking of its idle threads would count.
+    """
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "bufsize": 0, "cwd": folder}
+    with ExitStack() as stack:
+        processes, times = {}, {name: [] for name in kinds}
+        for _ in range(N_TURNS + 4):  # the first ones warm up
+            for name, (environment, endpoint) in kinds.items():
+                if name not in processes:
+                    words = [PYTHON, "-c", REQUESTS, endpoint]
+                    process = subprocess.Popen(words, env=environment, **pipes)
+                    processes[name] = stack.enter_context(process)
+                    stack.callback(process.send_signal, signal.SIGCONT)
+                processes[name].stdin.write(b"\n")
+                processes[name].send_signal(signal.SIGCONT)
+                times[name].append(float(processes[name].stdout.readline()))
+                processes[name].send_signal(signal.SIGSTOP)
+    return {name: (own[-1] - own[3]) / (N_TURNS * N_REQUESTS) for name, own in times.items()}
+
+
+def _compare(rounds: list[dict[str, float]], other: str) -> Ratio:
+    """Of what the probe and the other kind add. `Ratio` drops its first pair."""
+    own, usual = (
+        iter([0, *(one[name] - one["alone"] for one in rounds)]) for name in ("probe", other)
+    )
+    return Ratio(own.__next__, usual.__next__, len(rounds))
+
+
+def _unpack_release(folder: Path) -> Path | None:
+    """The folder that starts its probe."""
+    archive = ["git", "archive", "-o", folder / "release.zip", RELEASE, "src/spanproof/probe"]
+    if subprocess.run(archive, cwd=ROOT, check=False).returncode:
+        return None
+    shutil.unpack_archive(folder / "release.zip", folder / "release")
+    return folder / "release/src/spanproof/probe/startup"
 
 
 PARTS = {"probe": probe}

@@ -17,7 +17,7 @@ from .masks import mask_query
 from .objects import count_items, peek_first, read_text
 from .otlp import VALUES
 from .places import find_caller
-from .spans import CLIENT, PRODUCER, Links, Span, adopt, find_parent
+from .spans import CLIENT, PRODUCER, SERVER, Links, Span, adopt, current, find_parent
 from .statements import hash_values, read_statement
 
 RELATION: Final = "spanproof.orm.relation"
@@ -31,6 +31,8 @@ _THIS_MACHINE: Final = re.compile(r"127(\.\d+){3}|0\.0\.0\.0|\[?::1]?|(.*\.)?loc
 
 def is_nested() -> bool:
     """Return whether an outer layer, such as an ORM, has a span for the running call."""
+    if not Links.find_foreign and (span := current.get()) and span.kind == SERVER:
+        return False  # the usual case
     parent = find_parent()
     return parent is not None and parent.is_hooked and parent.kind in (CLIENT, PRODUCER)
 

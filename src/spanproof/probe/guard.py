@@ -1,7 +1,7 @@
 """Runs hooks so that none can harm the program: one that fails is switched off and reported.
 
-A hook is a generator that gets a `Call`. Its `yield` stands for the library's own function, which
-runs exactly once whatever the hook does. A hook that has nothing to do returns before that.
+A hook gets a `Call`, and is or returns a generator. Its `yield` stands for the library's own
+function, which runs exactly once whatever the hook does. With nothing to do, it ends before that.
 """
 
 from __future__ import annotations
@@ -64,11 +64,12 @@ _MARK: Final = "_spanproof_hooks"
 _failed: Final[set[Function]] = set()
 
 
-def switch_off(hook: Function, error: Exception) -> None:
-    """A program that exhausts its stack in a hook is about to get that error itself."""
+def switch_off(hook: Function, error: Exception) -> bool:
+    """Return whether it is off. A program that exhausts its stack here gets that error next."""
     if not isinstance(error, RecursionError):
         spool.report_failure(hook.__module__.rpartition(".")[2], error)
         _failed.add(hook)
+    return hook in _failed
 
 
 def guarded(function: Function) -> Function:
@@ -112,7 +113,7 @@ def attach(original: Function, hook: Hook, name: str = "", *, is_async: bool = F
     def run_hooked(*args: Any, **kwargs: Any) -> Any:
         __tracebackhide__ = True
         call = Call(name, args, kwargs, is_async)
-        steps = None if hook in _failed else _advance(hook, hook(call))
+        steps = None if hook in _failed else _advance(hook, call)
         try:
             call.result = original(*call.args, **call.kwargs)
         except BaseException as error:
@@ -120,7 +121,8 @@ def attach(original: Function, hook: Hook, name: str = "", *, is_async: bool = F
             call.error = error
             raise
         finally:
-            _advance(hook, steps)
+            if steps:
+                _advance(hook, call, steps)
             del args, kwargs, steps
             call.release()
         return call.take_result()
@@ -128,7 +130,7 @@ def attach(original: Function, hook: Hook, name: str = "", *, is_async: bool = F
     async def await_hooked(*args: Any, **kwargs: Any) -> Any:
         __tracebackhide__ = True
         call = Call(name, args, kwargs, is_async)
-        steps = None if hook in _failed else _advance(hook, hook(call))
+        steps = None if hook in _failed else _advance(hook, call)
         try:
             awaited = original(*call.args, **call.kwargs)
             if call.drive and type(awaited) is CoroutineType:
@@ -139,7 +141,8 @@ def attach(original: Function, hook: Hook, name: str = "", *, is_async: bool = F
             call.error = error
             raise
         finally:
-            _advance(hook, steps)
+            if steps:
+                _advance(hook, call, steps)
             del args, kwargs, steps
             awaited = None
             call.release()
@@ -148,10 +151,11 @@ def attach(original: Function, hook: Hook, name: str = "", *, is_async: bool = F
     return await_hooked if is_async else run_hooked
 
 
-def _advance(hook: Hook, steps: Steps | None) -> Steps | None:
+def _advance(hook: Hook, call: Call, steps: Steps | None = None) -> Steps | None:
     """Run the hook to its `yield` or its end, and return what is left of it."""
     try:
-        return None if steps is None or next(steps, True) else steps
+        steps = steps or hook(call)
+        return None if next(steps, True) else steps
     except Exception as error:  # noqa: BLE001 - the program runs in any case
         switch_off(hook, error)
         return None

@@ -19,6 +19,7 @@ SCOPE: Final = "spanproof.probe"
 CONNECTION: Final = "spanproof.db.connection"
 VALUES: Final = "spanproof.query.values_hash"
 _TEXT_MAX: Final = 16_384
+_CLOSING: Final = "]}]}]"  # of `_encode_opening`
 
 
 class Service:
@@ -43,11 +44,23 @@ _FOLDER: Final = os.path.basename(os.getcwd()) or "app"
 Service.attributes = describe_service()
 
 
-def write_span(span: Span, root: Span, state: str) -> None:
-    """Write a span of a request as it is now. `serve/dev/requests.py` explains the states."""
-    if spool.folder:
-        keys = f'"request":"{root.span_id}","span":"{span.span_id}","state":"{state}"'
-        spool.append(f"{{{keys},{_encode_request(span)}}}\n")
+class RequestWriter:
+    """Writes the spans of one request. What their lines share is renewed only with the root."""
+
+    def __init__(self, root: Span) -> None:
+        self._root, self._path, self._opening = root, "", ""
+
+    def write(self, span: Span, state: str) -> None:
+        """Write a span as it is now. `serve/dev/requests.py` explains the states."""
+        if spool.folder:
+            if span is self._root or not self._opening:
+                self._path = spool.name_file()
+                self._opening = f'{{"request":"{self._root.span_id}",{_encode_opening()}'
+            spool.append(
+                f"{self._opening}{_encode_span(span)}{_CLOSING},"
+                f'"span":"{span.span_id}","state":"{state}"}}\n',
+                self._path,
+            )
 
 
 def write_with_open_root(span: Span, root: Span) -> None:
@@ -78,11 +91,13 @@ def _encode_resource() -> str:
     return text
 
 
+def _encode_opening() -> str:
+    scope = f'"scope":{{"name":"{SCOPE}"}}'
+    return f'"resourceSpans":[{{{_encode_resource()},"scopeSpans":[{{{scope},"spans":['
+
+
 def _encode_request(span: Span) -> str:
-    return (
-        f'"resourceSpans":[{{{_encode_resource()},"scopeSpans":[{{"scope":'
-        f'{{"name":"{SCOPE}"}},"spans":[{_encode_span(span)}]}}]}}]'
-    )
+    return f"{_encode_opening()}{_encode_span(span)}{_CLOSING}"
 
 
 def _encode_span(span: Span) -> str:

@@ -9,14 +9,14 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from contextvars import ContextVar
 from functools import lru_cache
 from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple, Optional
 
-from .files import APPLICATION, DISPATCHER, LIBRARY, TOOL, USER, find_installed, rank_file
-from .guard import guarded
+from .files import APPLICATION, LIBRARY, TOOL, USER, find_installed, rank_file
+from .guard import switch_off
 from .objects import (
     get_class_name,
     get_module_name,
@@ -53,6 +53,7 @@ caller: Final[ContextVar[Place]] = ContextVar("spanproof.caller", default=NOWHER
 
 _FILES_MAX: Final = 2**14
 _SOURCE_BYTES_MAX: Final = 2**22
+_PLAIN_LIBRARY: Final = LIBRARY, None
 _readers: Final[dict[str, dict[str, Reader]]] = {}  # by the end of a path, and function
 _files: Final[dict[str, tuple[int, dict[str, Reader] | None]]] = {}
 
@@ -61,7 +62,7 @@ def read_frames(file: str, *functions: str) -> Callable[[Reader], Reader]:
     """Return a decorator for the reader of these functions of an installed file."""
 
     def register(reader: Reader) -> Reader:
-        _readers.setdefault(file, {}).update(dict.fromkeys(functions, guarded(reader)))
+        _readers.setdefault(file, {}).update(dict.fromkeys(functions, reader))
         _files.clear()
         return reader
 
@@ -69,19 +70,22 @@ def read_frames(file: str, *functions: str) -> Callable[[Reader], Reader]:
 
 
 def walk_frames(frame: FrameType | None) -> Iterator[FrameType]:
-    """Outwards. SQLAlchemy's asyncio extension queries in a greenlet, whose parent waits for it."""
+    """Outwards, and on through the frames that wait for them."""
     while frame is not None:
         yield frame
-        frame = frame.f_back
+        frame = frame.f_back or _find_waiting_frame(frame)
+
+
+def _find_waiting_frame(last: FrameType) -> FrameType | None:
+    """SQLAlchemy's asyncio extension queries in a greenlet, whose parent waits for it."""
     greenlet = getattr(sys.modules.get("greenlet"), "getcurrent", lambda: None)()
-    if (
-        "sqlalchemy" in get_module_name(type(greenlet))
-        and (parent := peek(greenlet, "parent")) is not None
-    ):
-        frame = parent.gr_frame.f_back  # a driver that `greenlet_spawn` runs is a tool's
-        while frame is not None:
-            yield frame
-            frame = frame.f_back
+    if "sqlalchemy" not in get_module_name(type(greenlet)):
+        return None
+    first = frame = peek(greenlet, "parent", "gr_frame")
+    while frame is not None and frame is not last:  # whether the walk has passed the parent already
+        frame = frame.f_back
+    # The first is left out: a driver that `greenlet_spawn` runs is a tool's.
+    return first.f_back if first and frame is None else None
 
 
 def find_caller(attributes: dict[str, Any], n_skipped: int = 1) -> Place:
@@ -90,25 +94,27 @@ def find_caller(attributes: dict[str, Any], n_skipped: int = 1) -> Place:
     Its rank is TOOL if a tool makes the call. `n_skipped` frames are known to be the probe's.
     """
     best = NOWHERE
-    for frame in walk_frames(sys._getframe(n_skipped)):
+    frame: FrameType | None = sys._getframe(n_skipped)
+    while frame is not None:  # as `walk_frames`, but this is the probe's hottest loop
         code = frame.f_code
-        rank, readers = _files.get(code.co_filename) or _examine(code.co_filename)
-        if readers and code.co_name in readers:
-            if (place := readers[code.co_name](frame, attributes)) is None:
-                continue
-        elif rank == LIBRARY:
-            continue
-        elif rank == TOOL:
-            return Place(TOOL)
-        elif rank == DISPATCHER:
-            break
-        elif rank < best.rank:
-            place = _locate_frame(frame, rank)
-        else:
-            continue
-        if place.rank == USER:
-            return place
-        best = place if place.rank < best.rank else best
+        known = _files.get(code.co_filename) or _examine(code.co_filename)
+        if known is not _PLAIN_LIBRARY:
+            (rank, readers), place = known, None
+            if readers and (reader := readers.get(code.co_name)):
+                try:
+                    place = reader(frame, attributes)
+                except Exception as error:  # noqa: BLE001 - the call is recorded in any case
+                    if switch_off(reader, error):
+                        readers.pop(code.co_name, None)
+            elif rank > LIBRARY:
+                if rank == TOOL:
+                    return Place(TOOL)
+                break
+            elif rank < best.rank:
+                place = _locate_frame(frame, rank)
+            if place is not None and place.rank < best.rank and (best := place).rank == USER:
+                return best
+        frame = frame.f_back or _find_waiting_frame(frame)
     return caller.get() if caller.get().rank < best.rank else best
 
 
@@ -125,7 +131,7 @@ def _examine(path: str) -> tuple[int, dict[str, Reader] | None]:
     rank = rank_file(path)
     if readers and rank == USER:  # a checkout of the library
         rank = LIBRARY
-    known = _files[path] = rank, readers
+    known = _files[path] = (rank, readers) if readers or rank != LIBRARY else _PLAIN_LIBRARY
     return known
 
 

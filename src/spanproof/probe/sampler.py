@@ -28,7 +28,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
 from itertools import accumulate, chain, compress, repeat, starmap, takewhile, tee
-from operator import attrgetter, not_
+from operator import attrgetter, gt, not_
 from typing import Any, Final, Optional
 
 from .system import Held, Interpreter
@@ -38,10 +38,12 @@ Frames = tuple[Any, ...]  # for each frame, outwards: three items, its file, lin
 Sample = tuple[int, tuple[tuple[Marks, Frames], ...]]  # `Held.counter`, and the stacks with a mark
 
 _PERIOD_S: Final = 0.04
+_IDLE_TURNS: Final = 12  # without a mark, after which the thread ends
 _SIGNALS: Final = _signal.valid_signals()
 _FUNCTION: Final = "f_code.co_qualname" if sys.version_info >= (3, 11) else "f_code.co_name"
 
-marks: Final[dict[int, str]] = {}  # by the id of a running frame; the thread ends without any
+marks: Final[dict[int, str]] = {}  # by the id of a running frame
+due: Final[dict[int, int]] = {}  # likewise: the `Held.counter` from which it needs samples
 samples: Final[deque[Sample]] = deque(maxlen=250)  # of the last ten seconds
 
 
@@ -78,15 +80,24 @@ def _take_samples() -> Iterator[Sample]:
     return zip(_call_forever(Held.counter), stacks)
 
 
+def _take_due_samples() -> Iterator[Sample]:
+    """While no frame is due, a sample is empty, and costs no walk."""
+    kinds = {True: _take_samples(), False: zip(_call_forever(Held.counter), repeat(()))}
+    is_due = map(gt, _call_forever(Held.counter), _call_forever(min, due.values()))
+    return map(next, map(kinds.__getitem__, is_due))
+
+
 def _chain_turns() -> Iterator[object]:
     """`zip` advances its iterators in their order. It reuses its tuple if nobody keeps that."""
+    n_marks = deque[int](maxlen=_IDLE_TURNS)
     was_enabled: list[bool] = []
     restore: dict[bool, Iterator[None]] = {True: _call_forever(gc.enable), False: repeat(None)}
     turns = zip(
-        takewhile(len, repeat(marks)),
+        map(n_marks.append, _call_forever(len, marks)),
+        takewhile(partial(gt, _IDLE_TURNS), _call_forever(n_marks.count, 0)),
         map(was_enabled.append, _call_forever(gc.isenabled)),
         _call_forever(gc.disable),
-        map(samples.append, _take_samples()),
+        map(samples.append, _take_due_samples()),
         map(next, map(restore.__getitem__, _call_forever(was_enabled.pop))),
         takewhile(not_, _call_forever(_Thread.wake.acquire, True, _PERIOD_S)),
     )
@@ -99,7 +110,9 @@ def _is_safe() -> bool:
     Threads go on during a turn if there is no GIL, or if another interpreter has its own.
     """
     used = gc.isenabled, gc.disable, gc.enable, sys._current_frames, Held.counter, Held.start_thread
-    is_in_c = all(type(function) is type(len) for function in (*used, getattr, id, any, next))
+    is_in_c = all(
+        type(function) is type(len) for function in (*used, any, getattr, id, len, min, next)
+    )
     return is_in_c and Interpreter.allows_sampling
 
 
@@ -138,6 +151,8 @@ def stop() -> None:
 
 def _reset() -> None:
     marks.clear()
+    due.clear()
+    due[0] = 2**63  # `min` needs an item
     _Thread.running, _Thread.wake = Held.make_lock(), Held.make_lock()
     _Thread.wake.acquire()
 

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 IMPORT: Final = Place(USER, function="import")
 PASSWORD: Final = Place(USER, function="hash password")
 
+_YOUNG_NS: Final = 3 * 10**7  # most requests end before they are sampled
 _WAIT_NS: Final = 10**6  # a shorter wait is not looked at
 _BLOCKED_NS: Final = 10**8
 _BLOCKED: Final = "spanproof.blocked_loop"
@@ -62,11 +63,13 @@ def _mark_frame(work: Work, key: int, suffix: str = "") -> None:
     if not work.root.is_finished:
         work.marked.add(key)
         sampler.marks[key] = work.root.span_id + suffix
+        sampler.due[key] = Held.counter() - (read_clock() - work.root.start) + _YOUNG_NS
         sampler.start()
 
 
 def _unmark_frame(work: Work, key: int) -> None:
     sampler.marks.pop(key, None)
+    sampler.due.pop(key, None)
     work.marked.discard(key)
     work.ran_until = read_clock()
 

@@ -6,7 +6,6 @@ import os
 from collections import Counter
 from collections.abc import Callable
 from contextvars import ContextVar
-from itertools import count
 from typing import Any, Final
 
 from . import otlp, spool
@@ -14,14 +13,13 @@ from .exceptions import describe_error, unwrap_group
 from .objects import is_a
 from .places import NOWHERE, Place
 from .sampling import stop_watching, weigh_places
-from .system import make_id, read_clock
+from .system import make_id, make_ids, read_clock
 
 INTERNAL, SERVER, CLIENT, PRODUCER, CONSUMER = range(1, 6)
 
 _SPANS_MAX: Final = 50_000  # of one request, which `dev` keeps until its end
 _LATE_NS: Final = 10**9  # after its end, a request's threads and tasks still work for it
 _SAMPLED_NS: Final = 10**8  # a shorter time without a call gets no span
-_ID_STEP: Final = 0x9E3779B97F4A7C15  # odd, so the ids of one request all differ
 _QUICK_NS: Final = 10**7
 _QUICK_MAX: Final = 2000
 
@@ -67,7 +65,7 @@ class Span:
         self.trace_id: str = parent.trace_id if parent else make_id(16)
         self.parent_id: str = parent.span_id if parent else ""
         self.work: Work | None = parent.work if parent else None
-        self.span_id: str = f"{next(self.work.ids) % 2**64:016x}" if self.work else make_id(8)
+        self.span_id: str = (self.work and next(self.work.spare_ids, "")) or make_id(8)
         self.events: tuple[tuple[str, int, dict[str, Any]], ...] = ()
         self.error: str | None = None  # the message of the status
         self.logged_error = ""  # that message, if the span fails without an exception
@@ -124,11 +122,11 @@ class Work:
 
     def __init__(self, root: Span) -> None:
         self.root, root.work = root, self
-        self.ids = count(int(make_id(8), 16), _ID_STEP)
+        self.spare_ids = iter(make_ids(32))  # enough for most requests
         self.open_calls: set[Span] = set()
         self.is_answered = False  # its response has begun
         self.n_records = 0  # that it has logged
-        self._n_spans = 0
+        self._writer, self._n_spans = otlp.RequestWriter(root), 0
         self._held: set[Span] = set()  # they have ended, but not their twins in the program's SDK
 
         # For `requests`:
@@ -158,7 +156,7 @@ class Work:
     def announce(self, span: Span) -> None:
         """Write what is known of a span that goes on."""
         if not self.root.is_finished and (self._n_spans < _SPANS_MAX or span is self.root):
-            otlp.write_span(span, self.root, "running")
+            self._writer.write(span, "running")
 
     def explain_time(self, until: int) -> None:
         """Add a span for the function that ran longest since the last call, if that is long ago."""
@@ -174,7 +172,7 @@ class Work:
             attributes = {"spanproof.sampled": activity, **place.describe()}
             span = Span(place.function, INTERNAL, attributes, self.root)
             span.start, span.end = since, until
-            otlp.write_span(span, self.root, "ended")
+            self._writer.write(span, "ended")
 
     def add(self, span: Span, state: str) -> None:
         """Take a span that has ended."""
@@ -195,7 +193,7 @@ class Work:
         elif span.foreign is not None and not self.root.is_finished and span.foreign.is_recording():
             self._held.add(span)
         else:
-            otlp.write_span(span, self.root, state)
+            self._writer.write(span, state)
 
     def release(self, span: Span) -> None:
         """Write a span that has waited for the program's own one, if it has."""
@@ -203,7 +201,7 @@ class Work:
             self._held.remove(span)
         except KeyError:
             return
-        otlp.write_span(span, self.root, "ended")
+        self._writer.write(span, "ended")
 
 
 def find_parent() -> Span | None:

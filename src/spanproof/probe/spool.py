@@ -11,10 +11,6 @@ from _json import encode_basestring_ascii
 
 from .system import Held, is_from_signal_handler, make_id
 
-TYPE_CHECKING = False  # importing `typing` would slow down the start of every process
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
 COMPLETE = "complete"  # the file that exists as long as no write has failed
 _FLAGS = os.O_WRONLY | os.O_APPEND | os.O_CREAT
 _RUN = make_id(4)  # process ids are used again
@@ -31,33 +27,40 @@ def quote(text: str) -> str:
     )
 
 
-def append(lines: str) -> None:
+def name_file() -> str:
+    return f"{folder}{os.sep}{Held.getpid()}-{_RUN}.jsonl"
+
+
+def append(lines: str, path: str = "") -> None:
     """A failure is reported at once by deleting a file, which needs no space and no descriptor."""
     if not folder:
         return
-    if cause := _try(_write, lines):
+    if cause := _write(lines, path or name_file()):
         _failures[cause] = _failures.get(cause, 0) + 1
-        _try(Held.unlink, f"{folder}{os.sep}{COMPLETE}")
+        try:
+            Held.unlink(f"{folder}{os.sep}{COMPLETE}")
+        except OSError as error:
+            if is_from_signal_handler(error):
+                raise
     elif _failures:
         for cause in _failures.copy():
-            _try(_write, f'{{"unwritten":{_failures.pop(cause, 0)},"cause":{quote(cause)}}}\n')
+            line = f'{{"unwritten":{_failures.pop(cause, 0)},"cause":{quote(cause)}}}\n'
+            _write(line, name_file())
 
 
-def _write(lines: str) -> None:
-    """The file is opened each time: `dev` takes it away, and a program may close any descriptor."""
+def _write(lines: str, path: str) -> str:
+    """Return why it failed, or "".
+
+    The file is opened each time: `dev` takes it away, and a program may close any descriptor.
+    """
     data = ("\n" + lines if _failures else lines).encode()  # a line may have been cut
-    file = Held.open(f"{folder}{os.sep}{Held.getpid()}-{_RUN}.jsonl", _FLAGS, 0o600)
     try:
-        while data:
-            data = data[Held.write(file, data) :]
-    finally:
-        Held.close(file)
-
-
-def _try(action: Callable[[str], None], argument: str) -> str:
-    """Return why it failed, or ""."""
-    try:
-        action(argument)
+        file = Held.open(path, _FLAGS, 0o600)
+        try:
+            while data:
+                data = data[Held.write(file, data) :]
+        finally:
+            Held.close(file)
     except OSError as error:
         if is_from_signal_handler(error):
             raise

@@ -12,7 +12,8 @@ from .system import Held
 
 _TEXT_MAX: Final = 16_000
 _DEPTH_MAX: Final = 4
-_KEY: Final = Held.urandom(16)  # it never leaves the process, so no value can be guessed
+# Its key never leaves the process, so no value can be guessed. Copying it is faster than keying.
+_HASH: Final = blake2s(b"values", digest_size=8, key=Held.urandom(16))
 
 _NUMBER: Final = r"(?<![\w$:?.@])(?:0x[\da-f]+|\d+(?:\.\d+)?(?:e[+-]?\d+)?)\b"
 _COMMENT: Final = r"--[^\n]*|/\*.*?(?:\*/|\Z)"
@@ -23,17 +24,18 @@ _TOKENS: Final = {  # the first group is kept, and all else is a literal
     "": rf"""({_KEPT}|"[^"]*")|\bE{_ESCAPED.format(chr(39))}|'(?:[^']|'')*(?:'|\Z)|{_NUMBER}"""
     r"|(?P<tag>\$(?:[a-z_]\w*)?\$).*?(?:(?P=tag)|\Z)",
 }
-_PLAIN: Final = frozenset(
-    map(id, (bool, bytes, float, int, str, type(None)))
-)  # a class may hash itself
+# By id, since a class may hash itself.
+_PLAIN: Final = frozenset(map(id, (bool, bytes, float, int, str, type(None))))
 _PLAIN_MODULES: Final = frozenset({"datetime", "decimal", "ipaddress", "uuid", "zoneinfo"})
 
 
 def read_statement(statement: str, system: str) -> tuple[str, str, str]:
     """Return its operation, its text with `?` for each literal, and those literals."""
-    rest = f"{hash(statement):x}" if len(statement) > _TEXT_MAX else ""
-    operation, text, literals = _mask(statement[:_TEXT_MAX], system in ("mysql", "mariadb"))
-    return operation, text, literals + rest
+    is_mysql = system in {"mysql", "mariadb"}
+    if len(statement) <= _TEXT_MAX:
+        return _mask(statement, is_mysql)
+    operation, text, literals = _mask(statement[:_TEXT_MAX], is_mysql)
+    return operation, text, f"{literals}{hash(statement):x}"
 
 
 @lru_cache(512)
@@ -63,8 +65,9 @@ def hash_values(literals: str, values: object) -> str:
         return ""
     if shown is None:
         return ""
-    data = f"{literals}\0{shown}".encode(errors="replace")
-    return blake2s(data, digest_size=8, key=_KEY).hexdigest()
+    digest = _HASH.copy()
+    digest.update(f"{literals}\0{shown}".encode("utf-8", "replace"))
+    return digest.hexdigest()
 
 
 def is_plain(value: Any, depth: int = _DEPTH_MAX) -> bool:
@@ -85,7 +88,10 @@ def _show(value: Any, depth: int) -> str | None:
         value = tuple(dict.items(value))
     kind = type(value)
     if kind is tuple or kind is list:
-        if _PLAIN.issuperset(map(id, map(type, value))):  # the usual case
+        for item in value:
+            if id(type(item)) not in _PLAIN:
+                break
+        else:  # the usual case
             return repr(value)
         parts = [_show(item, depth - 1) for item in value] if depth else [None]
         return None if None in parts else repr(parts)

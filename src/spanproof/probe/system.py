@@ -81,6 +81,11 @@ def make_id(n_bytes: int) -> str:
     return Held.urandom(n_bytes).hex()
 
 
+def make_ids(n_ids: int) -> list[str]:
+    """Return ids of spans, with one system call."""
+    return Held.urandom(8 * n_ids).hex(" ", 8).split()
+
+
 def is_from_signal_handler(error: BaseException) -> bool:
     """Return whether the program raised it in a handler that interrupted us, as for a timeout.
 

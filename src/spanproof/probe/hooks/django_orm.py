@@ -37,12 +37,17 @@ _databases: Final[Notes[Database]] = Notes()  # by Django's connection, until it
 
 def trace_queries(module: Any) -> None:
     """`execute_wrappers` would miss the connections that are open already."""
+    cursors = sys.modules["django.db.backends.utils"]
+    plain, logged = cursors.CursorWrapper, cursors.CursorDebugWrapper
 
-    @around(sys.modules["django.db.backends.utils"].CursorWrapper, "_execute", "_executemany")
+    @around(plain, "_execute", "_executemany")
     def execute(call: Call) -> Steps:
         wrapper, is_batch = call.get(0), call.name == "_executemany"
-        database, values = _describe(peek(wrapper, "db")), call.get(2, "params")
-        yield from trace_query(
+        # `peek` would make a dictionary for each cursor. In Django's own, `db` is no property.
+        is_own = type(wrapper) is logged or type(wrapper) is plain
+        database = _describe(wrapper.db if is_own else peek(wrapper, "db"))
+        values = call.get(2, "params")
+        return trace_query(
             call, database, call.get(1, "sql"), values, cursor=wrapper, is_batch=is_batch
         )
 
