@@ -273,8 +273,8 @@ SECTIONS: Final = (
                 "{0}, or {2} more"),
         ),
         "The request is that of `examples/dev`, on SQLite. The figures are those of the "
-        "application's process; `dev` receives and checks the spans in others. The times of a "
-        "start are the best of 101.",
+        "application's process; `dev` receives and checks the spans in others. The compared "
+        "processes take turns of five requests. The times of a start are the best of 101.",
     ),
 )  # fmt: skip
 

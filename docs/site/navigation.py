@@ -76,6 +76,7 @@ GROUPS: Final = {
         "docs/reference/report": "JSON report",
         "docs/reference/python": "Python API",
         "docs/reference/speed": "Speed",
+        "docs/reference/probe": "The probe of dev",
         "docs/reference/record": "What record sees",
         "docs/reference/why": "The evidence of why",
         "docs/reference/limits": "Limits and security",
