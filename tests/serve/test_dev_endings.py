@@ -11,6 +11,7 @@ import pytest
 from tests.support.dev_runs import find_port, get, read_until, running
 
 from spanproof import cli
+from spanproof.cli import check
 
 pytestmark = pytest.mark.thorough
 
@@ -58,6 +59,23 @@ def test_a_request_that_never_ends_is_checked_and_named(ending, n_queries, statu
     for text in (report, capfd.readouterr().out):
         assert "GET /report/{id}" in text
         assert ("20 queries in one request" in text) == (n_queries == 20)
+
+
+@pytest.mark.parametrize(("n_presses", "status"), [(2, 0), (3, 130)])
+def test_ctrl_c_after_the_command_does_not_lose_the_report(n_presses, status, monkeypatch, capfd):
+    def press_and_check(args, run=check.run):
+        for _ in range(n_presses):
+            signal.raise_signal(signal.SIGINT)
+        return run(args)
+
+    monkeypatch.setattr(check, "run", press_and_check)
+    before = signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's job ignores it
+    source = "import sqlite3; sqlite3.connect(':memory:').execute('SELECT 1')"
+    assert cli.main(["dev", "--", sys.executable, "-c", source]) == status
+    assert signal.signal(signal.SIGINT, before) is signal.default_int_handler
+    out, err = capfd.readouterr()
+    assert ("passed" in out) == (status == 0)
+    assert "press Ctrl-C once more" in err
 
 
 UNWRITTEN = """

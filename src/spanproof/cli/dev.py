@@ -7,13 +7,14 @@ import os
 import sys
 import zlib
 from collections.abc import Callable
-from contextlib import ExitStack, nullcontext
+from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from spanproof.cli import check, command_runs, serve_options, usage
+from spanproof.cli.interrupts import protect_report
 from spanproof.cli.report_outputs import read_outputs
 from spanproof.cli.terminal import complain
 
@@ -63,12 +64,17 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.serve.dev.ownership import Supervised
 
     command_runs.require_server("dev")
-    with Supervised() if os.name == "posix" else nullcontext() as command:
-        return command_runs.run_and_check(args, partial(_receive, args, command))
+    with ExitStack() as until_end:
+        command = until_end.enter_context(Supervised()) if os.name == "posix" else None
+        return command_runs.run_and_check(args, partial(_receive, args, command, until_end))
 
 
 def _receive(
-    args: argparse.Namespace, command: Supervised | None, directory: Path, temporary: Path
+    args: argparse.Namespace,
+    command: Supervised | None,
+    until_end: ExitStack,
+    directory: Path,
+    temporary: Path,
 ) -> tuple[int, Callable[[], int]]:
     if command:
         command.remove_at_end(temporary)  # before the slow imports
@@ -110,10 +116,9 @@ def _receive(
             _describe_start(args, server, probed)
         if neighbour := _describe_neighbour(server, is_first=is_first):
             complain(f"spanproof: {command_runs.format_warning(neighbour)}")
-        probed, start = (
-            node.add_probe(probed, packages),
-            command.start if command else start_process,
-        )
+        probed = node.add_probe(probed, packages)
+        start = command.start if command else start_process
+        until_end.enter_context(protect_report())  # it takes over when the command has ended
         status = run_command(args.command, probed, relays_signals=True, start=start)
         if command and command.n_left_behind and not args.quiet:
             n_processes = plural(command.n_left_behind, "process")

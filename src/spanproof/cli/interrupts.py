@@ -6,11 +6,12 @@ an exception that falls into a finaliser. The package's `__init__` covers the ti
 
 from __future__ import annotations
 
+import os
 import signal
 import sys
 from _thread import interrupt_main
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from threading import Timer
 from typing import Any, NoReturn
 
@@ -40,3 +41,27 @@ def interruptible() -> Iterator[None]:
         if pressed:
             raise KeyboardInterrupt from None
         raise
+
+
+@contextmanager
+def protect_report() -> Iterator[None]:
+    """Only the third Ctrl-C interrupts the block. For the main thread.
+
+    People press it repeatedly to stop a server that hangs, and the report on that would be lost.
+    """
+    before = signal.getsignal(signal.SIGINT)
+    remaining = ["once", "twice"]
+
+    def interrupt(_signal: int, _frame: object) -> None:
+        text = f"spanproof: making the report; to skip it, press Ctrl-C {remaining.pop()} more\n"
+        if not remaining:
+            signal.signal(signal.SIGINT, before)
+        with suppress(OSError):
+            os.write(2, text.encode())  # `sys.stderr` may be in the middle of a write
+
+    if before != signal.SIG_IGN:
+        signal.signal(signal.SIGINT, interrupt)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGINT, before)
