@@ -167,6 +167,7 @@ def test_the_function_that_runs_between_calls_or_blocks_the_loop_is_named(probe)
         "GET /thread": "compute",
         "GET /import": "import",
         "GET /login": "hash password",
+        "GET /paused": "debugger",
         "GET /blocking": "compute",
         "GET /awaiting": "awaiting",
     }

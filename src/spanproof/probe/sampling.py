@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
 # These stand for all samples of work that is expected to be slow.
 IMPORT: Final = Place(USER, function="import")
+DEBUGGER: Final = Place(USER, function="debugger")
 PASSWORD: Final = Place(USER, function="hash password")
 
 _YOUNG_NS: Final = 3 * 10**7  # most requests end before they are sampled
@@ -111,10 +112,12 @@ def _choose_place(frames: Iterable[tuple[str, int, str]]) -> Place:
 
 
 def _find_expected_work(functions: Iterable[str]) -> Place | None:
-    """An import happens once, and a password's hash is slow on purpose."""
+    """An import happens once, pdb waits for its user, and a password's hash is slow on purpose."""
     for name in functions:
         if name == "_find_and_load":
             return IMPORT
+        if name in ("Pdb._cmdloop", "_cmdloop"):
+            return DEBUGGER
         if "password" in name and any(verb in name for verb in ("check", "hash", "make", "verify")):
             return PASSWORD
     return None
@@ -190,7 +193,7 @@ def _end_step(work: Work, key: int, start: int) -> None:
     places: Counter[Place] = Counter()
     blocked = end - start
     for place, expected, weight in weigh_places(work.root.span_id + _ON_LOOP, start, end):
-        if expected is IMPORT:
+        if expected in (IMPORT, DEBUGGER):
             blocked -= weight
         else:
             places[place] += weight

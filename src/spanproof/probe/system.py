@@ -57,7 +57,7 @@ class Interpreter:
         cls.forbid_sampling_before(sys, "addaudithook")
         try:
             if sys.version_info < (3, 14):  # it checks its argument only if there is a hook
-                sys.audit(None)  # type: ignore[arg-type]
+                sys.audit(None)  # type: ignore[arg-type] # wrong on purpose
         except TypeError:
             cls.forbid_sampling()
 

@@ -1,6 +1,8 @@
 """Time without a call. Each wait lasts until the probe has noticed it, however slow the machine."""
 
 import asyncio
+import io
+import pdb  # noqa: T100 - it is tested
 import sqlite3
 import sys
 import time
@@ -45,6 +47,11 @@ def check_password():
     compute()
 
 
+@app.get("/paused")
+async def pause():
+    pdb.Pdb(stdin=io.StringIO("!compute()\ncontinue\n"), stdout=io.StringIO(), readrc=False).set_trace()
+
+
 @app.get("/blocking")
 async def blocking():
     compute()
@@ -62,6 +69,7 @@ async def main():
         await client.get("/thread")
         await client.get("/import")
         await client.get("/login")
+        await client.get("/paused")
         await asyncio.gather(client.get("/awaiting"), client.get("/blocking"))
 
 
