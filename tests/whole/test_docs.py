@@ -135,7 +135,7 @@ def test_generated_pages_are_fresh() -> None:
     assert set((generated.DOCS / "findings").iterdir()) <= whole
     by_hand = {path.name for path in REFERENCE.resolve().iterdir() if path not in whole}
     assert by_hand == {
-        *("formats.md", "configuration.md", "languages.md", "simulation.md"),
+        *("formats.md", "configuration.md", "languages.md", "simulation.md", "probe.md"),
         *("consensus-events.md", "limits.md", "framework.md", "record.md", "why.md"),
     }
 
