@@ -37,15 +37,12 @@ _databases: Final[Notes[Database]] = Notes()  # by Django's connection, until it
 
 def trace_queries(module: Any) -> None:
     """`execute_wrappers` would miss the connections that are open already."""
-    cursors = sys.modules["django.db.backends.utils"]
-    plain, logged = cursors.CursorWrapper, cursors.CursorDebugWrapper
 
-    @around(plain, "_execute", "_executemany")
+    @around(sys.modules["django.db.backends.utils"].CursorWrapper, "_execute", "_executemany")
     def execute(call: Call) -> Steps:
         wrapper, is_batch = call.get(0), call.name == "_executemany"
-        # `peek` would make a dictionary for each cursor. In Django's own, `db` is no property.
-        is_own = type(wrapper) is logged or type(wrapper) is plain
-        database = _describe(wrapper.db if is_own else peek(wrapper, "db"))
+        owner = peek_item(call.get(4), "connection")  # the context is quicker to read than a cursor
+        database = _describe(peek(wrapper, "db") if owner is None else owner)
         values = call.get(2, "params")
         return trace_query(
             call, database, call.get(1, "sql"), values, cursor=wrapper, is_batch=is_batch
