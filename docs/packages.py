@@ -1,4 +1,4 @@
-"""The map of the packages, in the order of the import contract, each with its first sentence."""
+"""The map of the packages, by area and then by layer, each with its first sentence."""
 
 from __future__ import annotations
 
@@ -11,29 +11,65 @@ from typing import Final
 
 ROOT: Final = Path(__file__).parents[1]
 SOURCE: Final = ROOT / "src/spanproof"
-OPENED: Final = {"topics": 1, "formats": 1}  # how many levels of their folders are shown
+OPENED: Final = ("serve", "formats")  # their own packages are listed too
 _INTRODUCTION: Final = """\
 # Packages
 
-Each package of `src/spanproof/` may import only those below it in this list. Modules that are not
-listed only re-export released import paths. The [architecture](../architecture.md) shows how data
-flows through them.
-
+The packages of `src/spanproof/` belong to four areas, which the [architecture](../architecture.md)
+introduces. Within an area they stand in the order of their layers, and imports point down.
+`pyproject.toml` lists all layers.
 """
 
 
 def page() -> str:
+    """Raises ValueError for a package that is in no area."""
     settings = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
-    layers = settings["tool"]["importlinter"]["contracts"][0]["layers"]
-    names = [name for layer in layers for name in layer.split(" | ") if name != "__main__"]
-    lines = (line for name in names for line in _lines(SOURCE / name, OPENED.get(name, 0)))
-    return _INTRODUCTION + "".join(lines)
+    contracts = {one["name"]: one for one in settings["tool"]["importlinter"]["contracts"]}
+    border, layers = contracts["Traces do not need the theory"], contracts["Data flows downwards"]
+    areas = {
+        "Traces": [name.removeprefix("spanproof.") for name in border["source_modules"]],
+        "Threads": ["topics.threads", "runtime", "execution"],
+        "Stores": ["topics.stores", "runtime.stores", "history"],
+        "Theory": [name.removeprefix("spanproof.") for name in border["forbidden_modules"]],
+        "Shared by all areas": ["cli", "kernels"],
+    }
+    order = [name for layer in layers["layers"] for name in layer.split(" | ")]
+    placed = {"__main__"}.union(*areas.values())
+    if missing := [part for name in order for part in _find_unplaced(name, placed)]:
+        raise ValueError(f"add {', '.join(missing)} to an area, here or in the import contract")
+    text = _INTRODUCTION
+    for area, names in areas.items():
+        names.sort(key=lambda name: (order.index(name.partition(".")[0]), name))
+        text += f"\n## {area}\n\n" + "".join(line for name in names for line in _describe(name))
+    old_paths = ", ".join(f"`{_spell_path(name)}`" for name in layers["exhaustive_ignores"])
+    return f"{text}\n## Released import paths\n\nThese only re-export names: {old_paths}.\n"
 
 
-def _lines(package: Path, levels: int, indent: str = "") -> Iterator[str]:
-    file = package / "__init__.py" if package.is_dir() else package.with_suffix(".py")
+def _find_unplaced(name: str, placed: set[str]) -> Iterator[str]:
+    """A package is placed if it is in an area, or if each of its own packages is."""
+    if name in placed:
+        return
+    if not (parts := _list_parts(name)):
+        yield name
+    for part in parts:
+        yield from _find_unplaced(part, placed)
+
+
+def _list_parts(name: str) -> list[str]:
+    files = SOURCE.joinpath(*name.split(".")).glob("*/__init__.py")
+    return sorted(f"{name}.{file.parent.name}" for file in files)
+
+
+def _spell_path(name: str) -> str:
+    path = name.replace(".", "/")
+    return f"{path}/" if (SOURCE / path).is_dir() else f"{path}.py"
+
+
+def _describe(name: str, indent: str = "") -> Iterator[str]:
+    path = SOURCE / _spell_path(name)
+    file = path / "__init__.py" if path.is_dir() else path
     words = " ".join(ast.get_docstring(ast.parse(file.read_text("utf-8"))).split())
     sentence = re.split(r"(?<=[.?]) ", words)[0]
-    yield f"{indent}- **`{package.name + '/' if package.is_dir() else file.name}`** {sentence}\n"
-    for inner in sorted(package.glob("*/__init__.py")) if levels else ():
-        yield from _lines(inner.parent, levels - 1, indent + "    ")
+    yield f"{indent}- **`{_spell_path(name)}`** {sentence}\n"
+    for part in _list_parts(name) if name in OPENED else ():
+        yield from _describe(part, indent + "    ")

@@ -1,4 +1,7 @@
-"""Compatibility paths for the single checks and `Budget`. The checks are in `topics`."""
+"""Compatibility paths for the single checks and `Budget`. The checks are in `topics`.
+
+The function `check` is in `report/run.py`, and the command in `cli/check.py`.
+"""
 
 from spanproof.released import face
 

@@ -1,4 +1,7 @@
-"""Turns paths and options into one `Recording`, which is read, normalised and ordered once."""
+"""Turns paths and options into one `Recording`, which is read, normalised and ordered once.
+
+The command `record` is in `cli/record.py` and `runtime/`.
+"""
 
 from spanproof.formats.how import Options
 from spanproof.recording.recording import Recording, Source

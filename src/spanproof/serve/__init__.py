@@ -1,1 +1,4 @@
-"""`spanproof serve`: receives OTLP, stores it, answers queries and checks complete traces."""
+"""`spanproof serve`: receives OTLP, stores it, answers queries and checks complete traces.
+
+Its storage of spans is in `formats/store/`, because `check` reads that too.
+"""
