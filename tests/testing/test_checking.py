@@ -88,6 +88,14 @@ def test_a_baseline_from_xdist_leaves_only_new_findings(tmp_path):
     ) in run.output
 
 
+@pytest.mark.thorough
+def test_a_loop_that_is_newer_than_the_baseline_fails_no_test(tmp_path):
+    (tmp_path / "known.json").write_text('{"schema": "spanproof.baseline/1", "findings": []}')
+    run = run_pytest(tmp_path, "--spanproof", "--spanproof-baseline=known.json", "revised.py")
+    run.expect({"test_in_turn": ["pattern.n_plus_one"]})
+    assert "not failing: 1 finding; renew it with --spanproof-write-baseline" in run.output
+
+
 def test_what_was_not_checked_fails_or_is_in_the_summary(tmp_path):
     options = ("--spanproof-check", "unchecked:BROKEN", "--spanproof-write-baseline=known.json")
     run = run_pytest(tmp_path, *options, "unchecked.py")

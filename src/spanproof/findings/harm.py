@@ -73,6 +73,8 @@ class Impact(NamedTuple):
     requests    how many it affects
     rare_below  with fewer cases it is minor, if there were enough requests to tell
     is_rare     whether that is so; only the whole input shows it, so the report sets it
+    revision    the first revision of its rule that finds it (report/revisions.py)
+    is_later    whether the baseline is older than that revision; the report sets it
     """
 
     harm: Harm | None = None
@@ -80,6 +82,8 @@ class Impact(NamedTuple):
     requests: Affected = ()
     rare_below: int = 0
     is_rare: bool = False
+    revision: int = 1
+    is_later: bool = False
 
 
 class Standing(NamedTuple):

@@ -18,6 +18,7 @@ from spanproof.report.judging import Judged
 from spanproof.report.model import Report
 from spanproof.report.plan import Plan
 from spanproof.report.results import find_failing, result_of
+from spanproof.report.revisions import mark_later, spare_later
 from spanproof.topics.registry import Registry
 
 
@@ -31,6 +32,9 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
     left_out: dict[str, Counter[str]] = {"ignored": Counter(), "known": Counter()}
     if any(plan.known):
         judgements = _leave_out_known(judgements, plan, name, left_out)
+        judgements = [mark_later(each, plan.known.outdated) for each in judgements]
+        plan = replace(plan, gate=spare_later(plan.gate, judgements, plan.registry))
+        judgements = [_limit_findings(each, plan.limit) for each in judgements]
     findings, explained = fold_causes(judgements, plan.registry)
     counts = {code: n for each in judgements for code, n in each.counts.items()}
     failing = find_failing(judgements, explained, plan.gate, plan.registry)
@@ -222,12 +226,21 @@ def _leave_out_known(
         return replace(
             judgement,
             lacking="; ".join(why for why in judgement.lacking.split("; ") if why not in settled),
-            findings=Judgement.of(judgement.check, kept, plan.limit).findings,
+            findings=tuple(kept),
             counts={code: min(n, left[code]) for code, n in judgement.counts.items() if left[code]},
             properties=tuple(map(keep_rest, judgement.properties)),
         )
 
     return list(map(keep_rest, judgements))
+
+
+def _limit_findings(judgement: Judgement, limit: int | None) -> Judgement:
+    """List at most `limit` findings of each code. All were listed for the baseline's sake."""
+    return replace(
+        judgement,
+        findings=Judgement.of(judgement.check, judgement.findings, limit).findings,
+        properties=tuple(_limit_findings(one, limit) for one in judgement.properties),
+    )
 
 
 def _keep_series(finding: Finding, new: tuple[Finding, ...]) -> Finding:

@@ -88,7 +88,8 @@ def _list_caveats(report: Report) -> list[Caveat]:
     ]
     rows += [("plain", "assumed", f"{r.check}: {a}") for r in report.checks for a in r.assumed]
     if later := groups.name_later_codes(report):
-        rows.append(("plain", "newer than the baseline", f"{later}: these do not fail the check"))
+        notice = f"{later}: these do not fail the check; renew the baseline with --write-baseline"
+        rows.append(("plain", "newer than the baseline", notice))
     checks, reason = groups.partly_checked(report)
     if checks:
         rows.append(("plain", "partly checked", f"{', '.join(checks)}: {reason}"))

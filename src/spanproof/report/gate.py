@@ -17,7 +17,7 @@ FAIL_ON: Final[dict[str, FailOn]] = {
 
 
 class Gate(NamedTuple):
-    """`later_codes` did not exist when the baseline was written, so it cannot know them."""
+    """`later_codes` fail nothing: their rules found none of this when the baseline was written."""
 
     severity: Severity = Severity.ERROR
     spares_minor: bool = False

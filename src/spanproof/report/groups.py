@@ -232,7 +232,8 @@ def first_line(report: Report) -> tuple[str, str]:
     if lead := symptoms(report):
         return lead, f"; {beside_symptoms(report)}"
     gate = report.gate
-    failing = [f for f in report.faults if gate.stops(f.example.code, f.severity, f.example.harm)]
+    counting = (fault for fault in report.faults if not fault.example.impact.is_later)
+    failing = [f for f in counting if gate.stops(f.example.code, f.severity, f.example.harm)]
     has_error = any(fault.severity is Severity.ERROR for fault in failing)
     harm = "" if has_error else describe_symptoms(failing, report)
     return outcome(report), f": {harm}{'; ' * bool(harm)}{headline(report)}"

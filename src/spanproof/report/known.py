@@ -17,6 +17,7 @@ from spanproof.findings import Harm
 from spanproof.findings.faults import NamedFinding, identify
 from spanproof.guards.reading import read_json
 from spanproof.report.fingerprints import RELEASED_CODES, fingerprint, subject
+from spanproof.report.revisions import IMPLIED_BY_CODES, REVISIONS, find_outdated
 from spanproof.topics.registry import BUILT_IN, Registry
 from spanproof.topics.requests.codes import INCIDENT
 
@@ -37,6 +38,7 @@ class Known(NamedTuple):
     `baseline` has the code of each known fingerprint. Its entries are compared by their
     `identities`; those that a release wrote have none, and their fingerprints are `released`.
     `later_codes` did not exist when it was written. The `minor` identities cover only minor ones.
+    `outdated` has its revision of each rule that has grown since.
     """
 
     codes: frozenset[str]
@@ -46,11 +48,12 @@ class Known(NamedTuple):
     released: frozenset[str] = frozenset()
     later_codes: frozenset[str] = frozenset()
     minor: frozenset[str] = frozenset()
+    outdated: dict[str, int] = {}  # noqa: RUF012 - never changed
 
     @property
     def one_by_one(self) -> set[str]:
         """Codes of which each finding has to be looked at."""
-        return {*self.of, *self.baseline.values()} - self.codes
+        return {*self.of, *self.baseline.values(), *self.outdated} - self.codes
 
     def ignores(self, finding: NamedFinding) -> bool:
         """A finding that says whose fault it is, is ignored only if each of those services is."""
@@ -94,7 +97,7 @@ def known(
                 everywhere.add(code)
     if baseline is None:
         return Known(frozenset(everywhere), of, {})
-    entries, codes = _read(Path(baseline))
+    entries, codes, revisions = _read(Path(baseline))
     return Known(
         frozenset(everywhere),
         of,
@@ -103,11 +106,12 @@ def known(
         frozenset(one.fingerprint for one in entries if not one.identity),
         frozenset(BUILT_IN.list_codes()) - codes,
         frozenset(one.identity for one in entries if one.is_minor),
+        find_outdated(revisions),
     )
 
 
-def _read(path: Path) -> tuple[list[_Entry], frozenset[str]]:
-    """(its entries, the codes that existed)."""
+def _read(path: Path) -> tuple[list[_Entry], frozenset[str], dict[str, int]]:
+    """Return its entries, the codes that existed, and their revisions above 1."""
     content = read_json(str(path), _WRITE)
     with suppress(TypeError, KeyError):
         if content["schema"] == SCHEMA:
@@ -121,11 +125,18 @@ def _read(path: Path) -> tuple[list[_Entry], frozenset[str]]:
                 for one in content["findings"]
             ]
             if (codes := content.get("codes")) is None:
-                return entries, RELEASED_CODES
-            if isinstance(codes, list) and all(isinstance(code, str) for code in codes):
+                return entries, RELEASED_CODES, {}
+            revisions = content.get("revisions", {})
+            if (
+                isinstance(codes, list)
+                and all(isinstance(code, str) for code in codes)
+                and isinstance(revisions, dict)
+                and all(type(number) is int and number >= 1 for number in revisions.values())
+            ):
                 # An unknown name is damaged, or of a later version, which has all released codes.
                 is_exact = BUILT_IN.list_codes().keys() >= set(codes)
-                return entries, frozenset(codes) if is_exact else RELEASED_CODES.union(codes)
+                existing = frozenset(codes) if is_exact else RELEASED_CODES.union(codes)
+                return entries, existing, IMPLIED_BY_CODES | revisions
     raise UsageError(f"{path}: not a spanproof baseline", _WRITE)
 
 
@@ -179,4 +190,5 @@ def write_baseline(entries: Sequence[BaselineEntry]) -> str:
         | ({} if (one.identity or one.fingerprint) in serious else {"minor": True})
         for one in sorted({one._replace(is_minor=False) for one in entries})
     ]
-    return written({"schema": SCHEMA, "findings": listed, "codes": sorted(BUILT_IN.list_codes())})
+    codes = sorted(BUILT_IN.list_codes())
+    return written({"schema": SCHEMA, "findings": listed, "codes": codes, "revisions": REVISIONS})

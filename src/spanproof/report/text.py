@@ -280,6 +280,7 @@ def _list_limits(report: Report) -> Iterator[Line]:
             )
     if later := name_later_codes(report):
         yield Line(0, f"newer than the baseline, so not failing until you write it again: {later}")
+        yield Line(0, "to renew the baseline, run this command with --write-baseline FILE")
     partial_checks, why_partial = partly_checked(report)
     if partial_checks:
         yield Line(0, f"partly checked: {', '.join(partial_checks)}: {why_partial}")

@@ -67,7 +67,8 @@ class Total(NamedTuple):
     `rank` orders worst cases, and ends with the position of the span where the fix
     belongs. `language` is that of this span's SDK. `cases` are what a page counts and marks.
     `partners` are keys of other groups that belong to the same finding. `requests` are those with a
-    case, if the rule can count them. `n_expected` of the cases do no harm.
+    case, if the rule can count them. `n_expected` of the cases do no harm. `revision` is the first
+    revision of the rule that finds any of them.
     """
 
     n_cases: int
@@ -80,6 +81,7 @@ class Total(NamedTuple):
     partners: frozenset[str] = frozenset()
     requests: Counter[tuple[Receiver, str]] = Counter()  # noqa: RUF012 - never changed
     n_expected: int = 0
+    revision: int = 1
 
     def plus(self, other: Total) -> Total:
         worse = max(self, other, key=lambda total: (total.rank, total.worst.rows))
@@ -91,6 +93,7 @@ class Total(NamedTuple):
             partners=self.partners | other.partners,
             requests=self.requests + other.requests,
             n_expected=self.n_expected + other.n_expected,
+            revision=min(self.revision, other.revision),
         )
 
     def finding(
@@ -106,7 +109,9 @@ class Total(NamedTuple):
         worst = self.worst
         roles = dict(zip(worst.rows, worst.roles, strict=False))
         impact = more.pop("impact", Impact())._replace(
-            cost_ns=self.cost_ns, requests=tuple(sorted(self.requests.items()))
+            cost_ns=self.cost_ns,
+            requests=tuple(sorted(self.requests.items())),
+            revision=self.revision,
         )
         return Finding.of(
             codes,
@@ -218,11 +223,13 @@ def tally(
     sizes: Sequence[Numbers] = (),
     n_spans: Numbers | None = None,
     cost_ns: Numbers | None = None,
+    revisions: Integers | None = None,
 ) -> Tally:
     """Of cases, each with a span where the fix belongs and a value in every other column.
 
     `keys` group them; the worst has the greatest `sizes`, and only it is described, by its place.
     `marked` has each case's span at fault and a second span, if not just that of `spans`.
+    `revisions` has the first revision of the rule that finds each case (report/revisions.py).
     """
     if not spans.size:
         return {}
@@ -244,6 +251,7 @@ def tally(
         lambda members: Cases.of(columns.take(members)),
         n_spans=n_spans,
         cost_ns=cost_ns,
+        revisions=revisions,
         count_requests=RequestCounter(requests, spans).count,
     )
 
@@ -265,6 +273,7 @@ def sum_cases(
     n_cases: Numbers | None = None,
     n_spans: Numbers | None = None,
     cost_ns: Numbers | None = None,
+    revisions: Integers | None = None,
     count_requests: Callable[[Int32], Counter[tuple[Receiver, str]]] = lambda _members: Counter(),
 ) -> Tally:
     """Of grouped cases, each of which may stand for `n_cases`. `describe` also gives a language.
@@ -284,6 +293,7 @@ def sum_cases(
             tuple(int(r[case]) for r in ranks),
             *describe(case),
             gather(groups.members(k)),
+            revision=1 if revisions is None else int(revisions[groups.members(k)].min()),
         )
         for k, case in enumerate(find_worst(groups, ranks).tolist())
     ]

@@ -125,6 +125,10 @@ class Checking:
             n_spans=len(capture.started),
             n_foreign=capture.n_foreign,
             n_known=sum(report.known.values()),
+            n_later=sum(
+                finding.impact.is_later or finding.code in policy.plan.known.later_codes
+                for finding in report.findings
+            ),
             findings=[
                 [one.severity.label, one.code, one.key, subject(one)]
                 for finding in report.findings

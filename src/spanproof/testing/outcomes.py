@@ -15,11 +15,18 @@ class Outcome(TypedDict):
     n_spans: int
     n_foreign: int  # spans that started meanwhile, but belong to an earlier test
     n_known: int  # findings that are in the baseline
+    n_later: int  # findings that no rule made when the baseline was written
     findings: list[list[str]]
 
 
 def leave_unchecked(reason: str) -> Outcome:
     """Return the outcome of a test that was not checked."""
     return Outcome(
-        verdict="not checked", reason=reason, n_spans=0, n_foreign=0, n_known=0, findings=[]
+        verdict="not checked",
+        reason=reason,
+        n_spans=0,
+        n_foreign=0,
+        n_known=0,
+        n_later=0,
+        findings=[],
     )

@@ -22,7 +22,6 @@ from spanproof.recording import Recording
 from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, listed
 from spanproof.recording.settings import FILE, PYPROJECT, settings
 from spanproof.report.gate import FAIL_ON, FailOn
-from spanproof.report.groups import causes
 from spanproof.report.model import Report
 from spanproof.report.plan import Plan, make_plan
 from spanproof.report.results import add_losses
@@ -59,7 +58,8 @@ class Policy(NamedTuple):
         """Return the report of these spans. With `losses`, it cannot pass."""
         source: Any = spans
         report = follow_plan(self.plan, Recording(source, names=self.names))
-        if self.fails_on_n_plus_one and any(g.code == _N_PLUS_ONE for g in causes(report)):
+        loops = (f for f in report.findings if f.code == _N_PLUS_ONE and not f.explained_by)
+        if self.fails_on_n_plus_one and not all(loop.impact.is_later for loop in loops):
             checks = tuple(
                 replace(result, verdict=Verdict.VIOLATED) if result.check == "pattern" else result
                 for result in report.checks

@@ -142,6 +142,11 @@ class Summary:
             )
         if n_known := sum(outcome["n_known"] for outcome in outcomes):
             yield f"in the baseline: {plural(n_known, 'finding')}"
+        if n_later := sum(outcome["n_later"] for outcome in outcomes):
+            yield (
+                f"newer than the baseline, so not failing: {plural(n_later, 'finding')}; "
+                "renew it with --spanproof-write-baseline FILE"
+            )
 
     def _shorten(self, lines: Iterator[str]) -> list[str]:
         every = list(lines)

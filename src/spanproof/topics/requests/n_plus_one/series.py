@@ -52,6 +52,7 @@ POLL: Final = Threshold(
 THRESHOLDS: Final = (CALLS, TIME, SHARE, MANY, AT_ONCE, PAUSE, POLL)
 
 _MANY_MAX: Final = 30
+_MANY_IN_REVISION_1: Final = 30
 _SOURCES_MAX: Final = 4  # lines that a series names
 _COMPARED_MAX: Final = 20  # different statements of a series
 _BULK: Final = (  # a word at the start or the end of an operation
@@ -113,6 +114,7 @@ def tally_series(part: Recording) -> Tally:
         sizes=(series.sizes, cost),
         n_spans=series.sizes,
         cost_ns=cost,
+        revisions=_find_revisions(requests, series, part.thresholds),
     )
     partners: dict[tuple[str, ...], set[str]] = defaultdict(set)
     for one, other in _pair_series(requests, series, number):
@@ -121,13 +123,28 @@ def tally_series(part: Recording) -> Tally:
     return {name: own._replace(partners=frozenset(partners[name])) for name, own in found.items()}
 
 
-def _are_long(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Mask:
+def _find_revisions(requests: Requests, series: Groups, limits: Thresholds) -> Int64:
+    """Return the first revision of this rule that finds each series.
+
+    Revision 1 needs 30 fast calls, unless another number is set, and counts none that overlap.
+    """
+    limits = limits.with_default(MANY, _MANY_IN_REVISION_1)
+    _, n_in_turn = requests.cover(series)
+    return np.where(_are_many_or_slow(requests, series, n_in_turn, limits), 1, 2)
+
+
+def _are_many_or_slow(
+    requests: Requests, series: Groups, n_in_turn: Int64, limits: Thresholds
+) -> Mask:
     own_start, _ = requests.cover(series)
     covered = series.sum(requests.end[series.rows] - own_start)
     share = limits[SHARE] * requests.duration[requests.entry[series.first]]
     slow = covered >= np.maximum(limits[TIME] * MS, share)
-    in_turn = _count_in_turn(requests, series)
-    chosen = (in_turn >= limits[MANY]) | (slow & (in_turn >= limits[CALLS]))
+    return np.asarray((n_in_turn >= limits[MANY]) | (slow & (n_in_turn >= limits[CALLS])))
+
+
+def _are_long(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Mask:
+    chosen = _are_many_or_slow(requests, series, _count_in_turn(requests, series), limits)
     # Some queries at once may go to as many shards. Those for one item each do not.
     queries = ~chosen & (keys.basis >= Basis.OPERATION) & (series.sizes >= limits[MANY])
     items = keys.text.only(queries & (series.sizes >= MANY.default)).matches(

@@ -1,0 +1,65 @@
+"""Revisions of rules: an upgrade must not fail a build whose baseline is older than a rule.
+
+A rule gets a new revision when it begins to find more than a release did. Each finding states the
+first revision that makes it (`Impact.revision`), and a baseline records the revisions that wrote
+it. A finding of a later revision is shown, but fails nothing until the baseline is written again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from typing import Final
+
+from spanproof.findings import Finding, Judgement
+from spanproof.findings.verdicts import find_harm
+from spanproof.report.gate import Gate
+from spanproof.topics.registry import Registry
+
+REVISIONS: Final = {
+    # 2: from 10 fast calls instead of 30, and queries that run at once.
+    "pattern.n_plus_one": 2,
+}
+"""The current revision of each code. One that is not listed has revision 1."""
+
+IMPLIED_BY_CODES: Final = {"pattern.n_plus_one": 2}
+"""The revisions of the release whose baselines list codes, but no revisions. Never change it."""
+
+_NOTICE: Final = (
+    "The rule did not find this when the baseline was written, so it does not fail the check."
+)
+
+
+def find_outdated(recorded: Mapping[str, int]) -> dict[str, int]:
+    """Return a baseline's revision of each rule that has grown since."""
+    return {code: old for code, now in REVISIONS.items() if (old := recorded.get(code, 1)) < now}
+
+
+def mark_later(judgement: Judgement, outdated: Mapping[str, int]) -> Judgement:
+    """Mark the findings that the baseline's revisions could not make, and list them last.
+
+    A finding that joins several series is later only if each of them is. Those that the baseline
+    knows must have been taken out.
+    """
+
+    def mark(finding: Finding) -> Finding:
+        first = min(one.impact.revision for one in finding.series or (finding,))
+        if first <= outdated.get(finding.code, first):
+            return finding
+        impact = finding.impact._replace(is_later=True)
+        return replace(finding, impact=impact, details=(_NOTICE, *finding.details))
+
+    findings = sorted(map(mark, judgement.findings), key=lambda finding: finding.impact.is_later)
+    return replace(judgement, findings=tuple(findings))
+
+
+def spare_later(gate: Gate, judgements: Iterable[Judgement], registry: Registry) -> Gate:
+    """Return a gate that also lets a code pass if only its later findings would fail it."""
+    later, failing = set(), set()
+    for finding in (finding for each in judgements for finding in each.findings):
+        harm = find_harm(finding.severity, registry.about(finding.code), finding.impact)
+        if finding.impact.is_later:
+            later.add(finding.code)
+        elif gate.stops(finding.code, finding.severity, harm):
+            failing.add(finding.code)
+    return gate._replace(later_codes=gate.later_codes | (later - failing))

@@ -1,0 +1,104 @@
+"""A finding that only a later revision of its rule makes fails no build with an older baseline."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from tests.support.field_worlds import CLIENT, SERVER
+from tests.support.loop_worlds import AUTHOR, COVER, WEB
+from tests.support.parts import check_in_parts
+from tests.support.request_worlds import Script
+
+import spanproof
+from spanproof import Verdict
+from spanproof.report import revisions
+from spanproof.report.known import baseline_of
+
+LOOP = "pattern.n_plus_one"
+
+
+def make_requests(*loops):
+    """Each is a request: (its route, its statements, the milliseconds that each takes)."""
+    world = Script()
+    for route, statements, ms in loops:
+        entry = world.add(WEB, f"GET {route}", SERVER, 0, len(statements) * ms + 1)
+        for nth, statement in enumerate(statements):
+            world.add(WEB, "SELECT", CLIENT, nth * ms, ms, entry, {"db.statement": statement})
+    return world.table
+
+
+@pytest.fixture
+def write(tmp_path):
+    def write(findings=(), without=("codes", "revisions"), **changes):
+        content = json.loads(baseline_of(findings)[0]) | changes
+        path = tmp_path / "known.json"
+        path.write_text(json.dumps({k: v for k, v in content.items() if k not in without}))
+        return path
+
+    return write
+
+
+def check(table, baseline, **options):
+    return spanproof.check(table, only="pattern", baseline=baseline, fail_on="bug", **options)
+
+
+def test_a_baseline_without_codes_has_the_threshold_of_its_release(write):
+    for n, ms, fails in ((10, 1, False), (29, 1, False), (30, 1, True), (5, 20, True)):
+        table = make_requests(("/a", [AUTHOR] * n, ms))
+        report = check(table, write())
+        assert (report.verdict is Verdict.VIOLATED, report.counts) == (fails, {LOOP: 1})
+        assert ("--write-baseline" in report.text()) != fails
+        assert check(table, write(without=["revisions"])).verdict is Verdict.VIOLATED
+        assert check(table, write(without=[])).verdict is Verdict.VIOLATED
+
+
+def test_a_threshold_that_the_user_set_holds_in_every_revision(write, tmp_path):
+    (names := tmp_path / "spanproof.toml").write_text("[check.thresholds]\nn-plus-one-many = 12")
+    table = make_requests(("/a", [AUTHOR] * 12, 1))
+    assert check(table, write(), names=str(names)).verdict is Verdict.VIOLATED
+
+
+def test_later_findings_hide_no_failing_one_whatever_the_limit(write):
+    later = [("/a", [AUTHOR] * 20, 1)] * 5  # together they cost more than the other loop
+    table = make_requests(*later, ("/b", [COVER] * 30, 1))
+    for limit in (0, 1, None):
+        assert check(make_requests(*later), write(), limit=limit).verdict is Verdict.HOLDS
+        assert check(table, write(), limit=limit).verdict is Verdict.VIOLATED
+    assert [f.evidence["calls"] for f in check(table, write(), limit=1).findings] == [30]
+    findings = check(table, write()).findings
+    assert [f.evidence["calls"] for f in findings if "does not fail" in f.details[0]] == [20]
+
+
+def test_a_known_loop_may_gain_a_later_series(write):
+    known = write(check(make_requests(("/a", [AUTHOR] * 30, 1)), False).findings)
+    for n, verdict in ((12, Verdict.HOLDS), (30, Verdict.VIOLATED)):
+        table = make_requests(("/a", [AUTHOR, COVER] * n + [AUTHOR] * (30 - n), 1))
+        assert check(table, known).verdict is verdict
+
+
+def test_any_request_that_the_old_rule_found_fails_also_in_parts(write):
+    table = make_requests(*[("/a", [AUTHOR] * 20, 1)] * 4, ("/a", [AUTHOR] * 5, 20))
+    assert check(table, write()).verdict is Verdict.VIOLATED
+    assert check_in_parts(table, 5, baseline=write(), fail_on="bug").verdict is Verdict.VIOLATED
+
+
+def test_a_baseline_of_today_survives_the_next_revision(write, monkeypatch):
+    table, known = make_requests(("/a", [AUTHOR] * 30, 1)), write(without=[])
+    monkeypatch.setitem(revisions.REVISIONS, LOOP, following := revisions.REVISIONS[LOOP] + 1)
+    monkeypatch.setattr(
+        "spanproof.topics.requests.n_plus_one.series._find_revisions",
+        lambda _requests, series, _limits: series.sizes * 0 + following,
+    )
+    assert check(table, known).verdict is Verdict.HOLDS
+    assert check(table, write(without=[])).verdict is Verdict.VIOLATED
+
+
+def test_damaged_revisions_are_refused(write):
+    for damaged in ([2], None, {LOOP: "2"}, {LOOP: 0}, {LOOP: True}):
+        with pytest.raises(spanproof.UsageError, match="not a spanproof baseline"):
+            check(make_requests(("/a", [AUTHOR], 1)), write(without=[], revisions=damaged))
+
+
+def test_each_revision_is_that_of_a_code():
+    assert revisions.REVISIONS.keys() <= spanproof.CODES.keys()
