@@ -24,7 +24,7 @@ from spanproof.report.source_lines import find_source
 
 SHOP = "examples/shop/recorded"
 PIECES = st.sampled_from(
-    [*HOSTILE.split(" "), *"`*_[]()<>#-+=!|\\.:;, \n\t", "1.", "2)", "a", "```"]
+    [*HOSTILE.split(" "), *"`*_[]()<>#-+=!|\\.:;, \n\t", "1.", "2)", "a", '"', "```"]
 )
 
 
@@ -36,12 +36,31 @@ def check_one(*checks, **options):
 @given(st.lists(PIECES | st.text(max_size=3), max_size=12).map("".join))
 @example("1. a")
 @example("` `")
+@example("( /a : /b . )")
+@example(":smile: (:smile:) [a]: (b) ![a](b): 1)")
 def test_any_text_stays_that_text(text):
     for start in ("", "- ", "### ", "- a\n  - "):
         seen = read_as_text(start + escape_markdown(text))
         assert seen.split()[start.count("a") :] == printable(text, 1000).split()
     block = read_as_text(code_block([text, "end"], 10_000))
     assert block == f"{printable(text, 1000)}\nend".strip()
+
+
+@pytest.mark.parametrize(
+    "expected",
+    [
+        "GET `/books`: 1 → 21 queries",
+        "`pattern.gap`: `/books` waits (at `books.html:3`).",
+        "(WHERE `a.id = ?` LIMIT `?`), `/next`",
+        "`/books` (`a.py:3`): slow",
+        "(`a.py` and `b.py`)",
+        'says "no `a.py`" or "`b.py`"',
+        '(add `select_related("author")`); call `f()`: now',
+        '`COUNT(a.b, a.c)` of `"t"."id"` and `a="b"` in `std::`',
+    ],
+)
+def test_a_sentence_s_punctuation_stays_outside_its_code_spans(expected):
+    assert escape_markdown(expected.replace("`", "")) == expected
 
 
 def test_no_fence_is_longer_than_github_takes():

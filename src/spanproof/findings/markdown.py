@@ -2,7 +2,8 @@
 
 Backslashes are not enough: GitHub turns @names, #numbers, :emoji:, commit ids and addresses into
 links and pictures after it has parsed them away. It leaves code spans alone. So plain words stand
-as they are, and every other word stands in a code span.
+as they are, and every other word stands in a code span. The sentence's punctuation stays outside
+the span, where it is inert: it has the span on one side, and a space on the other.
 """
 
 from __future__ import annotations
@@ -21,6 +22,7 @@ _NUMBER: Final = r"\d+(?:[.,]\d+)*%?"
 _PLAIN: Final = re.compile(rf"""[("]?(?:{_LETTERS}|{_NUMBER}|N\+1|[·…×→%])[)"]?[.,;:?]?""")
 _REFERENCE: Final = re.compile(r"[0-9a-f]{7}|[^\W_]-\d|www\.", re.IGNORECASE)  # commits, GH-12
 _LIST_ITEM: Final = re.compile(r"\d+[.)]")
+_CLAUSE_BREAK: Final = re.compile(r"(?<=[:;)]) |(?<=\)[.,]) | (?=\()")
 
 
 def escape_markdown(text: str, n_characters_max: int = _TEXT_MAX) -> str:
@@ -32,9 +34,39 @@ def escape_markdown(text: str, n_characters_max: int = _TEXT_MAX) -> str:
     parts = []
     for plain, pairs in groupby(zip(words, is_plain, strict=True), key=lambda pair: pair[1]):
         run = " ".join(word for word, _is_plain in pairs)
-        body = run.rstrip(".,;") or run
-        parts.append(run if plain else code_span(body, len(body)) + run[len(body) :])
+        parts += [run] if plain else map(_quote_clause, _CLAUSE_BREAK.split(run))
     return " ".join(parts)
+
+
+def _quote_clause(clause: str) -> str:
+    """A code span, with the punctuation around it outside. `f(x)` and `a="b"` stay whole."""
+    partner = _pair_marks(clause)
+    start, end = 0, len(clause) - 1
+    while start < end:
+        is_stop = clause[end] in ".,;:" and not clause.endswith("::", start, end + 1)
+        if is_stop or (clause[end] in ')"' and partner.get(end, -1) <= start):
+            end -= 1
+        elif clause[start] in '("' and partner.get(start, len(clause)) > end:
+            start += 1
+        else:
+            break
+    body = clause[start : end + 1]
+    if body != body.strip():  # a mark that stands alone is a word, and a span would lose its space
+        return code_span(clause, len(clause))
+    return clause[:start] + code_span(body, len(body)) + clause[end + 1 :]
+
+
+def _pair_marks(text: str) -> dict[int, int]:
+    """For each parenthesis and double quote that has a partner, the partner's position."""
+    partner: dict[int, int] = {}
+    opened: list[int] = []
+    for mark in re.finditer(r'[()"]', text):
+        if opened and text[opened[-1]] + mark[0] in ("()", '""'):
+            first = opened.pop()
+            partner |= {first: mark.start(), mark.start(): first}
+        elif mark[0] != ")":
+            opened.append(mark.start())
+    return partner
 
 
 def code_block(lines: Sequence[str], n_bytes_max: int) -> str:
