@@ -1,6 +1,6 @@
 #!/bin/sh
 # Start a PostgreSQL server of its own on this machine, judge it at each of its isolation levels,
-# stop it. Needs Debian's package postgresql (or initdb on the PATH) and pip install 'spanproof[stores]'.
+# stop it. Needs Debian's package postgresql (or initdb on the PATH) and spanproof's extra `stores`.
 #
 #   examples/stores/postgresql.sh [options of spanproof workload]
 set -eu

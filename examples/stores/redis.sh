@@ -1,6 +1,6 @@
 #!/bin/sh
 # Start a Redis server and a replica of it on this machine, test each of them, and
-# stop them. Needs Debian's package redis-server and pip install 'spanproof[stores]'.
+# stop them. Needs Debian's package redis-server and spanproof's extra `stores`.
 #
 #   examples/stores/redis.sh [options of spanproof workload]
 set -eu

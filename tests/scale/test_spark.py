@@ -43,7 +43,7 @@ def without_inputs(report) -> dict:
 
 def test_without_pyspark_there_is_one_line(monkeypatch):
     monkeypatch.setattr(session_module, "find_spec", lambda _name: None)
-    with pytest.raises(UsageError, match=r"needs pyspark\n  help: pip install"), spark_engine():
+    with pytest.raises(UsageError, match=r"needs pyspark\n  help: run .*pyspark"), spark_engine():
         pass
 
 

@@ -219,7 +219,7 @@ def test_without_the_extra_one_line_says_how_to_install_it(monkeypatch, capsys):
     monkeypatch.setitem(sys.modules, "uvicorn", None)
     assert cli.main(["serve", "--", "true"]) == 2
     [line] = capsys.readouterr().err.splitlines()
-    assert line.endswith("pip install 'spanproof[serve]'")
+    assert "uvicorn" in line.partition("serve needs the extra serve: run ")[2]
 
 
 @pytest.mark.thorough

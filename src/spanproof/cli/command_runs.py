@@ -25,9 +25,10 @@ Receive = Callable[[Path, Path], tuple[int, Callable[[], int]]]
 
 def require_server(command: str) -> None:
     from spanproof.errors import UsageError
+    from spanproof.guards.installing import advise_installing
 
     if not all(map(find_spec, _LIBRARIES)):
-        raise UsageError(f"{command} needs more packages: pip install 'spanproof[serve]'")
+        raise UsageError(f"{command} needs the extra serve: {advise_installing(extra='serve')}")
 
 
 def run_and_check(args: argparse.Namespace, receive: Receive) -> int:

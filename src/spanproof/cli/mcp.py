@@ -53,9 +53,10 @@ def parser() -> argparse.ArgumentParser:
 
 def run(args: argparse.Namespace) -> int:
     from spanproof.errors import UsageError
+    from spanproof.guards.installing import advise_installing
 
     if not (find_spec("mcp") and find_spec("mcp_types")):  # the second came with version 2
-        raise UsageError("mcp needs more packages: pip install 'spanproof[mcp]'")
+        raise UsageError(f"mcp needs the extra mcp: {advise_installing(extra='mcp')}")
     folders = [os.path.realpath(os.path.expanduser(name)) for name in args.folders or ["."]]  # noqa: PTH111 - it raises nothing
     for name, folder in zip(args.folders, folders, strict=False):
         if not (os.path.isdir(folder) and os.access(folder, os.X_OK)):  # noqa: PTH112 - it raises nothing

@@ -115,9 +115,10 @@ def _expect_sdk() -> None:
     from importlib import import_module
 
     from spanproof.errors import UsageError
+    from spanproof.guards.installing import advise_installing
 
     try:
         import_module("opentelemetry.exporter.otlp.proto.http.trace_exporter")
     except ImportError:
-        hint = "pip install opentelemetry-exporter-otlp-proto-http"
+        hint = advise_installing("opentelemetry-exporter-otlp-proto-http")
         raise UsageError("--pipeline sdk needs OpenTelemetry's exporter", hint) from None

@@ -18,6 +18,7 @@ from tempfile import TemporaryDirectory, TemporaryFile
 from typing import IO, Any, Final
 
 from spanproof.errors import UsageError
+from spanproof.guards.installing import advise_installing
 from spanproof.scale.machine import count_cores
 
 _ATTEMPTS: Final = 4  # of a task, as on a cluster; plain local[N] makes one
@@ -35,12 +36,12 @@ _QUICK_JVM: Final = (
 def open_context(master: str | None, session: Any = None) -> Iterator[Any]:
     """The context of the session, or the running one, or a new one that ends with the block."""
     if find_spec("pyspark") is None:
-        raise UsageError("the engine spark needs pyspark", "pip install 'spanproof[spark]'")
+        raise UsageError("the engine spark needs pyspark", advise_installing(extra="spark"))
     import pyspark
 
     if int(pyspark.__version__.partition(".")[0]) < 4:
         message = f"the engine spark needs Spark 4, not {pyspark.__version__}"
-        raise UsageError(message, "pip install 'spanproof[spark]'")
+        raise UsageError(message, advise_installing(extra="spark"))
     if not hasattr(pyspark, "SparkContext") or (session and not hasattr(session, "_sc")):
         raise UsageError(
             "Spark Connect has no RDDs, which the engine spark needs",
