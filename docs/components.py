@@ -13,7 +13,8 @@ _INTRODUCTION: Final = """\
 # Collector components
 
 This page lists the component types that [`spanproof collector`](../collector.md) knows, and how it
-models each one. T, M, L and P stand for traces, metrics, logs and profiles. A component's former
+[models](collector-model.md) each one.
+T, M, L and P stand for traces, metrics, logs and profiles. A component's former
 name is accepted too.
 
 The tables cover the whole core distribution, the forty most used types of contrib, and some others.

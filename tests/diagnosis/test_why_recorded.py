@@ -69,14 +69,15 @@ def test_recorded_incidents():
 
 def test_the_manual_has_the_measured_figures():
     stored = json.loads((ROOT / "benchmarks/figures.json").read_text("utf-8"))
-    page = (ROOT / "docs/why.md").read_text("utf-8")
-    table = [line for line in page.splitlines() if re.search(r"\| \d+ of [\d,]+ \|$", line)]
-    _first_look, real, *recorded, simulated = table
-    assert re.findall(r"\d+", real) == re.findall(r"\d+", stored["why_real"]["rows"][0][1])
-    for line, row in zip(recorded, stored["why_recorded"]["rows"], strict=True):
+    page = (ROOT / "docs/accuracy.md").read_text("utf-8")
+    real, *recorded, simulated = re.findall(r"^\| `why`.*? \| (.*?) \|.*\| yes", page, re.MULTILINE)
+    service, _incidents, *rest = re.findall(r"\d+", real)
+    assert [service, *rest] == re.findall(r"\d+", stored["why_real"]["rows"][0][1])
+    for cell, row in zip(recorded, stored["why_recorded"]["rows"], strict=True):
         first, _three, alarms, quiet = re.findall(r"\d+", row[1])
-        assert f"| {first} (" in line
-        assert line.endswith(f"| {alarms} of {quiet} |")
+        assert cell == f"the service in {first} of 46; false alarms {alarms} of {quiet}"
     incidents, pairs = stored["why_simulated"]["rows"][:2]
-    assert re.findall(r"[\d.]+ %", simulated) == re.findall(r"[\d.]+ %", " ".join(incidents[1:3]))
-    assert simulated.endswith(f"| {pairs[1].split()[-1]} of 1,000 |")
+    shares = re.compile(r"[\d.]+ %")
+    assert shares.findall(simulated) == shares.findall(incidents[1])
+    assert shares.findall(re.search("most added errors.*", page)[0]) == shares.findall(incidents[2])
+    assert simulated.endswith(f" {pairs[1].split()[-1]} of 1,000")

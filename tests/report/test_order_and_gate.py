@@ -229,9 +229,8 @@ def test_no_code_above_the_topics_names_a_code(package):
 def test_the_manual_has_the_measured_precision():
     rows = json.loads((ROOT / "benchmarks/figures.json").read_text("utf-8"))["precision"]["rows"]
     precision, recall, _noisy, failed = (row[1] for row in rows)
-    assert f"| {precision} | {recall} | {failed} |" in (ROOT / "docs/requests.md").read_text(
-        "utf-8"
-    )
+    cell = f"| precision {precision}; recall {recall}; {failed} healthy systems fail |"
+    assert cell in (ROOT / "docs/accuracy.md").read_text("utf-8")
 
 
 def test_a_minor_finding_in_a_baseline_hides_no_outage_from_bug(tmp_path):

@@ -1,4 +1,4 @@
-"""The README's claims that no transcript covers: its hang, its speed figures and its picture."""
+"""Claims of the README, the index and the FAQ that no transcript covers."""
 
 import json
 import re
@@ -13,22 +13,22 @@ from tests.support.paths import ROOT
 from tests.support.pythons import interrupt, started, wait_for_report
 from tests.support.transcript import Folder
 
-README = (ROOT / "README.md").read_text("utf-8")
+README, INDEX, FAQ = (
+    (ROOT / name).read_text("utf-8") for name in ("README.md", "docs/README.md", "docs/faq.md")
+)
 
 
 def test_the_speed_figures_are_those_of_the_benchmarks():
     figures = json.loads((ROOT / "benchmarks/figures.json").read_text("utf-8"))
-    measured = figures["real"]["rows"][0][1]
+    measured = " ".join(figures[name]["rows"][0][1] for name in ("probe", "real"))
     section = README.partition("\n## Speed\n")[2].partition("\n## ")[0]
-    seconds = re.compile(r"[\d.]+ s\b")
+    seconds = re.compile(r"[\d.]+ m?s\b")
     assert seconds.findall(section) == seconds.findall(measured)
 
 
 @pytest.mark.thorough
 def test_the_program_that_hangs_gives_the_finding_shown(tmp_path):
-    record, check, shown = re.search(
-        r"```text\n\$ (.+)\n\$ (.+)\n((?:[^`]*\n)+)```", README
-    ).groups()
+    record, check, shown = re.search(r"```text\n\$ (.+)\n\$ (.+)\n((?:[^`]*\n)+)```", FAQ).groups()
     folder = Folder(tmp_path)
     with started(sys.executable, tmp_path, "-m", *shlex.split(record)) as process:
         wait_for_report(
@@ -42,7 +42,7 @@ def test_the_program_that_hangs_gives_the_finding_shown(tmp_path):
 
 @pytest.mark.thorough
 def test_each_theory_has_a_command_that_answers(tmp_path):
-    commands, folder = re.findall(r"\| `(spanproof .*)` \|", README), Folder(tmp_path)
+    commands, folder = re.findall(r"\| `(spanproof .*)` \|", INDEX), Folder(tmp_path)
     assert [folder.run(command).status for command in commands] == [0, 1, 1, 0, 0]
 
 

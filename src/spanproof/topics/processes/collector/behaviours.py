@@ -3,8 +3,8 @@
 A component is a call that takes one unit, returns ok or an error, and may leave work in a buffer.
 Calls and returns are hidden. Time, content and memory pressure are internal choices, and metrics
 made from a unit count as that unit. A fan-out calls all its consumers in order and returns the
-first error (core `internal/fanoutconsumer`). docs/collector.md describes the behaviours, and
-catalogue.toml names the source for each type.
+first error (core `internal/fanoutconsumer`). docs/reference/collector-model.md describes the
+behaviours, and catalogue.toml names the source for each type.
 """
 
 from __future__ import annotations
