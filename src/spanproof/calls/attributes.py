@@ -108,7 +108,7 @@ class CallAttributes(AttributeColumns):
 
     @property
     def path(self) -> Texts:
-        """As a server records it; it may include the query."""
+        """The path as a server records it, which may include the query."""
         return self.texts(names.PATH)
 
     @property
@@ -174,7 +174,7 @@ class CallAttributes(AttributeColumns):
 
     @property
     def rpc_method(self) -> Texts:
-        """Without its service."""
+        """The name of the RPC method, without its service."""
         return self._rpc[1]
 
     def read_rpc_statuses(self, rows: Integers) -> Texts:
@@ -215,7 +215,7 @@ class CallAttributes(AttributeColumns):
 
     @property
     def transaction_mode(self) -> Texts:
-        """Of a BEGIN without a statement: IMMEDIATE or EXCLUSIVE."""
+        """The mode of a BEGIN that has no statement: IMMEDIATE or EXCLUSIVE."""
         return self.texts(names.TRANSACTION_MODE)
 
     @property
@@ -321,6 +321,6 @@ def _write_address(host: str, port: str, url: str) -> str:
 
 
 def _split_rpc(service: str, method: str) -> tuple[str, str]:
-    """(service, method). The method may begin with its service."""
+    """Return the service and the bare method. The recorded method may begin with its service."""
     prefix, _, name = method.lstrip("/").rpartition("/")
     return (prefix, name) if prefix and name and service in ("", prefix) else (service, method)

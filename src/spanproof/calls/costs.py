@@ -32,7 +32,9 @@ def are_on_critical_path(requests: Requests, rows: Int32) -> Mask:
     charged = paths_below(calls, rows_where(is_asked)).on_path
     if charged[rows].all():
         return charged[rows]
-    spans = rows_where(is_asked[entry])  # of these requests, which are few as a rule
+    # A span whose children fill it has no time of its own on the path, but was waited for too.
+    # So the subtrees are searched, by place among the spans of these requests, which are few.
+    spans = rows_where(is_asked[entry])
     place = np.full(entry.size + 1, -1, np.int32)
     place[spans] = np.arange(spans.size)
     return np.asarray(subtree_maxima(place[parent[spans]], charged[spans])[place[rows]] > 0)

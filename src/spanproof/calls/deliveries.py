@@ -35,7 +35,7 @@ _FAILURE: Final = r"(?i)exception|fail"  # in the name of an event
 
 
 def find_deliveries(requests: Requests) -> Int32:
-    """Their rows. Some of them may turn out to name no message."""
+    """Return the rows of the deliveries. Some of them may turn out to name no message."""
     attributes, is_consumer = requests.attributes, requests.of_kind(SpanKind.CONSUMER)
     rows = rows_where((is_consumer | (requests.scheduler >= 0)) & requests.ordinary)
     if not rows.size:
@@ -110,27 +110,34 @@ def describe_senders(requests: Requests) -> dict[str, np.ndarray]:
 
 
 def _hash_ids(requests: Requests) -> Int64:
-    """By row: of the destination with the id, or with the partition and offset; else −1.
+    """Return, by row, a hash of the message's destination and name, or −1 without a name.
 
-    All are read at once, since only numbers from one dictionary can be compared.
+    The name is its partition and offset, else its id, else its job's id. All rows are read at once,
+    since only numbers from one dictionary can be compared.
     """
     rows = rows_where(requests.of_kind(SpanKind.PRODUCER) | requests.of_kind(SpanKind.CONSUMER))
     attributes, of_texts = requests.attributes, requests.hashes.of_texts
     own, partition, offset = map(of_texts, attributes.read_message_names(rows))
     job = of_texts(attributes.identifiers(attributes.find_keys(re.compile(_JOB_ID).search), rows))
-    has_offset = (partition >= 0) & (offset >= 0)
-    way = np.select([has_offset, own >= 0, job >= 0], [1, 2, 3])
-    value = np.choose(way, [way, hash_columns(partition, offset), own, job])
-    destination = of_texts(attributes.destination.take(rows))
-    if not way.any():
+    has_offset, has_id, has_job = (partition >= 0) & (offset >= 0), own >= 0, job >= 0
+    is_named = has_offset | has_id | has_job
+    if not is_named.any():
         return np.broadcast_to(np.int64(-1), len(requests))  # in no memory
+    choices = [has_offset, has_id, has_job]
+    value = np.select(choices, [hash_columns(partition, offset), own, job])
+    dictionary = np.select(choices, [1, 2, 3])  # keeps an id apart from a job's with the same code
+    destination = of_texts(attributes.destination.take(rows))
     hashes = np.full(len(requests), -1, np.int64)
-    hashes[rows] = np.where(way > 0, hash_columns(way, value, destination), -1)
+    hashes[rows] = np.where(is_named, hash_columns(dictionary, value, destination), -1)
     return hashes
 
 
 def _find_failed(requests: Requests) -> Mask:
-    """A job queue may catch the error of the handler's span, and leave its own status unset."""
+    """Return, by row, whether a span or its handler shows a failure.
+
+    A job queue may catch the error of the handler's span, and leave its own status unset. Any child
+    in the same process can be the handler, but for CLIENT spans and queued work.
+    """
     table, attributes = requests.identity.table, requests.attributes
     events = Texts(*table.codes("events", "name")).matches(re.compile(_FAILURE).search)
     failed = attributes.failed | attributes.has(names.RETRY_REASON)
@@ -142,10 +149,14 @@ def _find_failed(requests: Requests) -> Mask:
 
 
 def _find_first_tries(requests: Requests, rows: Int32, failed: Mask) -> Int32:
-    """By place: that of the failed delivery of the same name which sent it, and so on upwards."""
+    """Return the place of each delivery's first try, which is its own unless it is a retry.
+
+    A delivery is a retry if a failed delivery of the same name sent it. `failed` is by place.
+    """
     place, name = np.full(len(requests) + 1, -1, np.int32), requests.masked_name.codes[rows]
     place[rows] = np.arange(rows.size)
     parent = requests.parent[rows]
     is_sent = (parent >= 0) & (parent == requests.scheduler[rows])
     before = np.where(is_sent, place[requests.entry[parent]], np.int32(-1))
-    return find_tops(np.where(failed[before] & (name[before] == name), before, np.int32(-1)))[0]
+    is_retry = failed[before] & (name[before] == name)
+    return find_tops(np.where(is_retry, before, np.int32(-1)))[0]

@@ -89,7 +89,7 @@ def read_callees(spans: CallAttributes, rows: Integers, *, as_released: bool = F
 
 
 def read_errors(table: Table, logged: Mapping[str, Texts], *, as_released: bool = False) -> Errors:
-    """Of all spans of a table. With `as_released`, only the spellings of fingerprints are read."""
+    """Read the errors of all spans. With `as_released`, read only the spellings of fingerprints."""
     spans, events = CallAttributes(table), AttributeColumns(table, "event")
     rows, owner = np.arange(len(table)), table.numbers("events", "parent_id")
 

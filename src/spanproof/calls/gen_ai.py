@@ -64,7 +64,7 @@ class ToolCalls(NamedTuple):
 
 
 def find_tool_calls(requests: Requests, n_min: int) -> ToolCalls:
-    """Those with recorded arguments, of tools that their request calls at least so often."""
+    """Return the calls with arguments, of tools that a request calls at least `n_min` times."""
     attributes = requests.attributes
     is_tool = attributes.texts(names.TRACELOOP_KIND).matches("tool".__eq__)
     name = attributes.texts(names.TOOL_NAME)
@@ -94,14 +94,14 @@ def _number_values(
 
 
 def _simplify_arguments(text: str) -> str:
-    """Without the id of the call. Any other id may be an argument."""
+    """Mask the id of the call, but no other id, which may be an argument. A hidden value is ""."""
     if wrapped := re.match(_LANGCHAIN_INPUT, text):
         text = wrapped[1]
     return "" if HIDDEN_VALUE.fullmatch(text) else re.sub(_CALL_ID, "#", text)
 
 
 def _simplify_result(text: str) -> str:
-    """Without the ids of the call and of the message that holds the result."""
+    """Mask the ids of the call and of the message that holds the result. A hidden value is ""."""
     return (
         ""
         if HIDDEN_VALUE.fullmatch(text)

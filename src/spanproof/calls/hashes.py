@@ -28,7 +28,7 @@ class SpanHashes:
         self._is_whole = identity.table.part is None
 
     def of_texts(self, texts: Texts) -> Int64:
-        """−1 where there is no text. Only numbers from one dictionary can be compared."""
+        """Return a number for each text, or −1. Only those from one dictionary can be compared."""
         if self._is_whole:
             return texts.codes.astype(np.int64)
         used, keys = texts.used(), np.full(len(texts.dictionary) + 1, -1)

@@ -58,7 +58,7 @@ class Basis(IntEnum):
 
 
 class Keys(NamedTuple):
-    """Of some spans, by their place among those. `text` does not include the peer."""
+    """The keys of some spans, by place. `text` does not include the peer."""
 
     basis: Integers
     text: Texts
@@ -96,11 +96,15 @@ class _Fields(NamedTuple):
 
 
 def find_keys(requests: Requests, rows: Integers) -> Keys:
-    """O(rows + bytes of the distinct statements and URLs). A wrapper has the key of its call."""
+    """Return the keys of these spans. A wrapper has the key of its call.
+
+    O(rows + bytes of the distinct statements and URLs).
+    """
     attributes, rows = requests.attributes, requests.wrapped[rows]
     is_call, answer = requests.is_call[rows], requests.answer[rows]
     system = np.select([attributes.is_database[rows], attributes.is_broker_or_model[rows]], [1, 2])
     route = requests.remember(find_routes).take(answer).only(answer >= 0)
+    # These are the `_Fields` after `name`, in their order.
     columns = (
         encode_texts(["", "database", "other"]).take(system),
         attributes.statement.take(rows).templates(Style.SHAPE),
@@ -113,6 +117,8 @@ def find_keys(requests: Requests, rows: Integers) -> Keys:
         attributes.peer_service.take(rows).otherwise(attributes.read_stable_peers(rows)),
     )
     name = requests.masked_name.take(rows)
+    # A key is written once for each distinct set of fields. `number` is by place, and indexes
+    # `distinct` and the arrays below. Different fields can give one key, so `alike` numbers again.
     number, distinct = list_distinct([name, *(texts.only(is_call) for texts in columns)])
     written = [_write_key(_Fields(*fields)) for fields in distinct]
     basis = np.array([key[0] for key in written], np.int8)
@@ -126,6 +132,7 @@ def find_keys(requests: Requests, rows: Integers) -> Keys:
 
 @lru_cache(maxsize=2048)  # several rules ask for the same calls
 def _write_key(call: _Fields) -> tuple[Basis, str, str]:
+    """Return the basis, the text and the peer of a key, from the fields that say most."""
     host, slash, path = call.url.partition("/")
     peer = re.sub(_USER_AND_PORT, "", call.peer or host)
     shape, collection = mask_statement(call.statement), call.collection.replace(MASK, "{id}")
@@ -146,6 +153,8 @@ def _write_key(call: _Fields) -> tuple[Basis, str, str]:
     path, mark, query = (slash + path).partition("?")
     if call.method and call.url and (not call.system or MASK in path):  # a document's id
         route, n_parameters = re.subn(_PARAMETER, MASK, call.route)
+        # The route also masks ids that look like words. With another number of parts, it is a
+        # catch-all or lacks a prefix, and could merge different calls.
         if n_parameters and route.count("/") == path.count("/"):
             path = re.sub(r"\d", "", route)  # as in a URL's shape
         text = f"{call.method} {path}{mark}{'&'.join(sorted(set(query.split('&'))))}"
@@ -160,7 +169,8 @@ def number_targets(requests: Requests, rows: Int32) -> Int32:
     url, endpoint = attributes.url.codes[rows], number_endpoints(requests, rows)
     choices = [url >= 0, endpoint >= 0]
     value = np.select(choices, [url, endpoint], attributes.statement.codes[rows])
-    number = number_keys(np.select(choices, [1, 2]), attributes.method.codes[rows], value)
+    dictionary = np.select(choices, [1, 2])  # equal codes from different ones mean different texts
+    number = number_keys(dictionary, attributes.method.codes[rows], value)
     return np.where(value >= 0, number, np.int32(-1))
 
 
@@ -172,14 +182,14 @@ def number_endpoints(requests: Requests, rows: Int32) -> Int32:
 
 
 def hash_endpoints(requests: Requests, rows: Int32) -> Int64:
-    """The same as a hash that all parts agree on, for rows that have an endpoint."""
+    """Return a hash of each row's endpoint that all parts agree on. Each row must have one."""
     http, *texts = _read_endpoints(requests, rows)
     method, path, service, rpc = map(requests.hashes.of_texts, texts)
     return hash_columns(http.view(np.int8), *np.where(http, (method, path), (service, rpc)))
 
 
 def _read_endpoints(requests: Requests, rows: Int32) -> tuple[Mask, Texts, Texts, Texts, Texts]:
-    """(whether it has both of the next two, HTTP method, path, RPC service, RPC method)."""
+    """Return which rows have an HTTP method and path; those two; the RPC service and method."""
     attributes = requests.attributes
     method, path = attributes.method.take(rows), attributes.read_paths(rows)
     rpc = attributes.rpc_service.take(rows), attributes.rpc_method.take(rows)

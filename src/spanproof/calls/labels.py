@@ -78,6 +78,7 @@ class CallColumns(NamedTuple):
         of_name[name.codes] = masked.codes
         used = np.flatnonzero(of_name >= 0)
         used = used[np.argsort(of_name[used], kind="stable")]
+        # The names are now sorted by template, so this counts them from 0 within each template.
         nth = np.arange(used.size) - np.searchsorted(of_name[used], of_name[used])
         used = used[nth < NAMES_MIN]
         return {"template": _hash_codes(masked, of_name[used]), "name": _hash_codes(name, used)}
@@ -149,12 +150,15 @@ def read_columns(requests: Requests, rows: Integers | None = None) -> CallColumn
     client, server = kind == SpanKind.CLIENT, kind == SpanKind.SERVER
     model, tool = read(gen_ai.model), read(gen_ai.tool)
     of_ai, bare = model.present | tool.present, name.matches(is_bare_method)
+    # The masks are by place. A span that is no CLIENT keeps its name unless that is a bare method,
+    # and a span of a model or tool is labelled by that alone.
     http = method.present & ~of_ai & (client | bare)
     serves = server | requests.is_served[chosen]
     calls = (client | http) & ~serves & ~of_ai
     route = read(requests.remember(find_own_routes)).otherwise(read(attributes.url_template))
     path = read(attributes.path)
     url = path.only(serves).otherwise(read(attributes.url)).otherwise(path)
+    # Two other rows can add to an HTTP call's label: its answer, and the model or tool above it.
     answer = np.where((http | bare) & ~serves, requests.answer[chosen], -1)
     caller = np.where(http & calls, requests.identity.parent[chosen], -1).clip(-1)
     subject = combine_texts(

@@ -26,7 +26,7 @@ _DEPTH_MAX: Final = 50  # of a call below the recorded parent
 
 
 def find_true_callers(requests: Requests) -> tuple[Int32, Int32]:
-    """(the SERVER spans, the call that each belongs below). It compares two services' clocks."""
+    """Return the misplaced SERVER spans, and the call of each. It compares two services' clocks."""
     servers, calls = _find_suspects(requests)
     if not servers.size:
         return servers, servers
@@ -39,9 +39,14 @@ def find_true_callers(requests: Requests) -> tuple[Int32, Int32]:
 
 
 def _find_fits(requests: Requests, servers: Int32, calls: Groups) -> tuple[Int32, Int32]:
-    """`calls` are by trace and start."""
+    """Return the servers that exactly one call fits, and those calls.
+
+    `calls` has a group for each trace, ordered by start.
+    """
     trace, starts = requests.identity.trace[servers], requests.start[calls.rows]
     high = calls.search(starts, trace, requests.start[servers] + MS)  # Node.js rounds starts down
+    # A server's candidates are the `n` places of `calls.rows` before `high`. `server` and `call`
+    # list the rows of all these pairs, and each test leaves fewer pairs for the next.
     n = np.minimum(high - calls.bounds[trace], _CANDIDATES_MAX)
     server = np.repeat(servers, n)
     call = calls.rows[np.repeat(high - np.cumsum(n), n) + np.arange(server.size)]
@@ -53,7 +58,10 @@ def _find_fits(requests: Requests, servers: Int32, calls: Groups) -> tuple[Int32
 
 
 def _find_suspects(requests: Requests) -> tuple[Int32, Int32]:
-    """(SERVER spans whose parent is no call, the calls without a callee in their traces)."""
+    """Return the SERVER spans that may be misplaced, and the unanswered calls of their traces.
+
+    A span whose parent id is not in the input is no suspect: its true caller may be that parent.
+    """
     identity, is_client = requests.identity, requests.of_kind(SpanKind.CLIENT)
     is_server = requests.of_kind(SpanKind.SERVER)
     servers = rows_where(is_server & ((identity.parent == NO_PARENT) | (requests.parent >= 0)))
@@ -80,6 +88,7 @@ def _overlap(requests: Requests, servers: Int32, calls: Int32) -> Mask:
 
 
 def _agree(requests: Requests, servers: Int32, calls: Int32) -> Mask:
+    """Return which pairs have one endpoint, or, if either has none, nearly the same times."""
     served, asked = number_endpoints(requests, np.append(servers, calls)).reshape(2, -1)
     fills = requests.duration[servers] >= _SHARE * requests.duration[calls]
     fills &= (requests.start[servers] >= requests.start[calls]) & (
@@ -89,7 +98,10 @@ def _agree(requests: Requests, servers: Int32, calls: Int32) -> Mask:
 
 
 def _are_below_parents(requests: Requests, servers: Int32, calls: Int32) -> Mask:
-    """Also for a SERVER span without a parent, unless the call lies below it."""
+    """Return, for each pair, whether the call lies below the server's parent, if there is one.
+
+    A call below the server itself never counts, since moving the server there would make a cycle.
+    """
     parent, above = requests.parent[servers], calls
     is_below, is_own = parent < 0, np.zeros(servers.size, np.bool_)
     for _ in range(_DEPTH_MAX):
@@ -97,4 +109,5 @@ def _are_below_parents(requests: Requests, servers: Int32, calls: Int32) -> Mask
             break
         is_below |= above == parent
         is_own |= above == servers
-    return np.asarray(is_below & ~is_own & (above < 0))
+    has_reached_root = above < 0  # otherwise the server may still be further up
+    return np.asarray(is_below & ~is_own & has_reached_root)

@@ -155,7 +155,7 @@ def validate_ending(until: Until, *, across: bool) -> None:
 def paths_without_waits(
     calls: Calls, *, until: Until = "root", across: bool = False, keep_waits: bool = False
 ) -> tuple[Paths, Waits, int]:
-    """(the paths without spans that only wait; those spans; traces that are nothing else).
+    """Return the paths without spans that only wait, those spans, and how many traces only wait.
 
     If nothing else took time in the whole input, the caller asks again with `keep_waits`.
     """
@@ -240,6 +240,7 @@ def causes(calls: Calls, *, across: bool) -> tuple[Int32, Bytes]:
     kind = identity.table.numbers("spans", "kind")
     handed_over = (kind == SpanKind.CONSUMER) & (kind[up] == SpanKind.PRODUCER)
     running = parented & (start < calls.end[up]) & ~handed_over
+    # The arrays above are by row. These are by link, and shrink to the links that can be causes.
     owner, target = identity.table.numbers("links", "parent_id"), identity.target
     good = (target >= 0) & (target != owner) & calls.usable[owner]
     good[good] = calls.usable[target[good]]
@@ -250,7 +251,8 @@ def causes(calls: Calls, *, across: bool) -> tuple[Int32, Bytes]:
     owner, target = owner[listens], target[listens]
     apart = np.flatnonzero(parented & ~running).astype(np.int32)
     effect, source = np.concatenate([owner, apart]), np.concatenate([target, calls.above[apart]])
-    # The last of those that began in time; where none did, the first to begin.
+    # `effect` and `source` have the rows of each possible MESSAGE edge. They are sorted so that an
+    # effect's best source comes last: the last that began in time, or else the first to begin.
     late = start[source] > start[effect]
     by = np.lexsort((-source, np.where(late, -start[source], start[source]), ~late, effect))
     cause = np.where(running, calls.above, -1).astype(np.int32)

@@ -14,7 +14,7 @@ from spanproof.table.grouping import Groups
 
 
 def count_received(requests: Requests) -> Counter[Receiver]:
-    """All requests."""
+    """Count all requests by their receiver."""
     alike, receivers = _group(requests, requests.list_entries())
     counts = Counter[Receiver]()
     for receiver, n in zip(receivers, alike.sizes.tolist(), strict=True):
@@ -34,13 +34,13 @@ class RequestCounter:
         self._numbers[alike.rows] = alike.number
 
     def count(self, places: Integers) -> Counter[tuple[Receiver, str]]:
-        """Of the spans at these places."""
+        """Count the requests of the spans at these places of `spans`, each request once."""
         numbers = self._numbers[distinct(self._request[places])] if places.size else places
         return Counter(map(self._keys.__getitem__, numbers.tolist()))
 
 
 def _group(requests: Requests, entries: Int32, *keys: Int32) -> tuple[Groups, list[Receiver]]:
-    """(the places of these entries by receiver and keys, the receiver of each group)."""
+    """Group the places of these entries by receiver and keys, and list each group's receiver."""
     service, kind = requests.service.take(entries), requests.kind[entries]
     is_root = (requests.identity.parent[entries] < 0).astype(np.int32)
     alike = Groups.by(np.arange(entries.size), service.codes, kind, is_root, *keys)

@@ -54,13 +54,13 @@ def reason_of(message: str) -> str:
 
 
 def released_reason_of(message: str) -> str:
-    """The same as fingerprints have it: the signs may stand within other words."""
+    """Return the reason as fingerprints have it: the signs may stand within other words."""
     text = message[:_READ_MAX].lower()
     return next((why for why, signs in _REASONS.items() if any(s in text for s in signs)), "")
 
 
 def without_particulars(message: str) -> str:
-    """Without the ids, times and paths in which messages of one cause differ; status codes stay."""
+    """Mask the ids, times and paths in which messages of one cause differ. Status codes stay."""
     words = message[:_READ_MAX].split()
     return " ".join(
         "#" if _PARTICULAR.search(word) and not _STATUS.fullmatch(f"{before} {word}") else word
@@ -69,7 +69,7 @@ def without_particulars(message: str) -> str:
 
 
 def without_files(message: str) -> str:
-    """Without the names of documents, such as `report.pdf`."""
+    """Mask the names of documents, such as `report.pdf`."""
     return _FILE.sub("#", message[:_READ_MAX])
 
 

@@ -43,7 +43,7 @@ _WRAPPER_NS: Final = 2 * MS  # by which a wrapper may outlast its call; or by a 
 
 
 def find_tops(parent: Int32) -> tuple[Int32, Int32]:
-    """(the root of each row's tree, its depth) of a parent function without cycles. O(n)."""
+    """Return the root and the depth of each row, given parents without cycles. O(n)."""
     from spanproof.kernels.requests import climb
 
     top, depth = np.full(parent.size, -1, np.int32), np.empty(parent.size, np.int32)
@@ -109,8 +109,9 @@ class Requests(Timeline, Remembering):
 
     @cached_property
     def n_children(self) -> Int32:
-        """Untimed ones too."""
+        """The number of each span's children, including those without times."""
         parent = self.identity.parent
+        # The shift makes room for the two negative values: no parent, and a missing one.
         return np.bincount(parent + 2, minlength=parent.size + 2)[2:].astype(np.int32)
 
     @cached_property
@@ -136,7 +137,7 @@ class Requests(Timeline, Remembering):
 
     @cached_property
     def services(self) -> frozenset[Service]:
-        """Those of the whole input."""
+        """The services of the whole input, even if this table is only a part of it."""
         return SERVICES.of(self.identity)
 
     @cached_property
@@ -183,10 +184,11 @@ class Requests(Timeline, Remembering):
 
     @property
     def entry(self) -> Int32:
+        """The row of the span that begins each span's request."""
         return self._entries[1]
 
     def list_entries(self) -> Int32:
-        """Their rows. The spans of spanproof's own runtime begin no request."""
+        """Return the rows of the entries. Spans of spanproof's own runtime begin no request."""
         return rows_where((self.local_parent < 0) & self.ordinary)
 
     @cached_property
@@ -212,10 +214,11 @@ class Requests(Timeline, Remembering):
         rows = rows[self.ordinary[rows]]
         if not rows.size:
             return rows
-        # A client that has the wrong kind may have a path as well, beside its URL.
+        # A route is proof enough. A path is not, since a client of the wrong kind may have one
+        # beside its URL. A span with both needs a client's address, or a child in its process.
         serves = ~attributes.url.take(rows).present | attributes.client_address.take(rows).present
-        local = self.parent[take(self.process, self.parent) == self.process]
-        serves |= mask_of(local, len(self) + 1)[rows]
+        local_parents = self.parent[take(self.process, self.parent) == self.process]
+        serves |= mask_of(local_parents, len(self) + 1)[rows]
         has_route, has_path = (
             texts.codes[rows] >= 0 for texts in (attributes.route, attributes.path)
         )
@@ -223,15 +226,21 @@ class Requests(Timeline, Remembering):
 
     @cached_property
     def _entries(self) -> tuple[Int32, Int32]:
+        """`local_parent` and `entry`: the trees are cut above every span that begins a request."""
         parent, is_server = self.parent, self.of_kind(SpanKind.SERVER)
         in_process = take(self.process, parent) == self.process
         incoming = is_server | mask_of(self._handlers, len(self))
         local = in_process & ~(incoming | self.of_kind(SpanKind.CONSUMER))
         local_parent = np.where(local | self.of_kind(SpanKind.CLIENT), parent, np.int32(-1))
         entry = find_tops(local_parent)[0]
+        # That cuts too much where a server and its framework both record one request. `nested` has
+        # the rows that may be such second layers. Below a CLIENT span, a process calls itself.
         nested = rows_where(incoming & in_process & (parent >= 0))
         nested = nested[(is_server | self.of_kind(SpanKind.INTERNAL))[parent[nested]]]
-        for _ in range(_LAYERS_MAX if nested.size else 0):
+        if not nested.size:
+            return local_parent, entry
+        # Joining a layer gives the layers below it another entry to compare with, so this repeats.
+        for _ in range(_LAYERS_MAX):
             above = entry[parent[nested]]
             layers = incoming[above] & self._are_same_requests(above, nested)
             if not layers.any():
@@ -241,16 +250,24 @@ class Requests(Timeline, Remembering):
         return local_parent, entry
 
     def _are_same_requests(self, outer: Int32, inner: Int32) -> Mask:
-        """Whether each inner span starts within the outer one, and names no other path or route."""
+        """Return, for each pair of rows, whether both spans describe one HTTP request.
+
+        Both have a method, the inner one starts before the outer one ends, and their paths are
+        equal. If either lacks a path attribute, it is enough that their routes do not differ.
+        """
         attributes, both = self.attributes, np.concatenate([outer, inner])
+        # Each array of codes is indexed by [outer or inner, pair], and has −1 for a missing text.
         method, declared, route = (
             texts.codes[both].reshape(2, -1)
             for texts in (attributes.method, attributes.path, attributes.route)
         )
         path = attributes.read_paths(both).codes.reshape(2, -1)
-        same = (path[0] == path[1]) & (path[0] >= 0)
-        same |= (declared.min(axis=0) < 0) & ((route[0] == route[1]) | (route.min(axis=0) < 0))
-        return np.asarray(same & (method.min(axis=0) >= 0) & (self.start[inner] < self.end[outer]))
+        is_same_path = (path[0] == path[1]) & (path[0] >= 0)
+        lacks_path = declared.min(axis=0) < 0
+        routes_agree = (route[0] == route[1]) | (route.min(axis=0) < 0)
+        are_http = method.min(axis=0) >= 0
+        overlap = self.start[inner] < self.end[outer]
+        return np.asarray(are_http & overlap & (is_same_path | (lacks_path & routes_agree)))
 
     # -- calls
 
@@ -258,7 +275,8 @@ class Requests(Timeline, Remembering):
     def is_call(self) -> Mask:
         """CLIENT spans, and spans whose only children are SERVER spans of another process.
 
-        Some proxies, such as Caddy, have no CLIENT span.
+        Some proxies, such as Caddy, have no CLIENT span. A PRODUCER is never a call, and children
+        that only connect are ignored. If several spans describe one call, outgoing.py chooses.
         """
         servers = rows_where(self.of_kind(SpanKind.SERVER) & (self.parent >= 0))
         callers = self.parent[servers]
@@ -289,32 +307,43 @@ class Requests(Timeline, Remembering):
 
     @cached_property
     def _wrappers(self) -> tuple[Int32, Int32]:
+        """`wrapped` and `wrapper`, found as chains of only children that end in a call.
+
+        A span and its parent form a *pair* if the parent is INTERNAL, has no other child but those
+        that connect, and lasts as long to within a tenth or `_WRAPPER_NS`.
+        """
         plain = self.of_kind(SpanKind.INTERNAL) & self.ordinary & ~self.is_served
         rows = rows_where(self.under(plain & (self.n_steps == 1)) & (self.local_parent >= 0))
         rows = rows[~self.connects[rows]]
         length = self.duration[self.parent[rows]]
         rows = rows[abs(length - self.duration[rows]) <= np.maximum(length // 10, _WRAPPER_NS)]
-        # Only these rows and their parents can be wrappers, so the search is among them alone.
+        # From here on, arrays are by pair: `rows` has the child, and `above` the parent. `below`
+        # is the next pair of the chain, whose parent is this pair's child, or −1.
         above, order = self.parent[rows], np.argsort(self.parent[rows])
         at = np.searchsorted(above[order], rows).clip(max=max(rows.size - 1, 0))
         below = np.where(above[order[at]] == rows, order[at], -1).astype(np.int32)
-        calls = rows[find_tops(below)[0]]
-        chosen, is_top = self.is_call[calls], ~mask_of(below, rows.size + 1)[:-1]
+        innermost = rows[find_tops(below)[0]]  # `below` points down, so its top is the chain's end
+        wraps_call = self.is_call[innermost]
+        is_outermost = wraps_call & ~mask_of(below, rows.size + 1)[:-1]
         wrapped, wrapper = (np.arange(len(self), dtype=np.int32) for _ in range(2))
-        wrapped[above[chosen]] = calls[chosen]
-        wrapper[calls[chosen & is_top]] = above[chosen & is_top]
+        wrapped[above[wraps_call]] = innermost[wraps_call]
+        wrapper[innermost[is_outermost]] = above[is_outermost]
         return wrapped, wrapper
 
     @cached_property
     def answer(self) -> Int32:
-        """The child that answered the span, if exactly one did; else −1. Times do not matter."""
+        """The child that answered the span, if exactly one did; else −1. Times do not matter.
+
+        An answer is a SERVER span, or a span without a kind in another service.
+        """
         parent, service = self.identity.parent, self.service.codes
         answers = (self.kind == SpanKind.SERVER) | (self.kind == SpanKind.UNSPECIFIED)
         rows = rows_where(answers & (parent >= 0))
         rows = rows[(self.kind[rows] == SpanKind.SERVER) | (service[rows] != service[parent[rows]])]
         answer = np.full(len(self), -1, np.int32)
         answer[parent[rows]] = rows
-        answer[parent[rows[answer[parent[rows]] != rows]]] = -1
+        is_overwritten = answer[parent[rows]] != rows  # so its parent has several answers
+        answer[parent[rows[is_overwritten]]] = -1
         return answer
 
     @cached_property
@@ -340,13 +369,16 @@ class Requests(Timeline, Remembering):
         """
         attributes, scheduler = self.attributes, np.full(len(self), -1, np.int32)
         rows = rows_where(self.of_kind(SpanKind.CONSUMER))
+        # `work` and `cause` are the two rows of each edge: first the parents, then the links.
         work = np.append(rows, self.identity.table.numbers("links", "parent_id"))
         cause = np.append(self.parent[rows], self.identity.target)
         work, cause = work[cause >= 0], cause[cause >= 0]
         chosen = self.of_kind(SpanKind.CONSUMER)[work] & self.of_kind(SpanKind.PRODUCER)[cause]
         work, cause = work[chosen], cause[chosen]
         scheduler[work] = cause
-        scheduler[work[scheduler[work] != cause]] = -1
+        is_overwritten = scheduler[work] != cause  # so the consumer has several producers
+        scheduler[work[is_overwritten]] = -1
+        # A call that failed may have timed out before its server began, and so did wait for it.
         rows = rows_where(self.of_kind(SpanKind.SERVER) & (self.parent >= 0))
         rows = rows[(self.of_kind(SpanKind.CLIENT) & ~attributes.failed)[self.parent[rows]]]
         calls = self.parent[rows]

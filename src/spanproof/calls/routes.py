@@ -29,7 +29,10 @@ def find_own_routes(requests: Requests) -> Texts:
 
 
 def find_routes(requests: Requests) -> Texts:
-    """The same, where a proxy has the route of the server to which it passed the request."""
+    """Return `find_own_routes`, but give a proxy the route of the server behind it.
+
+    A proxy is a served request without a route that calls a server with its own path.
+    """
     route = requests.remember(find_own_routes)
     servers = rows_where(requests.of_kind(SpanKind.SERVER) & (requests.parent >= 0))
     proxies = requests.entry[requests.parent[servers]]
@@ -37,6 +40,7 @@ def find_routes(requests: Requests) -> Texts:
     servers, proxies = servers[chosen], proxies[chosen]
     path = requests.attributes.read_paths(np.concatenate([servers, proxies])).codes.reshape(2, -1)
     servers = servers[(path[0] == path[1]) & (path[0] >= 0)]
+    # A server may be a proxy itself, so each pass hands the routes one hop towards the client.
     for _ in range(_PROXIES_MAX):
         known = route.codes[servers] >= 0
         route = _give_to_entries(requests, route, servers[known], via=requests.parent)

@@ -29,7 +29,7 @@ class Service(NamedTuple):
 
 
 def name_services(identity: Identity, services: frozenset[Service]) -> Texts:
-    """By row of the spans. Every row has a code, even if its name is ""."""
+    """Return the name of each span's service. Every row has a code, even if its name is ""."""
     names = _qualify(services)
     own, numbers = identity.table.remember(_read_services)
     codes: dict[str, int] = {}
@@ -72,7 +72,7 @@ class StableNames:
 
 
 def _read_services(table: Table) -> tuple[list[Service], Int32]:
-    """(the distinct services, the number of each resource's)."""
+    """Return the distinct services, and for each resource the index of its service."""
     keys = SERVICE_NAME, SERVICE_NAMESPACE, *ENVIRONMENT
     distinct: dict[tuple[object, ...], int] = {}
     rows = zip(*(table.attribute("resources", key) for key in keys), strict=True)

@@ -106,7 +106,7 @@ def is_waiting(shape: str) -> bool:
 
 
 def drop_comments(statement: str) -> str:
-    """Only its start is kept, if it is very long."""
+    """Remove comments and extra white space. Of a very long statement, only the start is kept."""
     return " ".join(re.sub(_COMMENT, " ", statement[:_JUDGED_MAX]).split())
 
 
@@ -270,7 +270,7 @@ def summarise_statement(shape: str, room: int) -> str:
 
 
 def _find_condition(statement: str) -> str:
-    """From the first ON or WHERE on; of SQL without one, nothing."""
+    """Return what follows the first ON, WHERE or HAVING; else "" for SQL, or the whole text."""
     found = re.search(rf"{_CONDITION}|\bON\b(?! (?:CONFLICT|DUPLICATE))", statement[:_JUDGED_MAX])
     return statement[found.end() : _JUDGED_MAX] if found else "" if is_sql(statement) else statement
 

@@ -48,4 +48,6 @@ def read_query(shape: str, collection: str = "") -> Query:
     subqueries = {name.lower() for name in re.findall(_SUBQUERY_NAME, text)}
     outer_first = (name for _is_inner, name in sorted(named, key=lambda pair: pair[0]))
     tables = tuple(name for name in dict.fromkeys(outer_first) if name not in subqueries)
-    return Query("SELECT" if verb == "WITH" else verb, tables or (collection,) * bool(collection))
+    if not tables and collection:
+        tables = (collection,)
+    return Query("SELECT" if verb == "WITH" else verb, tables)

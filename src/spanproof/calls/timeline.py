@@ -25,7 +25,11 @@ class Timeline:
         return groups.sort(self.end, self.start, self.tiebreak)
 
     def cover(self, groups: Groups) -> tuple[Int64, Int64]:
-        """Of groups by start: (by place, from when it alone covers time; the most in turn)."""
+        """Measure how the spans of each group overlap. The groups must be ordered by start.
+
+        Return, by place, the time from which no earlier span of the group runs (at most the span's
+        end); and, by group, the greatest number of spans of which no two overlap.
+        """
         from spanproof.kernels.requests import cover
 
         own_start, in_turn = np.empty(groups.rows.size, np.int64), np.empty(len(groups), np.int64)

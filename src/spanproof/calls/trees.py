@@ -155,7 +155,7 @@ def calls_of(identity: Identity) -> Calls:
 
 
 def find_waited_calls(requests: Requests) -> Calls:
-    """The same for spans whose requests are known."""
+    """Find which children each span waited for, after moving misplaced SERVER spans."""
     from spanproof.kernels.critical_path import callers
 
     identity, table = requests.identity, requests.identity.table

@@ -17,7 +17,7 @@ _NAMED_MAX: Final = 5
 
 
 def count_unfinished(requests: Requests) -> Counter[str]:
-    """By the request's name."""
+    """Count the unfinished requests by their name."""
     if not (is_marked := requests.attributes.has(UNFINISHED)).any():
         return Counter()
     is_entry = requests.of_kind(SpanKind.SERVER) | requests.of_kind(SpanKind.CONSUMER)

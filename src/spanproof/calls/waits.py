@@ -101,7 +101,7 @@ def waits_of(calls: Calls) -> Waits:
 
 
 def find_waits(calls: Calls, attributes: CallAttributes) -> Waits:
-    """The same for spans whose attributes were read."""
+    """Find the spans that only wait, by the module's reasons and rules. All masks are by row."""
     table, parent = calls.identity.table, calls.parent
     kind, named = table.numbers("spans", "kind"), _Names(table)
     asgi = ("asgi.event.type", "type")  # the second until 2024
@@ -115,20 +115,25 @@ def find_waits(calls: Calls, attributes: CallAttributes) -> Waits:
         _streams(calls, attributes, named),
     )
     known = (client | queue | beat | stream) & calls.usable
+    # Rule 1: a wait beside its parent's work is no call. Only here is a name evidence enough.
     leaf = np.diff(calls.children[0]) == 0
     beside = _beside(calls, known | (inner & leaf & named.match(_WAITS)))
     beside |= hangs_up & (parent >= 0)
 
+    # Rules 2 and 3: the other waits are idle, unless a request above them waits for their reply.
     idle = known & ~beside
-    if idle.any():  # but for those that a request waits for
+    if idle.any():
         serves = ((kind == SpanKind.SERVER) | (kind == SpanKind.CONSUMER)) & ~known
         idle &= client | ~_below(parent, serves)
-    reason = np.select([client, queue, beat, stream], np.arange(4, dtype=np.int8), np.int8(4))
+    masks = {"client": client, "queue": queue, "heartbeat": beat, "stream": stream}
+    code = {name: np.int8(nth) for nth, name in enumerate(REASONS)}
+    reason = np.select([*masks.values()], [code[name] for name in masks], code["sibling"])
     # What carries a poll to the broker is part of it; what handles the message is not.
     handles = (kind == SpanKind.CONSUMER) | _has(table, _OPERATIONS, "process")
     polls = idle & queue & (kind == SpanKind.CLIENT)
-    carries = _below(np.where(handles | (inner & ~leaf), -1, parent), polls) & ~inner & ~known
-    reason[carries] = REASONS.index("queue")
+    begins_work = handles | (inner & ~leaf)
+    carries = _below(np.where(begins_work, -1, parent), polls) & ~inner & ~known
+    reason[carries] = code["queue"]
     idle |= carries
     reason[~(idle | beside)] = -1
     if beside.any():
@@ -150,11 +155,13 @@ def _rerooted(calls: Calls, idle: Mask, works: Mask) -> Calls:
     below = works & calls.usable & (above >= 0) & waited[above]
     if not below.any():
         return calls
-    handlers = calls.least(below & ((calls.parent < 0) | (end > end[above])), start - end, start)
+    outlasts_root = below & ((calls.parent < 0) | (end > end[above]))
+    handlers = calls.least(outlasts_root, start - end, start)  # the longest of each trace
     handlers = handlers[handlers >= 0]
     below[handlers] = False
     others = np.flatnonzero(below & (calls.parent >= 0))
     within = np.minimum(end[others], end[above[others]]) - start[others]
+    # `hidden` and `shown` are by handler: the time that the path loses and gains with it as root.
     hidden = np.bincount(above[others], within, idle.size)[above[handlers]]
     shown = end[handlers] - np.maximum(start[handlers], end[above[handlers]])
     handlers = handlers[shown >= hidden]
@@ -250,6 +257,8 @@ def _beside(calls: Calls, suspect: Mask) -> Mask:
     if not others.size:
         return found
     length = end - start
+    # With the longest first, a parent's first occurrence is its longest other call. From `longest`
+    # on, arrays are by place in `rows`.
     others = others[np.argsort(-length[others], kind="stable")]
     parents, first = np.unique(parent[others], return_index=True)
     rows = rows[np.isin(parent[rows], parents)]
