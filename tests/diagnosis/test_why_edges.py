@@ -230,3 +230,20 @@ def test_broken_traces_get_an_answer(seed):
     ):
         assert report.headline in report.text()
         assert report.html()
+
+
+@pytest.mark.parametrize(
+    ("slow", "as_before", "blamed"),
+    [("ax bx", "ay", "x"), ("ax ay", "bx", "a"), ("ax xy", "ay", "x"), ("ax", "ay bx", "x")],
+)
+def test_the_other_links_decide_which_end_of_a_slow_link_is_blamed(slow, as_before, blamed):
+    """These are the rows of the table in why/timing.py; "ax" is the link from a to x."""
+
+    def request(world, at, is_during):
+        for link in f"{slow} {as_before}".split():
+            caller, callee = map(host, link)
+            way = 40 * MS if is_during and link in slow else MS
+            call = world.span(caller, f"ask {link}", CLIENT, at, at + 2 * way + 5 * MS)
+            world.span(callee, "answer", SERVER, at + way, at + way + 5 * MS, call)
+
+    assert [(each.service, each.kind) for each in why(request, 40).suspects] == [(blamed, "gap")]

@@ -1,10 +1,21 @@
-"""Where time was added: in a span's own time, or between a call and its answer."""
+"""Where time was added: in a span's own time, or between a call and its answer.
+
+The *gap* of a call is its duration less that of its answer. It lies between two processes, so one
+call cannot show which of them is at fault. The other calls of both ends decide:
+
+    slow             as before        blamed
+    a → x, b → x     a → y            x, since the calls to it are slow
+    a → x, a → y     b → x            a, since the calls from it are slow
+    a → x, x → y     a → y            x, since the calls to and from it are slow
+    a → x            a → y, b → x     x, the callee, since nothing sets the two ends apart
+"""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import Iterator, Sequence
+from enum import Enum, auto
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -26,11 +37,27 @@ _IN_TURN_SHARE: Final = 0.7
 _NEARLY_ALL: Final = 0.9
 
 
+class _Blame(Enum):
+    """Who is blamed if a hypothesis about slow gaps wins."""
+
+    CALLEE = auto()  # that of the slow calls
+    INSTANCE = auto()  # the one whose number is the hypothesis's key
+    SERVICE = auto()  # likewise
+
+
+class _Family(NamedTuple):
+    """Hypotheses of one sort. Each array is by cell; the cells with one key are a hypothesis."""
+
+    keys: Sequence[Int32]
+    blames: _Blame
+
+
 def find_time_changes(split: Split) -> Iterator[Change]:
+    """Yield the places whose own time rose, and then those whose gaps did."""
     scene = split.scene
     is_call = scene.answer >= 0
     awaited = is_call & ~scene.is_message[scene.answer]
-    # The time of a call without an answer is its callee's, and that of a failure may be a timeout.
+    # The time of a call without an answer may be its callee's, so it is left to `failures`.
     is_own = ~awaited & ~scene.is_missed
     yield from _find_slow_work(split, rows_where(split.is_compared & is_own))
     yield from _find_gaps(split, rows_where(split.is_compared & awaited))
@@ -45,6 +72,7 @@ def _find_slow_work(split: Split, rows: Int32) -> Iterator[Change]:
         name = scene.operations.name(operation) if operation >= 0 else ""
         is_queue = operation >= 0 and not scene.is_entry[bad].any()
         is_queue = is_queue and _is_waiting(scene, operation, int(np.median(times.usual[hit.bad])))
+        # A span with a failed child may only be pausing between attempts, which `blame` checks.
         is_retrying = bool(np.isin(bad, scene.parent[scene.failed]).mean() > MOST)
         yield Change(
             kind=Kind.QUEUE if is_queue else Kind.OWN_TIME,
@@ -65,7 +93,10 @@ def _find_slow_work(split: Split, rows: Int32) -> Iterator[Change]:
 
 
 def _is_waiting(scene: Scene, operation: int, usual_ns: int) -> bool:
-    """SQLAlchemy's span for taking a connection from the pool is named just `connect`."""
+    """Return whether the operation takes something from a pool, so that its time is a queue.
+
+    SQLAlchemy's span for taking a connection from the pool is named just `connect`.
+    """
     label, query = scene.operations[operation], scene.operations.read_query(operation)
     if query and query.tables:
         return False
@@ -73,35 +104,56 @@ def _is_waiting(scene: Scene, operation: int, usual_ns: int) -> bool:
     return bool(is_pooled or _WAITING.search(label))
 
 
+def _list_gap_families(scene: Scene, place: Int32, caller: Int32, callee: Int32) -> list[_Family]:
+    """Return the sets of calls that can be slow together, given each cell's place and instances.
+
+    Of hypotheses that fit equally well, `scan` takes the earlier. So the callee comes first, and
+    an instance comes before its service.
+    """
+    caller_service, callee_service = map(scene.places.service_of, (caller, callee))
+    return [
+        _Family([callee], _Blame.CALLEE),  # to an instance
+        _Family([callee_service], _Blame.CALLEE),  # to a service
+        _Family([number_keys(caller_service, callee_service)], _Blame.CALLEE),  # between services
+        _Family([place], _Blame.CALLEE),  # from a service to an operation
+        _Family([number_keys(caller, callee)], _Blame.CALLEE),  # between instances
+        _Family([caller, callee], _Blame.INSTANCE),  # to and from an instance
+        _Family([caller], _Blame.INSTANCE),  # from an instance
+        _Family([caller_service, callee_service], _Blame.SERVICE),  # to and from a service
+        _Family([caller_service], _Blame.SERVICE),  # from a service
+    ]
+
+
 def _find_gaps(split: Split, rows: Int32) -> Iterator[Change]:
-    """A slow link has two ends. The one whose other links are slow too is blamed, or the callee."""
+    """Yield a change for each set of these calls whose gaps rose, at the end that is to blame.
+
+    `answer`, `caller`, `callee` and `place` are aligned with `rows`, which a hit's arrays index.
+    """
     scene = split.scene
     answer = scene.answer[rows]
     caller, callee = scene.instance[rows], scene.instance[answer]
+    # The baseline is that of all instances together, so a new instance has one too.
     place = number_keys(scene.service[rows], scene.callee[rows])
     times = Times(split, rows, place, scene.own_ns[rows])
     cells = Cells(rows, place, caller, callee)
-    ends = caller[cells.example], callee[cells.example]
-    services = [scene.places.service_of(end) for end in ends]
-    inward = [
-        [ends[1]],
-        [services[1]],
-        [number_keys(*services)],
-        [cells.place],
-        [number_keys(*ends)],
-    ]
-    of_instance, of_service = [ends, [ends[0]]], [services, [services[0]]]
-    blamed: list[int] = []
-    families = [*inward, *of_instance, *of_service]
-    for hit in scan(split, cells, times.level, LEVELS, families, times.matters):
-        bad, during = rows[hit.bad], times.during(hit)
-        service, instance = int(scene.service[answer[hit.bad[0]]]), find_only(callee[during])
-        if hit.family >= len(inward) + len(of_instance):
-            service, instance = hit.key, -1
-        elif hit.family >= len(inward):
-            service, instance = scene.places.instances[hit.key].service, hit.key
-        for earlier in blamed:  # its other links need not be equally slow
-            if ((caller[hit.bad] == earlier) | (callee[hit.bad] == earlier)).mean() > _NEARLY_ALL:
+    families = _list_gap_families(scene, cells.place, caller[cells.example], callee[cells.example])
+    keys = [family.keys for family in families]
+    blamed: list[int] = []  # instances
+    for hit in scan(split, cells, times.level, LEVELS, keys, times.matters):
+        bad = rows[hit.bad]
+        match families[hit.family].blames:
+            case _Blame.CALLEE:
+                service = int(scene.service[answer[hit.bad[0]]])
+                instance = find_only(callee[times.during(hit)])
+            case _Blame.INSTANCE:
+                service, instance = scene.places.instances[hit.key].service, hit.key
+            case _Blame.SERVICE:
+                service, instance = hit.key, -1
+        # The links of one instance need not be equally slow, and then come as several hits. The
+        # later ones go to the instance that is blamed already, and not to their other ends.
+        for earlier in blamed:
+            touches = (caller[hit.bad] == earlier) | (callee[hit.bad] == earlier)
+            if touches.mean() > _NEARLY_ALL:
                 service, instance = scene.places.instances[earlier].service, earlier
         if instance >= 0:
             blamed.append(instance)
@@ -142,18 +194,25 @@ def _start_in_turn(scene: Scene, answers: Int32) -> bool:
     ends = np.sort(ends[(ends >= starts.min()) & (ends <= starts.max())])
     if starts.size < _TURNS_MIN or ends.size < _TURNS_MIN:
         return False
+    # In a busy process some request has always just ended, so the allowed lag shrinks with load.
     lag_ns = min(_TURN_NS, _TURN_SHARE * np.ptp(ends) / ends.size)
     since = starts - ends[(np.searchsorted(ends, starts, "right") - 1).clip(0)]
     return bool(((since >= 0) & (since <= lag_ns)).mean() > _IN_TURN_SHARE)
 
 
 def _vary_on_the_way_there(scene: Scene, calls: Int32) -> bool:
-    """An offset between the clocks changes no spread."""
+    """Return whether the time before the answer starts varies far more than the time after it.
+
+    A queue delays only the way there. Its length cannot be read from two clocks, but its spread
+    can, because a constant offset changes no spread. So only the busiest pair of instances is used.
+    """
     answer = scene.answer[calls]
     link = number_keys(scene.instance[calls], scene.instance[answer])
     busiest = link == np.bincount(link).argmax()
     calls, answer = calls[busiest], answer[busiest]
     there = scene.recorded_start[answer] - scene.recorded_start[calls]
     gap = scene.own_ns[calls]
-    spreads = [np.subtract(*np.quantile(leg - leg[0], (0.9, 0.1))) for leg in (there, gap - there)]
-    return bool(spreads[0] > max(5 * spreads[1], np.median(gap) / 2))
+    spread_there, spread_back = (
+        np.subtract(*np.quantile(leg - leg[0], (0.9, 0.1))) for leg in (there, gap - there)
+    )
+    return bool(spread_there > max(5 * spread_back, np.median(gap) / 2))
