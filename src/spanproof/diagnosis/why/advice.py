@@ -59,7 +59,7 @@ _BY_MESSAGE: Final = (
 
 
 def advise(split: Split, cause: Cause, attributes: Sequence[Attribute]) -> str:
-    """About the cause, about what sets its requests apart, and about what spreads its harm."""
+    """Return advice on the cause, on what sets its requests apart, and on what spreads its harm."""
     parts = [cause.lead.advice or _advise_change(split, cause, is_set_apart=bool(attributes))]
     for key, value, *_shares in attributes[:1]:
         if RELEASE.search(key):

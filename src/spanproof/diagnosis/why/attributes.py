@@ -88,6 +88,8 @@ def find_attributes(split: Split, change: Change) -> list[Attribute]:
                 >= split.surprise_min(len(bad))
             ):
                 shares = round(k1 / places.size, 3), round(k0 / others.size, 3)
+                # The widest gap between the shares wins; of similar ones a release, then an
+                # instance.
                 rank = (
                     round(shares[1] - shares[0], 1),
                     not is_release,

@@ -30,10 +30,13 @@ _LAG_MIN_NS: Final = 10 * 10**9  # of a constant wait, for a note
 
 
 def find_backlogs(split: Split) -> Iterator[Change]:
+    """Yield the consumers whose messages wait longer. A constant lag is only a note."""
     scene = split.scene
     rows, sender = _pair_messages(scene, split.is_compared)
     instance = scene.instance[rows]
     waits = scene.recorded_start[rows] - scene.recorded_start[sender]
+    # A link is a pair of instances in one period, and has one clock offset. `least` and `low` are
+    # by link; the other arrays are aligned with `rows`.
     link = number_keys(scene.instance[sender], instance, split.side[rows])
     least = np.full(int(link.max(initial=-1)) + 1, np.iinfo(np.int64).max)
     np.minimum.at(least, link, waits)
@@ -83,7 +86,7 @@ def measure_waits(scene: Scene) -> Int64:
 
 
 def _pair_messages(scene: Scene, eligible: Mask) -> tuple[Int32, Int32]:
-    """(consumers, their senders): the parent, or else the first linked span."""
+    """Return the rows of the consumers, and of their senders: the parent, else the first link."""
     sender = np.full(len(scene), -1, np.int32)
     owner = scene.table.numbers("links", "parent_id")
     if owner.size:

@@ -38,6 +38,7 @@ _UNREAD_WEIGHT: Final = 0.3  # a query that only reads leaves nothing undone
 _ADDITION_WEIGHTS: Final = {Sort.CALL: 0.2, Sort.MANY_CALLS: 0.2, Sort.LOG: 0.05}
 _AFTER_SHARE_MIN: Final = 0.25  # of the spans that stop, in which one callee answered last
 _FIRST_SHARE_MIN: Final = 0.25  # of a deviation's traces, in which none came before it
+_AFTER_ERRORS: Final = 1e9  # in a sort key: more than any surprise
 
 
 def find_intact(split: Split, failures: Sequence[Change] = ()) -> Mask:
@@ -55,6 +56,7 @@ def find_intact(split: Split, failures: Sequence[Change] = ()) -> Mask:
 def find_deviating(
     split: Split, messages: Messages, intact: Mask, *, with_logs: bool
 ) -> Iterator[Change]:
+    """Yield the operations whose calls or log messages are the first to deviate in a trace."""
     scene, counts = split.scene, CountShifts(split, intact)
     # A call's own children are its answers, which `failures` tests.
     is_rejoined = mask_of(find_rejoined(split).children, len(scene))
@@ -83,7 +85,7 @@ def find_deviating(
 
 
 def _find_error_logs(split: Split, errors: Marks) -> list[Deviation]:
-    """By message; or else all of an operation's together, since a message may never repeat."""
+    """Test each error message, or else all of an operation's together: one may never repeat."""
     by_message = [*find_deviations(split, Sort.ERROR_LOG, errors, split.is_compared)]
     named = {each.operation for each in by_message}
     every = Marks.of(errors.row, np.zeros_like(errors.row), errors.example)
@@ -114,16 +116,26 @@ def _is_recovery(split: Split, deviation: Deviation, with_errors: Int32) -> bool
 
 
 def _blame_first(split: Split, deviations: list[Deviation]) -> Iterator[tuple[Deviation, Int32]]:
-    """The deviations that often come first, each with its spans in those traces."""
+    """Yield the deviations that often come first in a trace, each with its spans in those traces.
+
+    The first span is the one that ends first, and then the shorter, so a callee precedes its
+    caller. Within one span an error log comes first, and then the more surprising deviation.
+    """
     if not deviations:
         return
     scene = split.scene
     rows = np.concatenate([each.rows for each in deviations])
     number = np.repeat(np.arange(len(deviations)), [each.rows.size for each in deviations])
-    rank = np.array([(d.sort is not Sort.ERROR_LOG) * 1e9 - d.surprise for d in deviations])
+    # `number` is aligned with `rows`, and indexes `deviations` and `rank`.
+    rank = np.array(
+        [
+            -d.surprise if d.sort is Sort.ERROR_LOG else _AFTER_ERRORS - d.surprise
+            for d in deviations
+        ]
+    )
     order = np.lexsort((rank[number], scene.duration[rows], scene.end[rows], scene.trace[rows]))
     traces, first = np.unique(scene.trace[rows[order]], return_index=True)
-    blamed = np.full(scene.root.size, -1)
+    blamed = np.full(scene.root.size, -1)  # by trace: the number of its first deviation
     blamed[traces] = number[order[first]]
     for nth, deviation in enumerate(deviations):
         own = deviation.rows[blamed[scene.trace[deviation.rows]] == nth]
@@ -183,6 +195,7 @@ def _measure_added_time(split: Split, deviation: Deviation, rows: Int32) -> Int6
     usual = int(np.median(scene.duration[before] - scene.own_ns[before]))
     earlier, children = (rows_where(mask_of(each, n + 1)[scene.parent]) for each in (before, rows))
     n_earlier = np.bincount(_find_targets(split, earlier), minlength=len(scene.operations))
+    # By operation: the deviating call, and any other that was rare before and may come with it.
     is_added = n_earlier < MOST * before.size
     is_added[deviation.marked.mark[0]] = True
     children = children[is_added[_find_targets(split, children)]]
@@ -198,9 +211,11 @@ def find_bad_answers(split: Split, changes: list[Change]) -> Iterator[Change]:
     # For each span, the last answer from another service that it or its local children received.
     answers = rows_where(scene.is_answer & ~scene.is_message & (split.side == DURING))
     answers = answers[np.argsort(scene.end[answers], kind="stable")]
+    # Answers are ranked from 1 by their end, so the greatest rank in a subtree is its last answer.
     rank = np.zeros(len(scene), np.int64)
     rank[scene.parent[answers]] = np.arange(1, answers.size + 1)
-    last = np.append(-1, answers)[subtree_maxima(np.where(scene.is_entry, -1, scene.parent), rank)]
+    last_rank = subtree_maxima(np.where(scene.is_entry, -1, scene.parent), rank)
+    last = np.append(-1, answers)[last_rank]  # by row; −1 if it received none
     witnesses: dict[int, list[Change]] = {}
     for change in stopping:
         rows = last[change.rows]
@@ -211,7 +226,7 @@ def find_bad_answers(split: Split, changes: list[Change]) -> Iterator[Change]:
         rows = last[np.concatenate([change.rows for change in callers])]
         rows = np.unique(rows[(rows >= 0) & (scene.service[rows] == service)]).astype(np.int32)
         names = sorted({scene.places.services[change.service] for change in callers})
-        if len(names) > 1:
+        if len(names) > 1:  # a single caller may as well have changed itself
             yield Change(
                 kind=Kind.CALLS,
                 service=service,

@@ -80,7 +80,7 @@ class _Harm(NamedTuple):
 
 
 class _Reach(NamedTuple):
-    """What lies above a change's spans."""
+    """The spans that wait for a change's spans, including those spans themselves."""
 
     is_above: Mask  # by row
     entries: Int32  # those above them, each as often as it has such a span
@@ -88,7 +88,10 @@ class _Reach(NamedTuple):
 
 
 def rank_causes(split: Split, changes: list[Change], *, hurt_weight: float = 1) -> list[Cause]:
-    """A request that users would notice counts `hurt_weight` more."""
+    """Return a cause for each service in which a chain of changes begins, the most harmful first.
+
+    A request that users would notice counts `hurt_weight` more. Notes are never blamed.
+    """
     if not (changes := [change for change in changes if not change.is_note]):
         return []
     harms = {change: _measure_harm(split, change) for change in changes}
@@ -97,15 +100,18 @@ def rank_causes(split: Split, changes: list[Change], *, hurt_weight: float = 1) 
     explained_ns = max(float(total.added_ns.sum()), 1.0)
 
     def weigh(own: list[Change]) -> float:
+        """Return the harm of these changes together, in requests."""
         harm = _add_up([harms[change] for change in own])
         others = harm.other[~harm.failed].sum() + sum(c.n_requests * c.weight for c in own)
         others += hurt_weight * harm.find_hurt(split).sum()
         return float(slowed * harm.added_ns.sum() / explained_ns + harm.failed.sum() + others)
 
+    # Tracing back compares all pairs, so only the most harmful changes take part. One that explains
+    # others always does: a lock's holder does no harm in its own spans.
     changes = sorted(changes, key=lambda change: -weigh([change]))
     changes[_CHANGES_MAX:] = [change for change in changes[_CHANGES_MAX:] if change.explains]
     causes: dict[int, Cause] = {}
-    chains: dict[Change, list[Change]] = {}
+    chains: dict[Change, list[Change]] = {}  # by origin: itself, and all that follows from it
     for change, origin in _trace_back(split, changes).items():
         chains.setdefault(origin, []).append(change)
     for origin in sorted(chains, key=lambda each: -weigh(chains[each])):
@@ -113,6 +119,8 @@ def rank_causes(split: Split, changes: list[Change], *, hurt_weight: float = 1) 
         cause.changes.append(origin)
         effects = (change for change in chains[origin] if change is not origin)
         cause.consequences += sorted(effects, key=lambda change: not change.spreads)
+    # A share is of what the period added, or of what all changes claim if that is more, so that it
+    # never exceeds 1.
     added_ns, n_failed = _measure_totals(split)
     for cause in causes.values():
         own = cause.changes + cause.consequences
@@ -150,6 +158,10 @@ def _add_up(harms: list[_Harm]) -> _Harm:
 
 
 def _measure_harm(split: Split, change: Change) -> _Harm:
+    """Return the harm by trace. Added time counts in full only where a request waited for it.
+
+    `trace`, `excess` and `on_path` are aligned with `change.rows`.
+    """
     scene, n = split.scene, split.scene.root.size
     trace = scene.trace[change.rows]
     touched = mask_of(trace, n)
@@ -166,12 +178,13 @@ def _measure_harm(split: Split, change: Change) -> _Harm:
         added_ns = np.minimum(np.bincount(trace, on_path, n), scene.request_ns)
         off_path = np.bincount(trace, excess - on_path, n)
         other += _OFF_PATH_WEIGHT * off_path / (off_path + split.usual_request_ns)
-        other += change.is_off_path * off_path / (off_path + _LONG_WAIT_NS)
+        if change.is_off_path:  # a late message does harm although no request waits for it
+            other += off_path / (off_path + _LONG_WAIT_NS)
     return _Harm(added_ns, touched & scene.request_failed & change.fails, other)
 
 
 def _measure_totals(split: Split) -> tuple[float, float]:
-    """(added time, added failed requests), against what each kind of request used to take."""
+    """Return the time and the failed requests that were added, against the mean of each kind."""
     scene, n = split.scene, len(split.scene.operations)
     before, during = split.requests(BEFORE), split.requests(DURING)
     sizes = np.bincount(scene.request[before], minlength=n).clip(1)
@@ -183,7 +196,16 @@ def _measure_totals(split: Split) -> tuple[float, float]:
 
 
 def _trace_back(split: Split, changes: list[Change]) -> dict[Change, Change]:
-    """For each change, the one at the beginning of its chain of causes."""
+    """Return, for each change, the one at the beginning of its chain of causes.
+
+    A change gets at most one direct cause, from the first of these that gives one:
+
+    1. A change that names it in `explains`, unless that is a surge of traffic.
+    2. If it `waits`: the change that fits best, if that is enough to explain it (`_measure_fit`).
+    3. A surge that names it. More traffic fits almost any queue, so it is the last resort.
+
+    A cause whose own chain leads back to the change is skipped, since that would make a cycle.
+    """
     cause_of: dict[Change, Change] = {}
     for change in changes:
         for effect in change.explains:
@@ -194,6 +216,7 @@ def _trace_back(split: Split, changes: list[Change]) -> dict[Change, Change]:
         entries = rows_where(split.is_compared & scene.is_entry & (split.side == BEFORE))
         n_services = len(scene.places.services)
         before_ns = np.bincount(scene.service[entries], scene.duration[entries], n_services)
+        # By service: how long it would be busy with the second period's traffic at its old speed.
         busy_ns = before_ns * split.n_requests[DURING] / max(split.n_requests[BEFORE], 1)
         reaches = {change: _find_reach(split, change) for change in changes}
         for change in waiting:
@@ -207,7 +230,8 @@ def _trace_back(split: Split, changes: list[Change]) -> dict[Change, Change]:
                     cause_of[change] = other
                     break
     for surge in (change for change in changes if change.kind is Kind.MIX):
-        cause_of = dict.fromkeys(surge.explains, surge) | cause_of  # for want of a better cause
+        for effect in surge.explains:
+            cause_of.setdefault(effect, surge)
     return {change: _follow(cause_of, change) for change in changes}
 
 
@@ -218,12 +242,18 @@ def _follow(cause_of: dict[Change, Change], change: Change) -> Change:
 
 
 def _find_reach(split: Split, change: Change) -> _Reach:
+    """Climb from the change's spans to their roots, and carry each span's added time along.
+
+    The climb ends at a message, because its sender does not wait for it.
+    """
     scene = split.scene
     is_above = np.zeros(len(scene), np.bool_)
     rows: Int32 = change.rows
     excess = change.excess_ns if change.excess_ns.size else np.zeros(rows.size)
     entries, added_ns = [rows[:0]], [np.zeros(0)]
-    for _ in range(0 if change.is_off_path else _DEPTH_MAX):  # nobody is busy while a message waits
+    if change.is_off_path:  # nobody is busy while a message waits
+        return _Reach(is_above, rows[:0], np.zeros(0))
+    for _ in range(_DEPTH_MAX):
         is_above[rows] = True
         entries.append(rows[scene.is_entry[rows]])
         added_ns.append(excess[scene.is_entry[rows]])
@@ -237,26 +267,31 @@ def _find_reach(split: Split, change: Change) -> _Reach:
 def _measure_fit(
     split: Split, effect: Change, cause: Change, reach: _Reach, busy_ns: Float64
 ) -> float:
-    """1 or more if the cause is enough to explain the effect."""
+    """Return the evidence that the cause explains the effect, as a multiple of what is needed.
+
+    So 1 is enough, 0 rules the cause out, and infinity beats any measured fit. The first case that
+    applies decides. `reach` is that of the cause, and `busy_ns` is by service.
+    """
     scene = split.scene
-    if effect.held_ns:
+    if effect.held_ns:  # a holder is a victim too, if the cause slows the very requests that hold
         added_ns = reach.added_ns[np.isin(reach.entries, effect.rows)].sum()
         return float(added_ns / (_HOLD_SHARE * effect.held_ns * effect.rows.size))
     if effect.spreads:  # retries follow from whatever makes their calls fail
         callee = int(scene.callee[effect.rows].max())
         is_there = callee >= 0 and cause.service == scene.service_of_operation[callee]
         return float(max(reach.is_above[effect.rows].mean() / _BELOW_SHARE, is_there))
+    # A service's error log is evidence for its other changes, and stays beside them.
     if effect.kind is Kind.LOG and cause.service == effect.service:
         return 0.0
     if effect.kind in (Kind.OWN_TIME, Kind.LOG):  # the pause between two attempts, or a complaint
-        return float(cause.fails * reach.is_above[effect.rows].mean() / _BELOW_SHARE)
+        return float(reach.is_above[effect.rows].mean() / _BELOW_SHARE) if cause.fails else 0.0
     if cause.kind is Kind.RESOURCE and cause.weight:
         # A process without CPU is late at both ends of its calls.
         answer = scene.answer[effect.rows]
         ends = scene.instance[np.stack([effect.rows, np.where(answer >= 0, answer, effect.rows)])]
         touches = np.isin(ends, scene.instance[cause.rows]).any(axis=0)
         return np.inf if touches.mean() > _BELOW_SHARE else 0.0
-    if not cause.excess_ns.size:
+    if not cause.excess_ns.size:  # in all cases below, the cause acts through the time that it adds
         return 0.0
     if (
         effect.kind is Kind.GAP
@@ -268,8 +303,11 @@ def _measure_fit(
     is_outward = effect.kind is Kind.GAP and (scene.service[effect.rows] == effect.service).any()
     if is_outward and cause.service == effect.service:  # being busy delays no call once it is made
         return 0.0
+    # Added calls load their callee.
     if cause.target >= 0 and scene.service_of_operation[cause.target] == effect.service:
         return np.inf
+    # Otherwise the cause must keep the service's workers busy for much longer, or, for timeouts,
+    # lie below the calls that fail.
     added_ns = reach.added_ns[scene.service[reach.entries] == effect.service].sum()
     fit = added_ns / (_LOAD_SHARE * max(busy_ns[effect.service], 1))
     if effect.fails:

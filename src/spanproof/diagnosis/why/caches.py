@@ -101,7 +101,10 @@ def _do_more_work(split: Split, misses: Int32, hits: Int32) -> bool:
 
 
 def _find_reads(split: Split) -> tuple[Int32, Int64]:
-    """(the reads from a cache that did not fail; the time until a later write ends, or 0)."""
+    """Return the cache reads that did not fail, and for each the time taken to fill the cache.
+
+    That runs from the read's end to the end of its request's last write. It is 0 for a hit.
+    """
     scene = split.scene
     is_read, is_write = np.zeros((2, len(scene.operations)), np.bool_)
     for operation, system in enumerate(scene.operations.systems):

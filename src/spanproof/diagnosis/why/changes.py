@@ -37,12 +37,12 @@ class Split:
 
     @cached_property
     def side(self) -> Sides:
-        """By row."""
+        """By row: the period of the span's trace, as BEFORE, DURING or NEITHER."""
         return np.append(self.of_trace, np.int8(NEITHER))[self.scene.trace]
 
     @cached_property
     def is_compared(self) -> Mask:
-        """By row."""
+        """By row: whether the span is in one of the periods, and does more than wait."""
         return self.scene.is_work & (self.side != NEITHER)
 
     def requests(self, side: int) -> Int64:
@@ -86,7 +86,7 @@ class Split:
         return (lengths[0], lengths[1]) if min(lengths) > 0 else None
 
     def divide(self, rows: Int32) -> tuple[Int32, Int32]:
-        """(those of the first period, those of the second)."""
+        """Return those of the rows that are in the first period, and those in the second."""
         side = self.side[rows]
         return rows[side == BEFORE], rows[side == DURING]
 

@@ -43,6 +43,7 @@ class _Trial(NamedTuple):
 
 
 def find_changes(telemetry: Telemetry, division: Division) -> list[Change]:
+    """Return what changed at each place, and what explains those changes. `blame` ranks them."""
     split, usage = division.split, telemetry.usage
     changes = [*find_saturation(split, usage, division.of_point[usage.point])]
     if not all(split.n_requests):
@@ -51,9 +52,12 @@ def find_changes(telemetry: Telemetry, division: Division) -> list[Change]:
     changes += discount_sampling(rates, _measure_changes(telemetry, division))
     notes = [change for change in changes if change.is_note]
     changes = [change for change in changes if not change.is_note]
+    # The order matters: statements that are put down to an unseen lock make no slow system.
     for explain in (find_locks, find_slow_systems, find_cache_misses, find_holders):
         changes = [*explain(split, changes)]
-    changes += [*find_storms(split, changes), *(floods := [*find_floods(split, changes)])]
+    storms, floods = [*find_storms(split, changes)], [*find_floods(split, changes)]
+    changes += storms + floods
+    # The vaguest explanations come last: more traffic, or a small shift in many spans.
     worsening = None if changes else find_worsening(rates)
     if not floods and (surge := find_surge(rates, changes, is_slower=worsening is not None)):
         changes.append(surge)
@@ -84,7 +88,7 @@ def _measure_changes(telemetry: Telemetry, division: Division) -> list[Change]:
 def choose_division(
     telemetry: Telemetry, divisions: Sequence[Division]
 ) -> tuple[Division, list[Change]]:
-    """The one in which a cause stands out most, with its changes; without any, the first."""
+    """Return the division in which a cause stands out most, or else the first, and its changes."""
     changes = [find_changes(telemetry, division) for division in divisions]
     scores = [*map(_score_division, divisions, changes)] if len(divisions) > 1 else [0]
     best = int(np.argmax(scores))
@@ -113,7 +117,8 @@ def find_moment(telemetry: Telemetry) -> tuple[Division, list[Change]]:
             return _compare_at(telemetry, best.interval)
         when = write_time_of_day(best.interval[0])
         what = state_change(best.division.split, main, main.text)
-        notes[1:] = notes[1:] or [f"for a few seconds around {when}, at {what}"]
+        if len(notes) == 1:  # only the strongest brief episode is mentioned
+            notes.append(f"for a few seconds around {when}, at {what}")
     if interval := _find_general_interval(telemetry, trials):
         return _compare_at(telemetry, interval)
     halves = trials[list(intervals).index(second_half)]
@@ -140,7 +145,7 @@ def _compare_at(telemetry: Telemetry, interval: Interval) -> tuple[Division, lis
 
 
 def _find_general_interval(telemetry: Telemetry, trials: list[_Trial]) -> Interval | None:
-    """The one in which requests as a whole got worse most surely."""
+    """Return the interval in which requests as a whole got worse most surely, if any did."""
     surprises = {
         trial.interval: worsening.surprise
         for trial in trials

@@ -61,7 +61,11 @@ class CountShifts:
         del self._shifts[ROUTES_MAX:]
 
     def _keep_significant(self, shifts: list[_Shift]) -> tuple[list[_Shift], float]:
-        """(the first so many that are most surprising together; their surprise)."""
+        """Return the first shifts that are most surprising together, or none, and their surprise.
+
+        `shifts` has the most surprising first. `totals[n]` is the surprise of the first n, less the
+        price of choosing n among all tests.
+        """
         totals = np.cumsum([0.0, *(shift.surprise for shift in shifts)])
         totals -= [math.log10(math.comb(self._n_tests, n)) for n in range(totals.size)]
         surprise = float(totals.max()) + SURPRISE_MIN - self._split.surprise_min(1)
@@ -74,13 +78,18 @@ class CountShifts:
         return sort_routes([route.summarise(sorted(own)) for route, own in by_route.items()])
 
     def merge_rises(self, changes: list[Change]) -> list[Change]:
-        """These changes and the rises. A rise replaces the new calls in it, unless it has one."""
+        """Return the changes together with the routes whose counts rose, each cause once.
+
+        A rise replaces the changes that report new calls in its route. If it adds only one call,
+        such a change says more, and stays instead.
+        """
         rises = [shift for shift in self._shifts if shift.sign > 0 and _is_large(shift)]
         significant, surprise = self._keep_significant(rises)
         entry, in_route = self._split.scene.requests.entry, np.full(len(self._split.scene), -1)
         routes = {shift.route: nth for nth, shift in enumerate(significant)}
         for route, nth in routes.items():
             in_route[route.during] = nth
+        # `in_route` is by row: the number of the risen route that an entry belongs to, or −1.
         route_of = {
             change: find_dominant(in_route[entry[change.rows]])
             for change in changes

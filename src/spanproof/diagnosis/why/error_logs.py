@@ -34,7 +34,7 @@ def has_baseline(messages: Messages, side: Sides) -> bool:
 
 
 def find_new_errors(split: Split, messages: Messages, side: Sides) -> Iterator[Change]:
-    """By message, or else all of a service's together. `side` is by record."""
+    """Test each error message, or else all of a service's together. `side` is by log record."""
     records = rows_where(messages.is_error & (messages.row < 0) & (side >= 0))
     service = split.scene.places.service_of(messages.instance[records])
     named: set[int] = set()

@@ -43,11 +43,22 @@ _SAMPLE_MAX: Final = 200
 
 
 def find_failures(split: Split) -> Iterator[Change]:
+    """Yield the places where more failures begin, or more calls get no answer.
+
+    A failure begins at a failed span that inherits none from below. Who is blamed depends on it:
+
+        it calls no service that has spans        its own service
+        it is a call, and the callee has a span   the callee, unless `blame` finds what slowed that
+        it is a call, and the callee has none     the callee of similar calls, as silent
+    """
     scene = split.scene
+    # The masks are by row. A consumer's failure does not reach the sender, who did not wait.
     passed_on = scene.failed & (scene.parent >= 0) & ~scene.is_message
-    # A wrapper between two failed spans often has no status of its own.
     has_failure_below = subtree_maxima(np.where(scene.is_message, -1, scene.parent), passed_on) > 0
-    inherits = mask_of(scene.parent[has_failure_below & ~scene.is_entry | passed_on], len(scene))
+    # A wrapper between two failed spans often has no status of its own. But an entry that did not
+    # fail has answered well, whatever failed below it.
+    reaches_parent = passed_on | (has_failure_below & ~scene.is_entry)
+    inherits = mask_of(scene.parent[reaches_parent], len(scene))
     begins = scene.failed & ~inherits
     is_call = scene.callee >= 0
     if begins.any():
@@ -92,6 +103,7 @@ def _find_failed_calls(split: Split, rows: Int32, begins: Mask) -> Iterator[Chan
     callee = scene.instance[scene.answer[rows]]
     cells = Cells(rows, scene.callee[rows], callee)
     instances = callee[cells.example]
+    # The failing calls may be those to one operation, to one instance, or to one service.
     families = [[cells.place], [instances], [scene.places.service_of(instances)]]
     for hit in scan(split, cells, begins[rows].view(np.int8), [_FAILING], families):
         bad, peers = rows[hit.bad], rows[hit.members]
@@ -114,7 +126,7 @@ def _find_failed_calls(split: Split, rows: Int32, begins: Mask) -> Iterator[Chan
 
 
 def _drop_pending(split: Split, calls: Int32) -> Int32:
-    """Without messages that were sent too late for their consumers to have ended in the data."""
+    """Drop the messages that were sent too late for their consumers to have ended in the data."""
     scene = split.scene
     if not (scene.is_missed[calls] & (scene.kind[calls] == SpanKind.PRODUCER)).any():
         return calls
@@ -127,22 +139,33 @@ def _drop_pending(split: Split, calls: Int32) -> Int32:
     last = np.zeros(len(scene.places.instances), np.int64)
     during = rows_where(scene.is_timed & (split.side == DURING))
     np.maximum.at(last, scene.instance[during], start[during])
+    # `usual` is by operation. `last` is by instance: where its data ends, by the sender's own
+    # clock.
     is_due = start[calls] + usual[scene.operation[calls]] <= last[scene.instance[calls]]
     return calls[is_due | (split.side[calls] == BEFORE)]
 
 
 def _find_silence(split: Split, rows: Int32) -> Iterator[Change]:
+    """Yield the callees that have no span for more of these calls than before.
+
+    If the calls fail, the callee is down or out of reach. If they do not, it may have lost the
+    trace context, stopped exporting spans, or stopped consuming, which the branches tell apart.
+    """
     scene = split.scene
     unanswered = scene.is_missed
-    level = unanswered[rows] * (1 + scene.failed[rows])
+    # A call has level 1 (`_MISSING`) without an answer, and 2 (`_FAILING`) if it also failed.
+    level = np.where(unanswered[rows], 1 + scene.failed[rows], 0)
     cells = Cells(rows, scene.callee[rows])
-    families = [[scene.service_of_operation[scene.callee[rows[cells.example]]]], [cells.place]]
+    by_service = [scene.service_of_operation[scene.callee[rows[cells.example]]]]
+    by_operation = [cells.place]
+    families = [by_service, by_operation]
     failing: set[int] = set()
     for hit in scan(split, cells, level, [_MISSING, _FAILING], families):
         bad, peers = rows[hit.bad], rows[hit.members]
         service = int(scene.service_of_operation[scene.callee[bad[0]]])
         fails = bool(scene.failed[bad].mean() > MOST)
-        failing |= {service} if fails else set()  # a proxy's span may have status 200 all the same
+        if fails:  # remembered for later hits: a proxy's span may have status 200 all the same
+            failing.add(service)
         instance = _find_silent_instance(split, service)
         is_sent = bool((scene.kind[bad] == SpanKind.PRODUCER).mean() > MOST)
         weight = _ABSORBED_WEIGHT if fails else _MISSING_WEIGHT
@@ -172,7 +195,7 @@ def _find_silence(split: Split, rows: Int32) -> Iterator[Change]:
             kind=Kind.SILENT,
             service=service,
             instance=instance,
-            operation=find_only(scene.callee[bad]) if hit.family else -1,
+            operation=find_only(scene.callee[bad]) if families[hit.family] is by_operation else -1,
             text=text + _quote(scene, bad),
             surprise=hit.surprise,
             rows=bad,
@@ -187,7 +210,7 @@ def _find_silence(split: Split, rows: Int32) -> Iterator[Change]:
 
 
 def _still_answers(split: Split, instance: int, n_missed: int) -> bool:
-    """Then it may only be too busy for the other calls."""
+    """Return whether it answers at least half as many calls as it misses, and may only be busy."""
     is_own = split.scene.is_answer & (split.scene.instance == instance) & (split.side == DURING)
     return bool(is_own.sum() >= MOST * n_missed)
 
@@ -200,7 +223,7 @@ def _were_answered(scene: Scene, calls: Int32) -> bool:
 
 
 def _begins_traces(split: Split, calls: Int32) -> bool:
-    """Whether the callees of these calls have about as many more roots than before."""
+    """Return whether the callees gained a root span for most of these calls."""
     scene = split.scene
     roots = rows_where(split.is_compared & (scene.parent < 0))
     sides = split.side[roots[np.isin(scene.operation[roots], scene.callee[calls])]]

@@ -25,7 +25,7 @@ WORSE: Final = ("slower", "more errors")
 
 
 class Tally:
-    """Durations and errors by group and period."""
+    """Durations and errors by group and period. Arrays are by key, which is 2 × group + period."""
 
     def __init__(self, group: Integers, side: Integers, durations: Int64, failed: Mask) -> None:
         self.n_groups = int(group.max(initial=-1)) + 1
@@ -51,7 +51,7 @@ class Tally:
         return np.bincount(self._key[is_slow], minlength=self.calls.size)
 
     def judge(self, group: int, needed: float) -> str:
-        """By Fisher's test of the errors, and of the calls above the middle (Mood's test)."""
+        """Return how the group changed, by Fisher's test of errors and Mood's test of durations."""
         before, during = self.figures(group)
         if before.p50_ns is None or during.p50_ns is None:
             return "new" if during.calls else "gone"

@@ -68,7 +68,10 @@ def place_findings(
         rows = during if is_new else np.union1d(rows[scene.operation[rows] == operation], [row])
         # If its other messages fail too, the poison message is only one of them.
         is_poisoned = finding.code == "pattern.poison_message" and service not in failing
-        is_timed = is_new and finding.cost_ns > 0
+        excess_ns = np.zeros(0, np.int64)
+        if is_new and finding.cost_ns > 0:  # without a baseline, only the finding knows the cost
+            excess_ns = np.full(rows.size, finding.cost_ns // rows.size)
+        weight = 1.0 if finding.severity is Severity.ERROR else 0.2
         yield Change(
             kind=_KINDS.get(finding.code, Kind.FINDING),
             service=service,
@@ -78,9 +81,9 @@ def place_findings(
             surprise=None,
             rows=rows.astype(np.int32),
             peers=peers,
-            excess_ns=np.full(rows.size if is_timed else 0, finding.cost_ns // rows.size),
+            excess_ns=excess_ns,
             fails=stands_alone and has_failed,
-            weight=(1.0 if finding.severity is Severity.ERROR else 0.2) * stands_alone,
+            weight=weight if stands_alone else 0.0,
             is_reason=finding.code == "deadlock.actual" or is_poisoned,
             advice=finding.advice,
         )

@@ -90,7 +90,11 @@ def _find_changes(
 
 
 def _find_rise(before: Int64, during: Int64, *, is_same_load: bool) -> float | None:
-    """The quantile of the requests at which the ascending counts rose, if they did."""
+    """Return the quantile of the requests that shows a rise, or None. The counts are ascending.
+
+    It is the median if the typical request rose; else, under the same load, the request that rose
+    most; else the worst request, if that makes far more calls.
+    """
     if not Counter(during.tolist()) - Counter(before.tolist()):  # tests were only removed
         return None
     was, now = (int(each[(each.size - 1) // 2]) for each in (before, during))
@@ -130,7 +134,7 @@ def _list_caveats(routes: list[RouteRequests], common: list[RouteRequests]) -> I
         ("now", [route.name for route in routes if not route.during.size]),
     ):
         if names:
-            listed = ", ".join(names[:_NAMED_MAX]) + ", …" * (len(names) > _NAMED_MAX)
+            listed = ", ".join(names[:_NAMED_MAX]) + (", …" if len(names) > _NAMED_MAX else "")
             routes_named = f"{plural(len(names), 'route')} ({listed})"
             yield f"not compared, since no request was made or succeeded {side}: {routes_named}"
 

@@ -48,6 +48,8 @@ class Times:
         # One pause in a small baseline would hide a shift of all spans. It counts in the rates.
         high = np.maximum(np.minimum(high, _SPREAD_MAX * median), high / 10)
         lowest = np.maximum(high, _SHIFT_MIN * median) + jitter / 2
+        # `median`, `high` and `lowest` are by place. A span up to `lowest` has level 0; any other
+        # has level 1, and one more for each further factor that it exceeds.
         self.usual, self.level = median[place], (values > lowest[place]).astype(np.int8)
         slow = np.flatnonzero(self.level)
         ratio = values[slow] / (high + jitter).clip(1)[place[slow]]
@@ -56,6 +58,8 @@ class Times:
     def matters(self, hit: Hit) -> bool:
         """A change that costs requests little must be large for its spans, or common among them."""
         scene, rows, during = self.split.scene, self.rows[hit.bad], self.during(hit)
+        # Slow spans that are all open at one moment may be a single pause, as for garbage
+        # collection.
         is_one_pause = scene.start[rows].max() < scene.end[rows].min()
         is_outage = hit.bad.size >= _OUTAGE_SPANS and self.values[hit.bad].max() >= _OUTAGE_NS
         if is_one_pause and not is_outage and hit.bad.size < _PAUSE_SHARE_MAX * during.size:
@@ -69,9 +73,11 @@ class Times:
         )
 
     def during(self, hit: Hit) -> Int32:
+        """Return the indexes in `rows` of the hit's spans in the second period, bad or not."""
         return hit.members[self.split.side[self.rows[hit.members]] == DURING]
 
     def affected(self, hit: Hit) -> Int32:
+        """Return the indexes in `rows` of the bad spans; in a shift, of the good ones too."""
         return self.during(hit) if self._is_shift(hit) else hit.bad
 
     def _is_shift(self, hit: Hit) -> bool:

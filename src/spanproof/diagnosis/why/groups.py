@@ -111,7 +111,8 @@ def _list_candidates(
             numbered.setdefault(service, []).append((parts, code))
         for service, versions in numbered.items():
             first, second = sorted(versions)[:2]
-            if () < first[0] < second[0]:
+            # A version without numbers is (), and sorts first. Then the oldest is not known.
+            if first[0] and first[0] < second[0]:
                 oldest[service] = first[1]
     candidates, baselines = Counter[tuple[int, int]](), set(oldest.values())
     for (service, code), n in counts.items():
@@ -121,6 +122,6 @@ def _list_candidates(
 
 
 def _assign(chosen: Mask, others: Mask) -> Sides:
-    """By instance. One that has spans of both sides is on neither."""
+    """Return the side of each instance. One that has spans of both sides is on neither."""
     sides = np.select([chosen & ~others, others & ~chosen], [DURING, BEFORE], NEITHER)
     return sides.astype(np.int8)

@@ -80,7 +80,7 @@ def state_symptom(symptom: Symptom, general: str, when: str) -> str:
 
 
 def _describe_latency(symptom: Symptom, when: str) -> str:
-    """Empty unless the median or the tail rose clearly."""
+    """Say how the median or the tail rose, or that the request is new; otherwise return ""."""
     before, during, name = symptom.before, symptom.during, shorten(symptom.operation)
     if before.p50_ns is None and during.p50_ns is not None:
         return f"{name} is new and takes {roughly(during.p50_ns)}{when}"
@@ -120,11 +120,12 @@ def state_no_change(
 
 
 def state_repair(routes: Sequence[Route]) -> str:
-    """To follow a sentence; "" unless some route makes fewer queries or calls."""
+    """Return a clause on the routes that make fewer queries or calls, to end a sentence; or ""."""
     fewer = [route for route in routes if route.change == "fewer"]
     if not fewer:
         return ""
-    best, others = fewer[0], f", and {plural(len(fewer) - 1, 'other route')} too" * (len(fewer) > 1)
+    best = fewer[0]
+    others = f", and {plural(len(fewer) - 1, 'other route')} too" if len(fewer) > 1 else ""
     is_of_queries = best.during.queries < best.before.queries
     was, now = (
         each.queries if is_of_queries else each.calls for each in (best.before, best.during)

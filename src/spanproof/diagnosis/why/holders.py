@@ -40,7 +40,7 @@ class Resource(NamedTuple):
 
 
 class Holds(NamedTuple):
-    """Of both periods. `owner` is the entry of the request that holds."""
+    """The times for which a resource is held in both periods; `owner` has each holder's entry."""
 
     owner: Int32
     stretches: Stretches
@@ -79,6 +79,7 @@ def find_holders(split: Split, changes: list[Change]) -> Iterator[Change]:
             yield change
             continue
         waits, holds, resource = queue
+        # A pool that became smaller is the cause itself, whoever holds it.
         if has_shrunk(split, holds, waits.stretches.resource):
             yield change
             continue
@@ -100,15 +101,19 @@ def find_holders(split: Split, changes: list[Change]) -> Iterator[Change]:
 
 
 def _read_queue(split: Split, change: Change) -> tuple[Waits, Holds, Resource] | None:
+    """Return the waits of a change, the holds that may cause them, and the resource; or None.
+
+    A wait is as long as the time that was added, and ends when the request gets the resource.
+    """
     scene, rows, excess = split.scene, change.rows, change.excess_ns
     if change.kind not in (Kind.QUEUE, Kind.GAP) or change.surprise is None:
         return None
     is_here = (scene.service == change.service) & scene.is_timed & (split.side >= 0)
     is_consumer = scene.is_message | (scene.kind == SpanKind.CONSUMER)
-    if change.is_off_path:
+    if change.is_off_path:  # messages wait for a consumer
         end, resource = scene.recorded_start[rows], _CONSUMERS
         holds = list_requests(split, rows_where(is_here & scene.is_entry & is_consumer))
-    elif (scene.answer[rows] >= 0).all():
+    elif (scene.answer[rows] >= 0).all():  # calls wait for a worker of their callee
         arrives = scene.service[scene.answer[rows]] == change.service
         if arrives.sum() < _WAITS_MIN or not waits_before_start(scene, rows[arrives]):
             return None
@@ -116,7 +121,7 @@ def _read_queue(split: Split, change: Change) -> tuple[Waits, Holds, Resource] |
         end, resource = scene.recorded_start[rows], _WORKERS
         is_served = scene.is_entry & ~is_consumer & (scene.kind != SpanKind.CLIENT)
         holds = list_requests(split, rows_where(is_here & is_served & scene.is_work))
-    elif change.kind is Kind.QUEUE:
+    elif change.kind is Kind.QUEUE:  # the spans themselves are the waits, as for a connection
         end = scene.recorded_start[rows] + scene.duration[rows]
         name = scene.operations.name(change.operation)
         is_pool = "connect" in name.lower() or "pool" in name.lower()
@@ -181,11 +186,14 @@ def find_holder(split: Split, waits: Waits, holds: Holds, resource: Resource) ->
     scene, (owner, stretches), n = split.scene, holds, len(split.scene.operations)
     operation, is_during = scene.operation[owner], split.side[owner] == DURING
     lengths = stretches.end - stretches.start
+    # The arrays above are by hold, and the next four by operation. `was` and `now` are the time
+    # that it holds the resource, divided by the number of all requests in the period.
     was, now = (
         np.bincount(operation[side], lengths[side], n) / n_requests
         for side, n_requests in zip((~is_during, is_during), split.n_requests, strict=True)
     )
     held = np.bincount(operation[is_during], waits.measure_overlaps(stretches.take(is_during)), n)
+    # Only the new part of its holding counts, or the busiest operation would always be blamed.
     added = held * (1 - was / now.clip(1)).clip(0)
     best = int(added.argmax())
     cover = waits.measure_cover(stretches.take(is_during & (operation == best)))
@@ -199,6 +207,8 @@ def find_holder(split: Split, waits: Waits, holds: Holds, resource: Resource) ->
         lengths[side & (operation == best)].sum() / max(own.size, 1)
         for side, own in ((~is_during, before), (is_during, during))
     )
+    # Its growth has two factors. If it mainly runs more often, it is the cause. If it mainly holds
+    # for longer, `blame` looks for what slows it.
     more = during.size / max(before.size, 1) / _measure_traffic(split, before, during)
     longer = held_now / max(held_before, 1)
     is_more = before.size < _BASELINE_MIN or more >= longer
@@ -240,4 +250,4 @@ def _count_stalls(split: Split, waits: Waits) -> int:
     ticks = np.append(start, start + scene.duration[rows])
     is_still = waits.count_within(np.tile(scene.instance[rows], 2), ticks, _MARGIN) == 0
     is_usual = is_still.mean() >= _COVER_MIN and waits.find_released().mean() >= _RELEASED_MIN
-    return int(is_still.sum()) * bool(is_usual)
+    return int(is_still.sum()) if is_usual else 0

@@ -54,7 +54,7 @@ class Outlook(NamedTuple):
 
 
 def find_troubles(telemetry: Telemetry, division: Division) -> Outlook | None:
-    """None if the first period has too few requests to compare with."""
+    """Return the causes that hurt requests, or None if a period has too few to compare."""
     split, scene = division.split, telemetry.scene
     if split.n_requests[0] < REQUESTS_MIN or not split.n_requests[DURING]:
         return None

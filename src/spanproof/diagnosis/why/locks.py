@@ -53,8 +53,11 @@ def find_locks(split: Split, changes: list[Change]) -> Iterator[Change]:
 
 
 def _find_lock(split: Split, table: str, changes: list[Change]) -> Iterator[Change]:
+    """Yield the changes of one table, with a lock's holder or text if they waited for one."""
     scene = split.scene
     rows, n = _list_waits(split, table), len(scene.operations)
+    # A statement that waits begins while another is slow; the one that blocks them begins first.
+    # `follows` is aligned with `rows`, and the counts and `waiting` are by operation.
     follows = _find_followers(list_stretches(split, rows).pool())
     n_slow, n_following = (np.bincount(scene.operation[rows], each, n) for each in (None, follows))
     waiting = (n_following > 0) & (n_following >= _FOLLOWERS_MIN * n_slow)
@@ -78,6 +81,7 @@ def _find_lock(split: Split, table: str, changes: list[Change]) -> Iterator[Chan
         "commit before the slow step, so that the lock is not held during it",
     )
     holder, released = find_holder(split, waits, holds, resource), waits.find_released()
+    # Overlapping the waits is no proof of a lock. They must end together, or with the holder.
     is_convoy = released.mean() > MOST
     if holder and (is_convoy or _end_with(waits, holds, holder)):
         yield from (*changes, replace(holder, explains=tuple(victims)))
@@ -112,7 +116,7 @@ def _list_waits(split: Split, table: str) -> Int32:
 
 
 def _find_followers(stretches: Stretches) -> Mask:
-    """Those that begin while an earlier one is open."""
+    """Return which stretches begin while an earlier one is open."""
     order = np.argsort(stretches.start, kind="stable")
     follows = np.zeros(order.size, np.bool_)
     follows[order[1:]] = (
@@ -130,7 +134,11 @@ def _others_go_on(split: Split, waits: Waits) -> bool:
 
 
 def _list_holds(split: Split, table: str, is_victim: Mask, waits: Int32) -> Holds:
-    """`is_victim` is by operation. Such a statement holds nothing while it waits itself."""
+    """Return the time for which each transaction that writes to the table holds its lock.
+
+    A statement holds nothing while it waits itself. So the hold begins only at its end if it is one
+    of the rows `waits`, or if `is_victim`, which is by operation, marks it.
+    """
     scene = split.scene
     rows = rows_where(scene.attributes.is_database & scene.is_timed & (split.side >= 0))
     writes, ends = np.zeros((2, len(scene.operations)), np.bool_)
@@ -151,11 +159,15 @@ def _list_holds(split: Split, table: str, is_victim: Mask, waits: Int32) -> Hold
 
 
 def _find_releases(split: Split, writes: Int32, commits: Int32) -> Int64:
+    """Return, for each write, the end of its request's next commit, or else of that request."""
     scene, rows = split.scene, np.append(writes, commits)
     order = np.lexsort((scene.recorded_start[rows], scene.entry[rows]))
-    at = np.where(order >= writes.size, np.arange(order.size), order.size)
-    following = np.append(rows[order], -1)[np.minimum.accumulate(at[::-1])[::-1]]
-    commit, entry = following[np.argsort(order)[: writes.size]], scene.entry[writes]
+    # In this order, a running minimum from the back finds the position of the next commit.
+    is_commit = order >= writes.size
+    at = np.where(is_commit, np.arange(order.size), order.size)
+    next_commit = np.append(rows[order], -1)[np.minimum.accumulate(at[::-1])[::-1]]
+    write_positions = np.argsort(order)[: writes.size]
+    commit, entry = next_commit[write_positions], scene.entry[writes]
     last = np.where((commit >= 0) & (scene.entry[commit] == entry), commit, entry)
     return np.asarray(scene.recorded_start[last] + scene.duration[last])
 

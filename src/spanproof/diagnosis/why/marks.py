@@ -74,7 +74,10 @@ def find_many(split: Split, calls: Marks) -> Marks:
 
 
 def find_deviations(split: Split, sort: Sort, marks: Marks, eligible: Mask) -> Iterator[Deviation]:
-    """Among the eligible spans. Of an operation and its instances, the more surprising is kept."""
+    """Yield the marks whose share among the eligible spans of an operation changed.
+
+    Of an operation and its instances, the most surprising is kept. `eligible` is by row.
+    """
     scene = split.scene
     every, marks = marks, marks.take(eligible[marks.row])
     if not marks.row.size:
@@ -83,6 +86,8 @@ def find_deviations(split: Split, sort: Sort, marks: Marks, eligible: Mask) -> I
     spans = Groups.numbered(rows, scene.operation[rows], len(scene.operations))
     n = np.bincount(scene.operation[rows] * 2 + split.side[rows], minlength=2 * len(spans))
     by_mark = Groups.by(np.arange(marks.row.size), scene.operation[marks.row], marks.mark)
+    # There is a test for each operation and mark, and the arrays below are by test. DURING is 1 and
+    # BEFORE is 0, so the sum of the sides counts the second period.
     operation = scene.operation[marks.row[by_mark.first]]
     k1 = by_mark.sum(split.side[marks.row[by_mark.rows]]).astype(np.int64)
     k0, n0, n1 = by_mark.sizes - k1, n[2 * operation], n[2 * operation + 1]
@@ -90,9 +95,8 @@ def find_deviations(split: Split, sort: Sort, marks: Marks, eligible: Mask) -> I
     needed = split.surprise_min(_count_tests(possible))
     with np.errstate(divide="ignore", invalid="ignore"):
         differs = np.abs(k1 / n1 - k0 / n0) >= _ERROR_DIFFERENCE_MIN
-    for number in np.flatnonzero((possible + _WEIGHT_MAX >= needed) & differs)[
-        :_TESTS_MAX
-    ].tolist():
+    may_be_significant = (possible + _WEIGHT_MAX >= needed) & differs
+    for number in np.flatnonzero(may_be_significant)[:_TESTS_MAX].tolist():
         marked, peers = marks.take(by_mark.members(number)), spans.members(operation[number])
         deviation = _test_mark(split, sort, marked, peers, needed)
         if deviation and (deviation.appears or not _has_moved(split, deviation, every, eligible)):
@@ -135,6 +139,11 @@ def _count_tests(possible: np.ndarray) -> int:
 def _test_mark(
     split: Split, sort: Sort, marked: Marks, peers: Int32, needed: float
 ) -> Deviation | None:
+    """Test one mark in a whole operation, and in the instances that are furthest from its baseline.
+
+    Return the most surprising result, if any is significant. Masks are aligned with `peers`, the
+    operation's spans; `sizes` and `hits` are by instance.
+    """
     scene, side = split.scene, split.side[peers]
     has_mark = mask_of(np.searchsorted(peers, marked.row), peers.size)
     before, during, instance = side == BEFORE, side == DURING, scene.instance[peers]
@@ -149,17 +158,20 @@ def _test_mark(
         options += [(i, int(hits[i]), int(sizes[i])) for i in furthest]
     best = None
     for nth, (one, k1, n1) in enumerate(options):
+        is_subset = nth > 0  # the first option is the whole operation
         appears = k1 * n0 > k0 * n1
         if not _is_large(sort, k0 / n0, k1 / n1):
             continue
-        chosen = (instance == one) if nth else np.ones(peers.size, np.bool_)
+        chosen = (instance == one) if is_subset else np.ones(peers.size, np.bool_)
         deviates = has_mark == appears
         surprise = _test_traces(split, peers, deviates, before, during & chosen)
-        if nth and (before & chosen).any():  # an instance may always have been different
+        if is_subset and (before & chosen).any():  # an instance may always have been different
             own = has_mark[before & chosen].mean()
-            surprise *= _is_large(sort, float(own), k1 / n1)
+            if not _is_large(sort, float(own), k1 / n1):
+                surprise = 0.0
         surprise += _weigh_test(sort, k0, n0, k1, n1)
-        surprise += SURPRISE_MIN - needed - (np.log10(len(instances)) if nth else 0)
+        # An instance was picked from all of them, which counts as a test of each.
+        surprise += SURPRISE_MIN - needed - (np.log10(len(instances)) if is_subset else 0)
         if surprise >= SURPRISE_MIN and (best is None or surprise > best.surprise):
             rows, operation = peers[deviates & during & chosen], int(scene.operation[peers[0]])
             counts = (k0, n0, k1, n1)

@@ -57,6 +57,8 @@ def find_mix_change(rates: Rates) -> Suspect | None:
         if stopped := describe(request, ", so it has stopped", 0.0, _COLLAPSE_ADVICE):
             return stopped
     sums = [np.bincount(scene.request[each], scene.request_ns[each], n) for each in periods]
+    # `mean` is by kind of request, from the first period if that has the kind. So `would_be` is the
+    # mean duration if only the mix had changed.
     mean = np.where(k0 > 0, sums[0] / k0.clip(1), sums[1] / k1.clip(1))
     was, would_be = sums[0].sum() / n0, (mean * k1).sum() / n1
     if would_be <= _SLOWER_MIN * was or rates.is_declared or rates.is_thinned:

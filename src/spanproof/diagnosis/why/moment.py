@@ -90,15 +90,18 @@ def _sum_series(
     if scene.failed.any():
         yield add_up(operation, scene.failed[rows].astype(np.float64))
     if (refused := read_statuses(scene)[rows] > 0).any():
-        yield add_up(scene.service[rows] * scene.is_entry[rows], refused.astype(np.float64))
+        # The spans that are no entries share the series of service 0, and dilute its refusals.
+        series = np.where(scene.is_entry[rows], scene.service[rows], 0)
+        yield add_up(series, refused.astype(np.float64))
     if scene.is_missed.any():
         yield add_up(operation, scene.is_missed[rows].astype(np.float64))
     if (waits := measure_waits(scene)[rows]).any():
         yield add_up(operation, np.log(waits + _JITTER_NS))
     messages = telemetry.messages
     n_records = np.bincount(messages.row + 1, minlength=len(scene) + 1)[1:]
-    calls = (scene.n_children[rows] + n_records[rows]) * (scene.answer[rows] < 0)
+    calls = np.where(scene.answer[rows] < 0, scene.n_children[rows] + n_records[rows], 0)
     n, total, squares = add_up(number_keys(operation, scene.instance[rows]), np.log1p(calls))
+    # Only rises are searched for, so each series is repeated with the other sign to find a fall.
     yield np.concatenate([n, n]), np.concatenate([total, -total]), np.concatenate([squares] * 2)
     if (errors := messages.row[messages.is_error & (messages.row >= 0)]).size:
         yield add_up(operation, mask_of(errors, len(scene))[rows].astype(np.float64))
@@ -115,6 +118,7 @@ def _find_interval(
     with np.errstate(divide="ignore", invalid="ignore"):
         variance = squares[:, -1:] / n[:, -1:] - (total[:, -1:] / n[:, -1:]) ** 2
         for low in range(first, n.shape[1] - 1):
+            # The sums are cumulative, so `n1` and `sum1` cover every end at once: [series, end].
             n0, sum0 = n[:, low : low + 1], total[:, low : low + 1]
             n1, sum1 = n[:, low + 1 :] - n0, total[:, low + 1 :] - sum0
             rise = sum1 / n1 - sum0 / n0
@@ -142,10 +146,13 @@ def sharpen_start(telemetry: Telemetry, change: Change, interval: Interval) -> i
         is_bad |= scene.failed[peers]
     starts = telemetry.start_ns[scene.trace[peers]]
     order = np.argsort(starts, kind="stable")
+    # Each span is tried as the first of the incident: from it on, `k1` of `n1` are bad. The best
+    # cut is the one that two separate rates fit best. It must be at a bad span, and be a rise.
     k1 = np.cumsum(is_bad[order][::-1].astype(np.int64))[::-1]
     n1 = np.arange(peers.size, 0, -1)
     fit = _log_likelihood(k1, n1) + _log_likelihood(k1[0] - k1, n1[0] - n1)
-    fit[~is_bad[order] | (k1 * n1[0] <= k1[0] * n1)] = -np.inf
+    is_rise = k1 * n1[0] > k1[0] * n1
+    fit[~(is_bad[order] & is_rise)] = -np.inf
     return int(starts[order[fit.argmax()]]) if np.isfinite(fit.max()) else interval[0]
 
 

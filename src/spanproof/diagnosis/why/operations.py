@@ -34,7 +34,7 @@ class Operations(list[str]):
         return name_callees(self._attributes, self._example).only(is_untraced).to_list()
 
     def read_query(self, operation: int) -> Query | None:
-        """None unless the operation is a call to a database."""
+        """Return the verb and the tables of a call to a database, and None for other operations."""
         if operation not in self._queries:
             row, attributes, query = int(self._example[operation]), self._attributes, None
             if attributes.is_database[row] and self._kind[operation] != SpanKind.SERVER:
@@ -44,7 +44,7 @@ class Operations(list[str]):
         return self._queries[operation]
 
     def name(self, operation: int) -> str:
-        """For a sentence: shortened, and with its database if it names no table."""
+        """Return a short label for a sentence. A query that names no table gets its database."""
         name, query = shorten(self[operation]), self.read_query(operation)
         if query and query.tables and is_sql(shape := self._read_shape(operation)):
             return summarise_statement(hide_credentials(shape), _STATEMENT_MAX)

@@ -29,12 +29,17 @@ class Stretches(NamedTuple):
         return int(np.cumsum(step[order]).max(initial=0))
 
     def pool(self) -> Stretches:
-        """The same on a single resource, such as a database that several processes share."""
+        """Put all stretches on one resource, such as a database that several processes share."""
         return self._replace(resource=np.zeros_like(self.resource))
 
 
 class Waits:
-    """Resources are laid end to end on one axis, where sums need no groups. O(n log n)."""
+    """Measures how much of some waiting time passes during other stretches. O(n log n).
+
+    Resources are laid end to end on one axis, where sums need no groups. `_ticks` has every start
+    and end on that axis in order, and `_waited` the total waiting time up to each. That total is
+    linear between ticks, so two interpolations give the waiting time within any stretch.
+    """
 
     def __init__(self, waits: Stretches) -> None:
         self.stretches = waits
@@ -67,6 +72,7 @@ class Waits:
     def measure_cover(self, holds: Stretches) -> float:
         """The share of all waiting time in which at least one of the holds is open."""
         low, high = self._lay(holds.take(np.lexsort((holds.start, holds.resource))))
+        # Each hold is cut to what lies beyond the earlier ones, so that no time counts twice.
         reach = np.maximum.accumulate(np.append(0, high))[:-1]
         return float(self._measure(np.maximum(low, reach), np.maximum(high, reach)).sum())
 

@@ -63,7 +63,7 @@ class Rates:
 
     @cached_property
     def _open_factor(self) -> float:
-        """Of the requests that are open at a time."""
+        """The factor by which the mean number of open requests changed."""
         busy = [self.split.scene.request_ns[each].sum() + 1.0 for each in self.traces]
         was, now = np.divide(busy, self.split.seconds or 1)
         return float(now / was)
@@ -88,12 +88,14 @@ class Rates:
         if not self.is_thinned or not k0 or not self.split.seconds:
             return False
         was, now = self.split.seconds
+        # Sampling explains them if their number a second neither rose clearly nor fell further than
+        # that of all traces.
         more = binomial_surprise(k1, k0 + k1, CHANGE_MIN * now / (CHANGE_MIN * now + was))
         fewer = binomial_surprise(k0, k0 + k1, was / (self.factor * now + was))
         return max(more, fewer) < SURPRISE_MIN
 
     def describe(self) -> str:
-        """For a note; "" if neither the rate nor the sampling changed."""
+        """Return a note on how the rate or the sampling changed, or "" if neither did."""
         if self.is_declared:
             return "the sampling thresholds of the periods differ, so traces were weighed by theirs"
         if self.is_thinned:

@@ -26,6 +26,7 @@ class Rejoined(NamedTuple):
 
 
 def find_rejoined(split: Split) -> Rejoined:
+    """Find the operations that no longer begin traces, and do the same work below new callers."""
     scene, n = split.scene, len(split.scene.operations)
     before, during = (scene.root[split.requests(side)] for side in (BEFORE, DURING))
     has_stopped = mask_of(scene.operation[before], n) & ~mask_of(scene.operation[during], n)
@@ -46,7 +47,11 @@ def find_rejoined(split: Split) -> Rejoined:
 
 
 def _is_same_work(split: Split, roots: Int32, children: Int32) -> bool:
-    """As often for each caller; and not a job that ran by itself, for which callers now wait."""
+    """Return whether the children are the former roots, with their context repaired.
+
+    They must run as often for each caller. If the callers got slower and kept their own time, a job
+    that ran by itself has moved into their requests, which is a real change.
+    """
     scene, parents = split.scene, split.scene.parent[children]
     is_caller = mask_of(scene.operation[parents], len(scene.operations))
     before, during = split.divide(rows_where(split.is_compared & is_caller[scene.operation]))

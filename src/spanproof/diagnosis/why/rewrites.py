@@ -24,7 +24,11 @@ _RARE: Final = 0.25  # of its frequency in the other period
 
 
 def is_rewritten(split: Split, deviation: Deviation, calls: Marks, is_repaired: Mask) -> bool:
-    """`calls` has all calls, and `is_repaired` the entries of routes that lost a loop."""
+    """Return whether a call only seems to appear or vanish, by the module's rules.
+
+    `calls` has all calls. `is_repaired` is by row, and marks the entries of routes that lost a
+    loop.
+    """
     scene, marked = split.scene, deviation.marked
     if deviation.sort is not Sort.CALL:
         return False

@@ -20,7 +20,7 @@ from spanproof.calls.outgoing import find_calls
 from spanproof.calls.requests import Requests
 from spanproof.calls.routes import name_requests
 from spanproof.calls.statements import is_bookkeeping
-from spanproof.diagnosis.why.changes import MOST, Split
+from spanproof.diagnosis.why.changes import BEFORE, DURING, MOST, Split
 from spanproof.diagnosis.why.model import Counts, Route
 from spanproof.diagnosis.why.statistics import fisher_surprise
 from spanproof.diagnosis.why.storms import find_retries
@@ -49,6 +49,7 @@ class Outgoing(NamedTuple):
 
 
 def list_outgoing(requests: Requests) -> Outgoing:
+    """Count each request's queries, and its other calls and sent messages."""
     attributes, entries = requests.attributes, requests.list_entries()
     entries = entries[requests.kind[entries] != SpanKind.CLIENT]
     rows, keys = find_calls(requests, entries)
@@ -57,6 +58,7 @@ def list_outgoing(requests: Requests) -> Outgoing:
     is_control |= keys.text.only(keys.basis == Basis.NONE).matches(
         lambda text: "connect" in text.lower()
     )
+    # A message counts once, as its outer PRODUCER span; the calls below that only carry it.
     sends = requests.of_kind(SpanKind.PRODUCER)
     rows = rows[~(is_query & is_control) & ~requests.under(sends)[rows] & ~requests.connects[rows]]
     rows = np.append(
@@ -64,7 +66,8 @@ def list_outgoing(requests: Requests) -> Outgoing:
     )
     rows = rows[~requests.remember(find_retries)[rows]]
     entry, n = requests.entry[rows], len(requests)
-    counts = np.bincount(entry + n * ~attributes.is_database[rows], minlength=2 * n).reshape(2, n)
+    category = np.where(attributes.is_database[rows], QUERIES, CALLS)
+    counts = np.bincount(category * n + entry, minlength=2 * n).reshape(2, n)
     return Outgoing(
         entries, name_requests(requests, entries), Groups.numbered(rows, entry, n), counts
     )
@@ -85,11 +88,11 @@ class RouteRequests:
 
     @cached_property
     def counts(self) -> list[tuple[Int64, Int64]]:
-        """For QUERIES and for CALLS."""
+        """The ascending counts of the requests, indexed by [QUERIES or CALLS][BEFORE or DURING]."""
         return [(np.sort(n[self.before]), np.sort(n[self.during])) for n in self._outgoing.counts]
 
     def drop_first(self) -> RouteRequests:
-        """Without the first request of each period, which may fill caches; if enough remain."""
+        """Drop the first request of each period, which may fill caches, if enough remain."""
         if min(self.before.size, self.during.size) < _WARM_MIN:
             return self
         start = self.split.scene.recorded_start
@@ -99,7 +102,7 @@ class RouteRequests:
         )
 
     def measure_shift(self, category: int) -> tuple[int, float]:
-        """(+1 or −1 if the middle halves of the periods lie apart, else 0; how surely)."""
+        """Return +1 or −1 if the periods' middle halves lie apart, else 0; and the surprise."""
         for sign, (fewer, more) in ((1, self.counts[category]), (-1, self.counts[category][::-1])):
             if (low := more[more.size // 4]) > fewer[-1 - fewer.size // 4]:
                 k0, k1 = int((fewer >= low).sum()), int((more >= low).sum())
@@ -132,13 +135,19 @@ class RouteRequests:
         scene = self.split.scene
         if not (query := scene.operations.read_query(operation)) or not query.tables:
             return scene.operations.name(operation)
-        tables = ", ".join(query.tables[:_TABLES_MAX]) + ", …" * (len(query.tables) > _TABLES_MAX)
-        return f"{query.verb} {'… FROM ' * (query.verb == 'SELECT')}{tables}"
+        tables = ", ".join(query.tables[:_TABLES_MAX])
+        if len(query.tables) > _TABLES_MAX:
+            tables += ", …"
+        verb = "SELECT … FROM" if query.verb == "SELECT" else query.verb
+        return f"{verb} {tables}"
 
     def compare_requests(
         self, category: int, pair: tuple[int, int]
     ) -> list[tuple[str, Int32, Int32]]:
-        """(name, its calls before, those during), of what moved with the total; the most first."""
+        """Return the calls whose number moved the same way as the total, the largest move first.
+
+        Each has its name, its rows in the pair's first request, and those in the second.
+        """
         before, during = (self.list_calls(category, entry) for entry in pair)
         none, sign = np.zeros(0, np.int32), np.sign(self.count_added(category, pair))
         calls = [(name, before.get(name, none), during.get(name, none)) for name in before | during]
@@ -156,13 +165,14 @@ class RouteRequests:
             if size >= _DETAIL_SHARE * sizes[0]
         ]
         totals = form.format(was=f"{was:,}", now=plural(now, _NOUNS[category]))
-        n_like = int((self.counts[category][now > was] >= max(was, now)).sum())
-        if n_like <= MOST * (n_requests := self.counts[category][now > was].size):
-            totals += f" in {n_like:,} of {n_requests:,} requests"
+        higher = self.counts[category][DURING if now > was else BEFORE]
+        n_like = int((higher >= max(was, now)).sum())
+        if n_like <= MOST * higher.size:
+            totals += f" in {n_like:,} of {higher.size:,} requests"
         return f"{totals}, {' and '.join(details)}" if details else totals
 
     def _describe_calls(self, name: str, before: Int32, during: Int32) -> str:
-        """By their statement and line, if most of those that were added or removed share one."""
+        """Name the added or removed calls, by their statement and line if most share one."""
         scene, n = self.split.scene, abs(during.size - before.size)
         fewer, more = (
             Counter(

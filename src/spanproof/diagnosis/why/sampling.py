@@ -40,8 +40,9 @@ def _list_notes(sample: Sample) -> Iterator[str]:
             "pool, and lost messages between linked traces"
         )
     if sample.metric_points < sample.input_metric_points:
+        opening = f"{reason}, so " if sample.share == 1 else ""
         yield (
-            f"{f'{reason}, so ' * (sample.share == 1)}{sample.metric_points:,} of "
+            f"{opening}{sample.metric_points:,} of "
             f"{plural(sample.input_metric_points, 'metric point')} were kept, "
             "only of the usage and limits of resources"
         )

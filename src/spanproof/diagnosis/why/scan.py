@@ -38,7 +38,10 @@ class Level(NamedTuple):
 
 
 class Hit(NamedTuple):
-    """`family` and `key` name the hypothesis. `level` counts from 1."""
+    """A significant hypothesis: the cells that have `key` in `families[family]`.
+
+    `level` counts from 1, since a span of level 0 is not bad.
+    """
 
     family: int
     key: int
@@ -52,7 +55,12 @@ Accept = Callable[[Hit], bool]
 
 
 class Cells:
-    """The rows that are scanned, by their place and further keys. `example` indexes the rows."""
+    """The rows that are scanned, in cells by their place and further keys.
+
+    number   aligned with `rows`: the span's cell
+    example  by cell: the index in `rows` of one of its spans
+    place    by cell: its place, numbered again from 0. The cells of a place share a baseline.
+    """
 
     def __init__(self, rows: Int32, place: Integers, *keys: Integers) -> None:
         self.rows, self.number = rows, number_keys(place, *keys)
@@ -99,6 +107,7 @@ def scan(
             return
         hit, chosen = found
         is_accepted = accept is None or accept(hit)
+        # The cells of a rejected hit stay at the higher levels, where fewer spans may still matter.
         search.remove(chosen, len(levels) if is_accepted else hit.level)
         if is_accepted:
             n_hits += 1
@@ -118,13 +127,17 @@ class _Search:
     ) -> None:
         self.split, self.cells, self.level, self.levels = split, cells, level, levels
         self.side = split.side[cells.rows]
+        # `counts` and `at_least` are indexed by [cell, period, level]. Every span has at least
+        # level 0, so that column of `at_least` has the totals. `k`, `n` and `rates` lack it.
         shape = (len(cells), 2, len(levels) + 1)
         index = (cells.number * 2 + self.side) * np.int64(shape[2]) + level
         counts = np.bincount(index, minlength=int(np.prod(shape))).reshape(shape)
         at_least = counts[:, :, ::-1].cumsum(axis=2)[:, :, ::-1].astype(np.float64)
-        self.rates, self.n_baseline = _expect_rates(split, cells, at_least[:, 0], levels)
-        self.n = at_least[:, 1, :1] * (self.rates < 1)
-        self.k = at_least[:, 1, 1:] * (self.rates < 1)
+        before, during = at_least[:, BEFORE], at_least[:, DURING]
+        self.rates, self.n_baseline = _expect_rates(split, cells, before, levels)
+        is_testable = self.rates < 1
+        self.n = np.where(is_testable, during[:, :1], 0.0)
+        self.k = np.where(is_testable, during[:, 1:], 0.0)
         self.cell, self.hypothesis, self.names = _list_hypotheses(families)
         # A hypothesis is one of as many tests as there are places, or others of its family.
         n_places = np.count_nonzero(np.bincount(cells.place, self.n[:, -1]))
@@ -134,6 +147,7 @@ class _Search:
         self.flagged = np.flatnonzero((level > 0) & (self.side == DURING)).astype(np.int32)
 
     def _sum(self, by_cell: Float64) -> Float64:
+        """Add up an array by [cell, level] to one by [hypothesis, level]."""
         return _sum_by(self.hypothesis, by_cell[self.cell], len(self.names))
 
     def remove(self, chosen: Mask, n_levels: int) -> None:
@@ -143,6 +157,8 @@ class _Search:
         """The significant hypothesis with the greatest likelihood ratio, and its cells."""
         cells = self.cells
         k, n, expected = map(self._sum, (self.k, self.n, self.n * self.rates))
+        # The ratio is cheap, and orders the candidates for the exact test. It is rounded so that
+        # hypotheses that fit equally well tie, and the earlier family wins.
         ratios = likelihood_ratio(k, n, expected).round(9)
         for flat in np.argsort(-ratios, axis=None, kind="stable")[:_CANDIDATES_MAX].tolist():
             best, nth = divmod(flat, len(self.levels))
@@ -152,6 +168,7 @@ class _Search:
             bad = self.flagged[
                 chosen[cells.number[self.flagged]] & (self.level[self.flagged] > nth)
             ]
+            # The spans of one trace are not independent, so all counts are scaled to traces.
             n_traces = self.split.scene.count_traces(cells.rows[bad])
             rate, scale = expected[best, nth] / n[best, nth], n_traces / bad.size
             places = mask_of(cells.place[chosen], self.n_baseline.size)
@@ -169,15 +186,23 @@ class _Search:
 def _expect_rates(
     split: Split, cells: Cells, before: Float64, levels: Sequence[Level]
 ) -> tuple[Float64, Float64]:
-    """(by cell and level, the expected rate, or 1 without a baseline; by place, its spans)."""
+    """Return the expected rates by [cell, level], and the size of each place's baseline.
+
+    `before` has a line for each cell: its number of spans, then those at each level or above. The
+    rate is 1 where the baseline is too small, so that nothing there is surprising.
+    """
     of_place = _sum_by(cells.place, before, int(cells.place.max()) + 1)
     n_place = of_place[cells.place, :1]
+    # The highest of three estimates counts, against false alarms: the rate of the cell's place, its
+    # own rate drawn towards that, and the rate of all cells.
     place = of_place[cells.place, 1:] / n_place.clip(1)
     own = (before[:, 1:] + _CELL_STRENGTH * place) / (before[:, :1] + _CELL_STRENGTH)
     pooled = before[:, 1:].sum(axis=0) / max(before[:, 0].sum(), 1)
     usual = np.maximum(np.maximum(place, own), pooled)
     per_request = (n_place / split.n_requests[BEFORE]).clip(1)
-    floors = [each.floor for each in levels] / per_request ** [each.per_request for each in levels]
+    n_sharing = np.where([each.per_request for each in levels], per_request, 1.0)
+    floors = [each.floor for each in levels] / n_sharing
+    # The margin multiplies the odds, since a multiplied rate could exceed 1.
     rates = np.maximum(_MARGIN * usual / (1 + (_MARGIN - 1) * usual), floors)
     has_baseline = n_place >= [each.baseline_min for each in levels]
     return np.where(has_baseline, rates, 1.0), of_place[:, 0]
@@ -186,13 +211,18 @@ def _expect_rates(
 def _list_hypotheses(
     families: Sequence[Sequence[Integers]],
 ) -> tuple[Integers, Integers, list[tuple[int, int]]]:
-    """Pairs of a cell and a hypothesis that has it; and the family and key of each hypothesis."""
+    """Return the cell and the hypothesis of each membership, and each hypothesis's family and key.
+
+    Hypotheses are numbered by family and then by key, which is the order that breaks ties.
+    """
     triples = [
         np.stack([np.full(keys.size, family), keys, np.arange(keys.size)])[:, keys >= 0]
         for family, arrays in enumerate(families)
         for keys in arrays
     ]
     family, key, cell = np.concatenate(triples, axis=1).astype(np.int64)
+    # Two numbers are packed into one, so that `unique` sorts pairs. The second call keeps a cell
+    # from counting twice if two arrays of a family give it the same key.
     named, hypothesis = np.unique(family << 32 | key, return_inverse=True)
     pairs = np.unique(hypothesis.astype(np.int64) << 32 | cell)
     return pairs & 0xFFFFFFFF, pairs >> 32, [divmod(each, 1 << 32) for each in named.tolist()]

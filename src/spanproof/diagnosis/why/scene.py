@@ -45,6 +45,9 @@ class Scene:
     """Arrays are by row of the spans, and −1 stands for none.
 
     parent     int32  without cycles, and among spans that have both times
+    is_answer  bool   it is an answer, or the SERVER of a CLIENT or the CONSUMER of a PRODUCER
+    is_entry   bool   it is such an answer, or has no parent
+    is_message bool   it is such an answer, and its parent does not wait for it
     operation  int32  numbers a service and a label; `operations` has their names
     answer     int32  of a call or a producer: the row of its longest answer
     callee     int32  of the same: the answer's operation, or the usual one if there is no answer
@@ -84,6 +87,7 @@ class Scene:
         return len(self.table)
 
     def _find_calls(self) -> None:
+        """Pair the calls with their answers, and find the calls whose answer is missing."""
         parent, kind = self.parent, self.kind
         above = kind[parent]
         handed_over = (kind == SpanKind.CONSUMER) | (above == SpanKind.PRODUCER)
@@ -94,6 +98,7 @@ class Scene:
         self.is_entry = self.is_answer | (parent < 0)
         self.is_message = self.is_answer & (handed_over | followers(self.table))
         answers = rows_where(self.is_answer)
+        # Any other parent of an answer works too, so its own time must not be taken for a gap.
         may_call = (kind == SpanKind.CLIENT) | (kind == SpanKind.PRODUCER)
         may_call |= (kind == SpanKind.UNSPECIFIED) & ~self.is_entry
         self._is_proxy = self._find_proxies()
@@ -101,8 +106,10 @@ class Scene:
         answers = answers[may_call[parent[answers]]]
         answers = answers[np.argsort(self.duration[answers], kind="stable")]
         self.answer = np.full(len(self), -1, np.int32)
-        self.answer[parent[answers]] = answers
+        self.answer[parent[answers]] = answers  # the last one stays, which is the longest
         self.callee = np.where(self.answer >= 0, self.operation[self.answer], np.int32(-1))
+        # A consumer that only links to its producer is no answer, but shows that the message
+        # arrived.
         linked = rows_where((self.requests.scheduler >= 0) & (self.requests.scheduler != parent))
         self.callee[self.requests.scheduler[linked]] = self.operation[linked]
         # A producer's children carry its message to the broker, or are a second span for it.
@@ -111,6 +118,8 @@ class Scene:
         has_no_step = (self.requests.n_steps == 0) | sends
         unanswered = may_call & self.is_timed & has_no_step & (self.callee < 0)
         self._presume_callees(unanswered)
+        # A call to a system that never has spans, such as a database, has no callee and misses
+        # none.
         self.is_missed = unanswered & (self.callee >= 0)
 
     def excuse_linked_callees(self) -> None:
@@ -148,6 +157,9 @@ class Scene:
         within = np.where(parent >= 0, self.operation[parent], -1)
         is_database = attributes.statement.take(rows).present
         callee = known = self.callee[rows]
+        # The narrowest sense of "similar" is tried first, and the others fill in what is left. Only
+        # recorded callees vote, so one guess never supports another. Arrays are aligned with
+        # `rows`.
         for keys, usable in (
             ((caller, name, peer, url, within), ~is_database),
             ((caller, name, peer, url), ~is_database & (peer >= 0)),
@@ -161,6 +173,7 @@ class Scene:
         self.callee[rows] = callee
 
     def _align_clocks(self) -> None:
+        """Set `start` and `end`: an answer is centred in its parent, and a message follows it."""
         rows = rows_where(self.is_answer)
         parent, start = self.parent[rows], self.recorded_start
         offset = ((self.duration[parent] - self.duration[rows]) // 2).clip(0)
@@ -172,6 +185,7 @@ class Scene:
         self.end = self.start + self.duration
 
     def _measure_times(self) -> None:
+        """Find the critical paths on the aligned clocks, and each span's own time."""
         ends = np.where(self.is_timed, self.end, 0)
         times = {"start_time_unix_nano": self.start, "end_time_unix_nano": ends}
         table = self.table.with_columns("spans", {k: views.column(v) for k, v in times.items()})
@@ -204,12 +218,17 @@ class Scene:
         )
         low = (self.start[rows] - first).clip(0, length) + base
         high = (self.end[rows] - first).clip(0, length) + base
+        # A child adds only what lies beyond the latest end of the children before it.
         reach = np.maximum.accumulate(np.append(0, high))[:-1]
         covered += np.bincount(parent, (high - np.maximum(low, reach)).clip(0), len(self))
         return covered.astype(np.int64)
 
     def _cover_answers(self) -> Float64:
-        """Their sum; or the longest, in an operation whose answers often add up to too much."""
+        """Return, by row, the time for which the span waited for its answers.
+
+        Their clocks cannot show whether they overlap. So it is their sum, unless that often exceeds
+        the parent's duration in this operation: then they run in parallel, and the longest counts.
+        """
         rows = rows_where(self.is_answer & ~self.is_message)
         parent, durations = self.parent[rows], self.duration[rows]
         total = np.bincount(parent, durations, len(self)).astype(np.float64)
@@ -225,7 +244,11 @@ class Scene:
         return total
 
     def _find_wrappers(self) -> tuple[Int32, Int64]:
-        """(internal spans without children that wait for the call beside them; for how long)."""
+        """Return the internal spans that only wait for the work beside them, and for how long.
+
+        Such a span has no children, and nearly coincides with its longest sibling that calls or has
+        children. It would otherwise be blamed for that sibling's time.
+        """
         local = (self.parent >= 0) & ~self.is_answer
         rows = rows_where(local & (self.n_children == 0) & (self.kind <= SpanKind.INTERNAL))
         is_busy = local & (
@@ -256,6 +279,8 @@ class Scene:
         last = np.full(len(self), -1, np.int32)
         calls = calls[np.argsort(self.start[calls], kind="stable")]
         last[self.entry[calls]] = calls
+        # `last` is by row: the last call of an entry with a generic name. Each pass follows it one
+        # hop; `named` is aligned with `traces`, and has the span that names each so far.
         for _ in range(_PROXIES_MAX):
             goes_on = (named >= 0) & (last[named] >= 0)
             traces, calls = traces[goes_on], last[named[goes_on]]
@@ -272,7 +297,8 @@ class Scene:
         """By trace: it is a single database call, such as a worker's poll of its broker."""
         is_single = self.attributes.is_database & (self.n_children == 0)
         is_single = np.append(is_single & (self.kind == SpanKind.CLIENT), False)[self.root]
-        return np.asarray(is_single & (~is_single & (self.root >= 0)).any())
+        has_other_requests = (~is_single & (self.root >= 0)).any()  # else these are the requests
+        return np.asarray(is_single & has_other_requests)
 
     @cached_property
     def request_ns(self) -> Int64:
@@ -282,7 +308,7 @@ class Scene:
 
     @cached_property
     def request_failed(self) -> Mask:
-        """By trace."""
+        """By trace: whether its root failed."""
         return np.append(self.failed, False)[self.root]
 
     def count_traces(self, rows: Integers) -> int:
@@ -313,11 +339,13 @@ def _find_usual(group: Int32, callee: Int32, failed: Mask, service_of: Int32) ->
     n_groups = int(group.max(initial=-1)) + 1
     known = rows_where(callee >= 0)
     pairs = Groups.by(known, group[known], callee[known])
+    # The pairs are written from the rarest on, so each group keeps its most frequent callee.
     first = pairs.first[np.lexsort((callee[pairs.first], pairs.sizes))]
     usual = np.full(n_groups, -1, np.int32)
     usual[group[first]] = callee[first]
     agrees = service_of[callee[known]] == service_of[usual[group[known]]]
     n_known = np.bincount(group[known], minlength=n_groups)
     is_clear = np.bincount(group[known], agrees, n_groups) >= 0.9 * n_known
+    # If calls that succeed hardly ever have an answer, a missing one means nothing.
     is_usual = n_known >= 0.1 * np.bincount(group[~failed], minlength=n_groups)
     return np.where(is_clear & is_usual, usual, np.int32(-1))

@@ -30,7 +30,7 @@ class Worsening(NamedTuple):
 
 
 def find_worsening(rates: Rates) -> Worsening | None:
-    """Of one kind of request, or else of all together; unless a change of sampling explains it."""
+    """Find a kind of request that got worse, or else test all together. Sampling is discounted."""
     split, scene = rates.split, rates.split.scene
     traces = _list_requests(split)
     kinds = scene.request[traces]
@@ -114,7 +114,7 @@ def locate_shift(split: Split, request: int) -> Change | None:
             scene.operation[rows[-1]], scene.path_ns[rows[-1]], len(scene.operations)
         )
         means.append(sums / traces.size)
-    added = means[1] - means[0]
+    added = means[DURING] - means[BEFORE]  # by operation: time on the path of a mean request
     operation = int(added.argmax())
     is_noticeable = added.sum() >= means[0].sum() / 10
     if not is_noticeable or added[operation] < _SHARE_MIN * added.sum():
@@ -122,6 +122,7 @@ def locate_shift(split: Split, request: int) -> Change | None:
     before, during = (each[scene.operation[each] == operation] for each in rows)
     if scene.is_missed[during].any():  # that time may be the callee's, whose spans are missing
         return None
+    # The own time of a call is a gap, for which the callee is blamed.
     is_call = bool((scene.answer[during] >= 0).all())
     place = scene.answer[during] if is_call else during
     name, n_requests = (

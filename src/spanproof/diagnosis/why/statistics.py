@@ -44,7 +44,7 @@ def likelihood_ratio(k: Any, n: Any, expected: Any) -> Float64:
 
 
 def beta_binomial_surprise(k: int, n: int, rate: float, strength: float) -> float:
-    """Of k or more in n, at a rate that is known as well as from `strength` trials."""
+    """Return the surprise of k or more in n, at a rate estimated from `strength` trials."""
     a, b = rate * strength, (1 - rate) * strength
     if k <= rate * n:
         return 0.0
@@ -54,7 +54,7 @@ def beta_binomial_surprise(k: int, n: int, rate: float, strength: float) -> floa
 
 
 def binomial_surprise(k: int, n: int, rate: float) -> float:
-    """Of k or more in n."""
+    """Return the surprise of k or more in n, at a known rate."""
     if k <= rate * n:
         return 0.0
     first = _log_choose(n, k) + k * math.log(rate) + (n - k) * math.log1p(-rate)

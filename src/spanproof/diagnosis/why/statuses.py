@@ -42,7 +42,7 @@ _OTHER_ADVICE: Final = "find out whether its rules or the callers' requests chan
 
 
 def find_refusals(split: Split, failures: list[Change]) -> Iterator[Change]:
-    """Each explains the failures that its callers record for these answers."""
+    """Yield the places where a status begins more often. Each explains its callers' failures."""
     scene = split.scene
     status = read_statuses(scene)
     is_server = split.is_compared & scene.is_entry & (scene.kind != SpanKind.CLIENT)
@@ -51,6 +51,7 @@ def find_refusals(split: Split, failures: list[Change]) -> Iterator[Change]:
     frequent = values[(values > 0) & (counts >= _REFUSED.traces_min)][:_STATUSES_MAX]
     for value in frequent.tolist():
         has_it = status == value
+        # A gateway repeats the status of the server behind it, so only the deepest one is blamed.
         below = subtree_maxima(np.where(scene.is_message, -1, scene.parent), has_it & is_server)
         passes_on = mask_of(scene.parent[(below > 0) & (scene.parent >= 0)], len(scene))
         begins = has_it & ~passes_on

@@ -49,6 +49,7 @@ def find_retries(requests: Requests) -> Mask:
 
 
 def find_storms(split: Split, changes: list[Change]) -> Iterator[Change]:
+    """Yield a change for each pair of services between which the attempts for a call multiplied."""
     scene = split.scene
     is_retry = scene.requests.remember(find_retries)
     if not is_retry.any():
@@ -84,6 +85,7 @@ def _describe(
             own.size / length for own, length in zip((before, during), split.seconds, strict=True)
         )
         text += f"; {name} gets {now:,.1f} calls a second, against {was:,.1f}"
+    # With such queues the retries are the cause. Without them, `blame` looks for why calls fail.
     queues = _list_overloads(split, changes, during)
     return Change(
         kind=Kind.CALLS,

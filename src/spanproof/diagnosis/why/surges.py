@@ -77,6 +77,8 @@ def find_floods(split: Split, changes: list[Change]) -> Iterator[Change]:
         is_own = (
             (root >= 0) & (scene.kind[root] != SpanKind.SERVER) & (scene.service[root] != service)
         )
+        # Aligned with `answers`: the other service that began the trace by itself, or −1. A SERVER
+        # root only passes its users' traffic on.
         origin = np.where(is_own, scene.service[root], -1)
         if (sender := find_dominant(origin[split.side[answers] == DURING])) < 0:
             continue

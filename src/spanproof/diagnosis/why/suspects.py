@@ -96,7 +96,10 @@ def _state_evidence(scene: Scene, change: Change) -> Evidence:
 
 
 def _choose_examples(split: Split, change: Change, request: int) -> tuple[int, int]:
-    """(a good span, a bad one), in typical requests of the same kind if there are any."""
+    """Return the rows of a good and a bad span, or −1, from requests of median duration.
+
+    Requests of the same kind are preferred, and then those with the expected outcome.
+    """
     scene = split.scene
 
     def choose(rows: Int32, kind: int, *, failed: bool) -> int:

@@ -60,6 +60,11 @@ def _sum_excess(changes: list[Change]) -> float:
 
 
 def _merge_changes(split: Split, system: str, changes: list[Change]) -> list[Change]:
+    """Replace the changes by one for the system, if most operations of a caller are slower there.
+
+    Some such caller must have two or more operations, and no operation may stand out: one slow
+    statement is more likely its own fault. Otherwise the changes are returned as they are.
+    """
     scene = split.scene
     rows, host = _list_calls(split, system), scene.attributes.peer.codes
     rows = rows[np.isin(host[rows], np.concatenate([host[change.rows] for change in changes]))]
@@ -102,7 +107,7 @@ def _merge_changes(split: Split, system: str, changes: list[Change]) -> list[Cha
 
 
 def _list_calls(split: Split, system: str) -> Int32:
-    """But for those that only take a connection."""
+    """Return the system's successful calls without children, but for those that only connect."""
     scene = split.scene
     is_call = np.array(
         [
@@ -118,7 +123,12 @@ def _list_calls(split: Split, system: str) -> Int32:
 def _compare_callers(
     split: Split, rows: Int32, changes: list[Change], instance: int
 ) -> list[list[_Calls]]:
-    """By service and address, and for `instance` by itself: each operation with enough calls."""
+    """Return a list for each caller, with a comparison of each operation that has enough calls.
+
+    A caller is a service and the address that it calls; `instance` is a caller of its own. An
+    operation is slower if it shows a good part of the rise that the changes show, or its median
+    rose clearly. It need not be significant by itself.
+    """
     scene = split.scene
     step = min(float(np.median(change.excess_ns)) for change in changes) / 2
     rise_min = _RISE_SHARE * min(c.rows.size / split.divide(c.peers)[1].size for c in changes)
@@ -165,7 +175,7 @@ def _name_callers(split: Split, rows: Int32) -> str:
         n_active = np.count_nonzero(scene.places.service_of(rows_where(active)) == service)
         name = scene.places.instances[instance].name if instance >= 0 and n_active > 1 else None
         names.append(name or scene.places.services[service])
-    more = f" and {len(names) - _NAMES_MAX:,} more" * (len(names) > _NAMES_MAX)
+    more = f" and {len(names) - _NAMES_MAX:,} more" if len(names) > _NAMES_MAX else ""
     return ", ".join(sorted(names)[:_NAMES_MAX]) + more
 
 
