@@ -28,7 +28,7 @@ _MISSING: Final = -2
 
 
 class _Row(NamedTuple):
-    """`above` is the number of its parent's row, or −1."""
+    """One line of the tree. `above` is the index of its parent's line in `_Tree.rows`, or −1."""
 
     spans: list[int]
     depth: int
@@ -36,7 +36,11 @@ class _Row(NamedTuple):
 
 
 def describe_trace(document: Traces, span_id: str, offset: int, *, folds: bool) -> Answer:
-    """With `span_id`, the contents of that span, and the tree below it. Raises UsageError."""
+    """Describe the trace; with `span_id`, that span's contents and the tree below it.
+
+    `offset` skips what earlier pages showed: first the lines of the contents, then the tree's rows
+    in their order of importance. Raises UsageError.
+    """
     spans, answer = Spans(document), Answer()
     head, roots, contents = spans.head, spans.children[-1], []
     when = "no times" if head.is_logical else f"from {moment(head.start_us * 1000)}"
@@ -73,7 +77,10 @@ def _list_contents(spans: Spans, row: int) -> list[str]:
 
 
 def _list_logs(spans: Spans, below: list[_Row] | None) -> list[str]:
-    """Of these rows, or else all. Errors first, then warnings, then the others, each by time."""
+    """Return the log lines of these rows, or of the whole trace if `below` is None.
+
+    The most severe come first, and equal levels by time. Levels up to info count as equal.
+    """
     logs, least = spans.document.logs, find_level("info")
     ids = {spans.columns.id[span] for row in below or () for span in row.spans}
     own = (n for n, span_id in enumerate(logs.span_id) if below is None or span_id in ids)
@@ -83,6 +90,8 @@ def _list_logs(spans: Spans, below: list[_Row] | None) -> list[str]:
 
 
 class _Tree:
+    """The rows at and below `roots`, depth first. Without `folds`, each span has its own row."""
+
     def __init__(self, spans: Spans, roots: list[int], *, folds: bool) -> None:
         self._spans, self._marks = spans, dict[int, list[str]]()  # by the text of a span's id
         numbers = (
@@ -93,29 +102,37 @@ class _Tree:
             for span_id in mark.span_ids:
                 self._marks.setdefault(numbers.get(span_id, -1), []).append(flag)
         self._lengths = [ns or 0 for ns in spans.columns.duration_ns]
+        self._folds = folds
         self.rows: list[_Row] = []
-        waiting = [_Row(group, 0, -1) for group in self._group(roots, _SIBLINGS_MIN * folds)][::-1]
-        while waiting:
-            self.rows.append(row := waiting.pop())
+        # A trace can be too deep for recursion. Siblings are pushed in reverse, to pop in order.
+        stack = [_Row(group, 0, -1) for group in reversed(self._group(roots, _SIBLINGS_MIN))]
+        while stack:
+            self.rows.append(row := stack.pop())
             if below := [child for span in row.spans for child in spans.children.get(span, ())]:
-                least = 1 if len(row.spans) > 1 else _SIBLINGS_MIN * folds
-                groups = reversed(self._group(below, least))
-                waiting += (_Row(group, row.depth + 1, len(self.rows) - 1) for group in groups)
+                # The children of a folded row have lost their own parents, so even a pair folds.
+                is_folded = len(row.spans) > 1
+                groups = reversed(self._group(below, 2 if is_folded else _SIBLINGS_MIN))
+                stack += (_Row(group, row.depth + 1, len(self.rows) - 1) for group in groups)
 
     def _group(self, rows: list[int], least: int) -> list[list[int]]:
-        """Like spans are together if they are at least so many; with 0, never."""
-        if not least or len(rows) < least:
+        """Return the spans of each line. When folding, `least` or more like spans share one."""
+        if not self._folds or len(rows) < least:
             return [[row] for row in rows]
         keys = [*map(self._spans.likeness.__getitem__, rows)]
         if (counts := Counter(keys))[keys[0]] == len(rows):
             return [rows]
         groups: dict[object, list[int]] = {}
         for row, key in zip(rows, keys, strict=True):
-            groups.setdefault(key if counts[key] >= least else (row,), []).append(row)
+            line = key if counts[key] >= least else ("alone", row)
+            groups.setdefault(line, []).append(row)
         return list(groups.values())
 
     def quote(self, answer: Answer, offset: int, room: int) -> int:
-        """Add the rows that matter most after so many, in the tree's order. Return how many."""
+        """Add the most important rows after the first `offset`, as far as `room` tokens allow.
+
+        They are written in the tree's order, with their nearest ancestors. Return how many were
+        added, without those that are shown only as ancestors.
+        """
         ranked = sorted(range(len(self.rows)), key=self._rank)
         lines, n = dict[int, str](), 0
         for number in ranked[offset:]:
@@ -137,6 +154,7 @@ class _Tree:
             number = self.rows[number].above
 
     def _rank(self, number: int) -> tuple[bool, bool, int]:
+        """Return a sort key: the top row, then rows with failures or findings, then the longest."""
         rows = self.rows[number].spans
         matters = self._spans.columns.failed[rows[0]] or self._find_marked(rows)
         return number > 0, not matters, -sum(map(self._lengths.__getitem__, rows))
@@ -158,12 +176,15 @@ class _Tree:
             facts.append(f"at {place}")
         if spans.columns.failed[one]:
             causes = {*map(spans.describe_failure, [one, *rows[:: len(rows) // _SAMPLE + 1]])}
-            word = "FAILED" + " with different errors, this one" * (len(causes) > 1)
+            word = "FAILED with different errors, this one" if len(causes) > 1 else "FAILED"
             facts.append(": ".join(filter(None, (word, spans.describe_failure(one)))))
         flags = "".join(f"[{mark}] " for mark in marks[:_MARKS_MAX])
-        flags += f"[{len(marks) - _MARKS_MAX} more] " * (len(marks) > _MARKS_MAX)
-        indent = "  " * min(depth, _INDENT_MAX) + f"(depth {depth:,}) " * (depth > _INDENT_MAX)
-        count = f"{len(rows):,} × " * (len(rows) > 1)
+        if len(marks) > _MARKS_MAX:
+            flags += f"[{len(marks) - _MARKS_MAX} more] "
+        indent = "  " * min(depth, _INDENT_MAX)
+        if depth > _INDENT_MAX:
+            indent += f"(depth {depth:,}) "
+        count = f"{len(rows):,} × " if len(rows) > 1 else ""
         return f"{indent}{spans.name_id(one)} {flags}{count}{spans.name(one)}; {'; '.join(facts)}"
 
     def _write_times(self, rows: list[int]) -> str:
@@ -178,5 +199,5 @@ class _Tree:
         if len(rows) == 1:
             return f"{roughly(lengths[0])} {start}"
         total, longest = sum(lengths), max(lengths)
-        overlap = " (they overlap)" * (total > max(starts) - min(starts) + longest)
+        overlap = " (they overlap)" if total > max(starts) - min(starts) + longest else ""
         return f"{roughly(total)} in all{overlap} {start}, the longest {roughly(longest)}"
