@@ -17,6 +17,7 @@ from typing import Any, Final
 
 from spanproof.runtime.locks.lock_observer import finish_release
 from spanproof.runtime.recorder.lifetime import notice, termination
+from spanproof.runtime.recorder.signal_table import replace_handler
 from spanproof.runtime.tracebacks import transparent
 
 __all__ = ["hide_threads", "notice_interrupts"]
@@ -55,13 +56,13 @@ def notice_interrupts() -> None:
     @transparent
     @wraps(plain_set)
     def set_handler(signalnum: int, handler: Any) -> Any:
-        ours = signalnum == signal.SIGTERM and threading.current_thread() is threading.main_thread()
-        if ours:
-            termination.withdraw()
-        before = plain_set(signalnum, _Noticed(handler) if callable(handler) else handler)
-        if ours and handler == signal.SIG_DFL:
-            termination.stand_in()
-        return _shown(before)
+        if callable(handler):
+            return _shown(plain_set(signalnum, _Noticed(handler)))
+        if signalnum != signal.SIGTERM:
+            return _shown(plain_set(signalnum, handler))
+        if handler == signal.SIG_DFL:  # never the real default, which would end it unsaved
+            return _shown(termination.stand_in())
+        return _shown(replace_handler(signalnum, handler))
 
     @transparent
     @wraps(plain_get)

@@ -15,12 +15,12 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cache, partial
-from signal import getsignal
-from signal import signal as set_handler  # the plain ones, whoever replaces them later
+from signal import getsignal  # the plain one, whoever replaces it later
 from types import FrameType
 from typing import Any, Final, Protocol
 from weakref import WeakSet, ref
 
+from spanproof.runtime.recorder.signal_table import replace_handler
 from spanproof.runtime.recorder.termination import Termination
 from spanproof.runtime.system import start_thread
 
@@ -65,8 +65,8 @@ def arrange(recorder: Mortal) -> None:
 def release(recorder: Mortal) -> None:
     """It has nothing more to lose."""
     _writing.discard(recorder)
+    termination.catch_up()  # or the program might exit first, as if no signal had come
     if not _writing and termination.stands_in:
-        termination.withdraw()
         _handle(signal.SIGTERM, signal.SIG_DFL)
 
 
@@ -91,7 +91,7 @@ def on_signal(
 
 def _handle(number: signal.Signals, handler: Any) -> bool:
     try:
-        set_handler(number, signal.SIG_DFL if handler is None else handler)
+        replace_handler(number, signal.SIG_DFL if handler is None else handler)
     except ValueError:
         return False
     return True
@@ -102,7 +102,7 @@ def _arrange_forks() -> None:
     if hasattr(os, "register_at_fork"):
         os.register_at_fork(
             before=termination.before_fork,
-            after_in_parent=partial(termination.after_fork, in_child=False),
+            after_in_parent=termination.after_fork,
             after_in_child=_fork,
         )
 
@@ -137,11 +137,12 @@ def _end() -> None:
 
 
 def _fork() -> None:
+    termination.begin_anew()
     for recorder in _recorders():
         recorder.begin_anew()
     if processes := sys.modules.get("multiprocessing.util"):  # it forgets what was arranged before
         _end_in_descendants(processes)
-    termination.after_fork(in_child=True)
+    termination.after_fork()
 
 
 @cache
