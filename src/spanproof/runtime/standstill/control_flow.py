@@ -1,4 +1,4 @@
-"""Facts from the bytecode around a wait: a loop without an exit, or an enclosing `with` block."""
+"""Facts from the bytecode around a wait: the loops and the `with` blocks that enclose it."""
 
 from __future__ import annotations
 
@@ -54,16 +54,40 @@ def is_endless(code: CodeType, offset: int) -> bool:
     )
 
 
+@lru_cache(maxsize=256)
+def list_loop_lines(code: CodeType, offset: int) -> frozenset[int]:
+    """List the lines of the loops around an instruction: those on a way from it back to it."""
+    handlers = _index_handlers(code)  # a poll may end with an exception, such as `queue.Empty`
+    ahead = _list_reachable(code, offset, handlers)
+    following = dict(pairwise(step.offset for step in dis.get_instructions(code)))
+    predecessors: dict[int, list[dis.Instruction]] = {}
+    for step in ahead:
+        if not step.opname.startswith("RETURN"):
+            for at in _list_successors(step, following, handlers):
+                predecessors.setdefault(at, []).append(step)
+    around = predecessors.pop(ahead[0].offset, [])
+    for step in around:  # grows while it is walked
+        around += predecessors.pop(step.offset, [])
+    return frozenset(map(_line, around))
+
+
+def _list_successors(
+    step: dis.Instruction, following: dict[int, int], handlers: dict[int, int]
+) -> tuple[int, int, int]:
+    """List the offsets after an exception, after a jump, and after neither; -1 for none."""
+    return (
+        handlers.get(step.offset, -1),
+        step.argval if step.opcode in dis.hasjrel else -1,
+        -1 if step.opname.startswith(_NO_SUCCESSOR) else following.get(step.offset, -1),
+    )
+
+
 def _list_reachable(code: CodeType, offset: int, handlers: dict[int, int]) -> list[dis.Instruction]:
     steps = {step.offset: step for step in dis.get_instructions(code)}
     following = dict(pairwise(steps))
     found = [steps.pop(max((at for at in steps if at <= offset), default=0))]
     for step in found:  # grows while it is walked
-        successors = (
-            handlers.get(step.offset, -1),
-            step.argval if step.opcode in dis.hasjrel else -1,
-            -1 if step.opname.startswith(_NO_SUCCESSOR) else following.get(step.offset, -1),
-        )
+        successors = _list_successors(step, following, handlers)
         found += [steps.pop(at) for at in successors if at in steps]
     return found
 

@@ -7,6 +7,7 @@ interrupted while all of it moves gets one too, which stays open only if that is
 
 from __future__ import annotations
 
+from copy import copy
 from time import monotonic, thread_time, time_ns
 from types import FrameType
 from typing import Final
@@ -55,7 +56,8 @@ class Onlooker:
         if self._interrupted or now_s < self._due_s:
             return False, False
         found = parties()
-        self._see(found, n_spans, now_s)
+        if not self._see(found, n_spans, now_s):
+            return False, False
         begun = self._update(found, patient=now_s < self._part_due_s) or self._refresh(found)
         if begun:
             self._positions = _list_positions(found)
@@ -71,10 +73,10 @@ class Onlooker:
         if self._interrupted:
             return
         found = parties(frame)
-        self._see(found, n_spans, monotonic())
+        counts = self._see(found, n_spans, monotonic())
         # The signal has woken this thread, so a new census would prove less than the last one.
         is_surveyed = self._span is not None and self._surveyed is not None
-        if not (is_surveyed and self._positions == _list_positions(found)):
+        if counts and not (is_surveyed and self._positions == _list_positions(found)):
             self._update(found, patient=False)
         if self._span is not None:
             self._span.set_attributes({names.INTERRUPTED: name, names.STILL_MS: self._still_ms()})
@@ -99,16 +101,27 @@ class Onlooker:
         if self._last_words is not None and not interrupted:
             self._last_words.end()
 
-    def _see(self, found: list[Party], n_spans: int, now_s: float) -> None:
+    def _see(self, found: list[Party], n_spans: int, now_s: float) -> bool:
+        """Take in a look, and return whether it counts.
+
+        One that only catches parties astray does not, so the open span still says what they wait
+        for. The look stays due, and whoever is still astray one limit later does move.
+        """
         kept_out = now_s - self._due_s >= _KEPT_OUT * self._limit_s
         changed_s = now_s - self._limit_s if kept_out else now_s
+        later = copy(self._movement)
+        later.see(found, now_s, changed_s)
+        is_recent = self._span is not None and now_s - self._due_s < self._limit_s
+        if is_recent and self._movement.differs_by_strays(later, found):
+            return False
+        self._movement = later
         if n_spans - self._n_own != self._n_spans:
             self._n_spans, self._spans_s, self._told = n_spans - self._n_own, changed_s, False
-        self._movement.see(found, now_s, changed_s)
         quiet = self._movement.quiet
         # Where nobody polls, new spans are the program's own: it works.
         silent = now_s - self._spans_s >= self._limit_s or State.POLLS in quiet.values()
         self._whole = silent and bool(found) and len(quiet) == len(found)
+        return True
 
     def _update(self, found: list[Party], *, patient: bool) -> bool:
         """Whether a span has begun. While `patient`, that of a part outlives small changes."""
