@@ -54,6 +54,8 @@ _CODES: Final = {
 RELEASED_CODES: Final = frozenset(
     f"{check}.{name}" for check, names in _CODES.items() for name in names.split()
 )
+RELEASED_REVISIONS: Final = {"pattern.n_plus_one": 2}
+"""Those of the release whose baselines list codes, but no revisions."""
 
 _AFTER_FAULTS: Final = (
     (r"in the (\d.*?) after the faults ended", r"in \1 of calm network"),

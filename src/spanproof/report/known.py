@@ -16,9 +16,9 @@ from spanproof.errors import UsageError
 from spanproof.findings import Harm
 from spanproof.findings.faults import NamedFinding, identify
 from spanproof.guards.reading import read_json
-from spanproof.report.fingerprints import RELEASED_CODES, fingerprint, subject
-from spanproof.report.revisions import IMPLIED_BY_CODES, REVISIONS, find_outdated
-from spanproof.topics.registry import BUILT_IN, Registry
+from spanproof.report.fingerprints import RELEASED_CODES, RELEASED_REVISIONS, fingerprint, subject
+from spanproof.report.revisions import find_outdated
+from spanproof.topics.registry import BUILT_IN, REVISIONS, Registry
 from spanproof.topics.requests.codes import INCIDENT
 
 SCHEMA: Final = "spanproof.baseline/1"
@@ -136,7 +136,7 @@ def _read(path: Path) -> tuple[list[_Entry], frozenset[str], dict[str, int]]:
                 # An unknown name is damaged, or of a later version, which has all released codes.
                 is_exact = BUILT_IN.list_codes().keys() >= set(codes)
                 existing = frozenset(codes) if is_exact else RELEASED_CODES.union(codes)
-                return entries, existing, IMPLIED_BY_CODES | revisions
+                return entries, existing, RELEASED_REVISIONS | revisions
     raise UsageError(f"{path}: not a spanproof baseline", _WRITE)
 
 

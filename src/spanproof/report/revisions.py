@@ -14,16 +14,7 @@ from typing import Final
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.verdicts import find_harm
 from spanproof.report.gate import Gate
-from spanproof.topics.registry import Registry
-
-REVISIONS: Final = {
-    # 2: from 10 fast calls instead of 30, and queries that run at once.
-    "pattern.n_plus_one": 2,
-}
-"""The current revision of each code. One that is not listed has revision 1."""
-
-IMPLIED_BY_CODES: Final = {"pattern.n_plus_one": 2}
-"""The revisions of the release whose baselines list codes, but no revisions. Never change it."""
+from spanproof.topics.registry import REVISIONS, Registry
 
 _NOTICE: Final = (
     "The rule did not find this when the baseline was written, so it does not fail the check."

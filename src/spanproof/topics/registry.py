@@ -318,6 +318,11 @@ CHECKS: Final = {
 
 
 # Codes keep the order in which they were released, since SARIF numbers its rules by it.
+REVISIONS: Final = {
+    "pattern.n_plus_one": 2,  # 2: from 10 fast calls instead of 30, and queries that run at once
+}
+"""The current revision of each rule that has grown (report/revisions.py). All others have 1."""
+
 _FIRST: Final = ("causality", "skew", "structure", "race", "deadlock", "lock", "log")
 _LATER: Final = ("status.mismatch", *LATER_CODES)  # added to a check that was released
 CODES: dict[str, Code]
