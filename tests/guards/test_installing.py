@@ -56,3 +56,8 @@ def test_mcp_gives_the_advice(monkeypatch, capsys):
     monkeypatch.setitem(sys.modules, "mcp", None)
     assert cli.main(["mcp"]) == 2
     assert capsys.readouterr().err.endswith(f"the extra mcp: {advise_installing(extra='mcp')}\n")
+
+
+def test_no_message_asks_an_index_for_spanproof():
+    sources = (ROOT / "src").rglob("*.py")
+    assert [path.name for path in sources if "spanproof[" in path.read_text("utf-8")] == []

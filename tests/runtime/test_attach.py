@@ -174,7 +174,7 @@ def test_errors_say_what_is_wrong(tmp_path, monkeypatch, capsys):
         refuses(process.pid, "does not run Python")
     monkeypatch.setattr(readers, "_find_python", lambda _pid: "")
     monkeypatch.setattr(readers, "_find_py_spy", str)
-    refuses(os.getpid(), "spanproof[attach]")
+    refuses(os.getpid(), " 'py-spy<")
     tool = tmp_path / "py-spy"
     tool.write_text("#!/bin/sh\necho Permission Denied >&2; exit 1")
     tool.chmod(0o755)

@@ -31,7 +31,7 @@ def escape_markdown(text: str, n_characters_max: int = _TEXT_MAX) -> str:
     is_plain = [bool(_PLAIN.fullmatch(word)) and not _REFERENCE.search(word) for word in words]
     if words and _LIST_ITEM.fullmatch(words[0]):
         is_plain[0] = False
-    parts = []
+    parts: list[str] = []
     for plain, pairs in groupby(zip(words, is_plain, strict=True), key=lambda pair: pair[1]):
         run = " ".join(word for word, _is_plain in pairs)
         parts += [run] if plain else map(_quote_clause, _CLAUSE_BREAK.split(run))

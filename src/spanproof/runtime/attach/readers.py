@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from spanproof.errors import UsageError
+from spanproof.guards.installing import advise_installing
 from spanproof.runtime.attach.stacks import Frame, Stack, Variable
 from spanproof.runtime.processes import kernel
 
@@ -46,7 +47,7 @@ class Reader:
         if not (self._python or self._py_spy):
             raise UsageError(
                 f"py-spy is needed to read process {pid}, which does not run Python 3.14",
-                "run pip install 'spanproof[attach]'",
+                advise_installing(extra="attach"),
             )
 
     def read(self) -> list[Stack]:
@@ -100,7 +101,7 @@ class Reader:
                 raise _refuse(self._pid)
         _check_access(self._pid)
         problem = problem.partition("\n")[0].removeprefix("Error: ") or "the reader failed"
-        hint = _RECORD if self._py_spy else f"run pip install 'spanproof[attach]', or {_RECORD}"
+        hint = _RECORD if self._py_spy else f"{advise_installing(extra='attach')}, or {_RECORD}"
         raise UsageError(f"cannot read the stacks of process {self._pid}: {problem}", hint)
 
 

@@ -9,6 +9,7 @@ from importlib import import_module
 from typing import Final, NamedTuple
 
 from spanproof.errors import UsageError
+from spanproof.guards.installing import advise_installing
 from spanproof.runtime.stores.connection import Store
 
 __all__ = ["STORES", "Offer", "store_of"]
@@ -76,6 +77,6 @@ def store_of(name: str, url: str, replica: str = "") -> Store:
         if error.name != offer.needs:
             raise
         raise UsageError(
-            f"{name} needs the package {offer.needs}", "pip install 'spanproof[stores]'"
+            f"{name} needs the package {offer.needs}", advise_installing(extra="stores")
         ) from None
     return made
