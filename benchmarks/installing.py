@@ -22,7 +22,8 @@ from typing import NamedTuple
 from measuring import row
 
 ROOT = Path(__file__).parents[1]
-RELEASE = "68f2152b"
+RULE = "src/spanproof/topics/requests/n_plus_one/series.py"
+RELEASE = "ed165520"
 
 
 class Times(NamedTuple):
@@ -82,8 +83,12 @@ def installing(_n_spans: int, _repeats: int) -> None:
 
 
 def ci(_n_spans: int, _repeats: int) -> None:
-    with _clone(RELEASE) as old, _clone("HEAD") as new:
-        _compare("`.ci/run`", _measure(new, ".ci/run"), _measure(old, ".ci/run"), "≤ 1,200 s")
+    for command, goal in (("./run test", "≤ 0.5 ×"), (".ci/run", "≤ 0.33 ×")):
+        with _clone(RELEASE) as old, _clone("HEAD") as new:
+            with (new / RULE).open("a", encoding="utf-8") as rule:
+                rule.write("# A change.\n")
+            now, before = (_measure(clone, *command.split()) for clone in (new, old))
+            _compare(f"`{command}` after a change to one rule", now, before, goal)
 
 
 PARTS = {"installing": installing, "ci": ci}

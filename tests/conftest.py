@@ -9,7 +9,7 @@ from collections.abc import Generator
 from typing import Any
 
 import pytest
-from tests.support import skipping, steady
+from tests.support import skipping, steady, tiers
 from tests.support.databases import mysql_socket, postgres_folder, redis_socket  # noqa: F401
 from tests.support.kernel_calls import EveryKernel
 from tests.support.transcript import Rewriting
@@ -23,14 +23,28 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="write the answers into transcripts and pages; fails if that changed any",
     )
-    parser.addoption("--random", action="store_true", help="property-based tests draw new examples")
+    parser.addoption("--random", action="store_true", help="draw new seeds and examples")
     parser.addoption(
-        "--thorough", action="store_true", help="also slow tests, and all examples, as in CI"
+        "--thorough", action="store_true", help="all cases and examples, slow ones too"
+    )
+    parser.addoption(
+        "--thorough-in",
+        action="append",
+        default=[],
+        metavar="PATH",
+        help="the same, only for this folder or file",
+    )
+    parser.addoption(
+        "--slice",
+        type=int,
+        choices=range(tiers.N_SLICES),
+        metavar="NUMBER",
+        help=f"the same, only for this one of {tiers.N_SLICES} slices of all cases",
     )
     parser.addoption(
         "--sample-kernels",
         action="store_true",
-        help="with --thorough: tests marked `kernels` run a sample of their examples and cases",
+        help="for interpreted kernels: every slow test too, but fewer examples and cases",
     )
     parser.addoption("--every-kernel", action="store_true", help="fail unless each one is called")
 
@@ -58,14 +72,15 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    is_thorough = config.getoption("--thorough")
-    sampled = []
-    if is_thorough and config.getoption("--sample-kernels"):
-        sampled = [item for item in items if item.get_closest_marker("kernels")]
-        skipping.deselect_beyond_sample(sampled, items, config)
-    steady.fewer_examples(items if steady.INTERPRETED or not is_thorough else sampled)
-    if not is_thorough and not config.getoption("--rewrite"):  # which must reach every page
-        skipping.skip_thorough(items, config.args)
+    tiers.assign_tiers(config, items)
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(tiers, "running", item.stash[tiers.TIER])
+        steady.reduce_examples(patch, item)
+        return (yield)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -105,6 +120,10 @@ def pytest_terminal_summary(
     terminalreporter: pytest.TerminalReporter, config: pytest.Config
 ) -> None:
     skipping.report_skipped(terminalreporter)
+    for line in tiers.describe_left_out(config):
+        terminalreporter.line(line)
+    if config.getoption("--random"):
+        terminalreporter.line(f"To repeat these seeds, set {steady.SEED}={os.environ[steady.SEED]}")
     done = config.stash[_KEY]
     if done.asked:
         terminalreporter.section("rewritten")

@@ -11,15 +11,17 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 35
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-          fetch-depth: 0 # to see which kernels changed since the last release
+          fetch-depth: 0 # to see what changed
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
       - name: Install the servers that tests of stores start
         run: sudo apt-get -q update && sudo apt-get -qy install postgresql redis-server mariadb-server-core
       - run: .ci/run
+        env:
+          SPANPROOF_CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}

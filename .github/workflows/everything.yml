@@ -1,6 +1,6 @@
 name: Everything
 
-# CI reruns only the kernels that changed since the last release. This reruns all of them.
+# CI selects tests by what changed. This runs all of them, with the long ones and new seeds.
 on:
   schedule:
     - cron: "17 3 * * 1"
@@ -12,7 +12,7 @@ permissions:
 jobs:
   everything:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v6
         with:

@@ -11,6 +11,7 @@ import pyarrow as pa
 import pytest
 from tests.oracles import rare_words as plain
 from tests.support.span_worlds import Span, traced
+from tests.support.steady import draw_seeds
 
 from spanproof.calls.label_words import shorten
 from spanproof.calls.rare_words import FEW, FIRST_MAX, Words
@@ -113,7 +114,7 @@ def test_many_rare_words_in_one_place_are_ids():
     assert set(found) == {"GET a/users/{id}/cart", "GET a/users/all", "get user:?"}
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", draw_seeds(20))
 def test_rare_words_agree_with_the_plain_twin(seed):
     draw = random.Random(seed)
     kinds = (WORDS, ["é", "x"], WORDS[:31] + ["z"] * 9)

@@ -8,6 +8,7 @@ from tests.oracles import requests as plain
 from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL, PRODUCER, SERVER, Machine, host
 from tests.support.parts import differences
 from tests.support.request_worlds import LOW, RequestWorld, Script, asks, recording_of
+from tests.support.steady import draw_seeds
 
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import group_calls
@@ -28,7 +29,7 @@ def name(world, span):
     return Operation(recording_of(world).requests, row)
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", draw_seeds(20))
 @pytest.mark.thorough(every=4)
 def test_the_model_agrees_with_its_twin(seed):
     world = RequestWorld(seed)

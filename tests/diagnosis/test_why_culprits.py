@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 from tests.support.contended_shop import Shop, compare
 from tests.support.field_worlds import CLIENT, MS, SERVER, T0, S, World, host
+from tests.support.steady import draw_seeds
 
 import spanproof
 from spanproof.diagnosis.why.overlaps import Stretches, Waits
@@ -312,7 +313,7 @@ def test_where_no_test_could_be_significant_the_answer_is_unknown():
     )
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", draw_seeds(5))
 def test_overlaps_equal_those_counted_tick_by_tick(seed):
     chance = np.random.default_rng(seed)
 

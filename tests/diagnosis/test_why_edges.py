@@ -20,6 +20,8 @@ from tests.support.field_worlds import (
     host,
 )
 from tests.support.incident_worlds import Period, compare, place
+from tests.support.steady import draw_seeds
+from tests.support.tiers import thin_out
 
 import spanproof
 
@@ -86,7 +88,7 @@ def test_many_harmless_shifts_hide_no_incident():
 
 def test_many_replicas_raise_no_alarm():
     machines = [Machine("api", {"service.instance.id": f"pod{nth}"}) for nth in range(300)]
-    for seed in range(10):
+    for seed in thin_out(range(10)):
         draw = random.Random(seed)
 
         def request(world, at, _is_during, draw=draw):
@@ -205,7 +207,7 @@ def test_a_cpu_that_is_not_full_and_slows_nothing(metric, before, during):
     assert not compare({"gauges": {key: before}}, gauges={key: during}).changed
 
 
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", draw_seeds(12))
 def test_broken_traces_get_an_answer(seed):
     draw, periods = random.Random(seed), (Period(1, 25), Period(2, 25, down=("cart-1",)))
     for period in periods:

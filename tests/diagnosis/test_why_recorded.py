@@ -9,6 +9,7 @@ import pytest
 from benchmarks.incident_scores import blames_in_quiet, score_incident, score_real
 from tests.support.paths import ROOT
 from tests.support.shared import rows_in, shared
+from tests.support.tiers import thin_out
 
 import spanproof
 
@@ -57,13 +58,14 @@ def test_incidents_of_a_system_of_real_parts():
 
 
 def test_recorded_incidents():
-    folder, n_named, n_alarms = shared("incidents"), 0, 0
-    for case in rows_in(folder / "cases.csv"):
+    folder, n_missed, n_alarms = shared("incidents"), 0, 0
+    for case in thin_out(rows_in(folder / "cases.csv")):
         before, during = (folder / case["case"] / name for name in ("before", "during"))
         report = spanproof.why(before=before, during=during, names=False)
         n_alarms += case["fault"] == "none" and report.changed
-        n_named += [each.service for each in report.suspects[:1]] == [case["service"]]
-    assert n_named >= 42
+        is_named = [each.service for each in report.suspects[:1]] == [case["service"]]
+        n_missed += case["fault"] != "none" and not is_named
+    assert n_missed <= 4  # of 46
     assert n_alarms == 0
 
 

@@ -11,6 +11,7 @@ import pytest
 from tests.oracles.execution import earliest_first, must_precede
 from tests.support.executions import events, lines, read, recorded_spans, same
 from tests.support.std_worlds import Run
+from tests.support.tiers import thin_out
 
 from spanproof.errors import TraceError
 from spanproof.formats.std import reader as std
@@ -91,7 +92,7 @@ def test_the_kernel_gives_the_least_order_by_definition() -> None:
 
 def test_the_order_of_rows_decides_nothing() -> None:
     """Spans come in batches, each with its resource again, in whatever order they ended."""
-    for seed in range(20):
+    for seed in thin_out(range(20)):
         chance = np.random.default_rng(seed)
         table = spans_of(std.execution_of(Run(seed).text(40)))
         batch = chance.integers(0, 5, len(table))

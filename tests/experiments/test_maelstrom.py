@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from tests.support.paths import ROOT
+from tests.support.steady import draw_seeds
 from tests.support.transcript import Folder
 
 from spanproof.cli import maelstrom
@@ -249,7 +250,7 @@ def test_anomalies_of_a_log(calls, expected):
     assert (answer.anomaly or answer.verdict.value) == expected
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", draw_seeds(10))
 def test_the_final_sum_against_all_subsets(seed):
     chance = random.Random(seed)
     adds = [

@@ -7,6 +7,7 @@ import shutil
 
 import pytest
 from tests.support.paths import ROOT
+from tests.support.tiers import thin_out
 
 from spanproof.cli import main
 
@@ -68,7 +69,7 @@ def test_each_seed_of_a_sweep_has_a_command_that_fails(run):
     lines = run("run paxos --mutant own-value --seeds 0..5 --format json")[1].splitlines()
     failures = [each for each in map(json.loads, lines) if each["violated"]]
     assert len(failures) > 1
-    for each in failures:
+    for each in thin_out(failures):
         assert set(each["violated"]) & set(violated(run, each["replay"]))
 
 

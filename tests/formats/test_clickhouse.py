@@ -16,6 +16,8 @@ import pyarrow.parquet as pq
 import pytest
 from tests.support.otel_rows import AWKWARD, ROOT, ROWS
 from tests.support.printed_spans import TEXTS, in_full, read
+from tests.support.steady import draw_seeds
+from tests.support.tiers import thin_out
 
 from spanproof.errors import LimitError, NotATraceError, TraceError
 from spanproof.formats.clickhouse import blocks
@@ -153,7 +155,7 @@ def test_the_size_of_blocks_changes_nothing(name, n_rows, monkeypatch):
     assert in_full(read(FILES[name]).table) == whole
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", draw_seeds(5))
 def test_members_are_those_of_json(seed):
     dice = random.Random(seed)
 
@@ -296,7 +298,7 @@ def test_a_text_that_parquet_repeats_is_measured_before_it_is_unpacked(name):
 @pytest.mark.parametrize("name", READ)
 def test_no_damage_is_a_traceback(name):
     dice, text = random.Random(name), FILES[name]
-    for _ in range(25):
+    for _ in thin_out(range(25)):
         at = dice.randrange(len(text))
         put = dice.choice([b"", b"\n", b"\xff", b"[", b"}", b"'", b'"', b"\\", b"1e999", b"null,"])
         end = at + (len(put) if "Parquet" in name else dice.randrange(9))

@@ -24,6 +24,7 @@ from tests.support.printed_spans import (
     read,
     resource_spans,
 )
+from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof.errors import TraceError
@@ -184,7 +185,7 @@ def test_damage_never_turns_failed_into_a_silent_pass(name, fault):
     assert not names_damage(reading)
     whole = in_full(reading.table)
     cases = [(n, broken) for n, line in enumerate(every) for broken in damaged(line, rng)]
-    for n, broken in rng.sample(cases, min(len(cases), N_CASES)):
+    for n, broken in thin_out(rng.sample(cases, min(len(cases), N_CASES))):
         is_a_scrap = every[n].count('":') > 8 and broken.count('":') < 3
         n_skipped = reading.notes["other_lines"] if is_a_scrap else math.inf
         text = "\n".join([*every[:n], broken, *every[n + 1 :]])

@@ -17,6 +17,7 @@ from hypothesis import strategies as st
 from tests.oracles import notation as plain
 from tests.support.paths import OURS
 from tests.support.shared import data_file, rows_in
+from tests.support.tiers import thin_out
 
 from spanproof.errors import LimitError, NotATraceError, TraceError, UsageError
 from spanproof.formats.histories import read_histories
@@ -595,7 +596,7 @@ def again(history: History | Transactions, form: str) -> History | Transactions:
 @pytest.mark.parametrize("folder", ["objects", "levels", "transactions"])
 @pytest.mark.thorough(every=3)
 def test_what_is_written_is_read_again(folder, form):
-    for file in sorted((FOLDER / folder).glob("*.jsonl*")):
+    for file in thin_out(sorted((FOLDER / folder).glob("*.jsonl*"))):
         for name, history in read_histories(str(file))[:: 1 if form == "ndjson" else 5]:
             found = again(history, form)
             renamed = form != "ndjson"

@@ -207,6 +207,7 @@ def test_any_row_group_is_read_alone(path, monkeypatch, layout):
             assert records(pieces) == records([table.keep(chosen)])
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize("stored", sorted(OURS.glob("released/*.parquet")), ids=lambda p: p.stem)
 def test_stored_files_of_several_signals_are_read_by_row_group(stored):
     with stored.open("rb") as file:

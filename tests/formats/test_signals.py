@@ -24,6 +24,7 @@ from tests.support.shared import data_file
 from tests.support.signal_tables import EXAMPLES, read, wire_of
 from tests.support.steady import INTERPRETED
 from tests.support.strategies import parts
+from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof.errors import LimitError, TraceError
@@ -233,7 +234,7 @@ def test_requests_of_several_files_run_on(tmp_path):
 def test_broken_messages_are_read_as_the_official_parser_reads_them(signal):
     chance = random.Random(7)
     messages = fuzz.corpus(chance, 20, signal)
-    for case in range(5 if INTERPRETED else 150):
+    for case in thin_out(range(5 if INTERPRETED else 150)):
         data = fuzz.mutated(chance, messages)
         stretch = fuzz.STRETCHES[case % len(fuzz.STRETCHES)]
         assert fuzz.disagreement(data, stretch, signal)[1] == "", data.hex()

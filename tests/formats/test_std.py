@@ -10,6 +10,7 @@ import pytest
 from tests.oracles import std as plain
 from tests.support.race_traces import trace
 from tests.support.shared import shared
+from tests.support.steady import draw_seeds
 
 from spanproof.errors import TraceError
 from spanproof.execution import Execution, Op
@@ -53,7 +54,7 @@ def spaced(line: str, chance: random.Random) -> str:
     return f"{blank}{thread}{blank}|{operation}{blank}{place}" + chance.choice(["", "\r", "\n"])
 
 
-@pytest.mark.parametrize("seed", range(25))
+@pytest.mark.parametrize("seed", draw_seeds(25))
 def test_text_is_read_as_a_plain_reader_does(seed: int) -> None:
     chance = random.Random(seed)
     text = "\n".join(spaced(line, chance) for line in trace(seed, n_events=30))
@@ -68,7 +69,7 @@ def test_the_table_of_operations_is_whole_and_in_the_order_of_their_numbers() ->
     assert list(SPELLED.values()) == plain.OPS
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", draw_seeds(3))
 def test_names_of_all_lengths_stay_apart_when_the_tables_grow(seed: int) -> None:
     chance = random.Random(seed)
     names = [f"{chance.randrange(10 ** chance.choice((1, 3, 7, 12)))}" for _ in range(1200)]
@@ -133,7 +134,7 @@ def test_what_no_run_can_do_is_refused_with_its_line(text: str, line: int, said:
     assert error.value.place == f"line {line}"
 
 
-@pytest.mark.parametrize("seed", range(50))
+@pytest.mark.parametrize("seed", draw_seeds(50))
 def test_the_rules_are_those_of_the_oracle(seed: int) -> None:
     """Two events of a lawful run change places."""
     chance, lines = random.Random(seed), trace(seed, n_events=25)
@@ -153,7 +154,7 @@ def test_unmatched_acquisitions_and_reentrant_ones_are_normal() -> None:
     assert len(execution_of(text)) == 7
 
 
-@pytest.mark.parametrize("seed", range(25))
+@pytest.mark.parametrize("seed", draw_seeds(25))
 def test_a_wake_follows_the_first_notification_of_its_wait_that_is_free(seed: int) -> None:
     lines = trace(seed, n_events=40, n_threads=5)
     execution = execution_of("\n".join(lines))
@@ -168,7 +169,7 @@ def test_a_wake_follows_the_first_notification_of_its_wait_that_is_free(seed: in
 # -- written
 
 
-@pytest.mark.parametrize("seed", range(15))
+@pytest.mark.parametrize("seed", draw_seeds(15))
 def test_what_is_written_reads_as_the_same_execution(seed: int) -> None:
     execution = execution_of("\n".join(trace(seed, n_events=40)))
     again = execution_of(to_text(execution))

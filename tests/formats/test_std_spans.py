@@ -14,6 +14,7 @@ from tests.support.executions import events, same
 from tests.support.paths import OURS
 from tests.support.shared import shared, shared_cases
 from tests.support.std_worlds import Run
+from tests.support.tiers import thin_out
 
 from spanproof.errors import TraceError
 from spanproof.execution import Execution, Op
@@ -107,7 +108,7 @@ def _ops(text: str) -> set[int]:
 
 @pytest.mark.parametrize("path", SMALL, ids=lambda path: path.parent.name)
 def test_small_runs_are_the_same_from_their_spans(path: Path) -> None:
-    for line in text_of(path).splitlines()[::5]:
+    for line in thin_out(text_of(path).splitlines()[::5]):
         told = std.execution_of("\n".join(json.loads(line)["trace"]))
         same(execution_of(identify(spans_of(told))), told)
 

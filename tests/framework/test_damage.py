@@ -7,6 +7,7 @@ from tests.support.summary_spans import (
     election,
     written,
 )
+from tests.support.tiers import thin_out
 
 import spanproof
 
@@ -35,7 +36,7 @@ def damaged(spans):
 @pytest.mark.parametrize("code", FAILING)
 @pytest.mark.thorough(every=3)
 def test_damage_never_turns_a_failure_into_a_pass(code):
-    for spans in damaged(FAILING[code]):
+    for spans in thin_out(damaged(FAILING[code])):
         assert verdicts(written(spans)).get(code) != "holds", spans
 
 

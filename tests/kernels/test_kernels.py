@@ -11,6 +11,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from tests.support import fuzz_otlp_protobuf as fuzz
+from tests.support.steady import draw_seeds
 
 from spanproof import kernels
 from spanproof.formats.otlp.layout import layout
@@ -162,7 +163,7 @@ def ro(values: object, dtype: type) -> np.ndarray:
 I4, I8, U1 = np.int32, np.int64, np.uint8
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", draw_seeds(30))
 def test_interning_is_a_dict_whatever_the_sizes_of_its_tables(seed):
     """Full tables are told, grown, and the call made again; codes are by first appearance."""
     chance, guard = random.Random(seed), Guarded()
@@ -245,7 +246,7 @@ def test_text_is_what_python_takes_for_utf8(data, fault):
     assert _steps.utf8_fault(ro(list(data), U1), 0, len(data)) == fault
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", draw_seeds(20))
 def test_gathering_is_slicing(seed):
     chance, guard = random.Random(seed), Guarded()
     data = chance.randbytes(60)
@@ -272,7 +273,7 @@ def successors(n: int, pairs: list[tuple[int, int]]) -> tuple[np.ndarray, np.nda
     return ro(indptr, I4), ro([b for _a, b in pairs], I4)
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", draw_seeds(30))
 def test_graph_kernels_write_their_outputs_and_nothing_else(seed):
     """Sizes, guards and self-edges; tests/order/test_order.py judges what they compute."""
     chance, guard = random.Random(seed), Guarded()
@@ -305,7 +306,7 @@ def test_graph_kernels_write_their_outputs_and_nothing_else(seed):
     assert guard.whole()
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", draw_seeds(30))
 def test_forest_kernels_write_their_outputs_and_nothing_else(seed):
     chance, guard = random.Random(seed), Guarded()
     n = chance.randrange(1, 14)

@@ -20,7 +20,7 @@ from tests.support.paths import OURS
 from tests.support.shared import data_file
 from tests.support.sketches import systems
 from tests.support.skew_worlds import MILLISECOND, MODERN_NS, SECOND, Clock, world
-from tests.support.steady import INTERPRETED
+from tests.support.steady import INTERPRETED, draw_seeds
 
 from spanproof.errors import TraceError, UsageError
 from spanproof.findings import Verdict
@@ -680,19 +680,19 @@ def never_impossible(seed: int) -> None:
             assert most is None or true <= most + coarse
 
 
-@pytest.mark.parametrize("seed", range(8 if INTERPRETED else 60))
+@pytest.mark.parametrize("seed", draw_seeds(8 if INTERPRETED else 60))
 @pytest.mark.thorough(every=4)
 def test_no_steady_clocks_are_called_impossible(seed):
     never_impossible(seed)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", range(60, 1000))
+@pytest.mark.parametrize("seed", draw_seeds(1000)[60:])
 def test_no_steady_clocks_are_called_impossible_in_a_thousand_worlds(seed):
     never_impossible(seed)
 
 
-@pytest.mark.parametrize("seed", range(4 if INTERPRETED else 40))
+@pytest.mark.parametrize("seed", draw_seeds(4 if INTERPRETED else 40))
 @pytest.mark.thorough(every=4)
 def test_an_impossible_parent_is_found(seed):
     """A span of a call is given a child on its own host that begins 30 ms before it."""
@@ -710,7 +710,7 @@ def test_an_impossible_parent_is_found(seed):
     assert (row, len(made.spans)) in rows
 
 
-@pytest.mark.parametrize("seed", range(4 if INTERPRETED else 40))
+@pytest.mark.parametrize("seed", draw_seeds(4 if INTERPRETED else 40))
 @pytest.mark.thorough(every=4)
 def test_an_impossible_call_is_found_across_hosts(seed):
     """Hosts call each other both ways, which bounds their offset by definite edges alone; a
@@ -731,7 +731,7 @@ def test_an_impossible_call_is_found_across_hosts(seed):
     check_proofs(table_of(made.spans), found)
 
 
-@pytest.mark.parametrize("seed", range(4 if INTERPRETED else 40))
+@pytest.mark.parametrize("seed", draw_seeds(4 if INTERPRETED else 40))
 @pytest.mark.thorough(every=4)
 def test_one_step_of_one_clock_is_named(seed):
     chance = random.Random(seed)

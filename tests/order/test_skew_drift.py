@@ -11,7 +11,7 @@ from tests.oracles import skew as oracle
 from tests.support import skew_worlds as worlds
 from tests.support.notation import table_of
 from tests.support.skew_worlds import MILLISECOND, SECOND, Clock, World, world
-from tests.support.steady import INTERPRETED
+from tests.support.steady import INTERPRETED, draw_seeds
 
 from spanproof.order.skew import Model, Skew, solve
 from spanproof.order.skew.affine import Affine
@@ -51,19 +51,19 @@ def check_truth(seed: int) -> None:
         assert slow <= (rate - 1) * 10**6 <= fast, (seed, domain)
 
 
-@pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.parametrize("seed", draw_seeds(SEEDS))
 @pytest.mark.thorough(every=4)
 def test_the_true_clocks_lie_in_every_interval(seed):
     check_truth(seed)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", range(100, 2000))
+@pytest.mark.parametrize("seed", draw_seeds(2000)[100:])
 def test_the_true_clocks_lie_in_every_interval_of_thousands(seed):
     check_truth(seed)
 
 
-@pytest.mark.parametrize("seed", range(SEEDS // 5))
+@pytest.mark.parametrize("seed", draw_seeds(SEEDS // 5))
 @pytest.mark.thorough(every=4)
 def test_intervals_are_those_of_all_corners(seed):
     """Of two clocks, far apart and fast: the extremes of a quotient of linear functions lie in

@@ -11,7 +11,7 @@ from tests.oracles import order as oracle
 from tests.support import skew_worlds as worlds
 from tests.support.notation import table_of
 from tests.support.skew_worlds import MILLISECOND, SECOND, stepped, world
-from tests.support.steady import INTERPRETED
+from tests.support.steady import INTERPRETED, draw_seeds
 
 from spanproof.order.skew import Step, solve
 from spanproof.order.skew.steps import in_order
@@ -43,19 +43,19 @@ def check_told(seed: int) -> Step | None:
     return step
 
 
-@pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.parametrize("seed", draw_seeds(SEEDS))
 @pytest.mark.thorough(every=4)
 def test_what_is_told_of_a_step_is_true(seed):
     check_told(seed)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", range(120, 4000))
+@pytest.mark.parametrize("seed", draw_seeds(4000)[120:])
 def test_what_is_told_of_thousands_of_steps_is_true(seed):
     check_told(seed)
 
 
-@pytest.mark.parametrize("seed", range(SEEDS // 4))
+@pytest.mark.parametrize("seed", draw_seeds(SEEDS // 4))
 def test_no_step_is_told_of_steady_clocks(seed):
     """Drift and servers that end a little late are no reason to think that a clock was set."""
     chance = random.Random(seed)

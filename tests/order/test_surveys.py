@@ -9,6 +9,7 @@ from functools import reduce
 import numpy as np
 import pytest
 from tests.support.field_worlds import INTERNAL, MS, SERVER, T0, US, Machine, S, World
+from tests.support.steady import draw_seeds
 
 from spanproof.order.clocks import clocks_of
 from spanproof.order.devices import on_devices
@@ -68,7 +69,7 @@ def facts(identity, same_clock):
     ]
 
 
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", draw_seeds(12))
 def test_parts_agree_with_the_whole(seed):
     whole = identify(confusing(seed))
     names = clocks_of(whole).names

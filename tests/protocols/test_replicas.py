@@ -4,6 +4,7 @@ import random
 from dataclasses import replace
 
 import pytest
+from tests.support.steady import draw_seeds
 
 from spanproof.experiments.trials import trial
 from spanproof.history import Operation, history_of
@@ -73,7 +74,7 @@ def test_servers_are_linearizable_whichever_is_asked():
     assert min(n_forwarded, n_swapped) > 50
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", draw_seeds(20))
 def test_crdts_hold_what_the_updates_that_they_have_heard_of_make(seed):
     """Whole states are merged, in any order and any number of times."""
     chance, io, ids = random.Random(seed), effects(), (1, 2, 3)

@@ -11,6 +11,7 @@ from tests.support.faults import describe
 from tests.support.parts import in_parts, plan_of
 from tests.support.request_worlds import LOW
 from tests.support.shop_runs import RECORDED
+from tests.support.steady import draw_seeds
 
 from spanproof.findings.histogram import BINS_MAX, STEPS_NS, add_histograms, count_times
 from spanproof.recording import Recording
@@ -23,7 +24,7 @@ COUNTS = (  # keys of evidence
 )
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", draw_seeds(20))
 def test_histograms_of_parts_add_up_to_the_shortest_steps_that_fit(seed):
     chance = random.Random(seed)
     times = [chance.randrange(1, 2 ** (63 - 2 * seed) - 1) for _ in range(chance.randrange(1, 400))]

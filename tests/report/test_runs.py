@@ -8,6 +8,7 @@ from itertools import combinations
 import pytest
 from tests.support.paths import ROOT
 from tests.support.runs import access, process, register
+from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof import Severity, Verdict
@@ -68,7 +69,7 @@ def test_resources_tell_processes_apart_that_ran_at_once(key):
 
 
 def test_counters_tell_lives_apart():
-    for seed in range(20):
+    for seed in thin_out(range(20)):
         chance = random.Random(seed)
         lives = chance.choices([ALONE, OTHER, RACY], k=chance.randint(2, 5))
         lines = [process(10 * nth, spans) for nth, spans in enumerate(lives)]

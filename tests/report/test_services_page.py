@@ -8,6 +8,7 @@ import msgspec
 import pytest
 from tests.support.parts import in_parts
 from tests.support.queries import NOW, id_of, join, make_span
+from tests.support.steady import draw_seeds
 from tests.support.stored import SECOND, SHOP
 
 from spanproof import Recording
@@ -77,7 +78,7 @@ def describe(path, locations=()):
     return msgspec.json.decode(msgspec.json.encode(document), type=Services)
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", draw_seeds(3))
 def test_the_figures_are_those_of_plain_counting_also_in_parts(tmp_path, seed):
     world = World(seed, "abcd", 40)
     world.draw.shuffle(world.spans)

@@ -9,6 +9,7 @@ import networkx as nx
 import pytest
 from tests.support import samples
 from tests.support.html_page import Page
+from tests.support.steady import draw_seeds
 from tests.support.viewer import (
     FAILED,
     MS,
@@ -61,7 +62,7 @@ def test_a_span_brings_its_attributes_resource_events_links_and_log_records():
     assert (data.spans.failed, data.spans.duration_ns) == ([0, 1], [9 * MS, 4 * MS])
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", draw_seeds(5))
 def test_the_order_of_sequential_calls_is_that_of_true_time_whatever_the_clocks(seed):
     draw, spans, times, ticks = random.Random(seed), [], [], iter(range(1000))
     offsets = {service: draw.uniform(-5000, 5000) for service in "abcd"}

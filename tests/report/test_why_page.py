@@ -8,6 +8,7 @@ from itertools import combinations, pairwise, permutations
 
 import msgspec
 import pytest
+from tests.support.steady import draw_seeds
 from tests.support.stored import SHOP
 
 import spanproof
@@ -275,7 +276,7 @@ def test_the_graph_keeps_the_path_counts_the_rest_and_has_no_overlap(n, room):
     assert all(0 <= box.y <= graph.height - box.height for box in boxes)
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", draw_seeds(20))
 def test_an_edge_joins_its_boxes_and_passes_behind_no_other(seed):
     rng = random.Random(seed)
     sizes = [Size(rng.randrange(50, 200), 40) for _ in range(rng.randrange(2, 10))]

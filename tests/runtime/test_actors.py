@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 import pytest
 from tests.support.actor_worlds import Echo, settle
+from tests.support.steady import draw_seeds
 
 from spanproof.errors import UsageError
 from spanproof.execution.recorded import execution_of
@@ -108,7 +109,7 @@ def test_become_changes_how_the_next_message_is_handled():
     run(program)
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", draw_seeds(5))
 def test_each_sender_s_messages_come_once_and_in_order(seed):
     chance = random.Random(seed)
 

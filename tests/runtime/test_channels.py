@@ -16,6 +16,7 @@ from functools import partial
 import pytest
 from opentelemetry.trace import NoOpTracer
 from tests.support.channel_worlds import settled
+from tests.support.steady import draw_seeds
 
 from spanproof.errors import UsageError
 from spanproof.runtime.channels import (
@@ -447,7 +448,7 @@ async def exchange(capacity, n_tasks, n_each, seed):
 
 
 @pytest.mark.parametrize("capacity", [0, 1, 7, None])
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", draw_seeds(5))
 def test_nothing_is_lost_or_doubled_whoever_is_cancelled(capacity, seed):
     sure, perhaps, received = run(partial(exchange, capacity, 8, 100, seed))
     assert len(set(received)) == len(received)

@@ -19,6 +19,7 @@ from tests.support.otel_rows import ROWS
 from tests.support.paths import OURS, ROOT
 from tests.support.pieces import make_feed, outcome, read_feed, read_in_pieces, read_whole
 from tests.support.shared import shared
+from tests.support.steady import draw_seeds
 
 from spanproof.errors import LimitError, UsageError
 from spanproof.formats.clickhouse import blocks
@@ -271,7 +272,7 @@ def test_errors_are_placed_in_the_file(name, damage, keep_going, write):
     assert read_in_pieces(path, PIECE, LIMIT, keep_going=keep_going) == whole
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", draw_seeds(4))
 def test_the_outline_cuts_between_items(seed):
     rng = random.Random(seed)
 

@@ -111,7 +111,6 @@ def try_drawn_requests(server, schema, paths, n_examples):
 
             @settings(
                 max_examples=n_examples,
-                derandomize=True,
                 database=None,
                 deadline=None,
                 phases=[Phase.generate],

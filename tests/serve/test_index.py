@@ -7,6 +7,7 @@ from contextlib import closing
 import numpy as np
 import pytest
 from tests.support.judged_store import make_chain, read_shop_requests
+from tests.support.steady import draw_seeds
 
 from spanproof.calls.attributes import CallAttributes
 from spanproof.calls.labels import label_alone
@@ -79,7 +80,7 @@ def make_odd_request(chance):
 
 
 @pytest.mark.kernels
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", draw_seeds(3))
 def test_scanning_gives_what_decoding_gives(seed, monkeypatch):
     monkeypatch.setattr(operations, "_REMEMBERED_BYTES_MAX", 3000)
     chance, scanner = random.Random(seed), SpanScanner()
@@ -145,7 +146,7 @@ def test_the_shop_has_the_labels_of_its_decoded_spans():
     assert [own[row].label for row in rows] == label_alone(requests, rows, keep_names=True)
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", draw_seeds(4))
 def test_parents_and_copies_are_found_however_files_cut_the_traces(tmp_path, seed):
     chance = random.Random(seed)
     spans = [one for trace in range(1, 7) for one in make_chain(trace, "abcd")[trace == 6 :]]

@@ -12,6 +12,7 @@ from tests.support.otlp_spans import make_span, to_request
 from tests.support.parts import as_data
 from tests.support.paths import ROOT
 from tests.support.server import running_server
+from tests.support.steady import draw_seeds
 from tests.support.traffic import AWKWARD, BEGIN, SECOND, list_spans, make_traffic, select_plainly
 from tests.support.transcript import Folder
 
@@ -32,7 +33,7 @@ def files(tmp_path):
     return tmp_path
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", draw_seeds(8))
 def test_a_filter_selects_as_its_twin(seed, files):
     rng = random.Random(seed)
     since = BEGIN + rng.randrange(1050) * SECOND

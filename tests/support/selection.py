@@ -29,10 +29,10 @@ OUTSIDE_THE_PACKAGE = {
 }
 
 
-def changed_files(root: Path = ROOT) -> list[str]:
-    """What differs from the last commit: edited, staged, new or deleted."""
+def changed_files(root: Path = ROOT, base: str = "HEAD") -> list[str]:
+    """What differs from that commit: edited, staged, new or deleted."""
     listings = (
-        ["diff", "-z", "--name-only", "--no-renames", "HEAD"],
+        ["diff", "-z", "--name-only", "--no-renames", base, "--"],
         ["ls-files", "-z", "--others", "--exclude-standard"],
     )
     outputs = (subprocess.check_output(["git", *each], cwd=root, text=True) for each in listings)
@@ -64,7 +64,8 @@ def tests_of_file(name: str) -> set[str]:
     """What a change of this file selects; nothing where no test reads it."""
     if kernel := re.fullmatch(r"src/spanproof/kernels/([a-z]\w*)\.py", name):
         callers = (
-            path.relative_to(ROOT).as_posix() for path in importers(SOURCE, "kernels", kernel[1])
+            path.relative_to(ROOT).as_posix()
+            for path in importers(SOURCE, f"spanproof.kernels.{kernel[1]}")
         )
         return {"tests/kernels"}.union(*map(tests_of_file, callers))
     if package := re.match(r"src/spanproof/((?:topics/)?\w+)/.", name):
@@ -76,15 +77,29 @@ def tests_of_file(name: str) -> set[str]:
     if helper := re.fullmatch(r"tests/(support|oracles)/(\w+)\.py", name):
         users = (
             path.relative_to(ROOT).as_posix()
-            for path in importers(ROOT / "tests", *helper.groups())
+            for path in importers(ROOT / "tests", f"tests.{helper[1]}.{helper[2]}")
         )
         return set().union(*map(tests_of_file, users))
+    if data := re.match(r"tests/data/(\w+)/", name):
+        return find_tests_naming(f"{data[1]}/") | find_tests_naming(f'"{data[1]}"')
+    if (own := re.match(r"tests/((?:topics/)?\w+)/", name)) and own[1] in packages():
+        return {f"tests/{own[1]}"}  # a program or a fixture of that folder
     return {tests for pattern, tests in OUTSIDE_THE_PACKAGE.items() if re.match(pattern, name)}
 
 
-def importers(folder: Path, package: str, module: str) -> list[Path]:
-    """The files in the folder that import `….package.module`."""
-    imported = rf"^\s*from \w+\.{package}(\.{module} import| import (\([^)]*|.*)\b{module}\b)"
+def find_tests_naming(text: str) -> set[str]:
+    """The files of tests that contain this text."""
+    return {
+        path.relative_to(ROOT).as_posix()
+        for path, source in _read_sources(ROOT / "tests").items()
+        if path.name.startswith("test_") and text in source
+    }
+
+
+def importers(folder: Path, dotted_name: str) -> list[Path]:
+    """The files in the folder that import this module."""
+    package, _, module = map(re.escape, dotted_name.rpartition("."))
+    imported = rf"^\s*from {package}(\.{module} import| import (\([^)]*|.*)\b{module}\b)"
     naming = ((path, text) for path, text in _read_sources(folder).items() if module in text)
     return [path for path, text in naming if re.search(imported, text, re.MULTILINE)]
 

@@ -1,17 +1,15 @@
-"""The layout of the tests, what `./run quick` and `./run test` select, and CI's lock file."""
+"""The layout of the tests, what `./run quick` selects, and CI's lock file."""
 
 from __future__ import annotations
 
-import os
 import re
 import subprocess
-import sys
 import tomllib
 
 import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
-from tests.support import changed_kernels, selection
+from tests.support import selection
 from tests.support.paths import ROOT
 
 TESTS = ROOT / "tests"
@@ -88,81 +86,6 @@ def test_an_unknown_package_is_refused_with_the_choices(capsys):
     assert re.search(r"no package 'thread'.* threads", capsys.readouterr().err)
 
 
-MARKED = """
-import pytest
-cases = pytest.mark.parametrize("n", range(5))
-
-@pytest.mark.thorough
-def test_slow(): pass
-
-@cases
-@pytest.mark.thorough(every=2)
-def test_sampled(n): assert n % 2 == 0
-
-@cases
-@pytest.mark.thorough("3")
-def test_listed(n): assert n != 3
-"""
-
-
-SAMPLED = """
-import pytest
-from hypothesis import given, settings, strategies
-drawn = []
-
-@pytest.mark.parametrize("n", range(5))
-@pytest.mark.thorough(every=2)
-@pytest.mark.kernels
-def test_cases_of_a_kernel(n): assert n % 2 == 0
-
-@given(strategies.integers())
-@settings(max_examples=100)
-@pytest.mark.thorough
-@pytest.mark.kernels
-def test_examples_of_a_kernel(n): drawn.append("kernel")
-
-@given(strategies.integers())
-@settings(max_examples=100)
-def test_other_examples(n): drawn.append("other")
-
-@pytest.mark.parametrize("n", range(5))
-@pytest.mark.thorough(every=2)
-def test_other_cases(n): assert (drawn.count("kernel"), drawn.count("other")) == (20, 100)
-"""
-
-
-def run_pytest(folder, source, *arguments):
-    (folder / "test_it.py").write_text(source)
-    return subprocess.run(
-        [sys.executable, "-m", "pytest", "-q", "-p", "tests.conftest", "--color=no", *arguments],
-        cwd=folder,
-        env=os.environ | {"PYTHONPATH": str(ROOT), "PYTEST_ADDOPTS": ""},
-        capture_output=True,
-        text=True,
-        check=False,
-    ).stdout
-
-
-@pytest.mark.thorough
-def test_only_tests_of_kernels_are_sampled(tmp_path):
-    output = run_pytest(tmp_path, SAMPLED, "--thorough", "--sample-kernels")
-    assert "\n10 passed, 2 deselected" in output
-
-
-@pytest.mark.parametrize(
-    ("argument", "outcome"),
-    [
-        ("test_it.py", "test_it.py: test_listed, test_sampled×2, test_slow\n7 passed, 4 skipped"),
-        ("--thorough", "3 failed, 8 passed"),
-        ("test_it.py::test_listed", "1 failed, 4 passed"),
-    ],
-)
-def test_slow_tests_are_named_when_skipped_and_run_when_asked_for(tmp_path, argument, outcome):
-    output = run_pytest(tmp_path, MARKED, argument)
-    assert outcome in output
-    assert ("./run test --thorough" in output) == ("skipped" in outcome)
-
-
 def test_the_lock_files_hold_what_the_project_asks_for():
     """If not: `.ci/lock`."""
     settings = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
@@ -184,17 +107,3 @@ def test_the_lock_files_hold_what_the_project_asks_for():
             versions = [version for name, version in pins if name == canonicalize_name(each.name)]
             assert versions, each
             assert all(version in each.specifier for version in versions), each
-
-
-def test_ci_reruns_the_tests_of_changed_kernels_and_of_changed_callers():
-    def select(*names):
-        changes = {f"src/spanproof/{name}" for name in names}
-        folders = {name.rpartition("/")[0] for name in changed_kernels.select_tests(changes)}
-        return changed_kernels.select_modules(changes), folders - {"tests/kernels"}
-
-    assert select("cli/check.py") == ([], set())
-    assert select("kernels/turing.py") == (["turing"], {"tests/topics/machines"})
-    assert select("table/indexing.py") == ([], {"tests/table"})
-    modules, folders = select("kernels/_steps.py")
-    assert modules == changed_kernels.select_modules(None) == changed_kernels.list_modules()
-    assert {"tests/topics/stores", "tests/whole"} <= folders

@@ -26,6 +26,7 @@ TRANSCRIPTS = sorted((ROOT / "tests/transcripts").glob("*.txt"))
 
 
 @pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
+@pytest.mark.every_case
 @pytest.mark.thorough(
     "consensus-examples", "experiments", "record", "run-parallel", "run-protocols"
 )
@@ -38,12 +39,14 @@ def test_every_answer_is_what_stands_there(
 
 
 @pytest.mark.parametrize("code", CODES)
+@pytest.mark.every_case
 def test_every_code_has_a_transcript_that_finds_it(code: str) -> None:
     text = (ROOT / f"tests/transcripts/code-{code}.txt").read_text("utf-8")
     assert any(f" {code}: " in m["told"] for m in TRANSCRIPT.finditer(text))
 
 
 @pytest.mark.parametrize("code", CODES)
+@pytest.mark.every_case
 def test_every_code_is_explained(code: str, tmp_path: Path) -> None:
     answer = Folder(tmp_path).run(f"spanproof explain {code}")
     assert (answer.status, answer.out.partition("\n")[0]) == (0, f"# {code}")

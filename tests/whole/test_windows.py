@@ -15,6 +15,7 @@ from tests.support.field_worlds import MS, US, calls, host
 from tests.support.parts import differences
 from tests.support.paths import ROOT
 from tests.support.span_worlds import NOW, Span, traced
+from tests.support.tiers import thin_out
 from tests.support.turing_worlds import ran
 from tests.support.windows import failures, ranks
 
@@ -287,7 +288,7 @@ def monitored(tmp_path, monitor, lines, missing="both") -> Verdict:
 @pytest.mark.parametrize("monitor", LOGS)
 def test_a_monitor_resumes_in_the_middle_of_a_log(tmp_path, monitor):
     right, wrong = LOGS[monitor]
-    for low in range(len(right)):
+    for low in thin_out(range(len(right))):
         assert monitored(tmp_path, monitor, right[low:]) is not Verdict.VIOLATED
         assert monitored(tmp_path, monitor, right[: low + 1]) is not Verdict.VIOLATED
         assert monitored(tmp_path, monitor, right[low:] + wrong) is Verdict.VIOLATED

@@ -6,6 +6,7 @@ import pytest
 from tests.support.field_worlds import CLIENT, INTERNAL, MS, SERVER, T0, Machine, S, World, host
 from tests.support.parts import differences
 from tests.support.request_worlds import Script
+from tests.support.steady import draw_seeds
 
 import spanproof
 from spanproof import Harm, Severity, Verdict
@@ -27,7 +28,7 @@ def calls(callee, seed=0, caller=None, n=60):
 
 @pytest.mark.parametrize("late_ms", [3, 200])
 @pytest.mark.parametrize("callee", [{"host.name": "api-1"}, {"host.name": "web-1"}, {}])
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", draw_seeds(3))
 def test_servers_that_end_late_fail_no_build(seed, callee, late_ms):
     world = calls(Machine("api", callee, late_ns=late_ms * MS), seed)
     report = check(world, fail_on=Severity.WARNING)

@@ -20,7 +20,7 @@ from tests.support.paths import OURS, ROOT
 from tests.support.shared import data_file, shared
 from tests.support.sketches import systems
 from tests.support.skew_worlds import Clock, world
-from tests.support.steady import INTERPRETED
+from tests.support.steady import INTERPRETED, draw_seeds
 from tests.support.traces import EARLY_CONSUMERS, LATE_CLOCK
 
 import spanproof
@@ -114,7 +114,7 @@ def test_constraints_in_the_evidence_can_be_redone_by_hand(spans):
         assert total == finding.evidence.get("weight_ns", total)
 
 
-@pytest.mark.parametrize("seed", range(3 if INTERPRETED else 12))
+@pytest.mark.parametrize("seed", draw_seeds(3 if INTERPRETED else 12))
 def test_every_mistimed_edge_belongs_to_one_clock_that_is_off(seed):
     """Hosts that stand apart by seconds and call each other."""
     chance = random.Random(seed)

@@ -26,6 +26,7 @@ from tests.support.field_worlds import (
 )
 from tests.support.notation import table_of
 from tests.support.parts import compare, in_parts
+from tests.support.steady import draw_seeds
 
 from spanproof.errors import LimitError, UsageError
 from spanproof.order.clocks import clocks_of
@@ -111,7 +112,7 @@ def tangled(seed):
 
 
 def seeds(n):
-    return pytest.mark.parametrize("seed", range(n))
+    return pytest.mark.parametrize("seed", draw_seeds(n))
 
 
 @seeds(7)

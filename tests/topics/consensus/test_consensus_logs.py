@@ -7,6 +7,7 @@ import pytest
 from tests.support.consensus_verdicts import COMPLETE, failed, verdicts
 from tests.support.paths import ROOT
 from tests.support.shared import rows_in, shared
+from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof import TraceError, UsageError, Verdict
@@ -285,7 +286,7 @@ def test_etcd_under_faults_fails_first_where_the_table_says():
 @pytest.mark.parametrize("name", ["raft-faults/ok_11.ndjson.gz", "raft-etcd/example.ndjson.gz"])
 def test_no_prefix_of_etcd_s_correct_runs_fails_nor_do_its_spans(tmp_path, name):
     lines = gzip.decompress(shared(f"distributed/{name}").read_bytes()).decode().splitlines()
-    for n in range(20, len(lines), len(lines) // 9):
+    for n in thin_out(range(20, len(lines), len(lines) // 9)):
         assert failed(written(tmp_path, lines[:n]), threads=COMPLETE) == set()
         assert failed(written(tmp_path, lines[n:])) == set()
     assert verdicts(spanproof.read(path := written(tmp_path, lines))) == verdicts(path)

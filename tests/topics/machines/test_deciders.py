@@ -10,6 +10,7 @@ from hypothesis import given, settings
 from tests.oracles import deciders as oracle
 from tests.support.paths import OURS
 from tests.support.shared import rows_in, shared, shared_cases
+from tests.support.tiers import thin_out
 from tests.support.turing_worlds import machines, machines_with_inputs
 
 from spanproof import UsageError
@@ -265,7 +266,7 @@ def test_a_size_beyond_reach_is_refused():
 @pytest.mark.thorough(every=2)
 def test_random_machines_with_verdicts(verdict):
     kinds, effort = {"cycles": Cycle, "translated_cycle": TranslatedCycle}, Effort(budget=10**6)
-    for row in rows_in(DATA / "small_random.csv"):
+    for row in thin_out(rows_in(DATA / "small_random.csv")):
         if row["verdict"] == verdict:
             found = decide(parse(row["tm"]).arrays, BLANK, effort)
             assert (found is None) == (verdict in ("halts", "undefined")), row

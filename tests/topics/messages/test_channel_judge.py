@@ -17,6 +17,7 @@ import numpy as np
 import pyarrow as pa
 import pytest
 from tests.support.channel_worlds import Own, Sdk, recorded, settled
+from tests.support.steady import draw_seeds
 
 from spanproof.order import build
 from spanproof.recording import Recording
@@ -394,7 +395,7 @@ def stuck(ends, partners, ended):
     return left
 
 
-@pytest.mark.parametrize("seed", range(300))
+@pytest.mark.parametrize("seed", draw_seeds(300))
 def test_who_waits_for_ever_is_as_defined(seed):
     chance = random.Random(seed)
     n = chance.randint(1, 8)
@@ -469,7 +470,7 @@ async def factory(tracer, seed):
     assert sorted(done) == list(range(20))
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", draw_seeds(40))
 @pytest.mark.thorough(every=4)
 def test_a_program_without_a_fault_is_not_accused(seed):
     judgement = judged(recorded(partial(factory, seed=seed)))
@@ -489,7 +490,7 @@ KEYS = [
 NAMES = ["channel_send", "channel_recv", "channel_select", "task_run", "task_join"]
 
 
-@pytest.mark.parametrize("seed", range(150))
+@pytest.mark.parametrize("seed", draw_seeds(150))
 @pytest.mark.thorough(every=4)
 def test_whatever_a_trace_says_it_is_judged(seed):
     chance, world = random.Random(seed), Own()

@@ -7,6 +7,7 @@ from statistics import median
 
 import numpy as np
 import pytest
+from tests.support.steady import draw_seeds
 
 from spanproof.topics.messages.trend import growth
 
@@ -18,7 +19,7 @@ def series(*depths: int) -> tuple[np.ndarray, np.ndarray]:
     return np.arange(len(depths), dtype=np.int64) * SECOND, np.array(depths, np.int64)
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", draw_seeds(5))
 def test_the_rate_is_the_median_of_all_slopes(seed):
     rng = np.random.default_rng(seed)
     time_ns = np.cumsum(rng.integers(1, SECOND, 60))

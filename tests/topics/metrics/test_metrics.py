@@ -11,6 +11,7 @@ from xml.etree import ElementTree as ET
 import numpy as np
 import pytest
 from tests.support.paths import ROOT
+from tests.support.steady import draw_seeds
 
 import spanproof
 from spanproof.errors import TraceError, UsageError
@@ -35,7 +36,7 @@ def shop(tmp_path, lines, name="shop.jsonl"):
     return path
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", draw_seeds(4))
 def test_late_reordered_and_repeated_points_converge(tmp_path, seed):
     """Lines as several collectors may bring them, in files that are read in another order."""
     chance = random.Random(seed)

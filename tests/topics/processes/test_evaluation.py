@@ -7,6 +7,7 @@ import sys
 from collections.abc import Callable
 
 import pytest
+from tests.support.steady import draw_seeds
 
 from spanproof.topics.processes.csp import semantics, states
 from spanproof.topics.processes.csp.checking import Checker
@@ -168,7 +169,7 @@ def _random_process(choose: Callable[[list[str]], str], depth: int) -> str:
 
 
 @pytest.mark.thorough(every=5)
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", draw_seeds(40))
 def test_recursion_and_the_general_walk_give_the_same_system(seed, monkeypatch):
     text = _random_process(random.Random(seed).choice, 2)
 

@@ -6,6 +6,7 @@ import random
 from itertools import pairwise
 
 import pytest
+from tests.support.steady import draw_seeds
 
 from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.csp import growth
@@ -180,7 +181,7 @@ def _random_counters(seed: int) -> str:
 
 @pytest.mark.thorough(every=10)
 @pytest.mark.usefixtures("impatient")
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", draw_seeds(20))
 def test_a_process_that_is_given_up_outgrows_a_far_higher_limit(seed):
     case, question = _random_counters(seed), "{} :[divergence free]"
     if check(case, question=question).reason.endswith(ADVICE):

@@ -10,6 +10,7 @@ import pytest
 from tests.support.channel_worlds import Own, Sdk, recorded, settled
 from tests.support.paths import ROOT
 from tests.support.shared import rows_in, shared
+from tests.support.tiers import thin_out
 
 from spanproof.findings.verdicts import Verdict
 from spanproof.order import build
@@ -107,7 +108,7 @@ def test_wrong_evidence_fails_its_replay(monkeypatch, broken, right):
 
 
 def test_the_shared_pairs_and_the_handover():
-    for row in rows_in(shared("algebra/pi/pairs.csv")):
+    for row in thin_out(rows_in(shared("algebra/pi/pairs.csv"))):
         for relation in RELATIONS:
             wanted = HOLDS if row[relation.replace("-", "_")] == "yes" else VIOLATED
             assert answer(row["left"], row["right"], relation).verdict is wanted, row

@@ -9,6 +9,7 @@ import pytest
 from tests.support.field_worlds import CLIENT, INTERNAL, MS, SERVER, T0, S, World, host
 from tests.support.parts import differences
 from tests.support.shared import shared
+from tests.support.steady import draw_seeds
 
 import spanproof
 from spanproof.calls.reasons import alike, callee_in
@@ -36,7 +37,7 @@ def found(world):
     return spanproof.check(world.table, only="status").findings
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", draw_seeds(6))
 def test_origins_are_errors_without_an_error_below(seed):
     world, chance = World(), random.Random(seed)
     for nth in range(400):

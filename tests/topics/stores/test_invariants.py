@@ -7,6 +7,7 @@ from itertools import chain, combinations, permutations
 
 import pytest
 from tests.support.shared import data_file, rows_in, shared_cases
+from tests.support.tiers import thin_out
 
 from spanproof.findings import Verdict
 from spanproof.formats.histories import read_histories
@@ -92,7 +93,7 @@ def in_bounds(told: list[Operation]) -> bool:
 
 
 def test_counter_by_brute_force() -> None:
-    for seed in range(400):
+    for seed in thin_out(range(400)):
         told = counter(seed)
         found = judged("counter", "bounds", told)
         assert found.verdict is (HOLDS if in_bounds(told) else VIOLATED), told

@@ -14,6 +14,7 @@ from tests.oracles import isolation as definition
 from tests.support.isolation_histories import blurred, committed
 from tests.support.paths import OURS
 from tests.support.shared import rows_in, shared
+from tests.support.tiers import thin_out
 
 from spanproof.findings import Verdict
 from spanproof.formats.histories.reading import read_histories
@@ -129,14 +130,14 @@ def test_other_peoples_histories() -> None:
 @pytest.mark.parametrize("part", range(4))
 @pytest.mark.thorough(every=2)
 def test_small_histories_by_definition(part: int) -> None:
-    for seed in range(part * 150, part * 150 + 150):
+    for seed in thin_out(range(part * 150, part * 150 + 150)):
         check(committed(random.Random(seed)))
 
 
 @pytest.mark.parametrize("part", range(4))
 @pytest.mark.thorough(every=2)
 def test_unknown_outcomes_and_repeated_values_by_definition(part: int) -> None:
-    for seed in range(part * 80, part * 80 + 80):
+    for seed in thin_out(range(part * 80, part * 80 + 80)):
         rng = random.Random(seed)
         check(blurred(rng, committed(rng)))
 
@@ -155,7 +156,7 @@ def unseen_writers(values: list[tuple[str, int]]) -> Iterator[list[Transaction]]
 
 def test_a_trace_that_misses_writers() -> None:
     """A value that nobody wrote violates nothing by itself, whoever wrote it."""
-    for seed in range(60):
+    for seed in thin_out(range(60)):
         rng = random.Random(seed)
         told = committed(rng)
         del told[rng.randrange(len(told))]
@@ -341,7 +342,7 @@ def test_time_tells_who_wrote_a_repeated_value() -> None:
 
 
 def test_names_and_the_order_of_sessions_change_nothing() -> None:
-    for seed in range(25):
+    for seed in thin_out(range(25)):
         told = committed(random.Random(seed))
         other = [
             t._replace(ops=[(f, f"key {key}", value) for f, key, value in t.ops]) for t in told

@@ -14,6 +14,7 @@ import pytest
 from tests.oracles.levels import Access, holds, replays
 from tests.support.level_worlds import draw, history
 from tests.support.paths import OURS
+from tests.support.tiers import thin_out
 
 from spanproof.findings import Verdict
 from spanproof.history import History, Operation, history_of
@@ -61,7 +62,7 @@ def shown_right(h: History, level: str, accesses: list[Access], shown: sessions.
 @pytest.mark.thorough(every=3)
 def test_every_level_is_what_its_definition_says(values: int, open_: float) -> None:
     dice = random.Random(f"{values} {open_}")
-    for _ in range(250):
+    for _ in thin_out(range(250)):
         accesses = draw(dice, values=values, open_=open_)
         h = history(accesses)
         for level, shown in judged(h).items():
@@ -129,7 +130,7 @@ def test_what_is_accused_violates_on_its_own_and_no_less_does() -> None:
 
 def test_the_lattice_is_never_contradicted() -> None:
     dice = random.Random(9)
-    for _ in range(150):
+    for _ in thin_out(range(150)):
         h = history(draw(dice, open_=0.1))
         answers = [
             Answer(level=level, verdict=shown.verdict, algorithm=shown.algorithm)
@@ -141,7 +142,7 @@ def test_the_lattice_is_never_contradicted() -> None:
 def test_no_judge_contradicts_another_where_outcomes_and_clocks_are_poor() -> None:
     """Touching and overlapping operations, unknown and failed ones, values written twice."""
     dice = random.Random(17)
-    for _ in range(150):
+    for _ in thin_out(range(150)):
         ended, operations = [0, 0, 0], []
         for i in range(dice.randint(3, 8)):
             session, key = dice.randrange(3), dice.choice("xy")
@@ -160,7 +161,7 @@ def test_no_judge_contradicts_another_where_outcomes_and_clocks_are_poor() -> No
 
 def test_rows_permuted_and_sessions_renamed_change_nothing() -> None:
     dice = random.Random(13)
-    for _ in range(60):
+    for _ in thin_out(range(60)):
         accesses = draw(dice)
         h = history(accesses)
         rows = list(range(len(h)))

@@ -11,6 +11,7 @@ from tests.support.linear_worlds import INITIAL, KINDS, operations
 from tests.support.paths import OURS
 from tests.support.shared import data_file, rows_in
 from tests.support.steady import INTERPRETED
+from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof.errors import UsageError
@@ -264,7 +265,7 @@ def test_what_has_no_number_is_judged_in_steps():
 def test_texts_that_grow_alike_are_told_apart():
     """Answers share beginnings, appended texts overlap, and a put begins anew."""
     texts = ["aa", "aaa", "ab", "a", "b"]
-    for seed in range(10 if INTERPRETED else 150):
+    for seed in thin_out(range(10 if INTERPRETED else 150)):
         r = random.Random(seed)
         held, made = None, []
         for i in range(12):

@@ -12,6 +12,8 @@ import pytest
 from benchmarks.transactions import generate
 from tests.oracles import versions as definition
 from tests.support.shared import data_file, rows_in, shared_cases
+from tests.support.steady import draw_seeds
+from tests.support.tiers import thin_out
 from tests.support.version_worlds import sketch, world
 
 from spanproof.findings import Verdict
@@ -84,7 +86,7 @@ def _stands_alone(level: str, kind: str, told: Sequence[Transaction], answer: An
 @pytest.mark.parametrize("kind", SEEDS)
 @pytest.mark.thorough(every=2)
 def test_brute_force_and_witnesses(kind: str) -> None:
-    for seed in range(SEEDS[kind]):
+    for seed in thin_out(range(SEEDS[kind])):
         told = world(kind, seed)
         for level, answer in judged(told, kind).items():
             wanted = definition.holds(level, kind, told)
@@ -230,7 +232,7 @@ def test_appends_that_nobody_read_have_some_order() -> None:
     assert found.reason.startswith("no read shows which append came first")
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", draw_seeds(10))
 def test_order_of_rows_changes_no_verdict(seed: int) -> None:
     told = world("list-append", seed, transactions=6)
     backwards = sorted(range(6), key=lambda i: (-told[i].session, i))

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof import Report, Verdict
@@ -106,7 +107,7 @@ def test_broken_events_are_judged(n: int, tmp_path: Path) -> None:
         names.FACT_OBJECT: resources,
         **dict.fromkeys((shared.NEEDS, shared.HAS, shared.STREAMS), lists),
     }
-    for _ in range(n):
+    for _ in thin_out(range(n)):
         events = make_events({1: 2, 2: 3, 3: 1}, set())
         for name, fields in (event for own in events.values() for event in own):
             for key in names.SPANS[name][1]:

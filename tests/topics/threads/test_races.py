@@ -16,6 +16,8 @@ from tests.oracles import races as plain
 from tests.support.paths import OURS
 from tests.support.race_traces import parsed, trace
 from tests.support.shared import rows_in, shared, shared_cases
+from tests.support.steady import draw_seeds
+from tests.support.tiers import thin_out
 
 from spanproof.errors import UsageError
 from spanproof.execution import Execution, Op
@@ -78,7 +80,7 @@ def test_recorded_runs_have_the_races_they_are_known_for(name: str) -> None:
 def test_a_long_run_has_the_counts_it_is_known_for() -> None:
     execution = read("base/jigsaw.std.gz")
     found = racy(judge_execution(execution))
-    for row in rows_in(shared("concurrency/races/expected_counts.csv")):
+    for row in thin_out(rows_in(shared("concurrency/races/expected_counts.csv"))):
         if row["file"] == "base/jigsaw.std.gz" and row["fork_edges"] == "yes":
             events = sorted(found[row["question"]])
             locations = set(execution.object[events].tolist())
@@ -118,7 +120,7 @@ def test_small_traces_have_the_races_that_exhausting_them_found(part: int) -> No
 # -- random runs, with readers, conditions and signals, against the definitions
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", draw_seeds(40))
 def test_random_runs_have_the_races_of_the_definitions(seed: int) -> None:
     lines = trace(seed, n_events=14, n_threads=4)
     events, found = parsed(lines), racy(judge_execution(execution_of("\n".join(lines)), exact=30))
@@ -156,7 +158,7 @@ def schedule_of(evidence: dict[str, Any], threads: list[str]) -> list[int]:
     return [i for i in range(event) if i < stops.get(threads[i], event)]
 
 
-@pytest.mark.parametrize("seed", range(40, 80))
+@pytest.mark.parametrize("seed", draw_seeds(80)[40:])
 def test_every_schedule_given_leads_to_its_race(seed: int) -> None:
     lines = trace(seed, n_events=24, n_threads=6)
     events = parsed(lines)
@@ -168,7 +170,7 @@ def test_every_schedule_given_leads_to_its_race(seed: int) -> None:
             assert plain.runs(events, schedule_of(evidence, threads), pair)
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", draw_seeds(30))
 def test_a_schedule_runs_if_the_definitions_let_it(seed: int) -> None:
     """Any prefix of each line, most of them wrong."""
     chance, lines = random.Random(seed), trace(seed, n_events=14, n_threads=3)
@@ -235,7 +237,7 @@ def test_a_schedule_that_leaves_a_lock_with_somebody_does_not_run() -> None:
 # -- laws beyond the reach of the definitions
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", draw_seeds(10))
 def test_more_than_fits_at_once_changes_nothing(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     execution = execution_of("\n".join(trace(seed, n_events=80, n_threads=6)))
     whole = judge_execution(execution)
