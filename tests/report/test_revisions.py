@@ -66,7 +66,9 @@ def test_later_findings_hide_no_failing_one_whatever_the_limit(write):
         assert check(make_requests(*later), write(), limit=limit).verdict is Verdict.HOLDS
         assert check(table, write(), limit=limit).verdict is Verdict.VIOLATED
     assert [f.evidence["calls"] for f in check(table, write(), limit=1).findings] == [30]
-    findings = check(table, write()).findings
+    report = check(table, write())
+    assert report.text().index("30 queries") < report.text().index("20 queries")
+    findings = report.findings
     assert [f.evidence["calls"] for f in findings if "does not fail" in f.details[0]] == [20]
 
 

@@ -107,14 +107,15 @@ def _link_causes(
 def _sort(findings: list[Finding], registry: Registry) -> list[Finding]:
     """Worst first, and effects last, each with the harm of its cause and that one's new index.
 
-    Findings that stand equal keep their order, but those of one code stay together.
+    Findings that stand equal keep their order, but those of one code stay together. Those that
+    are newer than the baseline follow the others, so that a short report shows what fails it.
     """
     standings = [_find_standing(finding, registry) for finding in findings]
     first: dict[tuple[object, ...], int] = {}
-    ranks = [
-        (*(key := (bool(f.explained_by), standing)), first.setdefault((*key, f.code), at), at)
-        for at, (f, standing) in enumerate(zip(findings, standings, strict=True))
-    ]
+    ranks = []
+    for at, (finding, standing) in enumerate(zip(findings, standings, strict=True)):
+        key = bool(finding.explained_by), finding.impact.is_later, standing
+        ranks.append((*key, first.setdefault((*key, finding.code), at), at))
     order = [rank[-1] for rank in sorted(ranks)]
     moved = {at: nth for nth, at in enumerate(order)}
 
