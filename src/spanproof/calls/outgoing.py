@@ -26,8 +26,8 @@ time or its outcome.
     PRODUCER send             60-61           -
 
 **2. Nested candidates.** A candidate is *inside* the nearest candidate above it, whatever spans lie
-between them, unless it starts after that one has ended. Each has a *rank*, by how much its key says
-about what it asks for (keys.py). From the lowest to the highest, it has:
+between them, unless its start is later than that one's end. Its *key* is what it asks for, without
+the values (keys.py), and its *rank* is how much that says. From the lowest to the highest, it has:
 
 - only a name that different calls share, such as `GET`, `connect`, or any name of a database or
   HTTP span that has none of the details below (*vague*);
@@ -38,7 +38,8 @@ about what it asks for (keys.py). From the lowest to the highest, it has:
 
 A candidate is a *container*, and no call, if it is vague and a candidate directly inside it ranks
 higher and has more than a name. It is also a container if more than four candidates directly inside
-it are above the lowest rank, since that is a loop.
+it are above the lowest rank, since that is a loop. A container hides nothing inside it: even a
+`connect` there is a call.
 
     CLIENT findOne users      10-20           -       an ORM's operation, which is vague
     └ CLIENT SELECT a FROM t  11-19           call    the driver's span

@@ -6,6 +6,7 @@
       cover           ━   ━   ━   ━   ━     series that take turns are one *loop*
 
 A loop is one finding, with all routes that run it. Each series keeps its own identity.
+`series.py` finds the series; this file joins them into loops, and words the findings.
 """
 
 from __future__ import annotations
