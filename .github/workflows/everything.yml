@@ -20,6 +20,7 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
+      - uses: mamba-org/setup-micromamba@v2 # for other Pythons, Jaeger and the linters of workflows
       - name: Install the servers that tests of stores start
         run: sudo apt-get -q update && sudo apt-get -qy install postgresql redis-server mariadb-server-core
       - run: .ci/run --all

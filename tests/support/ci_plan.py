@@ -4,7 +4,7 @@
 
 The changes are those since the *base*, a commit that has passed CI. It is the first of these:
 
-1. `SPANPROOF_CI_BASE`, which the workflow sets for a pull request or a push;
+1. `SPANPROOF_CI_BASE`, which the workflow sets for a pull request;
 2. the commit at which your work left `origin/main`, if there is such work;
 3. the commit in `.ci/passed`. A fresh clone of `main` has nothing else to tell which of its
    commits are new. If that file is out of date, more tests run, never fewer.
@@ -33,22 +33,31 @@ ALWAYS = {"tests/whole/test_docs.py", "tests/whole/test_transcripts.py"}
 
 TESTED_ELSEWHERE = {
     r"calls/|rules/": "topics/requests diagnosis",
+    r"calls/|rules/|topics/requests/": "scale/test_requests_in_parts.py",
+    r"calls/released": "report serve/test_identities.py",
     r"cli/(command_runs|dev|serve)|serve/dev/": "probe serve",
     r"cli/(interpreters|program|record)|topics/threads/": "runtime",
     r"cli/mcp": "mcp",
     r"diagnosis/\w+\.py|findings/|vocabulary/": "report",
+    r"execution/": "topics/threads",
     r"formats/store/": "serve",
+    r"history/": "topics/stores",
     r"journal/|formats/journals/": "topics/consensus",
+    r"order/": "topics/causality topics/clocks",
     r"page/(?!static/)": "report serve browser",
     r"page/static/|serve/views/": "report browser",
     r"probe/|runtime/": "testing",
+    r"protocols/|simulation/": "protocols simulation experiments",
     r"report/why/": "diagnosis",
     r"runtime/": "topics/threads",
 }
-"""Paths in src/spanproof, and the folders besides their own whose tests drive them."""
+"""Paths in src/spanproof, and the tests outside their own folder that drive them."""
 
 OUTSIDE_THE_PACKAGE = {
-    r"\.ci/requirements\.lock|tests/conftest\.py|tests/support/(steady|tiers)\.py": EVERYTHING,
+    r"\.ci/requirements\.lock|tests/conftest\.py": EVERYTHING,
+    r"tests/support/(databases|steady|tiers)\.py": EVERYTHING,  # they act through conftest.py
+    r"building/": "tests/kernels",
+    r"docs/": "tests/whole/test_reference.py",
     r"\.ci/\w+-libraries\.lock": "tests/probe",
     r"package\.json": "tests/browser",
     r"examples/": "tests/whole",
@@ -127,7 +136,10 @@ def select_kernel_tests(changes: list[str]) -> list[str]:
 
 
 def list_kernel_tests() -> list[str]:
-    return sorted(find_tests_naming("mark.kernels"))
+    files = ROOT.glob("tests/**/test_*.py")
+    return sorted(
+        _name_tests([file for file in files if "mark.kernels" in file.read_text("utf-8")])
+    )
 
 
 def make_plan(changes: list[str] | None) -> Plan:

@@ -3,6 +3,7 @@
     python -m tests.support.selection [NAME …]     prints their paths, one a line
 
 A selection is a first look. Tests of the packages above a changed one are left to `./run test`.
+CI begins with the same selection, and widens it (`ci_plan.py`).
 """
 
 from __future__ import annotations
@@ -81,19 +82,18 @@ def tests_of_file(name: str) -> set[str]:
         )
         return set().union(*map(tests_of_file, users))
     if data := re.match(r"tests/data/(\w+)/", name):
-        return find_tests_naming(f"{data[1]}/") | find_tests_naming(f'"{data[1]}"')
+        return find_tests_naming(rf'["/]{data[1]}["/]')
     if (own := re.match(r"tests/((?:topics/)?\w+)/", name)) and own[1] in packages():
         return {f"tests/{own[1]}"}  # a program or a fixture of that folder
     return {tests for pattern, tests in OUTSIDE_THE_PACKAGE.items() if re.match(pattern, name)}
 
 
-def find_tests_naming(text: str) -> set[str]:
-    """The files of tests that contain this text."""
-    return {
-        path.relative_to(ROOT).as_posix()
-        for path, source in _read_sources(ROOT / "tests").items()
-        if path.name.startswith("test_") and text in source
-    }
+def find_tests_naming(pattern: str) -> set[str]:
+    """The files of tests that match this pattern, or whose helpers do."""
+    sources = _read_sources(ROOT / "tests")
+    names = (p.relative_to(ROOT).as_posix() for p in sources if re.search(pattern, sources[p]))
+    code = (name for name in names if not name.startswith("tests/data/"))
+    return set().union(*map(tests_of_file, code))
 
 
 def importers(folder: Path, dotted_name: str) -> list[Path]:
