@@ -90,7 +90,9 @@ def check_case(name: str, path: Path, odd: Any) -> None:
     assert (items - kept).total() <= 1, "other spans are lost or changed"
     if sum(map(len, reading.mixed.tables)) < 3 and odd not in (None, ""):
         assert reading.left_out or reading.notes != notes, "a span is lost in silence"
-    if odd in (NOT_UTF8, HALF_PAIR) and type(was) is str and path[-1] != "_id":
+    # Our Parquet repeats the service's name for other tools; the reader takes the resource's.
+    is_unread = path[-1] == "_id" or (name, path[-1]) == ("parquet", "service_name")
+    if odd in (NOT_UTF8, HALF_PAIR) and type(was) is str and not is_unread:
         assert reading.left_out or reading.notes["invalid_text"] == 1, "the repair is not noted"
         if was in ("x", "event") or was.startswith("step "):
             assert not reading.left_out, "the text is not repaired"

@@ -35,11 +35,13 @@ def check_told(seed: int) -> Step | None:
     beside = made.world.clocks[step.beside]
     # What it showed itself just before is compared with the one, just after with the other.
     own = step.beside == made.host
-    assert step.least_ns <= beside.shows(made.at_ns - own) + own, seed
-    assert beside.shows(made.at_ns) <= step.most_ns + own, seed
+    # A late server that contradicts no edge cannot be seen, and shifts the ranges (steps.py).
+    late = 3 * MILLISECOND if made.world.late_ends and step.grade == "all" else 0
+    assert step.least_ns - late <= beside.shows(made.at_ns - own) + own, seed
+    assert beside.shows(made.at_ns) <= step.most_ns + own + late, seed
     low, high = step.size_ns
-    assert low is None or low <= made.size_ns, seed
-    assert high is None or made.size_ns <= high, seed
+    assert low is None or low - late <= made.size_ns, seed
+    assert high is None or made.size_ns <= high + late, seed
     return step
 
 
@@ -47,6 +49,10 @@ def check_told(seed: int) -> Step | None:
 @pytest.mark.thorough(every=4)
 def test_what_is_told_of_a_step_is_true(seed):
     check_told(seed)
+
+
+def test_a_late_server_that_contradicts_nothing_shifts_a_step_only_by_its_delay():
+    assert check_told(388_411)
 
 
 @pytest.mark.long

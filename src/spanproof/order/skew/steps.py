@@ -12,7 +12,9 @@ read at least the parent's start before the step, and at most the child's start 
 
 Sound: a step is reported with offsets and drifts that meet the edges of its grade, checked exactly.
 If one clock was stepped once, it is among those named, and the step is within the reported range,
-as far as the assumption of `sides` holds. Not complete: steps of several clocks are not searched.
+as far as the assumption of `sides` holds. Where the step fits without any server ending late, its
+ranges assume that none did; one that did shifts them by as much.
+Not complete: steps of several clocks are not searched.
 """
 
 from __future__ import annotations
