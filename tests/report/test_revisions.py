@@ -53,6 +53,11 @@ def test_a_baseline_without_codes_has_the_threshold_of_its_release(write):
         assert check(table, write(without=[])).verdict is Verdict.VIOLATED
 
 
+def test_the_first_revision_took_every_list_for_a_batch(write):
+    report = check(make_requests(("/a", [f"{AUTHOR} AND kind IN (%s)"] * 40, 1)), write())
+    assert (report.verdict, report.counts) == (Verdict.HOLDS, {LOOP: 1})
+
+
 def test_a_threshold_that_the_user_set_holds_in_every_revision(write, tmp_path):
     (names := tmp_path / "spanproof.toml").write_text("[check.thresholds]\nn-plus-one-many = 12")
     table = make_requests(("/a", [AUTHOR] * 12, 1))

@@ -53,6 +53,7 @@ THRESHOLDS: Final = (CALLS, TIME, SHARE, MANY, AT_ONCE, PAUSE, POLL)
 
 _MANY_MAX: Final = 30
 _MANY_IN_REVISION_1: Final = 30
+_BATCH_IN_REVISION_1: Final = r"(?i)\bOFFSET\b|\b(?:IN|ANY)\s*\("
 _SOURCES_MAX: Final = 4  # lines that a series names
 _COMPARED_MAX: Final = 20  # different statements of a series
 _BULK: Final = (  # a word at the start or the end of an operation
@@ -127,10 +128,13 @@ def _find_revisions(requests: Requests, series: Groups, limits: Thresholds) -> I
     """Return the first revision of this rule that finds each series.
 
     Revision 1 needs 30 fast calls, unless another number is set, and counts none that overlap.
+    It takes every statement with a list or an offset for a batch.
     """
     limits = limits.with_default(MANY, _MANY_IN_REVISION_1)
     _, n_in_turn = requests.cover(series)
-    return np.where(_are_many_or_slow(requests, series, n_in_turn, limits), 1, 2)
+    statement = requests.attributes.statement.take(series.first)
+    was_batch = statement.matches(lambda text: re.search(_BATCH_IN_REVISION_1, text))
+    return np.where(_are_many_or_slow(requests, series, n_in_turn, limits) & ~was_batch, 1, 2)
 
 
 def _are_many_or_slow(
