@@ -166,7 +166,7 @@ def test_members_are_those_of_json(seed):
         {word(): dice.choice([word(), [word(), {word(): 1}], -1.5]) for _ in range(i % 4)}
         for i in range(40)
     ]
-    texts = [json.dumps(o, ensure_ascii=seed % 2 == 0, indent=seed or None) for o in objects]
+    texts = [json.dumps(o, ensure_ascii=seed % 2 == 0, indent=seed % 5 or None) for o in objects]
     members = Slices.of(pa.array(texts)).members()
     keys, values = (part.column().to_pylist() for part in (members.keys, members.values))
     pairs = [pair for each in objects for pair in each.items()]
