@@ -27,7 +27,8 @@ COUNTS = (  # keys of evidence
 @pytest.mark.parametrize("seed", draw_seeds(20))
 def test_histograms_of_parts_add_up_to_the_shortest_steps_that_fit(seed):
     chance = random.Random(seed)
-    times = [chance.randrange(1, 2 ** (63 - 2 * seed) - 1) for _ in range(chance.randrange(1, 400))]
+    n_bits = 63 - 2 * (seed % 20)
+    times = [chance.randrange(1, 2**n_bits - 1) for _ in range(chance.randrange(1, 400))]
     step = next(s for s in STEPS_NS if len({time // s for time in times}) <= BINS_MAX)
     whole = count_times(np.array([0, *times, 2**63 - 1]))
     assert whole == (step, Counter(time // step for time in times), (min(times), max(times)))

@@ -283,7 +283,9 @@ def test_the_outline_cuts_between_items(seed):
 
     items = [value(3) for _ in range(60)]
     text = document(items) + b" [1, 2]"
-    root = outline(Content(io.BytesIO(text), len(text)), 0, len(text), Room(4 + 40 * seed, 64))
+    root = outline(
+        Content(io.BytesIO(text), len(text)), 0, len(text), Room(4 + 40 * (seed % 4), 64)
+    )
     assert (root.end, root.n_commas, root.is_closed) == (len(text) - 7, 59, True)
     assert len(root.commas) > 5
     for offset, n in root.commas:
