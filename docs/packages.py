@@ -22,7 +22,7 @@ introduces. Within an area they stand in the order of their layers, and imports 
 
 
 def page() -> str:
-    """Raises ValueError for a package that is in no area."""
+    """Raises ValueError for a layer or a topic that is in no area."""
     settings = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
     contracts = {one["name"]: one for one in settings["tool"]["importlinter"]["contracts"]}
     border, layers = contracts["Traces do not need the theory"], contracts["Data flows downwards"]
@@ -34,8 +34,9 @@ def page() -> str:
         "Shared by all areas": ["cli", "kernels"],
     }
     order = [name for layer in layers["layers"] for name in layer.split(" | ")]
-    placed = {"__main__"}.union(*areas.values())
-    if missing := [part for name in order for part in _find_unplaced(name, placed)]:
+    placed = [f"{name}." for name in {"__main__"}.union(*areas.values())]
+    wanted = [*order, *_list_parts("topics")]  # each is placed as a whole, or by its parts
+    if missing := [name for name in wanted if not any(p.startswith(f"{name}.") for p in placed)]:
         raise ValueError(f"add {', '.join(missing)} to an area, here or in the import contract")
     text = _INTRODUCTION
     for area, names in areas.items():
@@ -43,16 +44,6 @@ def page() -> str:
         text += f"\n## {area}\n\n" + "".join(line for name in names for line in _describe(name))
     old_paths = ", ".join(f"`{_spell_path(name)}`" for name in layers["exhaustive_ignores"])
     return f"{text}\n## Released import paths\n\nThese only re-export names: {old_paths}.\n"
-
-
-def _find_unplaced(name: str, placed: set[str]) -> Iterator[str]:
-    """A package is placed if it is in an area, or if each of its own packages is."""
-    if name in placed:
-        return
-    if not (parts := _list_parts(name)):
-        yield name
-    for part in parts:
-        yield from _find_unplaced(part, placed)
 
 
 def _list_parts(name: str) -> list[str]:
