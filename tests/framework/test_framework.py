@@ -7,6 +7,7 @@ import gc
 import subprocess
 import sys
 import threading
+import time
 import weakref
 from functools import partial
 
@@ -328,6 +329,14 @@ def test_a_speed_up_is_measured_or_not_claimed(on, task, measured, recorder, tra
     assert (parallel.execution.speedup is not None) == measured
     verdict, codes = judged(recorder, "parallelism")
     assert (verdict, "parallelism.claim" in codes) == ("holds", False)
+
+
+def test_a_pause_at_the_start_of_an_execution_makes_no_false_claim(recorder, tracer, monkeypatch):
+    # As if the thread lost a second after the tracer had read its own clock.
+    monkeypatch.setattr("spanproof.runtime.parallel.ledger.time_ns", lambda: time.time_ns() + 10**9)
+    parallel = ParallelPerformanceTracer(tracer, on="asyncio")
+    asyncio.run(parallel.trace_parallel(partial(square, n) for n in range(3)))
+    assert "parallelism.claim" not in judged(recorder, "parallelism")[1]
 
 
 def test_all_tasks_begin_at_once(tracer):

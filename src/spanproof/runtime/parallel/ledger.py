@@ -44,18 +44,27 @@ class Ledger(SpanWriter):
         above = self.context()
         self.runs: list[TaskRun | None] = [None] * len(tasks)
         self._open: dict[int, tuple[Span, int, int]] = {}
-        self.span = self._started(name, above, {names.TASK_COUNT: len(tasks)} | fields, links)
+        # The span gets these very times, since the claimed speed-up is checked against its length.
+        self._begun, self._start_ns = perf_counter_ns(), time_ns()
+        fields = {names.TASK_COUNT: len(tasks)} | fields
+        self.span = self._started(name, above, fields, links, self._start_ns)
         self.home = set_span_in_context(self.span, above)
         self.total_ns = 0
-        self._start_ns, self._begun = time_ns(), perf_counter_ns()
 
     def _started(
-        self, name: str, parent: Context, fields: Fields, links: Sequence[SpanContext] = ()
+        self,
+        name: str,
+        parent: Context,
+        fields: Fields,
+        links: Sequence[SpanContext] = (),
+        start_ns: int | None = None,
     ) -> Span:
         before, here.writing = here.writing, True
         try:
             linked = [Link(context) for context in links]
-            return self._tracer.start_span(name, parent, attributes=fields, links=linked)
+            return self._tracer.start_span(
+                name, parent, attributes=fields, links=linked, start_time=start_ns
+            )
         finally:
             here.writing = before
 
