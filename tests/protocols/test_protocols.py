@@ -49,7 +49,12 @@ def swept(name, seeds):
 @pytest.mark.parametrize("name", HOMES)
 @pytest.mark.thorough(every=4)
 def test_no_alarm_under_random_faults(name):
-    noted = swept(name, range(120 if name == "raft" else 40))
+    check_sweep(name, range(120 if name == "raft" else 40))
+
+
+def check_sweep(name, seeds):
+    """All runs pass, and each kind of event that the protocol declares occurs."""
+    noted = swept(name, seeds)
     own = [kind for kinds in FAMILIES.values() for kind in kinds if kind in protocol(name).declared]
     assert [Kind(kind).name for kind in own if not noted[kind]] == []
 
@@ -57,7 +62,7 @@ def test_no_alarm_under_random_faults(name):
 @pytest.mark.long
 @pytest.mark.parametrize("name", HOMES)
 def test_no_alarm_in_ten_thousand_seeds(name):
-    assert swept(name, range(10_000)).total() > 10_000
+    check_sweep(name, range(10_000))
 
 
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)

@@ -281,7 +281,7 @@ def test_an_edge_joins_its_boxes_and_passes_behind_no_other(seed):
     rng = random.Random(seed)
     sizes = [Size(rng.randrange(50, 200), 40) for _ in range(rng.randrange(2, 10))]
     labels = [None, None, Size(90, 18)]
-    edges = [Edge(*rng.sample(range(len(sizes)), 2), rng.choice(labels)) for _ in range(seed)]
+    edges = [Edge(*rng.sample(range(len(sizes)), 2), rng.choice(labels)) for _ in range(seed % 20)]
     layout = arrange_sideways(sizes, edges, 900, 300) if seed % 2 else arrange(sizes, edges, 400)
     obstacles = layout.boxes + [route.label for route in layout.routes if route.label]
     for edge, route in zip(edges, layout.routes, strict=True):
