@@ -86,7 +86,7 @@ def ci(_n_spans: int, _repeats: int) -> None:
     for command, goal in (("./run test", "≤ 0.5 ×"), (".ci/run", "≤ 0.33 ×")):
         with _clone(RELEASE) as old, _clone("HEAD") as new:
             with (new / RULE).open("a", encoding="utf-8") as rule:
-                rule.write("# A change.\n")
+                rule.write("\n\n# A change.\n")
             now, before = (_measure(clone, *command.split()) for clone in (new, old))
             _compare(f"`{command}` after a change to one rule", now, before, goal)
 
