@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from tests.support.paths import OURS
+from tests.support.steady import draw_seeds
 
 import spanproof.protocols
 from spanproof.cli.protocols import PROTOCOLS
@@ -62,7 +63,7 @@ def check_sweep(name, seeds):
 @pytest.mark.long
 @pytest.mark.parametrize("name", HOMES)
 def test_no_alarm_in_ten_thousand_seeds(name):
-    check_sweep(name, range(10_000))
+    check_sweep(name, draw_seeds(10_000))
 
 
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
