@@ -31,7 +31,7 @@ def main() -> None:
         args.into.mkdir(parents=True, exist_ok=True)
     library.build(args.into / PATH.name if args.into else PATH, all_avx2=args.all_avx2)
     if not args.into:  # as pip does for a wheel: whoever runs it may be unable to write byte code
-        compileall.compile_dir(ROOT / "src", quiet=1)
+        compileall.compile_dir(ROOT / "src", quiet=1, workers=0)
 
 
 if __name__ == "__main__":
