@@ -71,7 +71,22 @@ def pytest_configure(config: pytest.Config) -> None:
     config.stash[_KEY] = Rewriting(asked=config.getoption("--rewrite"))
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(
+    collector: pytest.Collector,
+) -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
+    """Start each worker at another folder, so that they share the compiling of a fresh clone."""
+    report = yield
+    if collector.nodeid == "tests" and (worker := getattr(collector.config, "workerinput", None)):
+        nth = int(worker["workerid"].removeprefix("gw"))
+        first = len(report.result) * nth // worker["workercount"]
+        report.result = report.result[first:] + report.result[:first]
+    return report
+
+
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    if hasattr(config, "workerinput"):
+        items.sort(key=lambda item: str(item.path))  # workers must agree on the order
     tiers.assign_tiers(config, items)
 
 
@@ -91,6 +106,7 @@ def pytest_collection() -> Generator[None, object, object]:
         return (yield)
     finally:
         gc.freeze()
+        gc.set_threshold(20_000)  # a test's spans and states are no garbage either, while it runs
         gc.enable()
 
 

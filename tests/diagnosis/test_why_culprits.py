@@ -11,6 +11,7 @@ import pytest
 from tests.support.contended_shop import Shop, compare
 from tests.support.field_worlds import CLIENT, MS, SERVER, T0, S, World, host
 from tests.support.steady import draw_seeds
+from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof.diagnosis.why.overlaps import Stretches, Waits
@@ -90,8 +91,9 @@ def test_victims_follow_their_holder():
 
 
 def test_each_mechanism_has_its_own_advice():
-    advice = {case: answer(case).suspects[0].advice for case in CASES}
-    assert len(set(advice.values())) == len(CASES)
+    cases = [*thin_out(CASES), "lost index", "lock without spans"]
+    advice = {case: answer(case).suspects[0].advice for case in cases}
+    assert len(set(advice.values())) == len(advice)
     assert "orders may lack an index" in advice["lost index"]
     assert "which session blocks" in advice["lock without spans"]
 

@@ -16,6 +16,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from tests.oracles.tables import table_of
 from tests.support.paths import OURS
 from tests.support.strategies import traces_data
+from tests.support.tiers import thin_out
 
 from spanproof.errors import LimitError, TraceError
 from spanproof.formats.otlp.protobuf_reader import decode
@@ -455,8 +456,8 @@ def test_damage_is_told_or_does_not_matter(path):
     write_parquet(table, path)
     whole = path.read_bytes()
     chance = random.Random(3)
-    told = 0
-    for _ in range(300):
+    told, tries = 0, thin_out(range(300))
+    for _ in tries:
         damaged = bytearray(whole)
         at = int(chance.random() * len(damaged))
         if chance.random() < 0.2:
@@ -469,7 +470,7 @@ def test_damage_is_told_or_does_not_matter(path):
             told += 1
         else:
             assert back.equals(table)
-    assert told > 120
+    assert told > 0.4 * len(tries)
 
 
 def test_other_signals_have_their_own_columns(path):

@@ -7,6 +7,7 @@ import re
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from tests.support.tiers import thin_out
 from tests.support.transcript import Folder
 
 from spanproof import UsageError
@@ -28,7 +29,7 @@ def impatient(monkeypatch):
 
 def test_matches_are_those_of_re():
     draw, n_matches = random.Random(30), 0
-    for _ in range(1500):
+    for _ in (tries := thin_out(range(1500))):
         expression = "".join(draw.choices(PIECES, k=draw.randint(1, 5)))
         flags = draw.choice([0, re.MULTILINE, re.IGNORECASE, re.VERBOSE, re.DOTALL | re.ASCII])
         try:
@@ -45,7 +46,7 @@ def test_matches_are_those_of_re():
                 theirs and (theirs.span(), theirs.groups())
             ), (expression, flags, text)
             n_matches += bool(theirs)
-    assert n_matches > 1000
+    assert n_matches > len(tries) * 2 / 3
 
 
 def test_it_ends_in_any_thread_and_still_answers_easy_lines():

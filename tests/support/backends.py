@@ -177,8 +177,8 @@ BACKENDS = {
     "serve": running_serve,
     "jaeger": running_jaeger,
     "clickhouse": running_clickhouse,
-    "tempo": lambda spans: running_stand_in("tempo", spans),
     "zipkin": lambda spans: running_stand_in("zipkin", spans),
+    "tempo": lambda spans: running_stand_in("tempo", spans),
 }
 
 

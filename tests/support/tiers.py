@@ -90,8 +90,10 @@ def _choose_cases(cases: list[pytest.Item], tier: Tier, config: pytest.Config) -
     if tier is Tier.THOROUGH or config.option.rewrite:  # which must reach every page
         return cases
     ordinary = [case for nth, case in enumerate(cases) if _is_ordinary(case, nth)]
-    if tier is Tier.ORDINARY or cases[0].get_closest_marker("every_case"):
+    if tier is Tier.ORDINARY:
         return ordinary
+    if marked := [case for case in ordinary if case.get_closest_marker("every_case")]:
+        return marked
     # A case that this machine skips must not stand for those that it can run.
     ordinary = [case for case in ordinary if not _is_skipped(case)] or ordinary
     return _spread(ordinary, sum(len(ordinary) >= least for least in _CASES_FOR_ONE_MORE))

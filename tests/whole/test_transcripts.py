@@ -23,10 +23,14 @@ from spanproof.cli import COMMANDS
 from spanproof.topics.registry import CODES
 
 TRANSCRIPTS = sorted((ROOT / "tests/transcripts").glob("*.txt"))
+# `./run test` runs those of the finding codes. The commands' take twice as long; CI runs them all.
+CASES = [
+    pytest.param(path, id=path.stem, marks=[pytest.mark.every_case] * path.match("code-*"))
+    for path in TRANSCRIPTS
+]
 
 
-@pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
-@pytest.mark.every_case
+@pytest.mark.parametrize("path", CASES)
 @pytest.mark.thorough(
     "consensus-examples", "experiments", "record", "run-parallel", "run-protocols"
 )

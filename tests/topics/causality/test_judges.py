@@ -17,6 +17,7 @@ from tests.support.paths import OURS
 from tests.support.shared import data_file
 from tests.support.sketches import sketches
 from tests.support.steady import INTERPRETED
+from tests.support.tiers import thin_out
 from tests.support.traces import others_facts, our_facts
 
 from spanproof.findings import Finding, Judgement, Severity
@@ -616,15 +617,12 @@ def test_files_have_as_many_early_children_as_a_plain_reader_counts(rows):
     """FACTS.csv, `child_starts_before_parent`, where no id is given twice."""
     most = 60 if INTERPRETED else 3000
     facts = [r for r in rows() if r["spans"] and int(r["spans"]) < most]
-    compared = 0
-    for row in facts:
+    facts = [row for row in facts if row["duplicate_ids"] == "0"]
+    assert len(facts) > 30
+    for row in thin_out(facts):
         path = data_file(f"otel/{row['file']}")
-        if row["duplicate_ids"] != "0":
-            continue
         table = read_file(str(path)).table
         early = sum(
             f.evidence["edge"] == "parent" for f in findings(table, "causality.reversed_edge")
         )
         assert early == int(row["child_starts_before_parent"]), row["file"]
-        compared += 1
-    assert compared > 30

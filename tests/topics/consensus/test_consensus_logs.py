@@ -314,8 +314,8 @@ def test_ccf_s_runs_are_correct():
 def test_recorded_paxos_and_its_mutants(tmp_path):
     folder = shared("distributed/paxos")
     for line in (
-        *gzip.decompress((folder / "runs.ndjson.gz").read_bytes()).splitlines(),
-        *(folder / "mutants.ndjson").read_bytes().splitlines(),
+        *thin_out(gzip.decompress((folder / "runs.ndjson.gz").read_bytes()).splitlines()),
+        *thin_out((folder / "mutants.ndjson").read_bytes().splitlines()),
     ):
         run = json.loads(line)
         found = failed(written(tmp_path, run["lines"]), threads=COMPLETE)

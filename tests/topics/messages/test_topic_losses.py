@@ -11,6 +11,7 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from tests.support.actor_worlds import table_of
 from tests.support.channel_worlds import recorded
+from tests.support.tiers import thin_out
 
 from spanproof.recording import Recording
 from spanproof.runtime import Recorder
@@ -61,7 +62,7 @@ def play(seed: int) -> tuple[list, set[tuple[str, int]], int]:
 @pytest.mark.parametrize("n_seeds", [20, pytest.param(2000, marks=pytest.mark.long)])
 def test_exactly_what_was_left_unread_is_lost_and_a_sample_invents_nothing(n_seeds):
     n_lost = 0
-    for seed in range(n_seeds):
+    for seed in (seeds := thin_out(range(n_seeds))):
         spans, lost, n_in_flight = play(seed)
         judgement = judge(Recording(table_of(spans)))
         assert losses(judgement) == lost, seed
@@ -70,7 +71,7 @@ def test_exactly_what_was_left_unread_is_lost_and_a_sample_invents_nothing(n_see
         chance = random.Random(seed)
         sample = [span for span in spans if chance.random() < 0.8] or spans
         assert losses(judge(Recording(table_of(sample)))) <= lost, seed
-    assert n_lost > n_seeds
+    assert n_lost > len(seeds)
 
 
 def test_a_subscriber_whose_task_has_ended_gets_no_more():

@@ -17,6 +17,7 @@ from tests.support.level_worlds import draw
 from tests.support.level_worlds import history as of_accesses
 from tests.support.span_worlds import REGISTER, reads, traced, write
 from tests.support.span_worlds import judged as checked
+from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof import UsageError, Verdict
@@ -298,13 +299,13 @@ def test_a_mapping_promises_several_levels_together(tmp_path):
 
 def test_the_accused_is_a_read_at_every_level():
     dice, n_violated = random.Random(8), 0
-    for _ in range(40):
+    for _ in (tries := thin_out(range(40))):
         (found,) = spanproof.consistency(of_accesses(draw(dice)), settling=0)
         for answer in found.answers.values():
             if answer.verdict is Verdict.VIOLATED:
                 n_violated += 1
                 assert operation(found.history, answer.rows[0]).f == "read", answer.level
-    assert n_violated > 40
+    assert n_violated > len(tries)
 
 
 @pytest.mark.parametrize("last", ["0 dequeue nil", "0 dequeue nil -> 1"])

@@ -161,7 +161,7 @@ def explains(order: tuple[Operation, ...]) -> bool:
 
 
 def test_comments_by_brute_force() -> None:
-    for seed in range(250):
+    for seed in thin_out(range(250)):
         told = comments(seed)
         found = judged("comments", "strict-serializable", told)
         assert found.verdict is (HOLDS if in_one_order(told) else VIOLATED), (told, found)

@@ -116,7 +116,7 @@ def test_other_peoples_histories() -> None:
     names = {"causal": "cc", "prefix": "prefix", "snapshot_isolation": "snapshot-isolation"}
     names |= {level.replace("-", "_"): level for level in ("read-committed", "read-atomic")}
     names["serializable"] = "serializable"
-    for row in rows_in(shared("consistency/awdit/verdicts.csv")):
+    for row in thin_out(rows_in(shared("consistency/awdit/verdicts.csv"))):
         (named,) = read_histories(
             str(shared("consistency/awdit") / row["file"]), kind="transactions"
         )
@@ -292,7 +292,7 @@ def rings(rng: random.Random) -> tuple[list[Transaction], bool]:
 
 def test_a_search_finds_what_trying_all_answers_finds() -> None:
     found = set()
-    for seed in range(60):
+    for seed in thin_out(range(60)):
         told, possible = rings(random.Random(seed))
         answers = judged(told)
         for level in ("prefix", "serializable"):

@@ -93,7 +93,7 @@ def test_corpora(corpus):
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_small_histories_are_judged_as_the_definition_does(kind):
-    for seed in range(40 if INTERPRETED else 150):
+    for seed in thin_out(range(40 if INTERPRETED else 150)):
         made = operations(random.Random(f"{kind} {seed}"), kind, 1 + seed % 5)
         history = history_of(kind, made, initial=INITIAL[kind])
         holds = linearizable(kind, INITIAL[kind], made)

@@ -13,6 +13,7 @@ from tests.support.paths import OURS
 from tests.support.rule_worlds import history as world
 from tests.support.shared import data_file, rows_in, shared
 from tests.support.steady import INTERPRETED
+from tests.support.tiers import thin_out
 
 from spanproof.formats.histories import read_histories
 from spanproof.history import Operation, history_of, operation
@@ -74,7 +75,7 @@ def test_objects(kind):
 @pytest.mark.compiled
 @pytest.mark.parametrize("folder", ["small", "simple", "stack", "stack-faulty"])
 def test_queues_and_stacks_of_real_libraries(folder):
-    for row in verdicts("violin"):
+    for row in thin_out(verdicts("violin")):
         if row["file"].startswith(folder + "/"):
             path = shared(f"consistency/violin/{row['file']}")
             [(_, history)] = read_histories(str(path))
@@ -142,7 +143,7 @@ def test_intervals_moved_among_many(kind):
 @pytest.mark.thorough(every=3)
 def test_keys_are_judged_apart(kind):
     """Side by side, two histories hold if both do; a key that is left leaves the other decided."""
-    for seed in range(8 if INTERPRETED else 60):
+    for seed in thin_out(range(8 if INTERPRETED else 60)):
         parts = [world(random.Random(f"{kind} {seed} {k}"), kind, 2) for k in "ab"]
         alone = [ruled(history_of(kind, part)) for part in parts]
         both = [

@@ -58,7 +58,7 @@ def judge(folder: Path, events: Events, **attributes: Any) -> Report:
 
 def test_a_cycle_is_proved_only_if_one_census_saw_all_its_waits(tmp_path: Path) -> None:
     rng, verdicts = random.Random(36), set()
-    for _ in range(30):
+    for _ in thin_out(range(30)):
         pids = range(1, rng.randint(2, 6))
         wants = {pid: rng.choice(pids) for pid in pids}
         moved = {pid for pid in pids if rng.random() < 0.3}

@@ -7,6 +7,7 @@ from time import time_ns
 from typing import Any
 
 import pytest
+from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof import Report, Verdict
@@ -71,7 +72,7 @@ def free_by_definition(parties: list[Party]) -> set[str]:
 
 def test_stuck_are_those_whom_nothing_frees() -> None:
     rng, verdicts = random.Random(19), set()
-    for _ in range(60):
+    for _ in thin_out(range(60)):
         parties = any_parties(rng)
         free = free_by_definition(parties)
         recording = spanproof.Recording(stood(parties).table(open=True))

@@ -16,6 +16,7 @@ from rich.cells import cell_len
 from tests.oracles import threads as oracle
 from tests.support import programs, samples
 from tests.support.paths import OURS, ROOT
+from tests.support.tiers import thin_out
 from tests.support.traces import LATE_CLOCK
 from tests.support.viewer import read_documents
 
@@ -333,7 +334,7 @@ def unreadable(picture: Picture, width: int) -> list[tuple[str, str]]:
 
 def test_no_text_covers_another():
     long = renamed("bank/accounts of the customers of the north, ")
-    for picture in [*pictures(), *long]:
+    for picture in thin_out([*pictures(), *long]):
         for width in WIDTHS:
             assert unreadable(picture, width) == []
 
@@ -360,7 +361,7 @@ def test_the_page_shows_them_and_loads_nothing():
 
 
 def test_text_is_as_wide_as_asked():
-    for picture in pictures():
+    for picture in thin_out(pictures()):
         if isinstance(picture, Timeline):
             told = text.render([picture], width=80).splitlines()
             assert max(map(cell_len, told[1:])) <= 80
