@@ -84,6 +84,10 @@ def test_the_culprit_is_named_first(case):
     assert not {"edge", "pricing"} & {each.service for each in report.suspects[1:]}, report
 
 
+def test_new_redirects_are_a_change():
+    assert "HTTP 302" in compare(refusal=(302, 0.6)).headline
+
+
 def test_victims_follow_their_holder():
     (first, *_others) = answer("flooded pool").suspects
     assert first.consequences[0].startswith("app-1: own time of connect")

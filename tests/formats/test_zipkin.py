@@ -17,6 +17,7 @@ from tests.support.traces import EARLY_CONSUMERS, LATE_CLOCK, others_facts, our_
 from spanproof.errors import TraceError
 from spanproof.formats.foreign import attribute
 from spanproof.formats.otlp.wire import key_value
+from spanproof.formats.readers import read_bytes
 from spanproof.formats.zipkin.reader import looks_like, to_wire
 from spanproof.vocabulary.dialects import Dialect
 
@@ -388,3 +389,10 @@ def test_mutated_bytes_are_read_or_refused(path, data):
         except TraceError as error:
             where = error.place
         assert where
+
+
+def test_only_a_server_span_shares_the_id_of_a_client_span_without_saying_so():
+    for kind, is_half in (("SERVER", True), ("CONSUMER", False), (None, False)):
+        text = json.dumps([BARE | {"kind": "CLIENT"}, BARE | {"kind": kind}])
+        dialects = read_bytes("a.json", text.encode()).table.numbers("spans", "dialect")
+        assert [bool(one & Dialect.SHARED_ID) for one in dialects.tolist()] == [False, is_half]

@@ -13,7 +13,7 @@ from tests.support.server import running_server
 from tests.support.web import serving
 
 from spanproof import cli
-from spanproof.findings.credentials import hide_credentials, hide_value
+from spanproof.findings.credentials import hide_credentials, hide_in_data, hide_value
 
 SECRET = "made0up1value2abcdef"
 WEB, MAPS = host("web"), host("maps")
@@ -195,3 +195,9 @@ def test_a_credential_in_a_map_a_statement_or_a_command_is_hidden(text):
     hidden = hide_credentials(text % "hunter2")
     assert "hunter2" not in hidden
     assert hidden == re.sub(r"\w*%s", "REDACTED", text)
+
+
+def test_credentials_are_hidden_in_maps_lists_and_tuples():
+    """A finding's details are a tuple."""
+    shown, hidden = f"/maps?access_token={SECRET}", "/maps?access_token=REDACTED"
+    assert hide_in_data({"a": [shown, (shown, 1)]}) == {"a": [hidden, (hidden, 1)]}

@@ -84,6 +84,11 @@ def test_a_known_loop_may_gain_a_later_series(write):
         assert check(table, known).verdict is verdict
 
 
+def test_a_new_loop_fails_if_the_old_rule_found_any_of_its_series(write):
+    report = check(make_requests(("/a", [AUTHOR, COVER] * 29 + [AUTHOR], 1)), write())
+    assert (report.verdict, [len(f.series) for f in report.findings]) == (Verdict.VIOLATED, [2])
+
+
 def test_any_request_that_the_old_rule_found_fails_also_in_parts(write):
     table = make_requests(*[("/a", [AUTHOR] * 20, 1)] * 4, ("/a", [AUTHOR] * 5, 20))
     assert check(table, write()).verdict is Verdict.VIOLATED
