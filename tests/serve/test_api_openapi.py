@@ -16,6 +16,7 @@ START_A_PROCESS = (
     "/api/files",
 )
 TAKE_A_FILE = ("/api/import", "/api/files")
+TAKE_ANY_TEXT = ("/api/services/{service}/operations", "/api/files/{id}/close", *TAKE_A_FILE)
 QUERIES = {
     "/api/clear": {"mode": "unhide"},
     "/api/view/metric": {"name": "depth"},
@@ -104,8 +105,8 @@ def try_drawn_requests(server, schema, paths, n_examples):
     for path in paths:
         operation = get_operation(schema, path)
         for mode in schemathesis.GenerationMode if operation.definition.raw["parameters"] else ():
-            if mode.is_negative and path in ("/api/services/{service}/operations", *TAKE_A_FILE):
-                continue  # any text is a name
+            if mode.is_negative and path in TAKE_ANY_TEXT:
+                continue  # as a name or an id, so no request is invalid
             if path == "/api/clear" and not mode.is_negative:
                 continue  # the other tests need the data
 
