@@ -11,7 +11,7 @@ from spanproof.serve.faults.reading import read_findings
 
 
 def run_shop(store, faults):
-    """The codes of the findings that the server printed."""
+    """The codes of the new findings that the server printed."""
     line = [sys.executable, "-m", "examples.shop", "--live", "--data", store, "--faults", faults]
     done = subprocess.run(
         line,
@@ -24,7 +24,8 @@ def run_shop(store, faults):
     )
     assert done.returncode == 0, done.stderr
     announced = [line.split() for line in done.stdout.splitlines() if line[:1].isdigit()]
-    return sorted(words[2].removesuffix(":") for words in announced)
+    new = [words for words in announced if words[1:3] != ["not", "seen"]]  # an earlier run's fault
+    return sorted(words[2].removesuffix(":") for words in new)
 
 
 @pytest.mark.long
