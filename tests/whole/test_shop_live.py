@@ -98,11 +98,10 @@ def test_a_wrong_argument_is_explained(argument, says, capsys):
 
 
 @pytest.mark.long
-@pytest.mark.skipif("SHOP_TEST_URL" not in os.environ, reason="SHOP_TEST_URL names no PostgreSQL")
-def test_on_postgresql_the_stale_read_is_found_and_no_table_stays(tmp_path):
+def test_on_postgresql_the_stale_read_is_found_and_no_table_stays(tmp_path, postgres_folder):
     import psycopg
 
-    url = os.environ["SHOP_TEST_URL"]
+    url = f"postgresql://test@/postgres?host={postgres_folder}"
     assert shop("--faults", "stale", "--postgresql", url, "-o", tmp_path / "a").returncode == 0
     run = Run(tmp_path / "a")
     assert_named(run, "stale")
