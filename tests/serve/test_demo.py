@@ -24,7 +24,7 @@ def run_shop(store, faults):
     )
     assert done.returncode == 0, done.stderr
     announced = [line.split() for line in done.stdout.splitlines() if line[:1].isdigit()]
-    new = [words for words in announced if words[1:3] != ["not", "seen"]]  # an earlier run's fault
+    new = [words for words in announced if words[1:3] != ["not", "seen:"]]  # of an earlier run
     return sorted(words[2].removesuffix(":") for words in new)
 
 
