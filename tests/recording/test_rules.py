@@ -208,7 +208,8 @@ def in_other_traces(whole: Table) -> Table:
 
     def renamed(batch: str) -> pa.Array:
         old = getattr(whole, batch).column("trace_id").to_pylist()
-        new = [None if t is None or not any(t) else b"\x77" + t[1:] for t in old]
+        # Both halves change: a span whose id is either half of another joins that trace.
+        new = [None if t is None or not any(t) else b"\x77" + t[1:-1] + b"\x77" for t in old]
         return pa.array(new, pa.binary(16))
 
     moved = whole.with_columns("spans", {"trace_id": renamed("spans")})
