@@ -40,7 +40,7 @@ FILES = [
         "tests/data/machines/pram/*.json",
     )
     for path in sorted(ROOT.glob(pattern))
-    if path.name != "mine.log"  # which needs its map
+    if path.name not in ("mine.log", "orders.log")  # which need their map or monitor
 ]
 QUICK = ("causal.jsonl", "never_recovers.json", "importing.jsonl.gz")
 
