@@ -43,12 +43,14 @@ def list_cases(name: str) -> list[Case]:
     """Each odd value in the place of each value that is not made of several spans.
 
     Parquet's `ser` is left alone: it is decoded only when something asks for that attribute.
+    So is `spanproof_layout`: a file of a newer version is refused as a whole.
     """
     value = samples()[name].value
     return [
         (path, odd)
         for path in paths_in(value)
-        if repr(value_at(value, path)).count("'step ") < 2 and path[-1] != "ser"
+        if repr(value_at(value, path)).count("'step ") < 2
+        if path[-1] not in ("ser", "spanproof_layout")
         for odd in ODD
     ]
 
