@@ -75,7 +75,7 @@ def test_objects(kind):
 @pytest.mark.compiled
 @pytest.mark.parametrize("folder", ["small", "simple", "stack", "stack-faulty"])
 def test_queues_and_stacks_of_real_libraries(folder):
-    for row in thin_out(verdicts("violin")):
+    for row in verdicts("violin"):
         if row["file"].startswith(folder + "/"):
             path = shared(f"consistency/violin/{row['file']}")
             [(_, history)] = read_histories(str(path))

@@ -361,7 +361,7 @@ def test_the_page_shows_them_and_loads_nothing():
 
 
 def test_text_is_as_wide_as_asked():
-    for picture in thin_out(pictures()):
+    for picture in pictures():
         if isinstance(picture, Timeline):
             told = text.render([picture], width=80).splitlines()
             assert max(map(cell_len, told[1:])) <= 80
