@@ -14,7 +14,9 @@ from spanproof.protocols.raft.server import Server
 from spanproof.protocols.replicas.available import Crdt
 from spanproof.protocols.replicas.gossip import Gossip
 from spanproof.protocols.store import Store
+from spanproof.simulation.faults import Fault
 from spanproof.simulation.host import REQUEST
+from spanproof.simulation.schedules import Replay, Step
 from spanproof.simulation.states import Collector, Local
 from spanproof.topics.stores.levels import decide
 
@@ -126,6 +128,24 @@ def test_a_quorum_is_judged_by_what_its_sizes_promise(r, w, write_back, level):
     assert outcome.violations == []
     assert ("consistency.linearizable" in outcome.passed) == (level == "linearizable")
     assert "consistency.convergence" in outcome.passed
+
+
+@pytest.mark.parametrize("n_nodes", [2, 3, 5])
+def test_a_coordinator_gets_back_the_write_that_it_sent_and_lost_in_a_crash(n_nodes):
+    settings = {"r": 1, "w": n_nodes, "write_back": False}
+    setup = trial(protocol("quorum"), nodes=n_nodes, faults="disk=5ms", settings=settings).setup(0)
+    replay = Replay(
+        setup,
+        [
+            Step("request", 1, ("put", 1, 1, "x", 7)),
+            Step("fault", 1, Fault("crash", 1, "none")),
+            Step("fault", 1, Fault("restart", 1)),
+            *(Step("deliver", peer, "Update", source=1) for peer in setup.ids[1:]),
+        ],
+    )
+    assert [node.cell("x").value for node in replay.world.nodes] == [0] + [7] * (n_nodes - 1)
+    replay.take(Step("calm", -1))
+    assert [node.cell("x").value for node in replay.world.nodes] == [7] * n_nodes
 
 
 def test_a_node_that_stops_for_good_stays_down():

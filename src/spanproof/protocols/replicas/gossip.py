@@ -59,6 +59,7 @@ class Replica(Node):
             self._hold(io, cell, self.id)
 
     def merge(self, io: Effects, cell: Cell, source: int) -> None:
+        """Keep a newer cell, and pass it on to all but `source`, which must have it on disk."""
         if cell.version > self.cell(cell.key, cell.part).version:
             self._hold(io, cell, source)
             io.persist(cell)

@@ -121,7 +121,9 @@ class Quorum(Replica):
         io.send(source, Found(query.request, self.cell(query.request[3])))
 
     def on_Update(self, io: Effects, source: int, update: Update) -> None:
-        self.merge(io, update.cell, source)
+        # The cell is gossiped to the coordinator too: it sends an update before its own copy is
+        # on disk, so a crash can take the cell from it while all others have it.
+        self.merge(io, update.cell, self.id)
         io.send(source, Updated(update.request))
 
 
