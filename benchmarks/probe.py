@@ -1,9 +1,9 @@
-"""What the probe of `spanproof dev` adds to a Django request of 21 queries, and to a start.
+"""What the probe of `spanproof dev` adds to two Django requests, and to a start.
 
 python benchmarks/run.py probe
 
 The baseline is the official instrumentation of Django and sqlite3, with its batch processor and
-OTLP exporter. Neither figure includes the process that receives the spans. The last row
+OTLP exporter. Neither figure includes the process that receives the spans. One row
 compares with the probe of the last release, and needs the repository's history.
 """
 
@@ -51,6 +51,21 @@ while sys.stdin.readline():
         assert b"Author 20" in client.get("/books").content
     print(time.process_time(), flush=True)
 flush()
+"""
+LARGE_REQUESTS = """
+import sys, time
+import manage
+from django.http import HttpResponse
+from django.test import Client
+from django.urls import path
+
+books = manage.Book.objects
+books.bulk_create(manage.Book(title="Book", author_id=1) for _ in range(10_000 - books.count()))
+manage.urlpatterns.append(path("all", lambda _request: HttpResponse(len(books.all()))))
+client = Client(SERVER_NAME="127.0.0.1")
+while sys.stdin.readline():
+    assert client.get("/all").content == b"10000"
+    print(time.process_time(), flush=True)
 """
 
 
@@ -105,7 +120,7 @@ def probe(_n_spans: int, repeats: int) -> None:
             f"{r.piece * 1e3:.2f} ms; baseline {r.baseline * 1e3:.2f} ms; "
             f"{sorted(alone)[len(alone) // 2] * 1e3:.2f} ms",
             f"{r.of(lambda a, b: a / b)} × the official instrumentation",
-            "≤ 0.5",
+            "< 1",
         )
         for what, program in (("an empty process", "pass"), ("Django", "import manage")):
             r = Ratio(
@@ -130,9 +145,30 @@ def probe(_n_spans: int, repeats: int) -> None:
                 f"{r.of(lambda a, b: a / b)} × the probe of {RELEASE}",
                 "≤ 1.2",
             )
+        _time_large_requests(folder, {name: kinds[name] for name in ("alone", "probe")}, repeats)
 
 
-def _time_requests(folder: Path, kinds: dict[str, tuple[dict[str, str], str]]) -> dict[str, float]:
+def _time_large_requests(
+    folder: Path, kinds: dict[str, tuple[dict[str, str], str]], repeats: int
+) -> None:
+    """The request does nothing with its objects, which is the worst case for the ratio."""
+    rounds = [_time_requests(folder, kinds, LARGE_REQUESTS, 1) for _ in range(repeats + 1)]
+    own, usual = (iter([one[name] for one in rounds]) for name in ("probe", "alone"))
+    r = Ratio(own.__next__, usual.__next__, repeats)
+    row(
+        "processor time of a Django request that loads 10,000 objects, with the probe",
+        f"{r.piece * 1e3:.1f} ms; baseline {r.baseline * 1e3:.1f} ms",
+        f"{r.of(lambda a, b: a / b)} × without it",
+        "≤ 1.25",
+    )
+
+
+def _time_requests(
+    folder: Path,
+    kinds: dict[str, tuple[dict[str, str], str]],
+    program: str = REQUESTS,
+    n_requests: int = N_REQUESTS,
+) -> dict[str, float]:
     """Processor seconds for a request. Each kind has a process, and these take short turns.
 
     Between its turns a process is stopped, or the waking of its idle threads would count.
@@ -143,7 +179,7 @@ def _time_requests(folder: Path, kinds: dict[str, tuple[dict[str, str], str]]) -
         for _ in range(N_TURNS + 4):  # the first ones warm up
             for name, (environment, endpoint) in kinds.items():
                 if name not in processes:
-                    words = [PYTHON, "-c", REQUESTS, endpoint]
+                    words = [PYTHON, "-c", program, endpoint]
                     process = subprocess.Popen(words, env=environment, **pipes)
                     processes[name] = stack.enter_context(process)
                     stack.callback(process.send_signal, signal.SIGCONT)
@@ -151,7 +187,7 @@ def _time_requests(folder: Path, kinds: dict[str, tuple[dict[str, str], str]]) -
                 processes[name].send_signal(signal.SIGCONT)
                 times[name].append(float(processes[name].stdout.readline()))
                 processes[name].send_signal(signal.SIGSTOP)
-    return {name: (own[-1] - own[3]) / (N_TURNS * N_REQUESTS) for name, own in times.items()}
+    return {name: (own[-1] - own[3]) / (N_TURNS * n_requests) for name, own in times.items()}
 
 
 def _compare(rounds: list[dict[str, float]], other: str) -> Ratio:

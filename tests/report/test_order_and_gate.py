@@ -113,16 +113,16 @@ def test_the_server_decides_what_is_rare_from_all_its_windows(tmp_path, monkeypa
     assert announced == ["minor", "hygiene"]
 
 
-def test_at_most_four_faults_of_a_code_are_shown_and_the_rest_are_counted():
+def test_three_faults_of_a_code_are_shown_in_full_and_the_others_in_one_line():
     world = healthy()
     for route, length in zip("abcdef", (400, 300, 9, 8, 7, 6), strict=True):
         add_loop(world, route, length)
     for nth in range(3):
         add_gap(world, 10_000 + 1000 * nth)
     text = spanproof.check(world.table).text()
-    assert re.findall(r"GET /(\w) repeats|(has no span)|… (2) more", text) == [
-        ("a", "", ""), ("b", "", ""), ("", "has no span", ""), ("c", "", ""),
-        ("d", "", ""), ("", "", "2"),
+    assert re.findall(r"(?m)^note .*(GET /\w(?= repeats)|has no span).*\n( ?)", text) == [
+        ("GET /a", " "), ("GET /b", " "), ("has no span", " "), ("GET /c", " "),
+        ("GET /d", ""), ("GET /e", ""), ("GET /f", ""),
     ]  # fmt: skip
 
 

@@ -99,8 +99,8 @@ def test_a_baseline_of_today_survives_the_next_revision(write, monkeypatch):
     table, known = make_requests(("/a", [AUTHOR] * 30, 1)), write(without=[])
     monkeypatch.setitem(revisions.REVISIONS, LOOP, following := revisions.REVISIONS[LOOP] + 1)
     monkeypatch.setattr(
-        "spanproof.topics.requests.n_plus_one.series._find_revisions",
-        lambda _requests, series, _limits: series.sizes * 0 + following,
+        "spanproof.topics.requests.n_plus_one.tallying.find_revisions",
+        lambda _requests, series, _keys, _limits: series.sizes * 0 + following,
     )
     assert check(table, known).verdict is Verdict.HOLDS
     assert check(table, write(without=[])).verdict is Verdict.VIOLATED

@@ -57,9 +57,9 @@ def visit_and_interrupt(words, port, **variables):
 @pytest.mark.parametrize(
     ("stack", "address", "line", "fix"),
     [
-        ("Django", "127.0.0.1:{}", "books.html:3", 'select_related("author")'),
-        ("Flask", "--port={}", "books.html:3", "options(joinedload(Book.author))"),
-        ("FastAPI", "--port={}", "main.py:13", "options(joinedload(Book.author))"),
+        ("Django", "127.0.0.1:{}", "manage.py:46", 'select_related("author")'),
+        ("Flask", "--port={}", "app.py:13", "options(selectinload(Book.author))"),
+        ("FastAPI", "--port={}", "main.py:13", "options(selectinload(Book.author))"),
     ],
 )
 def test_a_recipe_leads_to_the_line_and_its_fix(stack, address, line, fix, tmp_path):
@@ -67,10 +67,10 @@ def test_a_recipe_leads_to_the_line_and_its_fix(stack, address, line, fix, tmp_p
     port = find_port()
     live, findings, report = visit_and_interrupt([*read_recipe(stack), address.format(port)], port)
     for text in (live, report):
-        assert "pattern.n_plus_one: 20 queries in one request" in text
-        assert f"{line}\n" in text
-        assert f"help: Book.author is loaded lazily: add {fix} to the query for Book" in text
-    assert line in json.dumps(findings)
+        assert "pattern.n_plus_one: GET /books: 21 queries, of which 20 load a relation" in text
+        assert f"  fix at {line}, where the Book objects are selected; expect " in text
+        assert re.search(rf"\n  - return .*\n  \+ return .*{re.escape(fix)}", text)
+    assert "+++ b/" + line.partition(":")[0] in json.dumps(findings)
 
 
 def test_the_tutorial_finds_fixes_and_confirms(tmp_path):

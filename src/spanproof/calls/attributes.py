@@ -49,6 +49,19 @@ class BlockedLoops(NamedTuple):
     line: Int64
 
 
+class LazyLoads(NamedTuple):
+    """By span: the JSON of `origins.py`, which run of the origin it is, and that run's rows.
+
+    Any query of an ORM has the lines that it was `built_at`.
+    """
+
+    origin: Texts
+    load: Texts
+    run: Int64
+    n_rows: Int64
+    built_at: Texts
+
+
 class CallAttributes(AttributeColumns):
     """Columns by row of `table.spans`."""
 
@@ -240,8 +253,12 @@ class CallAttributes(AttributeColumns):
         return self.has_prefix(names.DATABASES)
 
     @cached_property
+    def batch_size(self) -> Int64:
+        return self.counts(names.BATCH_SIZE)
+
+    @cached_property
     def is_batch(self) -> Mask:
-        return self.has(names.BATCH_SIZE) & (self.counts(names.BATCH_SIZE) != 1)
+        return self.has(names.BATCH_SIZE) & (self.batch_size != 1)
 
     @cached_property
     def is_broker_or_model(self) -> Mask:
@@ -287,6 +304,28 @@ class CallAttributes(AttributeColumns):
         spans = self.table.numbers("events", "parent_id")[own]
         line = events.counts(names.SOURCE_LINE)[own].clip(0, _LINE_MAX)
         return BlockedLoops(spans, ms[own], function, file, line)
+
+    @property
+    def has_orm(self) -> bool:
+        return bool(self.find_keys(names.ORM.__contains__))
+
+    @property
+    def orm(self) -> Texts:
+        """The name of the ORM that the probe saw send a query."""
+        return self.texts(names.ORM)
+
+    @cached_property
+    def lazy_loads(self) -> LazyLoads:
+        origin, load, built_at = map(self.texts, (names.ORIGIN, names.LOAD, names.BUILT_AT))
+        run, n_rows = self.counts(names.ORIGIN_RUN), self.counts(names.ORIGIN_ROWS)
+        return LazyLoads(origin, load, run, n_rows, built_at)
+
+    def read_loop(self, row: int) -> tuple[str, str]:
+        """`file:line` of the loop around a call, and of the caller of its function; or "".
+
+        There is no caller if that function has the loop. It is the loop if that calls it directly.
+        """
+        return self.texts(names.LOOP_LINE).at(row), self.texts(names.LOOP_CALLER).at(row)
 
     def read_lazy_load(self, row: int) -> tuple[str, str]:
         """The ORM's relation that a query loads, and the code that loads it eagerly; or ""."""

@@ -28,6 +28,7 @@ _LIST: Final = r"\?(?: ?, ?\?| \?)+"
 _ROWS: Final = r"(\(\?(?:, …)?\))(?: ?, ?\(\?(?:, …)?\))+"
 _JUDGED_MAX: Final = 20_000  # characters
 _CUT_MIN: Final = 250  # characters
+FEW_ROWS_MAX: Final = 3  # of an insert that is for one item, such as its tags
 _BATCH_MIN: Final = 10  # values that make a list a batch, whatever else the statement asks for
 
 _SQL: Final = r"(?i)\W*(?:SELECT|INSERT|UPDATE|DELETE|WITH|MERGE|REPLACE|CALL|EXEC)\b"
@@ -170,7 +171,9 @@ def are_batches(shape: str, statements: Sequence[str]) -> bool:
     it is short and stands beside an equality.
     """
     text = shape[:_JUDGED_MAX]
-    if _has_rows(text) or re.search(_BATCH, text):
+    if is_insert(text) and has_rows(text) and not re.search(_LATER_WRITE, text):
+        return not (statements and all(map(_has_few_rows, statements)))
+    if has_rows(text) or re.search(_BATCH, text):
         return True
     if len(re.findall(_LATER_WRITE, f";{text}")) >= _WRITES_MIN:
         return True
@@ -275,10 +278,25 @@ def _find_condition(statement: str) -> str:
     return statement[found.end() : _JUDGED_MAX] if found else "" if is_sql(statement) else statement
 
 
-def _has_rows(statement: str) -> bool:
+def is_insert(shape: str) -> bool:
+    return bool(re.match(r"(?i)\W*INSERT\b", shape))
+
+
+def has_rows(shape: str) -> bool:
     """Whether several rows follow VALUES."""
-    pieces = _split(statement.upper().partition("VALUES")[2])
-    return any((keyword, body.strip(), depth) == (")", ",", 0) for keyword, body, depth in pieces)
+    return "), …" in shape[:_JUDGED_MAX] or _count_rows(shape) > 1
+
+
+def _has_few_rows(statement: str) -> bool:
+    """A statement that was cut or shortened may have had more."""
+    is_whole = statement.count("(") == statement.count(")") and len(statement) < _JUDGED_MAX
+    is_whole = is_whole and not _may_be_cut(statement) and not re.search(r"\.\.\.|…", statement)
+    return is_whole and 1 < _count_rows(re.sub(_STRING, "?", statement)) <= FEW_ROWS_MAX
+
+
+def _count_rows(statement: str) -> int:
+    pieces = _split(statement[:_JUDGED_MAX].upper().partition("VALUES")[2])
+    return 1 + sum((word, body.strip(), depth) == (")", ",", 0) for word, body, depth in pieces)
 
 
 def _has_room(statements: Sequence[str]) -> bool:

@@ -6,6 +6,7 @@ import argparse
 import sys
 from contextlib import ExitStack
 from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.cli import options, usage
@@ -40,7 +41,7 @@ def parser() -> argparse.ArgumentParser:
         "messages. In logs of Raft and Paxos, find violations of the protocol's guarantees.",
         _EPILOG,
     )
-    parser.set_defaults(losses=(), reports_fast_loops=False)
+    parser.set_defaults(losses=(), is_dev=False)
     options.add_paths(parser)
     options.add_trace(parser)
     parser.add_argument(
@@ -69,7 +70,7 @@ def add_report_options(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(
         trace="", missing=None, monitor=None, sort=False, keep_going=False, max_bytes=None
     )
-    parser.set_defaults(reports_fast_loops=False)
+    parser.set_defaults(is_dev=False)
     options.add_config(parser)
     add_outputs(parser)
     _add_choice(parser)
@@ -239,7 +240,7 @@ def _checked(args: argparse.Namespace, paths: list[str], *, is_page: bool = Fals
             stack.enter_context(owned(args.monitor))
         chosen: dict[str, Any] = {**read_scaling(args), **how}
         plan = make_plan(args.config, **read_plan_options(args))
-        plan = plan.report_fast_loops() if args.reports_fast_loops else plan
+        plan = plan.adapt_to_development(Path.cwd()) if args.is_dev else plan
         plan = replace(plan, n_threads=min(count_cores(), _THREADS_MAX))
         report = open_and_follow(
             plan, paths, names=args.config, trace=args.trace, draw=is_page and "html", **chosen

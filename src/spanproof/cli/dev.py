@@ -56,7 +56,7 @@ def parser() -> argparse.ArgumentParser:
     )
     serve_options.add_server_options(parser, is_temporary=True)
     check.add_report_options(parser)
-    parser.set_defaults(reports_fast_loops=True)
+    parser.set_defaults(is_dev=True)
     return parser
 
 
@@ -152,7 +152,7 @@ def _describe_neighbour(server: Server, *, is_first: bool) -> str:
 
 def _read_options(args: argparse.Namespace, directory: Path) -> ServerOptions:
     judging = serve_options.read_judge_options(args)
-    judging = replace(judging, plan=judging.plan.report_fast_loops(), quiet=_QUIET_S)
+    judging = replace(judging, plan=judging.plan.adapt_to_development(Path.cwd()), quiet=_QUIET_S)
     options = serve_options.read_server_options(args, directory)
     port, folder = 0 if args.http else choose_port(), Path.cwd().as_uri()
     return replace(options, judging=judging, preferred_port=port, project=folder)
@@ -187,10 +187,12 @@ def _provide_packages(args: argparse.Namespace) -> Path | None:
 
 
 def _describe_finding(finding: StoredFinding) -> str:
+    from spanproof.findings.fixes import list_changes
     from spanproof.findings.printable import printable
 
     lines = [f"{finding.severity} {finding.code}: {finding.message}"]
-    lines += [f"  at {finding.location}"] * bool(finding.location)
+    lines += [f"  {finding.fix or f'at {finding.location}'}"] * bool(finding.location)
+    lines += [f"  {change}" for change in list_changes(finding.diff)]
     lines += [f"  help: {finding.advice}"] * bool(finding.advice)
     return "".join(f"{printable(line, 1000)}\n" for line in lines)
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
 from spanproof.findings.cases import Cases
+from spanproof.findings.fixes import Fix
 from spanproof.findings.harm import Harm, Impact, Rate
 from spanproof.findings.printable import label, printable
 from spanproof.findings.spans import SourceLine, SpanLine
@@ -32,6 +33,7 @@ class NamedFinding:
     explained_by: str = ""  # the code of its cause
     subject: str = ""  # what it concerns, where its spans are mere examples
     identity: str = field(default="", repr=False)
+    fix: Fix | None = field(default=None, repr=False)
     series: tuple[NamedFinding, ...] = field(default=(), repr=False)
     key: str = field(default="", compare=False, repr=False)  # with its code, names its fault
     about: Code = field(default=UNLISTED, compare=False, repr=False)

@@ -13,6 +13,7 @@ from enum import Enum, IntEnum
 from typing import Any, Final, Literal, NamedTuple, cast
 
 from spanproof.findings.cases import Cases
+from spanproof.findings.fixes import Fix
 from spanproof.findings.harm import Harm, Impact
 from spanproof.findings.spans import NamedSpan, SourceLine
 from spanproof.findings.templates import Template
@@ -81,6 +82,7 @@ class Finding:
     - `common_identity`: internal; that without the route, if the rule joins those of all routes.
     - `template`: internal; its message for other numbers of cases.
     - `source`: internal; the line to fix, if that is not the first one that its spans name.
+    - `fix`: internal; the exact change, if the rule knows it.
     - `series`: internal; if it joins several statements or routes, a finding for each.
     - `impact`: internal; what decides its harm. A check lists its minor findings last.
     - `services`: internal; those at fault, if its spans do not show that.
@@ -107,6 +109,7 @@ class Finding:
     subject: str = ""
     identity: str = field(default="", repr=False)
     source: SourceLine | None = field(default=None, repr=False)
+    fix: Fix | None = field(default=None, repr=False)
     series: tuple[Finding, ...] = field(default=(), repr=False)
     impact: Impact = field(default=Impact(), repr=False)
     services: tuple[str, ...] = field(default=(), repr=False)

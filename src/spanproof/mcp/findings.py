@@ -8,6 +8,7 @@ from typing import Final, get_args
 
 from spanproof.errors import TraceError, UsageError
 from spanproof.findings.durations import plural, roughly
+from spanproof.findings.fixes import list_changes
 from spanproof.findings.printable import label
 from spanproof.mcp.answers import Answer, estimate_tokens, is_too_long, split_text
 from spanproof.mcp.sources import Source
@@ -76,7 +77,7 @@ def outline_card(card: Card, findings: Findings) -> list[str]:
 
 def _describe_facts(card: Card) -> Iterator[str]:
     if card.location:
-        yield f"  at {card.location}"
+        yield f"  {card.fix or f'at {card.location}'}"
     if any(piece not in card.message for piece in card.statement.split("…")):
         yield f"  statement: {card.statement}"
     parts = [f"{roughly(card.cost_ns)} in all"] * bool(card.cost_ns)
@@ -85,6 +86,7 @@ def _describe_facts(card: Card) -> Iterator[str]:
 
 
 def _describe_remedy(card: Card) -> Iterator[str]:
+    yield from (f"  {change}" for change in list_changes(card.diff))
     if card.advice:
         yield f"  help: {card.advice}"
     if card.culprit and card.culprit.trace_id:
@@ -155,6 +157,8 @@ def _quote_culprit(answer: Answer, source: Source, culprit: SpanReference | None
 
 
 def _list_evidence(card: Card) -> Iterator[str]:
+    if card.diff:
+        yield from ("The diff, which nothing has applied:", *card.diff.splitlines())
     yield "Evidence:"
     yield from (f"  {detail}" for detail in card.details)
     for effect in card.explains:

@@ -6,7 +6,9 @@ Source: OpenTelemetry semantic conventions 1.37, for database and HTTP client sp
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Callable
+from types import FrameType
 from typing import Any, Final
 
 from .connections import Database
@@ -15,13 +17,12 @@ from .guard import Call, Steps
 from .jobs import find_job
 from .masks import mask_query
 from .objects import count_items, peek_first, read_text
+from .origins import FIX, OF_LAZY_LOADS, RELATION
 from .otlp import VALUES
 from .places import find_caller
 from .spans import CLIENT, PRODUCER, SERVER, Links, Span, adopt, current, find_parent
 from .statements import hash_values, read_statement
 
-RELATION: Final = "spanproof.orm.relation"
-FIX: Final = "spanproof.orm.fix"
 MODE: Final = "spanproof.db.transaction_mode"
 
 _LOCKING: Final = r"(?i)\s*BEGIN\s+(IMMEDIATE|EXCLUSIVE)\b"
@@ -37,11 +38,15 @@ def is_nested() -> bool:
     return parent is not None and parent.is_hooked and parent.kind in (CLIENT, PRODUCER)
 
 
-def start_call(name: str, attributes: dict[str, Any], kind: int = CLIENT) -> Span:
+def start_call(
+    name: str, attributes: dict[str, Any], kind: int = CLIENT, sender: FrameType | None = None
+) -> Span:
     """Return a span with its place in the program. That of a tool's call belongs to no work."""
-    parent, place = find_parent(), find_caller(attributes, 5)  # up to `run_hooked`
-    if name != "SELECT" and RELATION in attributes:  # the ORM saves changes before it loads
-        del attributes[RELATION], attributes[FIX]
+    # The frames up to `run_hooked` are the probe's.
+    parent, place = find_parent(), find_caller(attributes, sender or sys._getframe(4))
+    if name != "SELECT" and FIX in attributes:  # the ORM saves changes before it loads
+        for key in OF_LAZY_LOADS:
+            attributes.pop(key, None)
     if place.rank == TOOL:
         return Span(name, kind, attributes)
     if parent is None:
@@ -64,8 +69,12 @@ def trace_query(
     cursor: Any = None,
     is_batch: bool = False,
     is_in_transaction: Callable[[], bool] | None = None,
+    sender: FrameType | None = None,
 ) -> Steps:
-    """The steps of a hook. A query that opens a transaction by itself gets a BEGIN before it."""
+    """The steps of a hook. A query that opens a transaction by itself gets a BEGIN before it.
+
+    The search for its place begins at `sender`, if that is given.
+    """
     if type(statement) is not str and not (statement := read_text(statement)):
         return
     if is_nested():
@@ -84,7 +93,7 @@ def trace_query(
     may_begin = (
         is_in_transaction and operation not in ("BEGIN", "START") and not is_in_transaction()
     )
-    with start_call(operation, attributes) as span:
+    with start_call(operation, attributes, CLIENT, sender) as span:
         yield
         if call.error is not None:
             span.fail(call.error)

@@ -97,6 +97,40 @@ def around(owner: Any, *names: str, is_async: bool = False) -> Callable[[Hook], 
     return install
 
 
+def after(owner: type, *names: str) -> Callable[[Function], Function]:
+    """As `around`, but cheaper, for methods that an ORM calls many times for one query.
+
+    The hook gets the object, the result and the keywords of a call that has succeeded. If it
+    returns something, that replaces the result.
+    """
+
+    def install(hook: Function) -> Function:
+        for name in names:
+            setattr(owner, name, wrap_attribute(owner, name, partial(_follow, hook=hook)))
+        return hook
+
+    return install
+
+
+def _follow(original: Function, hook: Function) -> Function:
+    @wraps(original)
+    def run_hooked(self: object, /, *args: Any, **kwargs: Any) -> Any:
+        __tracebackhide__ = True
+        try:
+            result = original(self, *args, **kwargs)
+        except BaseException as error:
+            hide_frame(error)
+            raise
+        try:
+            other = None if hook in _failed else hook(self, result, kwargs)
+        except Exception as error:  # noqa: BLE001 - the program runs in any case
+            switch_off(hook, error)
+            return result
+        return result if other is None else other
+
+    return run_hooked
+
+
 def wrap(original: Function, hook: Hook, name: str = "", *, is_async: bool = False) -> Function:
     """Return the function with the hook around it. `is_async`: a plain one returns a coroutine."""
     flags = getattr(getattr(original, "__code__", None), "co_flags", 0)

@@ -15,9 +15,11 @@ from functools import lru_cache
 from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple, Optional
 
+from .bytecode import read_flow
 from .files import APPLICATION, LIBRARY, TOOL, USER, find_installed, rank_file
 from .guard import switch_off
 from .objects import (
+    Notes,
     get_class_name,
     get_module_name,
     get_qualified_name,
@@ -30,18 +32,20 @@ from .system import Held, is_from_signal_handler
 
 
 class Place(NamedTuple):
-    """Places compare by their rank first."""
+    """Places compare by their rank first. `loop` has the attributes of the loop around it."""
 
     rank: int
     path: str = ""
     line: int = 0
     function: str = ""
+    loop: tuple[tuple[str, str], ...] = ()
 
     def describe(self) -> dict[str, Any]:
         """Return it as attributes."""
         if not self.path:
             return {}
         named = {"code.function.name": self.function} if self.function else {}
+        named.update(self.loop)
         return {"code.file.path": self.path, "code.line.number": self.line, **named}
 
 
@@ -50,6 +54,7 @@ Reader = Callable[[FrameType, "dict[str, Any]"], Optional[Place]]
 
 NOWHERE: Final = Place(LIBRARY)
 caller: Final[ContextVar[Place]] = ContextVar("spanproof.caller", default=NOWHERE)
+made_at: Final[Notes[Place]] = Notes()  # by handler, if a line makes it of a library's class
 
 _FILES_MAX: Final = 2**14
 _SOURCE_BYTES_MAX: Final = 2**22
@@ -73,10 +78,10 @@ def walk_frames(frame: FrameType | None) -> Iterator[FrameType]:
     """Outwards, and on through the frames that wait for them."""
     while frame is not None:
         yield frame
-        frame = frame.f_back or _find_waiting_frame(frame)
+        frame = frame.f_back or find_waiting_frame(frame)
 
 
-def _find_waiting_frame(last: FrameType) -> FrameType | None:
+def find_waiting_frame(last: FrameType) -> FrameType | None:
     """SQLAlchemy's asyncio extension queries in a greenlet, whose parent waits for it."""
     greenlet = getattr(sys.modules.get("greenlet"), "getcurrent", lambda: None)()
     if "sqlalchemy" not in get_module_name(type(greenlet)):
@@ -88,13 +93,12 @@ def _find_waiting_frame(last: FrameType) -> FrameType | None:
     return first.f_back if first and frame is None else None
 
 
-def find_caller(attributes: dict[str, Any], n_skipped: int = 1) -> Place:
+def find_caller(attributes: dict[str, Any], frame: FrameType | None = None) -> Place:
     """Return the place of the running code, or else that of the code that handed it over.
 
-    Its rank is TOOL if a tool makes the call. `n_skipped` frames are known to be the probe's.
+    Its rank is TOOL if a tool makes the call. The search begins at `frame`, if that is given.
     """
-    best = NOWHERE
-    frame: FrameType | None = sys._getframe(n_skipped)
+    best, sender, frame = NOWHERE, None, frame or sys._getframe(1)
     while frame is not None:  # as `walk_frames`, but this is the probe's hottest loop
         code = frame.f_code
         known = _files.get(code.co_filename) or _examine(code.co_filename)
@@ -112,10 +116,47 @@ def find_caller(attributes: dict[str, Any], n_skipped: int = 1) -> Place:
                 break
             elif rank < best.rank:
                 place = _locate_frame(frame, rank)
-            if place is not None and place.rank < best.rank and (best := place).rank == USER:
-                return best
-        frame = frame.f_back or _find_waiting_frame(frame)
-    return caller.get() if caller.get().rank < best.rank else best
+            if place is not None and place.rank < best.rank:
+                best, sender = place, frame
+                if place.rank == USER:
+                    break
+        frame = frame.f_back or find_waiting_frame(frame)
+    if best.rank != USER and caller.get().rank < best.rank:
+        return caller.get()
+    if sender is None or "spanproof.orm.origin" in attributes:
+        return best
+    return Place(*best[:4], _describe_loop(sender, best.rank))
+
+
+def _describe_loop(sender: FrameType, rank: int) -> tuple[tuple[str, str], ...]:
+    """If the sender's function does not have the loop, the line that calls it is given too."""
+    passed: list[FrameType] = []
+    if not (loop := _find_loop(sender, rank, passed)):
+        return ()
+    places = {"spanproof.loop.line": loop}
+    if passed:
+        places["spanproof.loop.caller"] = _locate_frame(passed[1], rank) if passed[1:] else loop
+    return tuple((key, f"{place.path}:{place.line}") for key, place in places.items())
+
+
+def _find_loop(sender: FrameType, own_rank: int, passed: list[FrameType]) -> Place | None:
+    """Return the innermost running loop of the program, and collect its frames within that."""
+    for frame in walk_frames(sender):
+        code = frame.f_code
+        if (rank := rank_path(code.co_filename)) <= own_rank:
+            if line := read_flow(code).find_loop(frame.f_lasti):
+                return _locate_frame(frame, rank, line)
+            passed.append(frame)
+        elif rank > LIBRARY:
+            break
+        elif code.co_name == "render" and "loopvars" in code.co_names:  # Django's `{% for %}`
+            if read_flow(code).find_loop(frame.f_lasti):
+                read_node = _readers.get("django/template/base.py", {}).get("render_annotated")
+                place = read_node(frame, {}) if read_node else None
+                return place if place and place.rank <= own_rank else None
+        elif code.co_name == "to_representation" and "iterable" in code.co_varnames:
+            break  # REST framework loops over a list
+    return None
 
 
 def rank_path(path: str) -> int:
@@ -135,9 +176,9 @@ def _examine(path: str) -> tuple[int, dict[str, Reader] | None]:
     return known
 
 
-def _locate_frame(frame: FrameType, rank: int) -> Place:
+def _locate_frame(frame: FrameType, rank: int, line: int = 0) -> Place:
     """Jinja compiles a template to Python, under the template's own path."""
-    code, line = frame.f_code, frame.f_lineno or 0
+    code, line = frame.f_code, line or frame.f_lineno or 0
     if (template := frame.f_globals.get("__jinja_template__")) is not None:
         lines = read_text(peek(template, "_debug_info"))
         return Place(rank, code.co_filename, _find_template_line(lines, line))
@@ -153,6 +194,8 @@ def _find_template_line(lines: str, compiled: int) -> int:
 
 def locate_definition(handler: Any) -> Place:
     """Return the first line of a function or class, if it is the user's or an application's."""
+    if place := made_at.get(handler):
+        return place
     for _ in range(20):  # decorators, methods and partial functions
         if (inner := peek_first(handler, "__func__", "__wrapped__", "func")) is None:
             break

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
 from spanproof.diagnosis.causes import fold_causes
 from spanproof.findings import Finding, Harm, Judgement, Severity, Verdict
@@ -43,7 +44,7 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         for each in judgements
         for one in _list_rows(each, failing)
     )
-    named = tuple(map(name, findings))
+    named = tuple(_add_diff(name(finding), plan.project) for finding in findings)
     report = Report(
         verdict=Verdict.of([result.verdict for result in results]),
         inputs=judged.inputs,
@@ -67,6 +68,14 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         registry=Registry(tuple(replace(c, find=None, concerns=None) for c in plan.registry.own)),
     )
     return report, drop_own_evidence(findings, plan.registry)
+
+
+def _add_diff(finding: NamedFinding, project: Path | None) -> NamedFinding:
+    if finding.fix is None or project is None:
+        return finding
+    from spanproof.report.diffs import add_diff
+
+    return replace(finding, fix=add_diff(finding.fix, project))
 
 
 def _list_rows(judgement: Judgement, failing: set[str]) -> list[Judgement]:
@@ -141,6 +150,7 @@ def _name(
         explained_by=finding.explained_by,
         subject=finding.subject,
         identity=finding.identity,
+        fix=finding.fix,
         series=tuple(
             _name(spans, requests, registry, one, with_input=with_input) for one in series
         ),

@@ -15,7 +15,7 @@ from spanproof.findings.verdicts import find_harm
 from spanproof.report.model import CheckResult, Report
 from spanproof.report.results import counted
 from spanproof.report.symptoms import describe_symptoms
-from spanproof.topics.requests.codes import LATER_CODES
+from spanproof.topics.requests.codes import CODES
 
 _HEADLINE_MAX: Final = 200
 _NAMED_MAX: Final = 2  # undecided properties in a headline
@@ -119,6 +119,14 @@ def choose_shown(report: Report, n_shown_max: int) -> list[Group]:
     return [group for group in causes(report, n_shown_max) if group.harm is not hidden]
 
 
+def split_faults(group: Group) -> tuple[tuple[Fault, ...], tuple[Fault, ...]]:
+    """Return those that a short report gives in full, and those that get one line each."""
+    if group.findings and "cone" in group.findings[0].clues:  # later ones may follow from the first
+        return group.faults[:1], ()
+    is_counted = group.harm is Harm.MINOR or group.about.many
+    return group.faults[: group.n_shown], () if is_counted else group.faults[group.n_shown :]
+
+
 def count_minor(report: Report) -> str:
     """ "3 minor findings (pattern.gap, skew.rounded)", if the short forms hide any."""
     minor = [group for group in causes(report) if group.harm is Harm.MINOR]
@@ -149,9 +157,10 @@ def advice(group: Group) -> str:
 
 def _has_own_advice(group: Group) -> bool:
     """Whether "help:" stands under each finding, because one names its own code or library."""
-    facts = (finding.evidence.keys() for finding in group.findings)
-    is_specific = any(one >= {"relation", "fix"} or one >= {"gap_ns", "function"} for one in facts)
-    is_specific |= group.code in LATER_CODES and len({one.advice for one in group.findings}) > 1
+    is_specific = any(
+        one.fix or one.evidence.keys() >= {"gap_ns", "function"} for one in group.findings
+    )
+    is_specific |= group.code in CODES and len({one.advice for one in group.findings}) > 1
     return is_specific and len(group.findings) > 1 and not group.explained_by
 
 

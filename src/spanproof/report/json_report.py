@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.drawing.json_text import written
 from spanproof.findings.faults import NamedFinding, identify
+from spanproof.findings.fixes import Fix
 from spanproof.findings.spans import SpanLine
 from spanproof.report.model import SCHEMA, CheckResult, Report
 
@@ -91,6 +92,7 @@ def _finding(told: NamedFinding) -> dict[str, Any]:
         **_some(
             rate=told.rate and {"affected": told.rate.n_affected, "requests": told.rate.n_requests},
             location=told.source and told.source._asdict(),
+            fix=told.fix and _fix(told.fix),
             series=[_finding(one) for one in told.series],
             details=list(told.details),
             help=told.advice,
@@ -98,6 +100,10 @@ def _finding(told: NamedFinding) -> dict[str, Any]:
             explained_by=told.explained_by,
         ),
     }
+
+
+def _fix(fix: Fix) -> dict[str, Any]:
+    return {**fix.place._asdict(), "expected_queries": fix.n_expected, **_some(diff=fix.diff)}
 
 
 def _some(**members: Any) -> dict[str, Any]:

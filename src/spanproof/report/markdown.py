@@ -12,13 +12,14 @@ from typing import Final
 
 from spanproof.findings.durations import plural
 from spanproof.findings.faults import NamedFinding
+from spanproof.findings.fixes import LINE_MAX, list_changes
 from spanproof.findings.markdown import BYTES_MAX, code_span, escape_markdown
 from spanproof.report import groups
 from spanproof.report.groups import Group
 from spanproof.report.model import Report
 from spanproof.report.pages import write_explain_command
 from spanproof.report.results import counted
-from spanproof.report.source_lines import find_source
+from spanproof.report.source_lines import find_source, summarise
 from spanproof.report.text import list_caveats, name_passed
 
 _CAVEATS_BYTES_MAX: Final = 15_000
@@ -82,6 +83,10 @@ def _write_section(group: Group, n_listed: int, root: Path | None, *, every: boo
     kinds = [(one, 1) for one in group.findings] if every else kinds
     kinds = [(one, 1 if group.n_left_out else n) for one, n in kinds[:n_listed]]
     items = [_write_item(group, finding, n, root) for finding, n in kinds]
+    # If the report is too long, `n_listed` shrinks, and these lines go first.
+    for fault in groups.split_faults(group)[1] if n_listed == _KINDS_MAX and not every else ():
+        items.append(f"- {escape_markdown(summarise(fault.example), _TEXT_MAX)}")
+        kinds.append((fault.example, 1))
     if n_more := group.n - sum(n for _finding, n in kinds):
         items.append(f"- … {n_more:,} more, which `--all --format json` lists")
     blocks = [
@@ -104,7 +109,11 @@ def _write_item(group: Group, finding: NamedFinding, n_alike: int, root: Path | 
 
 
 def _write_places(finding: NamedFinding, root: Path | None) -> Iterator[str]:
-    if source := find_source(finding, root) or finding.source:
+    if fix := finding.fix:
+        place = code_span(str(fix.place), _TEXT_MAX)
+        yield f"fix at {place}, {escape_markdown(fix.summary, _TEXT_MAX)}"
+        yield from (code_span(change, LINE_MAX) for change in list_changes(fix.diff))
+    elif source := find_source(finding, root) or finding.source:
         yield "at " + code_span(str(source), _TEXT_MAX)
     if finding.rate and finding.rate.n_requests > 1:
         yield f"affects {finding.rate}"

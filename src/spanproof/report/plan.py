@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import Literal
 
 from spanproof.errors import UsageError
@@ -34,17 +35,19 @@ class Plan:
     budget: float | None = None  # seconds for each check
     registry: Registry = BUILT_IN
     n_threads: int = 1  # that may run the checks of a large recording in memory
+    project: Path | None = None  # the only folder whose source may be read
 
     def allow_absent_clocks(self) -> Plan:
         """For a window or one trace, in which a clock that the user named need not occur."""
         usual = (*self.vouched.same_clock, *self.usual_clocks)
         return replace(self, vouched=replace(self.vouched, same_clock=()), usual_clocks=usual)
 
-    def report_fast_loops(self) -> Plan:
-        """For tests and development, whose data is small: an N+1 counts however fast it is."""
+    def adapt_to_development(self, project: Path) -> Plan:
+        """For tests and `dev`, whose data is small: even a fast N+1 counts. Fixes get a diff."""
         from spanproof.topics.requests.n_plus_one.series import CALLS, MANY
 
-        return replace(self, thresholds=self.thresholds.with_default(MANY, self.thresholds[CALLS]))
+        thresholds = self.thresholds.with_default(MANY, self.thresholds[CALLS])
+        return replace(self, thresholds=thresholds, project=project)
 
 
 def make_plan(

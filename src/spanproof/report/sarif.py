@@ -11,6 +11,7 @@ from __future__ import annotations
 import hashlib
 import re
 import zlib
+from dataclasses import replace
 from importlib.metadata import version
 from pathlib import Path, PurePath
 from typing import Any, Final
@@ -19,13 +20,14 @@ from urllib.parse import quote
 from spanproof.drawing.json_text import plain, written
 from spanproof.findings import Severity, Verdict
 from spanproof.findings.faults import NamedFinding, identify
+from spanproof.findings.fixes import Fix
 from spanproof.findings.printable import printable
 from spanproof.findings.spans import SpanLine
 from spanproof.report.fingerprints import fingerprint
 from spanproof.report.groups import groups
 from spanproof.report.model import Report
 from spanproof.report.pages import page
-from spanproof.report.source_lines import find_source
+from spanproof.report.source_lines import find_source, make_relative
 from spanproof.topics.registry import Registry
 
 RESULTS_MAX: Final = 25_000  # per run; GitHub refuses the file beyond
@@ -104,8 +106,9 @@ def _list_results(report: Report) -> list[NamedFinding]:
     results: list[NamedFinding] = []
     for finding in report.findings:
         series: dict[str, NamedFinding] = {}
-        for one in finding.series:
-            series.setdefault(fingerprint(one), one)
+        for one in finding.series:  # only the first gets the edit, which must be applied once
+            fix = finding.fix._replace(insertions=()) if finding.fix and series else finding.fix
+            series.setdefault(fingerprint(one), replace(one, fix=fix))
         results += series.values() or [finding]
     return results
 
@@ -156,6 +159,7 @@ def _result(told: NamedFinding, report: Report, rule: int, root: Path | None) ->
                 ],
             }
         ],
+        **({"fixes": [_fix(told.fix, root)]} if told.fix and told.fix.insertions else {}),
         "partialFingerprints": {
             "spanproof/v1": _fingerprint(told),
             "spanproof/identity/v1": identify(told),
@@ -171,9 +175,25 @@ def _result(told: NamedFinding, report: Report, rule: int, root: Path | None) ->
     }
 
 
+def _fix(fix: Fix, root: Path | None) -> dict[str, Any]:
+    """An empty region is a point of insertion: SARIF 2.1.0, sections 3.55 to 3.57."""
+    place = fix.place._replace(path=str(Path(fix.place.path).absolute()))
+    path = ((root and make_relative(place, root)) or fix.place).path
+    replacements = []
+    for line, before, text in fix.insertions:
+        column = len(before.encode("utf-16-le")) // 2 + 1
+        region = {"startLine": line, "startColumn": column, "endColumn": column}
+        replacements.append({"deletedRegion": region, "insertedContent": {"text": text}})
+    return {
+        "description": {"text": _escape(printable(str(fix), _MESSAGE_MAX))},
+        "artifactChanges": [{"artifactLocation": {"uri": uri(path)}, "replacements": replacements}],
+    }
+
+
 def _text(told: NamedFinding) -> str:
     cause = [f"Explained by {told.explained_by}."] * bool(told.explained_by)
-    lines = (printable(one, _MESSAGE_MAX) for one in (told.message, *told.details, *cause))
+    fix = [f"{told.fix}: {told.advice}"] * bool(told.fix)
+    lines = (printable(one, _MESSAGE_MAX) for one in (told.message, *fix, *told.details, *cause))
     return _escape("\n".join(lines))
 
 

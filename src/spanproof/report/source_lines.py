@@ -11,20 +11,23 @@ from typing import Final
 from spanproof.findings.faults import NamedFinding
 from spanproof.findings.spans import SourceLine
 
-_INSTALLED: Final = frozenset({"site-packages", "node_modules"})
+_INSTALLED: Final = frozenset({"site-packages", "dist-packages", "node_modules"})
 
 
 def find_source(finding: NamedFinding, root: Path | None) -> SourceLine | None:
     """With its path from the root, if it is a file below the root and not of a library."""
-    if root is None or finding.source is None:
-        return None
+    return make_relative(finding.source, root) if root and finding.source else None
+
+
+def make_relative(source: SourceLine, root: Path) -> SourceLine | None:
+    """The same for any line. Links are resolved first."""
     try:
-        path = Path(os.path.realpath(root / finding.source.path))
+        path = Path(os.path.realpath(root / source.path))
         relative = path.relative_to(os.path.realpath(root))
         is_own = path.is_file() and _INSTALLED.isdisjoint(relative.parts)
     except (OSError, ValueError):
         return None
-    return finding.source._replace(path=relative.as_posix()) if is_own else None
+    return source._replace(path=relative.as_posix()) if is_own else None
 
 
 def describe_location(finding: NamedFinding, sentences: Iterable[str]) -> str:
@@ -33,3 +36,11 @@ def describe_location(finding: NamedFinding, sentences: Iterable[str]) -> str:
         return ""
     named = re.compile(re.escape(re.split(r"[/\\]", str(finding.source))[-1]) + r"(?!\d)")
     return "" if any(map(named.search, sentences)) else str(finding.source)
+
+
+def summarise(finding: NamedFinding) -> str:
+    """Its message and its place, for one line."""
+    if finding.fix:
+        return f"{finding.message}; fix at {finding.fix.place}"
+    location = describe_location(finding, [finding.message])
+    return finding.message + f"; at {location}" * bool(location)

@@ -12,21 +12,16 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.drawing.styles import SEVERITY_STYLE, VERDICT_STYLE
-from spanproof.findings import Harm, Severity, Verdict
-from spanproof.findings.durations import count, duration, plural
-from spanproof.findings.faults import NamedFinding
+from spanproof.findings import Severity, Verdict
+from spanproof.findings.durations import count, plural
 from spanproof.findings.printable import label, printable, words
-from spanproof.findings.spans import SpanLine
 from spanproof.report.groups import (
     Group,
     choose_shown,
     count_minor,
     describe_leadership,
-    find_common_advice,
-    find_own_advice,
     first_line,
     groups,
-    heading,
     met,
     name_later_codes,
     partly_checked,
@@ -34,31 +29,14 @@ from spanproof.report.groups import (
 )
 from spanproof.report.model import CheckResult, Report
 from spanproof.report.pages import write_explain_command
-from spanproof.report.results import counted
-from spanproof.report.source_lines import describe_location
+from spanproof.report.paragraphs import MESSAGE_MAX, Line, list_findings, write_paragraphs
 
 if TYPE_CHECKING:  # a report is rendered without NumPy
     from rich.console import Console
 
     from spanproof.recording.inputs import Input
 
-_SPANS_MAX: Final = 8  # named per finding; a cycle may have thousands
-_TRACES_MAX: Final = 4  # likewise
-_MESSAGE_MAX: Final = 1000
-_SERIES_MAX: Final = 5  # lines of details of a finding that joins several series
-_SHOWN_MAX: Final = 4  # faults of one code
-
-
-class Line:
-    """Parts of text, each bare or with its style. Only a terminal needs rich to show them."""
-
-    def __init__(self, indent: int, *parts: str | tuple[str, str]) -> None:
-        self.indent, self.parts = indent, parts
-
-    @property
-    def plain(self) -> str:
-        words = "".join(part if isinstance(part, str) else part[0] for part in self.parts)
-        return (" " * self.indent + words).rstrip()
+_SHOWN_MAX: Final = 3  # faults of one code, in full
 
 
 def render(
@@ -90,7 +68,7 @@ def print_report(
 
     for line in _lines(report, every=every, verbose=verbose):
         parts = [Text.assemble(*line.parts)]
-        if console.is_terminal and console.width - line.indent > 20:
+        if line.wraps and console.is_terminal and console.width - line.indent > 20:
             parts = list(parts[0].wrap(console, console.width - line.indent)) or parts
         for part in parts:
             part.rstrip()
@@ -109,7 +87,10 @@ def _lines(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
     read = (_input(one) if verbose else _unread(one) for one in report.inputs)
     blocks = [
         [line for lines in read for line in lines],
-        *(_listing(group) if every else _paragraph(group, verbose=verbose) for group in shown),
+        *(
+            list_findings(group) if every else write_paragraphs(group, verbose=verbose)
+            for group in shown
+        ),
         _coverage(report) if verbose else (),
     ]
     n_blocks = 0
@@ -123,85 +104,7 @@ def _lines(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
 
 def _list_leadership(report: Report) -> Iterator[Line]:
     for sentence in describe_leadership(report):
-        yield Line(0, f"leadership: {printable(sentence, _MESSAGE_MAX)}")
-
-
-def _head(group: Group, said: str) -> Line:
-    colour = Severity.ERROR if group.harm is Harm.FAILURE else group.severity
-    severity = (group.severity.label, "bold " + SEVERITY_STYLE[colour])
-    return Line(
-        0, severity, (f" {printable(group.code)}", "bold"), f": {printable(said, _MESSAGE_MAX)}"
-    )
-
-
-def _help(todo: str, indent: int = 2) -> Iterator[Line]:
-    if todo:
-        yield Line(indent, ("help: ", "bold"), printable(todo, _MESSAGE_MAX))
-
-
-def _paragraph(group: Group, *, verbose: bool) -> Iterator[Line]:
-    """The cause, one example, how sure it is, and what to do."""
-    said, kinds = heading(group), [(one.example, len(one.own)) for one in group.faults]
-    yield _head(group, said)
-    first = group.findings[0] if group.findings else None
-    led = first is not None and said == first.message  # by its first finding, not by a number
-    shown = kinds[
-        : 1 if first and "cone" in first.clues else min(group.n_shown, _SHOWN_MAX - 1 + led)
-    ]
-    exact = not group.n_left_out
-    for nth, (told, n) in enumerate(shown):
-        like = f" (and {n - 1:,} like it)" if n > 1 and exact else ""
-        if nth or not led:
-            yield Line(2, "also: " * led + printable(told.message, _MESSAGE_MAX) + like)
-        if nth:
-            yield from _locate(told, 4, [told.message])
-        else:
-            indent = 2 if led else 4
-            details = told.details or _meaning(group, told)
-            if told.series and len(details) > _SERIES_MAX:
-                n_more = len(details) - _SERIES_MAX + 1
-                details = (*details[: _SERIES_MAX - 1], f"… and {n_more:,} more: --all lists them")
-            yield from _locate(told, indent, [told.message, *details])
-            yield from (Line(indent, printable(one, _MESSAGE_MAX)) for one in details)
-            if verbose or group.severity > Severity.NOTE or not group.about.cause:  # else harmless
-                yield from _where(told, indent, like * led, spans=verbose)
-        yield from _help(find_own_advice(group, told), 2 if led and not nth else 4)
-    if more := group.n - sum(n if exact else 1 for _told, n in shown):
-        yield Line(2, f"… {more:,} more: --all lists them")
-    if verbose and group.about.why:
-        yield Line(2, group.about.why)
-    yield from _help(find_common_advice(group))
-
-
-def _locate(finding: NamedFinding, indent: int, sentences: list[str]) -> Iterator[Line]:
-    if location := describe_location(finding, sentences):
-        yield Line(indent, "at ", (printable(location, _MESSAGE_MAX), "bold"))
-
-
-def _meaning(group: Group, told: NamedFinding) -> tuple[str, ...]:
-    """What the code stands for, where the message names only the instance."""
-    title = group.about.title
-    if group.about.many or told.subject or "cone" in told.clues:
-        return ()
-    return (f"{title[:1].upper()}{title[1:]}.",)
-
-
-def _listing(group: Group) -> Iterator[Line]:
-    """Every finding of a group, with its spans."""
-    title = counted(group.about, group.n)
-    yield _head(
-        group, f"{title}, explained by {group.explained_by}" if group.explained_by else title
-    )
-    for told in group.findings:
-        yield Line(2, ("- ", SEVERITY_STYLE[group.severity]), printable(told.message, _MESSAGE_MAX))
-        yield from _locate(told, 4, [told.message, *told.details])
-        yield from (Line(4, printable(one, _MESSAGE_MAX)) for one in told.details)
-        yield from _where(told, 4, "", spans=True)
-        yield from _help(find_own_advice(group, told), 4)
-    if group.n_left_out:
-        yield Line(2, f"… {group.n_left_out:,} more")
-    if not group.explained_by:
-        yield from _help(find_common_advice(group))
+        yield Line(0, f"leadership: {printable(sentence, MESSAGE_MAX)}")
 
 
 def _coverage(report: Report) -> Iterator[Line]:
@@ -256,7 +159,7 @@ def _foot(report: Report, shown: list[Group], *, every: bool, verbose: bool) -> 
 
 def _list_remarks(report: Report) -> Iterator[Line]:
     for remark in (remark for one in report.inputs for remark in one.remarks):
-        yield Line(0, f"note: {printable(remark, _MESSAGE_MAX)}")
+        yield Line(0, f"note: {printable(remark, MESSAGE_MAX)}")
 
 
 def _list_unknown(report: Report) -> Iterator[Line]:
@@ -266,13 +169,13 @@ def _list_unknown(report: Report) -> Iterator[Line]:
             reasons.setdefault(result.reason, []).append(printable(result.check))
     for reason, checks in reasons.items():
         unknown = ("unknown", VERDICT_STYLE[Verdict.UNKNOWN])
-        yield Line(0, unknown, f": {', '.join(checks)}: {printable(reason, _MESSAGE_MAX)}")
+        yield Line(0, unknown, f": {', '.join(checks)}: {printable(reason, MESSAGE_MAX)}")
 
 
 def _list_limits(report: Report) -> Iterator[Line]:
     for result in report.checks:
         for assumed in result.assumed:
-            yield Line(0, f"assumed: {result.check}: {printable(assumed, _MESSAGE_MAX)}")
+            yield Line(0, f"assumed: {result.check}: {printable(assumed, MESSAGE_MAX)}")
     for why, counts in (("ignored", report.ignored), ("in the baseline", report.known)):
         if counts:
             yield Line(
@@ -320,7 +223,7 @@ def _input(read: Input) -> Iterator[Line]:
 
 def _left_out(read: Input) -> Iterator[Line]:
     for sentence in read.left_out:
-        yield Line(2, ("left out: ", "yellow"), printable(sentence, _MESSAGE_MAX))
+        yield Line(2, ("left out: ", "yellow"), printable(sentence, MESSAGE_MAX))
 
 
 def inputs(read: Iterable[Input]) -> str:
@@ -339,55 +242,9 @@ def inputs(read: Iterable[Input]) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _where(told: NamedFinding, indent: int, more: str, *, spans: bool) -> Iterator[Line]:
-    """Its trace and file, and its spans: a line each, or their first id."""
-    place = _traces(told) if told.spans else ""
-    if told.spans and not spans:
-        place = f"trace {printable(told.trace_id)}, span {printable(told.spans[0].span_id)}"
-    source = told.clues.get("input")
-    if isinstance(source, str):
-        place += f" in {printable(source)}"
-    if told.rate and told.rate.n_requests > 1:
-        place = f"in {told.rate}; {place}"
-    if place := (place + more).strip():
-        yield Line(indent, (place, "dim"))
-    if frontier := told.clues.get("cone_frontier"):
-        ends = ", ".join(
-            f"node {printable(node)} up to line {at}"
-            for node, at in list(frontier.items())[:_SPANS_MAX]
-        )
-        size = plural(told.clues["cone_events"], "span" if told.spans else "line")
-        yield Line(indent, (f"causal cone: {size}" + ("" if told.spans else f"; {ends}"), "dim"))
-    for span in told.spans[:_SPANS_MAX] if spans else ():
-        yield _span(span)
-    if spans and len(told.spans) > _SPANS_MAX:
-        yield Line(4, f"… and {plural(len(told.spans) - _SPANS_MAX, 'span')} more")
-
-
-def _traces(told: NamedFinding) -> str:
-    """The trace of the first span; all of them where constraints join spans of several."""
-    joined = told.clues.get("constraints") or ()
-    named = [told.trace_id, *(str(c.get("trace_id", told.trace_id)) for c in joined)]
-    ids = [printable(trace) for trace in dict.fromkeys(named)]
-    shown = ids if len(ids) <= _TRACES_MAX else [*ids[:_TRACES_MAX], "…"]
-    return f"{'trace' if len(ids) == 1 else 'traces'} {', '.join(shown)}"
-
-
-def _span(span: SpanLine) -> Line:
-    facts = [span.kind] if span.kind else []
-    if span.start_ns is None:
-        facts.append("no start")
-    elif span.duration_ns is None:
-        facts.append("no duration")
-    if span.duration_ns is not None:
-        facts.append(duration(span.duration_ns))
-    named = f"{printable(span.service) or '(no service)'} · {printable(span.name)}"
-    return Line(4, named, (f"  {printable(span.span_id)}  {', '.join(facts)}", "dim"))
-
-
 def _check(result: CheckResult, told: dict[str, Any]) -> Iterator[Line]:
     verdict = (f"{result.verdict.word} ", VERDICT_STYLE[result.verdict])
-    reason = f": {printable(result.reason, _MESSAGE_MAX)}" if result.reason else ""
+    reason = f": {printable(result.reason, MESSAGE_MAX)}" if result.reason else ""
     yield Line(2, verdict, (printable(result.check), "bold"), reason)
     if (covered := met(result)) and covered != told:  # else it stands above
         yield Line(4, (f"covered: {words(covered)}", "dim"))

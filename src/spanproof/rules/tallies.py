@@ -11,7 +11,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import reduce
+from functools import partial, reduce
 from itertools import islice
 from typing import Any, Final, NamedTuple
 
@@ -42,7 +42,7 @@ class Example(NamedTuple):
     `key` and `route` make the identity of its finding. `subject` makes the fingerprint, in a rule
     that was released with other names (calls/released.py). `source` is the line to fix. A rule
     gives its spans as rows. In a tally they are positions. `culprit`, `roles` and `operations` are
-    those of `Finding`.
+    those of `Finding`. `part` tells groups apart that have one identity, but different fixes.
     """
 
     key: tuple[str, ...]
@@ -54,11 +54,12 @@ class Example(NamedTuple):
     culprit: int = 0
     roles: Sequence[str] = ()
     operations: frozenset[tuple[str, ...]] = frozenset()
+    part: str = ""
 
     @property
     def name(self) -> tuple[str, ...]:
         """That of its group in a tally."""
-        return *self.key, self.route
+        return *self.key, self.route, *filter(None, [self.part])
 
 
 class Total(NamedTuple):
@@ -68,7 +69,7 @@ class Total(NamedTuple):
     belongs. `language` is that of this span's SDK. `cases` are what a page counts and marks.
     `partners` are keys of other groups that belong to the same finding. `requests` are those with a
     case, if the rule can count them. `n_expected` of the cases do no harm. `revision` is the first
-    revision of the rule that finds any of them.
+    revision of the rule that finds any of them. `lines` has the cost of the cases at each line.
     """
 
     n_cases: int
@@ -82,6 +83,15 @@ class Total(NamedTuple):
     requests: Counter[tuple[Receiver, str]] = Counter()  # noqa: RUF012 - never changed
     n_expected: int = 0
     revision: int = 1
+    lines: Counter[SourceLine] = Counter()  # noqa: RUF012 - never changed
+
+    @property
+    def source(self) -> SourceLine | None:
+        """The line with the greatest sum of cost. The worst case may be a rare one elsewhere."""
+        own = self.worst.source
+        return max(
+            sorted(self.lines), key=lambda line: (self.lines[line], line == own), default=own
+        )
 
     def plus(self, other: Total) -> Total:
         worse = max(self, other, key=lambda total: (total.rank, total.worst.rows))
@@ -94,6 +104,7 @@ class Total(NamedTuple):
             requests=self.requests + other.requests,
             n_expected=self.n_expected + other.n_expected,
             revision=min(self.revision, other.revision),
+            lines=self.lines + other.lines,
         )
 
     def finding(
@@ -113,6 +124,8 @@ class Total(NamedTuple):
             requests=tuple(sorted(self.requests.items())),
             revision=self.revision,
         )
+        if worst.source and worst.source != self.source:
+            more["details"] = *more.get("details", ()), f"The worst case is at {worst.source}."
         return Finding.of(
             codes,
             code,
@@ -120,8 +133,8 @@ class Total(NamedTuple):
             tuple(dict.fromkeys(worst.rows)),
             worst.facts | evidence | cost,
             subject=join_names(worst.subject or worst.key),
-            identity=re.sub(_IPV6, "#", join_names(worst.name)),
-            source=worst.source,
+            identity=re.sub(_IPV6, "#", join_names((*worst.key, worst.route))),
+            source=self.source,
             cases=self.cases,
             impact=impact,
             place=worst.facts.get("service", ""),
@@ -224,12 +237,14 @@ def tally(
     n_spans: Numbers | None = None,
     cost_ns: Numbers | None = None,
     revisions: Integers | None = None,
+    located: Integers | None = None,
 ) -> Tally:
     """Of cases, each with a span where the fix belongs and a value in every other column.
 
     `keys` group them; the worst has the greatest `sizes`, and only it is described, by its place.
     `marked` has each case's span at fault and a second span, if not just that of `spans`.
     `revisions` has the first revision of the rule that finds each case (report/revisions.py).
+    `located` has the span whose source line bears each case's cost, or −1.
     """
     if not spans.size:
         return {}
@@ -253,7 +268,24 @@ def tally(
         cost_ns=cost_ns,
         revisions=revisions,
         count_requests=RequestCounter(requests, spans).count,
+        sum_lines=partial(_sum_lines, requests, located, cost_ns),
     )
+
+
+def _sum_lines(
+    requests: Requests, located: Integers | None, cost_ns: Numbers | None, cases: Int32
+) -> Counter[SourceLine]:
+    attributes, lines = requests.attributes, Counter[SourceLine]()
+    if located is None or cost_ns is None:
+        return lines
+    cases = cases[located[cases] >= 0]
+    if (cases := cases[attributes.source_file.codes[located[cases]] >= 0]).size:
+        rows = located[cases]
+        alike = Groups.by(cases, attributes.source_file.codes[rows], attributes.source_line[rows])
+        for row, cost in zip(located[alike.first], _sum_exactly(alike, cost_ns), strict=True):
+            if cost > 0 and (line := attributes.read_source(row)):
+                lines[line] += cost
+    return lines
 
 
 def list_cases(requests: Requests, spans: Integers, others: Integers | None = None) -> CaseColumns:
@@ -275,10 +307,11 @@ def sum_cases(
     cost_ns: Numbers | None = None,
     revisions: Integers | None = None,
     count_requests: Callable[[Int32], Counter[tuple[Receiver, str]]] = lambda _members: Counter(),
+    sum_lines: Callable[[Int32], Counter[SourceLine]] = lambda _members: Counter(),
 ) -> Tally:
     """Of grouped cases, each of which may stand for `n_cases`. `describe` also gives a language.
 
-    `gather` and `count_requests` are given the members of a group.
+    `gather`, `count_requests` and `sum_lines` are given the members of a group.
     """
     if not len(groups):
         return {}
@@ -294,6 +327,7 @@ def sum_cases(
             *describe(case),
             gather(groups.members(k)),
             revision=1 if revisions is None else int(revisions[groups.members(k)].min()),
+            lines=sum_lines(groups.members(k)),
         )
         for k, case in enumerate(find_worst(groups, ranks).tolist())
     ]

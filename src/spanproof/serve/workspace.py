@@ -91,7 +91,11 @@ class Workspace:
             bytes_max = limit and max(limit // _FINDINGS_SHARE, _FINDINGS_BYTES_MIN)
             judging = replace(options.judging, bytes_max=bytes_max)
             self._judge = JudgeProcess(options.directory, judging, on_finding, notify, on_change)
-            self._faults = StoredFaults(options.directory, self._judge.test_findings)
+            self._faults = StoredFaults(
+                options.directory,
+                self._judge.test_findings,
+                shows_source=bool(judging.plan.project),
+            )
 
     def __enter__(self) -> Self:
         options, directory = self._options, self._options.directory

@@ -12,6 +12,7 @@ from typing import Final
 from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.faults import NamedFinding
+from spanproof.findings.fixes import list_changes
 from spanproof.findings.printable import printable
 from spanproof.report.groups import (
     Group,
@@ -19,8 +20,10 @@ from spanproof.report.groups import (
     find_common_advice,
     find_own_advice,
     headline,
+    split_faults,
 )
 from spanproof.report.model import Report
+from spanproof.report.source_lines import summarise
 from spanproof.runtime.places import USER, rank_file
 from spanproof.testing.spans import CapturedSpan
 
@@ -59,16 +62,22 @@ def list_findings(
     by_id = {f"{span.context.span_id:016x}": span for span in spans}
     for group in groups:
         yield ""
-        shown = group.faults[: min(group.n_shown, _FINDINGS_MAX)]
+        shown, others = split_faults(group)
         for finding, n in ((fault.example, len(fault.own)) for fault in shown):
             message = printable(finding.message, _MESSAGE_MAX)
             more = f" (and {n - 1:,} like it)" if n > 1 else ""
             yield f"{finding.severity.label} {printable(group.code)}: {message}{more}"
+            if finding.fix:
+                yield f"  {printable(str(finding.fix), _MESSAGE_MAX)}"
+                yield from (f"  {change}" for change in list_changes(finding.fix.diff))
             yield from (f"  {printable(line, _MESSAGE_MAX)}" for line in finding.details)
             yield from _list_places(finding, by_id, root)
             if todo := find_own_advice(group, finding):
                 yield f"  help: {printable(todo, _MESSAGE_MAX)}"
-        if n_more := len(group.faults) - len(shown):
+        for finding in (fault.example for fault in others):
+            summary = printable(summarise(finding), _MESSAGE_MAX)
+            yield f"{finding.severity.label} {printable(group.code)}: {summary}"
+        if n_more := len(group.faults) - len(shown) - len(others):
             yield f"  … {n_more:,} more"
         if todo := find_common_advice(group):
             yield f"  help: {printable(todo, _MESSAGE_MAX)}"

@@ -111,7 +111,7 @@ class Policies:
         arguments["fail_on"] = Severity.WARNING if is_default else _parse(arguments["fail_on"])
         if _NAMELESS not in listed(arguments["only"] or self._table.get("only", ())):
             arguments["ignore"] = [*arguments["ignore"], _NAMELESS]
-        plan = make_plan(self._names, limit=None, **arguments).report_fast_loops()
+        plan = make_plan(self._names, limit=None, **arguments).adapt_to_development(self._root)
         return Policy(plan, self._names, fails_on_n_plus_one)
 
 

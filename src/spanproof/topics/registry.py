@@ -319,7 +319,8 @@ CHECKS: Final = {
 
 # Codes keep the order in which they were released, since SARIF numbers its rules by it.
 REVISIONS: Final = {
-    "pattern.n_plus_one": 2,  # 2: 10 fast calls instead of 30, queries at once, short IN lists
+    # 2: 10 fast calls instead of 30, queries at once, short IN lists. 3: inserts of a few rows.
+    "pattern.n_plus_one": 3,
 }
 """The current revision of each rule that has grown (report/revisions.py). All others have 1."""
 

@@ -17,6 +17,9 @@ with psycopg.connect(ADDRESS) as three:  # calls: COMMIT
     three.execute("CREATE TEMP TABLE t (x int)")  # calls: BEGIN; CREATE
     three.cursor().executemany("INSERT INTO t VALUES (%s)", [[1], [2]])  # calls: INSERT batch
     three.execute(sql.SQL("SELECT x, {} FROM t").format(sql.Literal("secret")))  # calls: SELECT
+    with three.pipeline():
+        three.execute("DELETE FROM t WHERE x = 9")  # calls: DELETE batch
+        three.execute("SELECT 1").fetchone()  # calls: SELECT
     three.commit()  # calls: COMMIT
     with three.transaction():  # calls: BEGIN; COMMIT
         with three.transaction(), three.cursor("named") as named:

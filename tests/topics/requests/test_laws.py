@@ -43,7 +43,7 @@ FIGURES = {  # rule: what the twin reports of its worst case
 TWINS = {  # the name of each search's twin, where it is not that of the search
     ("pattern.retry_storm", "storms"): "retries",
     ("pattern.abandoned_work", "calls"): "abandoned",
-    ("pattern.n_plus_one", "series"): "repeats",
+    ("pattern.n_plus_one", "loops"): "repeats",
     ("pattern.queue", "inside"): "queue",
     ("pattern.queue", "before"): "pool",
     ("pattern.gap", "inside"): "gap inside",
@@ -66,7 +66,7 @@ class Twin(Patterns, Instrumentation, Faults, QueuedWork):
 def tallies(world):
     recording = recording_of(world)
     return {
-        BY_SERVICE.get(code) or TWINS.get((code, name), name): tally
+        BY_SERVICE.get(code) or TWINS.get((code, name), name): getattr(tally, "series", tally)
         for code in CODES
         if code != "status.origin"
         for name, tally in recording.run(apply_rule(load_rule(code), LOW)).found.items()

@@ -45,7 +45,7 @@ def test_n_plus_one_begins_at_its_thresholds(n, length, request_ms, is_found):
         *("BEGIN", "commit;", "SAVEPOINT s{}", "PING", "SELECT 1", "SET LOCAL a = {}", "SCAN {}"),
         *("SELECT a FROM t LIMIT 9 OFFSET {}", "SELECT a FROM t WHERE id > {} ORDER BY id LIMIT 9"),
         *("SELECT a FROM t WHERE id IN ({}, 2)", "SELECT a FROM t WHERE id = ANY($1)", "MGET a{}"),
-        *("INSERT INTO t VALUES ({}), (2)", "SHOW search_path", "SET timeout = {}", "BLPOP q {}"),
+        *("INSERT t VALUES ({}),(2),(3),(4)", "SHOW search_path", "SET timeout = {}", "BLPOP q {}"),
         "SELECT a FROM t ORDER BY a LIMIT $1 OFFSET $2",
         "SELECT a FROM t WHERE u = ? ORDER BY a LIMIT ?, ?",
         'SELECT a FROM t WHERE ("t"."b", "t"."c") > (%s, %s) ORDER BY b, c LIMIT 50',

@@ -138,6 +138,8 @@ class Card(Struct, frozen=True):
     n_affected: int = 0
     n_requests: int = 0
     is_slowdown: bool = False  # an incident in which no more requests fail
+    fix: str = ""  # where it belongs, and what to expect of it
+    diff: str = ""  # unified; only under `dev`
 
 
 class Caveat(Struct, frozen=True):

@@ -79,6 +79,8 @@ def outline_card(fault: Fault) -> Card:
         cost_ns=min(sum(one.impact.cost_ns for one in fault.own), _MOMENT_NS),
         n_affected=n_affected,
         n_requests=n_requests,
+        fix=printable(str(finding.fix or ""), MESSAGE_MAX),
+        diff=finding.fix.diff if finding.fix else "",
     )
 
 

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Any
+import re
+from typing import Any, Final
 
 from ..calls import is_nested, trace_query, trace_transaction
 from ..connections import Database, describe_connection
 from ..guard import Call, Steps, around
 from ..objects import get_class_name, is_a, list_bases, peek, peek_first, read_text
 
+_HAS_ROWS: Final = r"(?i)^\W*(?:SELECT|WITH)\b|\bRETURNING\b"
 _IDLE, _UNKNOWN = 0, 4  # libpq's `PGTransactionStatusType`
 
 
@@ -43,6 +45,13 @@ def _execute(call: Call) -> Steps:
         render_query(query, literals),
         call.get(2, "params_seq" if is_batch else "params"),
     )
+    # In a pipeline, a statement does not wait for the one before, unless its rows are fetched.
+    if (
+        not is_batch
+        and peek(connection, "_pipeline") is not None
+        and not re.search(_HAS_ROWS, text)
+    ):
+        is_batch, values = True, None
     yield from trace_query(
         call,
         _describe(connection),

@@ -1,6 +1,6 @@
-"""SQLAlchemy's queries with any driver, and the relation that a query loads lazily.
+"""SQLAlchemy's queries with any driver.
 
-Source: SQLAlchemy 1.4 to 2.1, the interface `Dialect` and `orm/strategies.py`.
+Source: SQLAlchemy 1.4 to 2.1, the interface `Dialect` and `orm/persistence.py`.
 """
 
 from __future__ import annotations
@@ -9,19 +9,19 @@ from types import FrameType
 from typing import Any, Final
 
 from .. import spool
-from ..calls import FIX, RELATION, trace_query, trace_transaction
+from ..calls import trace_query, trace_transaction
 from ..connections import Database, describe_address, describe_connection
 from ..guard import Call, Steps, around
 from ..objects import (
     Notes,
     count_items,
     find_in_class,
-    get_class_name,
     peek,
     peek_first,
     peek_item,
     read_text,
 )
+from ..origins import ORM
 from ..places import read_frames
 
 _SYSTEMS: Final = {"mssql": "microsoft.sql_server", "oracle": "oracle.db"}
@@ -43,7 +43,7 @@ def trace_queries(module: Any) -> None:
         if is_mock or _addresses.get(dialect) is not None:
             return
         parts = (peek(engine, "url", name) for name in ("database", "host", "port"))
-        _addresses.put(dialect, describe_address(*parts))
+        _addresses.put(dialect, describe_address(*parts) | {ORM: "sqlalchemy"})
         if not _hooked.get(kind):
             _hooked.put(kind, value=True)
             around(kind, "do_execute", "do_executemany", "do_execute_no_params")(_execute)
@@ -63,7 +63,6 @@ def trace_queries(module: Any) -> None:
             _is_autocommit.put(pooled, (level or read_text(usual)).upper() == "AUTOCOMMIT")
         yield
 
-    read_frames("sqlalchemy/orm/strategies.py", "_load_for_state")(_read_loader)
     flushing = "_emit_insert_statements", "_emit_update_statements"
     read_frames("sqlalchemy/orm/persistence.py", *flushing)(_read_flush)
 
@@ -109,17 +108,6 @@ def _is_driver_in_autocommit(pooled: object, database: Database) -> bool:
         database["db.system.name"] == "sqlite" and peek(connection, "in_transaction") is False
     )
     return is_sqlite and peek(connection, "isolation_level") is None
-
-
-def _read_loader(frame: FrameType, attributes: dict[str, Any]) -> None:
-    """The loader of a lazy relationship, or of a deferred column."""
-    mapped = peek(frame.f_locals.get("self"), "parent_property")
-    if mapped is not None and RELATION not in attributes:
-        is_list = peek(mapped, "uselist")
-        option = "undefer" if is_list is None else "selectinload" if is_list else "joinedload"
-        owner = get_class_name(peek(mapped, "parent", "class_"))
-        attributes[RELATION] = relation = f"{owner}.{read_text(peek(mapped, 'key'))}"
-        attributes[FIX] = f"options({option}({relation}))"
 
 
 def _read_flush(frame: FrameType, attributes: dict[str, Any]) -> None:

@@ -161,6 +161,8 @@ def _describe_fault(fault: Fault, findings: list[NamedFinding], place: int) -> S
             on_graph=None,
             is_cause=bool(example.explains or example.about.cause),
             order=(checks.index(check) if check else len(checks), place),
+            fix=printable(str(example.fix or ""), _TEXT_MAX),
+            diff=example.fix.diff if example.fix else "",
         ),
         severity=int(fault.severity),
         is_group=_is_group(example),

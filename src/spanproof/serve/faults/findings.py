@@ -24,6 +24,8 @@ class StoredFinding(msgspec.Struct, frozen=True):
     `clean_requests` have come since its last case, to the endpoints that showed it. It is not seen
     once they are `clean_requests_needed`, which is 0 if no request can tell. `state_reason` says
     this in a sentence.
+
+    `fix` says where an exact fix belongs and what to expect of it. Only `dev` has its `diff`.
     """
 
     fingerprint: str
@@ -46,3 +48,5 @@ class StoredFinding(msgspec.Struct, frozen=True):
     state_reason: str = ""
     clean_requests: int = 0
     clean_requests_needed: int = 0
+    fix: str = ""
+    diff: str = ""

@@ -3,6 +3,10 @@
 A fault is stored under the fingerprint of its first finding. If a fault with another identity has
 that fingerprint already, it is stored under its identity. A loop stays one fault when another of
 its series takes the lead, and so does a call that `check` joins over several routes.
+
+The fault of an origin (a finding with a fix) takes over a stored one that has one of its series,
+with the decisions about it. From then on it is that origin's alone, since two origins can repeat
+the same statement in the same route.
 """
 
 from __future__ import annotations
@@ -32,10 +36,16 @@ class Identities:
         if not finding.identity:
             return identify_fault(finding)
         series = _list_hashes(finding)
-        query = "SELECT fault FROM identities WHERE identity = ?"
-        stored = (row[0] for one in series for row in self._execute(query, (one,)).fetchall())
-        if not (fault := next(stored, "")):
-            fault = identify(finding) if self._list(fingerprint(finding)) else fingerprint(finding)
+        own = self._find(identify(finding)) if finding.fix else ""
+        shared = (
+            one for one in map(self._find, series) if one and not self._find(_name_claim(one))
+        )
+        if not (fault := own or next(shared, "")):
+            released = fingerprint(finding)
+            is_taken = self._list(released) or self._find(_name_claim(released))
+            fault = identify(finding) if is_taken else released
+        if finding.fix:
+            series[_name_claim(fault)] = ""
         self._connection.executemany(
             "INSERT OR IGNORE INTO identities VALUES (?, ?, ?)",
             [(*hashes, fault) for hashes in series.items()],
@@ -56,9 +66,18 @@ class Identities:
             (_IDENTITIES_MAX,),
         )
 
+    def _find(self, identity: str) -> str:
+        query = "SELECT fault FROM identities WHERE identity = ?"
+        return next((row[0] for row in self._execute(query, (identity,)).fetchall()), "")
+
     def _list(self, fault: str) -> list[tuple[str, str]]:
         query = "SELECT identity, fingerprint FROM identities WHERE fault = ? AND fingerprint != ''"
         return self._execute(query, (fault,)).fetchall()
+
+
+def _name_claim(fault: str) -> str:
+    """An identity that is stored once the fault belongs to an origin."""
+    return hash_names("origin of", fault)
 
 
 def identify_fault(finding: NamedFinding) -> str:
@@ -77,8 +96,10 @@ def _drop_process(value: object) -> object:
 
 
 def _list_hashes(finding: NamedFinding) -> dict[str, str]:
-    """The fingerprint of each of its identities. That which its routes share has none."""
+    """The fingerprint of each of its identities. That of an origin or of all routes has none."""
     hashes = {identify(one): fingerprint(one) for one in (finding, *finding.series)}
+    if finding.fix:
+        hashes[identify(finding)] = ""
     if finding.common_identity:
         hashes[hash_names(finding.code, f"in any route\0{finding.common_identity}")] = ""
     return hashes

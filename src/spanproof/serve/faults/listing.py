@@ -39,9 +39,16 @@ _Period = tuple[int, int]
 class Snapshot:
     """An open transaction. What was last seen before the position `since` is left out."""
 
-    def __init__(self, database: sqlite3.Connection, since: int, decisions: Decided) -> None:
+    def __init__(
+        self,
+        database: sqlite3.Connection,
+        since: int,
+        decisions: Decided,
+        *,
+        shows_source: bool = False,
+    ) -> None:
         self.database, self.since, self._decisions = database, since, decisions
-        self.overview = tables.read_overview(database)
+        self.overview, self.shows_source = tables.read_overview(database), shows_source
 
     def list_faults(self, ids: Iterable[str] | None = None) -> list[StoredFault]:
         """Worst first."""
@@ -49,7 +56,8 @@ class Snapshot:
         return sorted(faults, key=lambda fault: fault.rank(self.overview))
 
     def describe(self, fault: StoredFault) -> StoredFinding:
-        return fault.describe(self.overview, self._decisions.find(fault))
+        finding = fault.describe(self.overview, self._decisions.find(fault))
+        return finding if self.shows_source else replace(finding, diff="")
 
     def find_state(self, fault: StoredFault) -> str:
         return find_state(fault.summary, fault.watch, self._decisions.find(fault)).state
@@ -141,6 +149,7 @@ def _update_card(card: Card, fault: StoredFault, snapshot: Snapshot, *, is_refut
         clean_requests=finding.clean_requests,
         clean_requests_needed=finding.clean_requests_needed,
         cost_ns=finding.cost_ns,
+        diff=card.diff * snapshot.shows_source,
     )
     if not card.title:  # an earlier version drew it
         about, service = BUILT_IN.about(card.code), next(iter(card.services), "")

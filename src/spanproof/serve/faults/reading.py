@@ -44,11 +44,18 @@ class StoredFaults:
 
     Periods are in the spans' own time, with both ends, and None leaves one open. If the file cannot
     be read, `describe` says so in its answer, and the others raise UsageError. If it is damaged,
-    `on_damage` is called first.
+    `on_damage` is called first. Only if it `shows_source` does it give the diffs that `dev` stored.
     """
 
-    def __init__(self, directory: Path, on_damage: Callable[[], None] = lambda: None) -> None:
+    def __init__(
+        self,
+        directory: Path,
+        on_damage: Callable[[], None] = lambda: None,
+        *,
+        shows_source: bool = False,
+    ) -> None:
         self._directory, self._on_damage = directory.absolute(), on_damage
+        self._take_snapshot = partial(Snapshot, shows_source=shows_source)
         self._path = tables.locate_database(self._directory)
         self.decisions = Decisions(directory)
         self._lock = threading.RLock()
@@ -110,12 +117,12 @@ class StoredFaults:
                 database.execute("BEGIN")
                 version = tables.read_version(database, self._path)
                 if version == tables.VERSION:
-                    return ask(Snapshot(database, since, self.decisions.read()))
+                    return ask(self._take_snapshot(database, since, self.decisions.read()))
                 if not version:
                     return nothing
                 with self._lock:
                     copy = self._upgrade_copy(database, version)
-                    return ask(Snapshot(copy, since, self.decisions.read()))
+                    return ask(self._take_snapshot(copy, since, self.decisions.read()))
         except (sqlite3.Error, msgspec.DecodeError, OSError) as error:
             if not self._path.exists():  # the checking process is replacing it
                 return nothing

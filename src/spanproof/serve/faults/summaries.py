@@ -45,6 +45,8 @@ class Description(msgspec.Struct, frozen=True):
     on_graph: Location | None
     is_cause: bool
     order: tuple[int, int]
+    fix: str = ""
+    diff: str = ""
 
 
 class Summary(msgspec.Struct, frozen=True, kw_only=True):

@@ -122,6 +122,8 @@ class StoredFault(NamedTuple):
             explained=not summary.n_unexplained,
             identity=description.identity,
             location=description.location,
+            fix=description.fix,
+            diff=description.diff,
             harm=self.rank(overview)[0].harm.label,
             cases=summary.n_cases,
             cost_ns=min(round(summary.cost_ns), _COST_MAX),

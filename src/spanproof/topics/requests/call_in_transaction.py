@@ -88,7 +88,7 @@ def tally_enclosed(part: Recording) -> Tally:
         return example._replace(culprit=2, roles=("", "begins", "remote call", "ends"))
 
     keys, time = (number_operations(requests, calls),), requests.duration[calls]
-    return tally(requests, calls, keys, describe, sizes=(time,), cost_ns=time)
+    return tally(requests, calls, keys, describe, sizes=(time,), cost_ns=time, located=calls)
 
 
 def _are_remote(requests: Requests, rows: Int32) -> Mask:

@@ -99,6 +99,7 @@ def tally_duplicates(part: Recording) -> Tally:
         sizes=(runs.sizes[longest],),
         n_spans=cases.sum(runs.sizes[cases.rows]),
         cost_ns=cases.sum(cost[cases.rows]),
+        located=runs.rows[runs.bounds[longest] + 1],
     )
 
 

@@ -54,12 +54,12 @@ SHARE: Final = Threshold(
 
 def tally_inside(part: Recording) -> Tally:
     """By service and operation. A case is a time with nothing running before a child starts."""
-    requests, ((parent, _same, describe), gap) = part.requests, _find_inside(part)
+    requests, ((parent, _same, describe), gap, sampled) = part.requests, _find_inside(part)
     if not parent.size:
         return {}
     keys = (number_operations(requests, parent),)
     cost = gap * are_on_critical_path(requests, parent)
-    return tally(requests, parent, keys, describe, sizes=(gap,), cost_ns=cost)
+    return tally(requests, parent, keys, describe, sizes=(gap,), cost_ns=cost, located=sampled)
 
 
 def tally_between(part: Recording) -> Tally:
@@ -72,11 +72,16 @@ def tally_between(part: Recording) -> Tally:
     )
 
 
-def _find_inside(part: Recording) -> tuple[Suspects, Int64]:
+def _find_inside(part: Recording) -> tuple[Suspects, Int64, Int32]:
+    """Return the gaps, their lengths, and the sampled span of each, or −1."""
     requests, limits = part.requests, part.thresholds
     children = _group_children(requests, limits)
     if not len(children):
-        return Suspects(children.rows, children.rows, [].__getitem__), np.zeros(0, np.int64)
+        return (
+            Suspects(children.rows, children.rows, [].__getitem__),
+            np.zeros(0, np.int64),
+            children.rows,
+        )
     after, parent = children.rows, requests.parent[children.rows]
     busy_until = requests.busy_until
     before = np.roll(children.find_leaders(busy_until[after]), 1)  # the sibling busy longest
@@ -119,7 +124,7 @@ def _find_inside(part: Recording) -> tuple[Suspects, Int64]:
         around = (Operation(requests, row).in_route for row in rows)
         return example._replace(operations=frozenset({span.in_service, span.in_request, *around}))
 
-    return Suspects(parent, parent, describe), gap
+    return Suspects(parent, parent, describe), gap, sampled
 
 
 def _find_between(part: Recording) -> tuple[Suspects, Int64]:
@@ -228,7 +233,8 @@ def _describe_inside(total: Total) -> tuple[str, str]:
     between = f"between {facts['before'] or 'its start'} and {facts['after'] or 'its end'}"
     cost = describe_cost(total, "request") if total.n_cases > 1 else ""
     if function := facts.get("function"):
-        advice = f"make {function} faster, or move its work out of the request"
+        slow = function if total.source == total.worst.source else "the code at that line"
+        advice = f"make {slow} faster, or move its work out of the request"
         return f"{part} passes outside any call, mostly in {function}, {between}{cost}", advice
     return f"{part} has no span, {between}{cost}", ""
 

@@ -67,6 +67,7 @@ def tally_attempts(part: Recording) -> Tally:
         sizes=(runs.sizes,),
         n_spans=runs.sizes,
         cost_ns=requests.end[last] - requests.end[first],
+        located=first,
     )
 
 

@@ -70,7 +70,7 @@ def tally_redirects(part: Recording) -> Tally:
         return describe_outgoing(call, shown, facts | target)._replace(roles=roles)
 
     cost, operation = requests.duration[redirects], number_operations(requests, rows)
-    return tally(requests, rows, (operation,), describe, sizes=(cost,), cost_ns=cost)
+    return tally(requests, rows, (operation,), describe, sizes=(cost,), cost_ns=cost, located=rows)
 
 
 def _find_moved(requests: Requests) -> Int32:

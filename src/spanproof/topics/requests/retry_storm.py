@@ -120,6 +120,7 @@ def tally_storms(part: Recording) -> Tally:
         sizes=(nested[storms], sizes),
         n_spans=sizes,
         cost_ns=(requests.end[last] - requests.end[first]) * are_on_critical_path(requests, last),
+        located=first,
     )
 
 

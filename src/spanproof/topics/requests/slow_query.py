@@ -80,7 +80,7 @@ def tally_slow(part: Recording) -> Tally:
         return describe_outgoing(query, [query.row], facts)._replace(operations=operations)
 
     keys = (number_operations(requests, rows),)
-    return tally(requests, rows, keys, describe, sizes=(time,), cost_ns=time)
+    return tally(requests, rows, keys, describe, sizes=(time,), cost_ns=time, located=rows)
 
 
 def _find_queries(requests: Requests, near: Integers) -> tuple[Int32, Keys]:

@@ -145,7 +145,8 @@ function drawCard(context, card) {
         h("h2", "", "What to do"),
         h("p", "advice", capitalise(card.advice)),
         card.location && h("p", "", drawSource(card.location, 3)),
-        card.statement && h("pre", "", card.statement),
+        card.fix && h("p", "soft", `${capitalise(card.fix)}.`),
+        card.diff ? drawDiff(card.diff) : card.statement && h("pre", "", card.statement),
         isLive && !source.fileId && drawProgress(card),
       ),
       h(
@@ -160,6 +161,15 @@ function drawCard(context, card) {
     h("div", "tools", drawLinks(context, card)),
     card.diagram && h("div", "card", pictures),
   );
+}
+
+/** What is copied is the whole diff, as `git apply` takes it. @param {string} diff */
+function drawDiff(diff) {
+  const lines = diff.split(/(?<=\n)/).map((line, nth) => {
+    const tone = nth < 2 || line[0] === "@" ? "soft" : { "+": "added", "-": "removed" }[line[0]];
+    return h("span", tone ?? "", line);
+  });
+  return h("div", "diff", drawCode(lines));
 }
 
 /** @param {Doc.Card} card */

@@ -66,7 +66,10 @@ export function drawDisclosure(summary, ...content) {
   return h("details", "", h("summary", "", summary), ...content);
 }
 
-/** Lines to paste elsewhere. Without access to the clipboard, they are selected. @param {string} text */
+/**
+ * Lines to paste elsewhere. Without access to the clipboard, they are selected.
+ * @param {string | HTMLElement[]} text
+ */
 export function drawCode(text) {
   const lines = h("pre", "", text);
   const click = () => {

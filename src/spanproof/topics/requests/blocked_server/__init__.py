@@ -17,6 +17,7 @@ from typing import Final
 from spanproof.calls.operation import Operation
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural, roughly
+from spanproof.findings.harm import unite
 from spanproof.findings.spans import SourceLine
 from spanproof.recording import Recording
 from spanproof.rules.searches import Across, Rule
@@ -41,7 +42,7 @@ _OFF_THE_LOOP: Final = {
 
 
 def tally_probed(part: Recording) -> Tally:
-    """By service and route. A case is a time that the loop did not turn; its cost, that time."""
+    """By service, route and line. A case, and its cost, is a time that the loop did not turn."""
     requests = part.requests
     blocks = requests.attributes.find_blocked_loops()
     rows = requests.entry[blocks.spans]
@@ -57,11 +58,14 @@ def tally_probed(part: Recording) -> Tally:
         }
         source = SourceLine(path, int(blocks.line[case])) if path else None
         key, operations = (request.service, request.request), frozenset({request.in_request})
-        return Example(key, [request.row], facts, source=source, operations=operations)
+        return Example(
+            key, [request.row], facts, source=source, operations=operations, part=str(source)
+        )
 
     if not rows.size:
         return {}
-    keys, sizes = (number_operations(requests, rows),), (blocks.ms, blocks.line)
+    keys = number_operations(requests, rows), blocks.file.codes, blocks.line
+    sizes = blocks.ms, blocks.line
     return tally(requests, rows, keys, describe, sizes=sizes, cost_ns=blocks.ms * MS)
 
 
@@ -71,21 +75,33 @@ def list_blockers(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[F
     for total in (*found["probed"].values(), *found["held"].values()):
         routes.setdefault(total.worst.key[:2], []).append(total)
     for key, totals in routes.items():
-        is_probed = totals[0].worst.facts["how"] == "probe"
-        whole = totals[0] if is_probed else reduce(Total.plus, totals)
+        probed = [one for one in totals if one.worst.facts["how"] == "probe"]
+        whole = reduce(Total.plus, probed or totals)
+        if probed:  # the line that costs most comes first, and one request may block at several
+            requests = unite(one.requests for one in probed)
+            whole = whole._replace(worst=probed[0].worst, rank=probed[0].rank, requests=requests)
         operations = frozenset().union(*(one.worst.operations for one in totals))
         whole = whole._replace(worst=whole.worst._replace(key=key, operations=operations))
-        victims = [one.worst.facts["victim"] for one in totals[is_probed:]]
-        describe = _describe_probed if is_probed else partial(_describe_held, victims=victims)
+        victims = [one.worst.facts["victim"] for one in totals[len(probed) :]]
+        describe = (
+            partial(_describe_probed, lines=probed)
+            if probed
+            else partial(_describe_held, victims=victims)
+        )
         yield describe_with_template(describe, whole)
 
 
-def _describe_probed(total: Total) -> Finding:
+def _describe_probed(total: Total, lines: list[Total]) -> Finding:
     facts, n = total.worst.facts, total.n_cases
     message = (
         f"{name_place(total)} blocks the event loop for {'up to ' * (n > 1)}"
         f"{roughly(facts['held_ns'])}, in {facts['function'] or 'its own code'}"
         f"{f' (seen {n:,} times)' * (n > 1)}"
+    )
+    others = (
+        f"{one.n_cases:,} of these blocks, of up to {roughly(one.worst.facts['held_ns'])}, "
+        f"{'is' if one.n_cases == 1 else 'are'} at {one.source or 'an unknown line'}."
+        for one in lines[1:_NAMED_MAX]
     )
     advice = (
         f"move the blocking work in {facts['function'] or 'that code'} to a thread with "
@@ -96,7 +112,7 @@ def _describe_probed(total: Total) -> Finding:
         "pattern.blocked_server",
         message,
         {"holds": n, "servers": 1},
-        details=("No other request of that process makes progress meanwhile.",),
+        details=("No other request of that process makes progress meanwhile.", *others),
         advice=advice,
         is_of_worst_case=True,
     )

@@ -5,8 +5,13 @@
       author        ━   ━   ━   ━   ━       a *series*: the calls of one key in one request
       cover           ━   ━   ━   ━   ━     series that take turns are one *loop*
 
-A loop is one finding, with all routes that run it. Each series keeps its own identity.
-`series.py` finds the series; this file joins them into loops, and words the findings.
+A finding is one fix, with all routes that need it. Each series keeps its own identity.
+`series.py` finds the series, and `tallying.py` adds them up. This file joins them into findings:
+
+- Lazy loads are joined by their *origin*, the query that selected their objects. `places.py` finds
+  its line and `loads.py` what is loaded. `eager.py` and `rewrites.py` say what to change, and
+  `origins.py` words that.
+- Other series are joined by their loop, and get their advice from `advice.py`.
 """
 
 from __future__ import annotations
@@ -16,48 +21,81 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
-from itertools import islice
 from typing import Any, Final
 
 from spanproof.findings import Finding
 from spanproof.findings.cases import add_cases
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.harm import unite
-from spanproof.rules.searches import Rule
-from spanproof.rules.tallies import Tally, Total, describe_with_template, join_series
+from spanproof.findings.spans import SourceLine
+from spanproof.recording.steps import Steps, collect
+from spanproof.rules.searches import Across, Rule
+from spanproof.rules.tallies import Tally, Total, describe_with_template, join_names, join_series
 from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.n_plus_one.series import THRESHOLDS, tally_series
-from spanproof.topics.requests.wording import advise, describe_cost, name_place
+from spanproof.topics.requests.n_plus_one.advice import advise_loop, has_few_values
+from spanproof.topics.requests.n_plus_one.series import THRESHOLDS
+from spanproof.topics.requests.n_plus_one.tallying import Loops, tally_loops
+from spanproof.topics.requests.wording import describe_cost, name_place
 from spanproof.vocabulary.thresholds import Thresholds
 
-_READ_PREFETCHED: Final = (
-    ", and read that attribute here, since filter() and order_by() bypass any prefetch"
-)
-_FIXES_MAX: Final = 3
-_EAGER_LOADING: Final = {
-    "python": "select_related (Django), selectinload (SQLAlchemy)",
-    "java": "JOIN FETCH, @EntityGraph or @BatchSize (JPA, Hibernate)",
-    "dotnet": "Include (Entity Framework Core)",
-    "nodejs": "include (Prisma, Sequelize), or a DataLoader",
-    "ruby": "includes or preload (Active Record)",
-    "php": "with (Eloquent), or a fetch join (Doctrine)",
-    "go": "Preload (GORM)",
-    "erlang": "preload (Ecto)",
-}
+
+def search_loops() -> Steps[tuple[Loops, dict[str, int]]]:
+    return (yield from collect(tally_loops, Loops.plus)), {}
 
 
-def list_loops(tallies: Mapping[str, Tally], _limits: Thresholds) -> Iterator[Finding]:
+def list_loops(found: Mapping[str, Loops], _limits: Thresholds) -> Iterator[Finding]:
     """Loops of different routes are one finding if their leads are the same code."""
+    if not (loops := found["loops"]):
+        return
     findings: dict[tuple[str, ...], list[Total]] = defaultdict(list)
-    for loop in _join_series(tallies["series"]):
-        lead = max(loop, key=_rank)
-        # A lookup by one column is made in many places: all else must be equal too.
-        is_common = not re.search(r"(?i)\b(?:JOIN|AND|OR)\b", lead.worst.key[1])
-        others = sorted({one.worst.key[1] for one in loop}) * is_common
-        source = lead.worst.facts.get("source")
-        findings[*lead.worst.key, *([source] if source else others)] += loop
+    for loop in _join_series({n: one for n, one in loops.series.items() if not one.worst.part}):
+        findings[_name_code(loop)] += loop
     for names, series in findings.items():
         yield _describe_loop(sorted(series, key=_rank, reverse=True), names)
+    if loops.usages:
+        yield from _list_origins(loops)
+
+
+def _name_code(loop: list[Total]) -> tuple[str, ...]:
+    lead = max(loop, key=_rank)
+    # A lookup by one column is made in many places: all else must be equal too.
+    is_common = not re.search(r"(?i)\b(?:JOIN|AND|OR)\b", lead.worst.key[1])
+    others = sorted({one.worst.key[1] for one in loop}) * is_common
+    source = _find_caller(lead) or lead.worst.facts.get("source")
+    return *lead.worst.key, *([str(source)] if source else others)
+
+
+def _find_caller(series: Total) -> SourceLine | None:
+    """If a helper makes the call, return the line further out at which the fix belongs.
+
+    That is the loop. But an ORM's query is often in a method that many loops reach, and that needs
+    one fix for all. A lookup by id is a helper even there, so its caller counts.
+    """
+    facts = series.worst.facts
+    loop, caller = facts.get("loop", ""), facts.get("called_at", "")
+    if not caller or "relation" in facts or series.source != series.worst.source:
+        return None
+    if "orm" in facts and caller != loop and facts.get("query_kind") != "lookup":
+        return None
+    found = re.fullmatch(r"(.+):([0-9]{1,9})", caller if "orm" in facts else loop)
+    return found and SourceLine(found[1], int(found[2]))
+
+
+def _list_origins(loops: Loops) -> Iterator[Finding]:
+    from spanproof.topics.requests.n_plus_one.origins import describe_origin
+
+    # If an origin's line was edited during the run, only its last version can be fixed.
+    versions = sorted(loops.usages.items(), key=lambda item: item[1].latest)
+    usages = {version[:2]: usage for version, usage in versions}
+    origins: dict[tuple[str, str], list[Total]] = defaultdict(list)
+    for total in (total for total in loops.series.values() if total.worst.part):
+        origins[total.worst.key[0], total.worst.part].append(total)
+    for name, series in origins.items():
+        route = usages[name].worst.route
+        series.sort(key=lambda one: (one.worst.route == route, _rank(one)), reverse=True)
+        loop = _describe_loop(series, _name_code(series))
+        loop = replace(loop, identity=join_names(name), series=loop.series or (loop,))
+        yield describe_origin(loop, usages[name], loops.uses)
 
 
 def _join_series(found: Tally) -> Iterable[list[Total]]:
@@ -97,8 +135,7 @@ def _describe_loop(series: list[Total], names: tuple[str, ...]) -> Finding:
     more = ((len({one.worst.key for one in series}) - 1, noun), (len(busiest) - 1, "route"))
     also = " and ".join(plural(n, f"more {word}") for n, word in more if n)
     finding = describe_with_template(partial(_describe, more=also), whole, names)
-    if "relation" in lead.worst.facts:
-        finding = replace(finding, advice=_advise_eager_loading(series))
+    finding = replace(finding, advice=advise_loop(*series))
     each = map(_describe, sorted(series, key=lambda one: one.rank, reverse=True))
     return join_series(finding, [*each], *(_describe_other(one, lead) for one in others))
 
@@ -111,38 +148,15 @@ def _describe_other(series: Total, lead: Total) -> str:
     return f"{route} also repeats {facts['call']}{lazily} ({facts['calls']:,} times{line})"
 
 
-def _advise_eager_loading(series: list[Total]) -> str:
-    """For the series that load a relation lazily."""
-    facts = (one.worst.facts for one in series)
-    fixes = {one["relation"]: one["fix"] for one in facts if "relation" in one}
-    return "; ".join(
-        f"{relation} is loaded lazily: add {fix} to the query for {relation.partition('.')[0]}"
-        + _READ_PREFETCHED * ("to_attr" in fix)
-        for relation, fix in islice(fixes.items(), _FIXES_MAX)
-    )
-
-
 def _describe(total: Total, more: str = "") -> Finding:
     facts = total.worst.facts
     is_query = facts["shape"] in ("statement", "operation")
-    n_distinct = facts.get("distinct_calls", facts["calls"])
-    few = f", only {n_distinct:,} distinct" if 3 * n_distinct <= 2 * facts["calls"] else ""
+    few = f", only {facts['distinct_calls']:,} distinct" if has_few_values(total) else ""
     message = (
         f"{facts['calls']:,} {'queries' if is_query else 'calls'} in one request{few}: "
         f"{name_place(total)} repeats {facts['call']}{more and f' (and {more})'}"
         f"{describe_cost(total, 'request')}"
     )
-    advice = "send all items in one call, or make the calls at the same time"
-    if is_query and re.match(r"(?i)\W*(?:SELECT|WITH)\b", facts["call"]):
-        advice = advise("load all rows with one JOIN or IN (…)", _EAGER_LOADING, total)
-    elif is_query:
-        advice = "send all items as one batch or pipeline"
-    if "relation" in facts:
-        advice = _advise_eager_loading([total])
-    elif n_distinct == 1:
-        advice = "run it once and pass the result on, or cache it for the rest of the request"
-    elif few:
-        advice = f"cache each result for the rest of the request, or {advice}"
     detail = (
         f"{'The worst' if total.n_cases > 1 else 'The'} request waits for "
         f"{'these calls' if more else 'them'} for "
@@ -152,15 +166,23 @@ def _describe(total: Total, more: str = "") -> Finding:
     details: tuple[str, ...] = (detail,) if facts["worst_cost_ns"] else ()
     if sources := facts.get("other_sources"):
         details += (f"Some of them are made at {', '.join(sources)}.",)
-    return total.finding(
+    if outer := _find_caller(total):
+        details = (
+            f"The {'queries' if is_query else 'calls'} are made at {total.source}.",
+            *details,
+        )
+    if (loop := facts.get("loop")) and loop != str(outer or total.source):
+        details = (f"The loop is at {loop}.", *details)
+    finding = total.finding(
         CODES,
         "pattern.n_plus_one",
         message,
         evidence,
         details=details,
-        advice=advice,
+        advice=advise_loop(total),
         is_of_worst_case=True,
     )
+    return replace(finding, source=outer) if outer else finding
 
 
-RULE: Final = Rule({"series": tally_series}, list_loops, THRESHOLDS)
+RULE: Final = Rule({"loops": Across("loops", search_loops)}, list_loops, THRESHOLDS)

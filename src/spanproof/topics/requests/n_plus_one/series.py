@@ -3,25 +3,19 @@
 from __future__ import annotations
 
 import re
-from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from functools import cache
 from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask
-from spanproof.calls import released, statements
-from spanproof.calls.costs import are_on_critical_path
+from spanproof.arrays import Int64, Mask
+from spanproof.calls import statements
 from spanproof.calls.keys import Basis, Keys
-from spanproof.calls.operation import SENTENCE_ROOM, Operation
 from spanproof.calls.outgoing import LONG_POLL_NS, group_calls
 from spanproof.calls.requests import Requests
-from spanproof.calls.routes import name_requests
 from spanproof.calls.timeline import Timeline
-from spanproof.findings import ROWS_MAX
 from spanproof.recording import Recording
-from spanproof.rules.tallies import Example, Tally, tally
 from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
@@ -54,7 +48,6 @@ THRESHOLDS: Final = (CALLS, TIME, SHARE, MANY, AT_ONCE, PAUSE, POLL)
 _MANY_MAX: Final = 30
 _MANY_IN_REVISION_1: Final = 30
 _BATCH_IN_REVISION_1: Final = r"(?i)\bOFFSET\b|\b(?:IN|ANY)\s*\("
-_SOURCES_MAX: Final = 4  # lines that a series names
 _COMPARED_MAX: Final = 20  # different statements of a series
 _BULK: Final = (  # a word at the start or the end of an operation
     r"(?i:^(?:batch|bulk|scan)|getMore|(?:insert|update|delete)Many|^Transact\w+Items$"
@@ -62,8 +55,8 @@ _BULK: Final = (  # a word at the start or the end of an operation
 )
 
 
-def tally_series(part: Recording) -> Tally:
-    """By service, key and route. A case is a request; its cost, the calls' critical time."""
+def find_series(part: Recording) -> tuple[Groups, Keys]:
+    """Return the calls of each series, by their start, and its key."""
     requests, limits = part.requests, part.thresholds
     limits = limits.with_default(MANY, min(max(limits[CALLS], MANY.default), _MANY_MAX))
     least = min(limits[CALLS], limits[MANY], limits[AT_ONCE])
@@ -71,70 +64,23 @@ def tally_series(part: Recording) -> Tally:
     for test in (_are_long, _repeat_in_one_database, _are_per_item, _are_unpaused):
         chosen = test(requests, series, keys, limits) if len(series) else np.zeros(0, np.bool_)
         series, keys = series.keep(chosen), keys.take(rows_where(chosen))
-    if not len(series):
-        return {}
-    entries = requests.entry[series.first]
-    cost = series.sum(requests.duration[series.rows] * are_on_critical_path(requests, series.rows))
-
-    def describe(case: int) -> Example:
-        calls, basis = series.members(case), Basis(keys.basis[case])
-        request = Operation(requests, entries[case])
-        call, *others = _choose_calls(requests, calls)
-        facts = {
-            "service": request.service,
-            "operation": route.at(case),
-            "call": _name_call(call, basis, keys.text.at(case)),
-            "shape": basis.name.lower(),
-            "calls": int(calls.size),
-            "worst_cost_ns": int(cost[case]),
-            "request_ns": int(requests.duration[request.row]),
-        }
-        if n_distinct := _count_distinct_reads(requests, calls, basis):
-            facts["distinct_calls"] = n_distinct
-        if own := requests.attributes.read_source(call.row):
-            facts["source"] = str(own)
-        if all(lazy_load := requests.attributes.read_lazy_load(call.row)):
-            facts["relation"], facts["fix"] = lazy_load
-        if others:
-            facts["other_sources"] = [str(one.source) for one in others]
-        entry = released.find_entry(requests, int(calls[0]))
-        subject = *released.name_span(requests, entry), *released.name_call(requests, int(calls[0]))
-        rows = [entry if requests.entry[entry] == request.row else request.row, *calls[:ROWS_MAX]]
-        key = request.service, keys.spell(case)
-        example = Example(key, rows, facts, subject, route.at(case), call.source, culprit=1)
-        return example._replace(operations=frozenset({call.in_route}))
-
-    route = name_requests(requests, entries)
-    number = number_keys(requests.service.codes[entries], keys.number, route.codes)
-    found = tally(
-        requests,
-        entries,
-        (number,),
-        describe,
-        marked=(series.first, entries),
-        sizes=(series.sizes, cost),
-        n_spans=series.sizes,
-        cost_ns=cost,
-        revisions=_find_revisions(requests, series, part.thresholds),
-    )
-    partners: dict[tuple[str, ...], set[str]] = defaultdict(set)
-    for one, other in _pair_series(requests, series, number):
-        name = requests.service.at(entries[one]), keys.spell(one), route.at(one)
-        partners[name].add(keys.spell(other))
-    return {name: own._replace(partners=frozenset(partners[name])) for name, own in found.items()}
+    return series, keys
 
 
-def _find_revisions(requests: Requests, series: Groups, limits: Thresholds) -> Int64:
+def find_revisions(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Int64:
     """Return the first revision of this rule that finds each series.
 
     Revision 1 needs 30 fast calls, unless another number is set, and counts none that overlap.
-    It takes every statement with a list or an offset for a batch.
+    It takes every statement with a list or an offset for a batch. Revision 2 does so with every
+    insert of several rows.
     """
     limits = limits.with_default(MANY, _MANY_IN_REVISION_1)
     _, n_in_turn = requests.cover(series)
     statement = requests.attributes.statement.take(series.first)
     was_batch = statement.matches(lambda text: re.search(_BATCH_IN_REVISION_1, text))
-    return np.where(_are_many_or_slow(requests, series, n_in_turn, limits) & ~was_batch, 1, 2)
+    first = np.where(_are_many_or_slow(requests, series, n_in_turn, limits) & ~was_batch, 1, 2)
+    has_rows = keys.text.only(keys.basis == Basis.STATEMENT).matches(statements.has_rows)
+    return np.where(has_rows | _are_marked_as_batches(requests, series), 3, first)
 
 
 def _are_many_or_slow(
@@ -180,7 +126,8 @@ def _are_per_item(requests: Requests, series: Groups, keys: Keys, limits: Thresh
     """Not bookkeeping, batches and pages, which repeat by design."""
     attributes, basis, text = requests.attributes, keys.basis, keys.text
     chosen = (basis != Basis.NONE) & (basis != Basis.BROKER_OR_MODEL)
-    chosen &= 2 * series.sum(attributes.is_batch[series.rows]) < series.sizes
+    if (marked := _are_marked_as_batches(requests, series)).any():
+        chosen &= ~marked | _are_small_inserts(requests, series, keys, limits)
     for rows in (series.first, requests.local_parent[series.first]):  # or an ORM's span above it
         chosen &= ~attributes.db_operation.take(rows).matches(_is_bulk)
     chosen &= ~attributes.name.take(series.first).matches("PIPELINED".__eq__)  # Ruby's Redis
@@ -194,6 +141,18 @@ def _are_per_item(requests: Requests, series: Groups, keys: Keys, limits: Thresh
         are_pages = keys.are_pages[http] & (n_paths < CALLS.default)
         chosen[http] = _ask_for_items(requests, calls, limits) & ~are_pages
     return chosen
+
+
+def _are_marked_as_batches(requests: Requests, series: Groups) -> Mask:
+    return 2 * series.sum(requests.attributes.is_batch[series.rows]) >= series.sizes
+
+
+def _are_small_inserts(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Mask:
+    """Batches of two or three rows. An ORM's batch may have a span for each of its rows."""
+    n_rows = series.max(requests.attributes.batch_size[series.rows])
+    is_small = (n_rows > 1) & (n_rows <= statements.FEW_ROWS_MAX)
+    is_small &= series.sizes >= n_rows * limits[CALLS]
+    return keys.text.only(is_small).matches(statements.is_insert)
 
 
 def _is_bulk(operation: str) -> bool:
@@ -264,54 +223,3 @@ def _are_unpaused(requests: Requests, series: Groups, keys: Keys, limits: Thresh
         requests, series, keys, polls, lambda _, texts: statements.have_different_values(texts)
     )
     return ~polls
-
-
-def _pair_series(requests: Requests, series: Groups, number: Int32) -> Iterator[tuple[int, int]]:
-    """Series that overlap in one request; one example for each pair of numbers."""
-    times = Timeline(
-        requests.start[series.first], requests.start[series.last], requests.tiebreak[series.first]
-    )
-    alike = times.by_start(Groups.by(np.arange(len(series)), requests.entry[series.first]))
-    later, earlier = alike.rows, np.roll(alike.find_leaders(times.end[alike.rows]), 1)
-    overlap = (alike.position > 0) & (times.start[later] < times.end[earlier])
-    later, earlier = later[overlap], earlier[overlap]
-    examples = Groups.by(np.arange(later.size), number[later], number[earlier]).first
-    return zip(later[examples].tolist(), earlier[examples].tolist(), strict=True)
-
-
-def _choose_calls(requests: Requests, calls: Int32) -> list[Operation]:
-    """The first one from the source line that made most of them, then from others that repeat."""
-    attributes = requests.attributes
-    located = calls[attributes.source_file.codes[calls] >= 0]
-    if not located.size:
-        return [Operation(requests, calls[0])]
-    line = number_keys(attributes.source_file.codes[located], attributes.source_line[located])
-    _, first, counts = np.unique(line, return_index=True, return_counts=True)
-    most, *others = np.lexsort((first, -counts))[:_SOURCES_MAX]
-    chosen = [most, *(nth for nth in others if counts[nth] >= CALLS.default)]
-    return [Operation(requests, row) for row in located[first[chosen]]]
-
-
-def _name_call(call: Operation, basis: Basis, text: str) -> str:
-    if basis is Basis.STATEMENT and statements.is_sql(text):
-        return call.label
-    if basis is Basis.URL:
-        return call.label + "".join(text.partition("?")[1:])[:SENTENCE_ROOM]
-    return statements.summarise_statement(text, SENTENCE_ROOM)
-
-
-def _count_distinct_reads(requests: Requests, calls: Int32, basis: Basis) -> int:
-    """How many of a series' reads differ; 0 for writes, and where the spans omit the arguments."""
-    attributes = requests.attributes
-    if basis is Basis.URL and attributes.are_gets(calls[:1])[0]:
-        texts = attributes.read_urls(calls)
-    else:
-        texts = attributes.statement.take(calls)
-        if not statements.is_read(texts.at(0)):
-            return 0
-        if (hashes := attributes.hash_query_values(calls)).min() >= 0:
-            return len(set(zip(hashes, *attributes.identify_databases(calls), strict=True)))
-        if not statements.shows_values(texts.at(0)):
-            return 0
-    n_distinct = len(set(texts.codes.tolist()))
-    return n_distinct if n_distinct > 1 else 0  # a single text may have had its values removed

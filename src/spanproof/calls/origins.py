@@ -1,0 +1,111 @@
+"""What the probe records of a lazy load: the query that its object came from, and the path there.
+
+Both are JSON in an attribute (probe/origins.py). Anybody can send such spans, so every name that
+may become code in a diff must be an identifier. A load that does not decode has no origin.
+"""
+
+from __future__ import annotations
+
+from functools import lru_cache
+from typing import Annotated, Literal, TypeVar
+
+import msgspec
+from msgspec import Meta, Struct
+
+T = TypeVar("T")
+_Name = Annotated[str, Meta(pattern=r"\A(?:[^\W\d]\w*)?\Z", max_length=200)]
+_Module = Annotated[str, Meta(pattern=r"\A[\w.]*\Z", max_length=500)]
+_Number = Annotated[int, Meta(ge=0, lt=10**9)]
+
+
+class Site(Struct, frozen=True, order=True):
+    """A place that takes part in building a query.
+
+    kind          "call": the program calls the ORM's `method`;
+                  "result": it calls the function of the site before, which returns just that query;
+                  "caller": it calls that function, which may return anything;
+                  else the class of a view, admin, form or filter, for which a library builds it
+    end           the line and the byte at which the call ends; zeros before Python 3.11
+    target        the name to which its statement assigns, or the field of a form or filter
+    nth           how many queries its function has begun up to there
+    is_for_model  its statement names the model, or its class serves no other one
+    is_optional   it is in a branch that its function's first site is outside of
+    is_given      its function did not ask for the query, but got it as an argument
+    nearby        those methods in its function with which not every eager load can be combined
+    """
+
+    kind: Literal["call", "result", "caller", "view", "admin", "form", "filter"]
+    path: str = ""
+    line: _Number = 0
+    end: tuple[_Number, _Number] = (0, 0)
+    function: str = ""
+    method: str = ""
+    target: str = ""
+    nth: _Number = 0
+    is_installed: bool = False
+    is_for_model: bool = False
+    is_optional: bool = False
+    is_given: bool = False
+    nearby: tuple[str, ...] = ()
+
+
+class Origin(Struct, frozen=True, order=True):
+    """A query that selects objects. The last four fields are Django's.
+
+    traits    any of "all_joins" (a bare `select_related()`), "combined", "deferring", "locking",
+              "several_tables", "streamed", "unordered_page" and "fetch_modes" (Django has them)
+    joins     the arguments of `select_related`
+    ordering  that of the model's `Meta`, if it holds; "" stands for an expression
+    """
+
+    orm: Literal["django", "sqlalchemy"]
+    model: _Name
+    sites: Annotated[tuple[Site, ...], Meta(max_length=100)] = ()
+    traits: tuple[str, ...] = ()
+    joins: tuple[_Name, ...] = ()
+    ordering: tuple[str, ...] = ()
+    manager: _Name = ""
+
+
+class Step(Struct, frozen=True, order=True):
+    """An attribute of the class `owner` in `module`, which leads to objects of the class `target`.
+
+    kind        "join": one object, which can be joined; "one": one that cannot; "many";
+                "generic": one of any model; "column": a deferred one; "expired": all columns
+    module      "" if the class cannot be imported by its name
+    query_name  its name in Django's lookups, and `back_name` that of the way back
+    is_eager    the origin loads it already
+    """
+
+    name: _Name
+    kind: Literal["join", "one", "many", "generic", "column", "expired"]
+    owner: _Name = ""
+    module: _Module = ""
+    target: _Name = ""
+    query_name: _Name = ""
+    back_name: _Name = ""
+    is_eager: bool = False
+
+
+class Load(Struct, frozen=True):
+    """A query loads the last step of the path, after the program has called these methods on it."""
+
+    path: Annotated[tuple[Step, ...], Meta(min_length=1, max_length=20)]
+    methods: tuple[str, ...] = ()
+
+
+@lru_cache(1024)
+def decode_origin(text: str) -> Origin | None:
+    return _decode(text, Origin)
+
+
+@lru_cache(1024)
+def decode_load(text: str) -> Load | None:
+    return _decode(text, Load)
+
+
+def _decode(text: str, kind: type[T]) -> T | None:
+    try:
+        return msgspec.json.decode(text, type=kind)
+    except (ValueError, msgspec.DecodeError, RecursionError):
+        return None

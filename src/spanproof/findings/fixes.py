@@ -1,0 +1,75 @@
+"""The fix of a finding, where a rule knows it exactly. A rule itself reads no source."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, Literal, NamedTuple
+
+from spanproof.findings.spans import SourceLine
+
+LINE_MAX: Final = 1000  # characters of a line of a diff
+
+
+class Call(NamedTuple):
+    """A call of a method, whose arguments are Python code."""
+
+    method: str
+    arguments: tuple[str, ...]
+
+    def __str__(self) -> str:
+        return f".{self.method}({', '.join(self.arguments)})"
+
+
+class Edit(NamedTuple):
+    """Calls to add to a query.
+
+    position  "after" or "before" the call of the method `name`; or in a new `get_queryset` of the
+              "view" or "admin" of that `name`
+    end       the line and the byte at which that call ends, or zeros
+    imports   the module and the name of each class and function that the calls need
+    manager   if the query begins at that call: its model's manager, such as "Book.objects"
+    """
+
+    position: Literal["after", "before", "view", "admin"]
+    name: str
+    end: tuple[int, int]
+    calls: tuple[Call, ...]
+    imports: tuple[tuple[str, str], ...] = ()
+    manager: str = ""
+
+
+class Insertion(NamedTuple):
+    """Text to insert into a line, after its beginning `before`."""
+
+    line: int
+    before: str
+    text: str
+
+
+class Fix(NamedTuple):
+    """`summary` follows the place in a sentence. `n_expected` queries remain in the request.
+
+    If the source may be read, `report/diffs/` turns the `edit` into `insertions` and a unified
+    `diff`, and makes the place relative to the project.
+    """
+
+    place: SourceLine
+    summary: str
+    n_expected: int
+    edit: Edit | None = None
+    insertions: tuple[Insertion, ...] = ()
+    diff: str = ""
+
+    def __str__(self) -> str:
+        return f"fix at {self.place}, {self.summary}"
+
+
+def list_changes(diff: str) -> Iterator[str]:
+    """List the removed and added lines of a diff, without the indentation that a hunk shares."""
+    for hunk in diff.split("\n@@")[1:]:
+        lines = [line.rstrip() for line in hunk.split("\n")[1:] if line.startswith(("-", "+"))]
+        codes = [line[1:].expandtabs(4) for line in lines]
+        indent = min((len(code) - len(code.lstrip()) for code in codes if code), default=0)
+        for line, code in zip(lines, codes, strict=True):
+            if code:
+                yield f"{line[0]} {code[indent:]}"

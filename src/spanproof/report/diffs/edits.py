@@ -1,0 +1,131 @@
+"""Finds the call or the class of an edit in the source, and says what to insert there."""
+
+from __future__ import annotations
+
+import ast
+import re
+from typing import Final
+
+from spanproof.findings.fixes import Call, Edit, Insertion
+from spanproof.report.diffs.imports import provide_names
+from spanproof.report.diffs.modules import Module, name_node
+
+_CALL_MAX: Final = 80  # characters in one line
+_EAGER: Final = ("fetch_mode", "options", "prefetch_related", "select_related")
+
+
+def list_insertions(module: Module, edit: Edit, line: int) -> list[Insertion]:
+    """Return none if the source is not as expected."""
+    if edit.position in ("view", "admin"):
+        return _add_method(module, edit, line)
+    node = _find_call(module, edit, line)
+    if node is None or (provided := provide_names(module, edit.imports, line)) is None:
+        return []
+    spellings, imports = provided
+
+    def spell(code: str) -> str:
+        return re.sub(r"(?<![\w.])\w+(?=[.(])", lambda name: spellings.get(name[0], name[0]), code)
+
+    calls = [Call(call.method, tuple(map(spell, call.arguments))) for call in edit.calls]
+    if edit.position == "after":
+        own = _append_calls(module, node, calls)
+    else:
+        own = _prepend_calls(module, node, edit, calls) if isinstance(node, ast.Call) else []
+    return own and [*imports, *own]
+
+
+def _find_call(module: Module, edit: Edit, line: int) -> ast.expr | None:
+    """It is an attribute if a property makes the query, as in `Book.query`."""
+    name = "query" if edit.name == "__get__" else edit.name
+    nodes = [node for node in ast.walk(module.tree) if isinstance(node, ast.Call | ast.Attribute)]
+    called = {node.func for node in nodes if isinstance(node, ast.Call)}
+    found = [
+        node
+        for node in nodes
+        if node not in called
+        and name_node(node) == name
+        and node.lineno <= line <= (node.end_lineno or 0)
+        and edit.end in ((0, 0), (node.end_lineno, node.end_col_offset))
+    ]
+    if len(found) != 1:
+        return None
+    # Had the running program called an eager load next, that call would have been the place.
+    is_edited = any(getattr(n, "value", None) is found[0] and name_node(n) in _EAGER for n in nodes)
+    return None if is_edited else found[0]
+
+
+def _append_calls(module: Module, node: ast.expr, calls: list[Call]) -> list[Insertion]:
+    """A call of the same method gets more arguments. A chain with a call on each line stays so."""
+    insertions, start = [], ""
+    if isinstance(node, ast.Call):
+        for call in (call for call in calls.copy() if call.method == name_node(node) and node.args):
+            if "None" not in (present := [ast.unparse(one).replace("'", '"') for one in node.args]):
+                last, line = node.args[-1], node.args[-1].lineno
+                is_listed = last.col_offset == len(module.find_indent(line))
+                comma = f",\n{module.find_indent(line)}" if is_listed else ", "
+                more = "".join(comma + one for one in call.arguments if one not in present)
+                insertions.append(module.insert_after(last, more))
+                calls.remove(call)
+        line = node.func.end_lineno or 1
+        if module.lines[line - 1].lstrip().startswith(f".{name_node(node)}("):
+            is_continued = module.lines[line - 2].rstrip().endswith("\\")
+            start = " \\" * is_continued + f"\n{module.find_indent(line)}"
+    indent = module.find_indent(node.end_lineno or 1)
+    code = "".join(start + _format_call(call, indent) for call in calls)
+    return [*insertions, *([module.insert_after(node, code)] * bool(code))]
+
+
+def _format_call(call: Call, indent: str) -> str:
+    """A long call gets a line for each argument."""
+    if len(str(call)) <= _CALL_MAX or len(call.arguments) == 1:
+        return str(call)
+    step = "\t" if "\t" in indent else "    "
+    arguments = "".join(f"\n{indent}{step}{argument}," for argument in call.arguments)
+    return f".{call.method}({arguments}\n{indent})"
+
+
+def _prepend_calls(
+    module: Module, node: ast.Call, edit: Edit, calls: list[Call]
+) -> list[Insertion]:
+    if re.fullmatch("a?get_(?:object|list)_or_404", edit.name):
+        if not node.args or not isinstance(
+            first := node.args[0], ast.Name | ast.Attribute | ast.Call
+        ):
+            return []
+        model, _, manager = edit.manager.partition(".")
+        if name_node(first) in (model, "model", "get_user_model") and manager:
+            return [module.insert_after(first, f".{manager}{''.join(map(str, calls))}")]
+        return _append_calls(module, first, calls) if manager in ("", name_node(first)) else []
+    if calls[0].method == "options":
+        # `session.get(Book, 1)` and `db.paginate(statement)` are not methods of a query.
+        if edit.name == "get" and len(node.args) == 2 and not node.keywords:
+            return [
+                module.insert_after(node.args[1], f", options=[{', '.join(calls[0].arguments)}]")
+            ]
+        if len(node.args) != (edit.name in ("get", "get_or_404", "limit", "offset")):
+            return []
+    query = getattr(node.func, "value", None)
+    is_plain = (
+        isinstance(query, ast.Name | ast.Attribute | ast.Call) and name_node(query) != "super"
+    )
+    return _append_calls(module, query, calls) if query and is_plain else []
+
+
+def _add_method(module: Module, edit: Edit, line: int) -> list[Insertion]:
+    classes = (node for node in ast.walk(module.tree) if isinstance(node, ast.ClassDef))
+    found = [node for node in classes if node.name == edit.name.rpartition(".")[2]]
+    if len(found) != 1 or (owner := found[0]).lineno != line:
+        return []
+    if any(getattr(member, "name", "") == "get_queryset" for member in owner.body):
+        return []
+    indent, request = (
+        module.find_indent(owner.body[0].lineno),
+        "request" * (edit.position == "admin"),
+    )
+    if not (step := indent.removeprefix(module.find_indent(line))):  # all of it is in one line
+        return []
+    text = (
+        f"\n{indent}def get_queryset(self{request and ', request'}):\n"
+        f"{indent}{step}return super().get_queryset({request}){''.join(map(str, edit.calls))}"
+    )
+    return [module.insert_below(owner.end_lineno or line, text)]

@@ -1,0 +1,199 @@
+"""The findings of the text report, as lines."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from spanproof.drawing.styles import SEVERITY_STYLE
+from spanproof.findings import Harm, Severity
+from spanproof.findings.durations import duration, plural
+from spanproof.findings.faults import Fault, NamedFinding, write_help
+from spanproof.findings.fixes import list_changes
+from spanproof.findings.printable import printable
+from spanproof.findings.spans import SpanLine
+from spanproof.report.groups import (
+    Group,
+    advice,
+    find_common_advice,
+    find_own_advice,
+    heading,
+    split_faults,
+)
+from spanproof.report.results import counted
+from spanproof.report.source_lines import describe_location, summarise
+
+_SPANS_MAX: Final = 8  # named per finding; a cycle may have thousands
+_TRACES_MAX: Final = 4  # likewise
+MESSAGE_MAX: Final = 1000
+_SERIES_MAX: Final = 5  # lines of details of a finding that joins several series
+
+
+class Line:
+    """Parts of text, each bare or with its style. Only a terminal needs rich to show them."""
+
+    def __init__(self, indent: int, *parts: str | tuple[str, str], wraps: bool = True) -> None:
+        self.indent, self.parts, self.wraps = indent, parts, wraps
+
+    @property
+    def plain(self) -> str:
+        words = "".join(part if isinstance(part, str) else part[0] for part in self.parts)
+        return (" " * self.indent + words).rstrip()
+
+
+def _head(group: Group, said: str) -> Line:
+    colour = Severity.ERROR if group.harm is Harm.FAILURE else group.severity
+    severity = (group.severity.label, "bold " + SEVERITY_STYLE[colour])
+    return Line(
+        0, severity, (f" {printable(group.code)}", "bold"), f": {printable(said, MESSAGE_MAX)}"
+    )
+
+
+def _help(todo: str, indent: int = 2) -> Iterator[Line]:
+    if todo:
+        yield Line(indent, ("help: ", "bold"), printable(todo, MESSAGE_MAX))
+
+
+def write_paragraphs(group: Group, *, verbose: bool) -> Iterator[Line]:
+    """The worst faults in full, and a line for each other one, since each needs its own fix."""
+    if not group.faults or heading(group) != group.findings[0].message:
+        yield from _count_faults(group, verbose=verbose)
+        return
+    in_full, in_short = split_faults(group)
+    last_advice = ""
+    for nth, fault in enumerate(in_full):
+        yield from [Line(0)] * bool(nth)
+        yield _head(group, fault.example.message)
+        yield from _explain(group, fault.example, 2, _count_alike(group, fault), verbose=verbose)
+        if verbose and group.about.why and not nth:
+            yield Line(2, group.about.why)
+        todo = write_help(group.about, fault.example.advice)
+        yield from _help(todo if todo != last_advice or fault.example.fix else "")
+        last_advice = todo
+    yield from [Line(0)] * bool(in_full and in_short)
+    for fault in in_short:
+        yield _head(group, summarise(fault.example) + _count_alike(group, fault))
+    yield from _count_rest(group, (*in_full, *in_short))
+
+
+def _count_faults(group: Group, *, verbose: bool) -> Iterator[Line]:
+    """Their number, some examples, and what to do about all."""
+    yield _head(group, heading(group))
+    shown = split_faults(group)[0]
+    for nth, fault in enumerate(shown):
+        told = fault.example
+        yield Line(2, printable(told.message, MESSAGE_MAX) + _count_alike(group, fault))
+        if nth:
+            yield from _locate(told, 4, [told.message])
+        else:
+            yield from _explain(group, told, 4, "", verbose=verbose)
+    yield from _count_rest(group, shown)
+    if verbose and group.about.why:
+        yield Line(2, group.about.why)
+    yield from _help(advice(group))
+
+
+def _count_alike(group: Group, fault: Fault) -> str:
+    n_more = 0 if group.n_left_out else len(fault.own) - 1
+    return f" (and {n_more:,} like it)" if n_more else ""
+
+
+def _count_rest(group: Group, shown: Sequence[Fault]) -> Iterator[Line]:
+    if n_more := group.n - sum(1 if group.n_left_out else len(fault.own) for fault in shown):
+        yield Line(2, f"… {n_more:,} more: --all lists them")
+
+
+def _explain(
+    group: Group, told: NamedFinding, indent: int, more: str, *, verbose: bool
+) -> Iterator[Line]:
+    """Its place, its details, and an example."""
+    details = told.details or _meaning(group, told)
+    if told.series and not told.fix and len(details) > _SERIES_MAX:
+        n_more = len(details) - _SERIES_MAX + 1
+        details = (*details[: _SERIES_MAX - 1], f"… and {n_more:,} more: --all lists them")
+    yield from _locate(told, indent, [told.message, *details])
+    yield from (Line(indent, printable(one, MESSAGE_MAX)) for one in details)
+    if verbose or group.severity > Severity.NOTE or not group.about.cause:  # else harmless
+        yield from _where(told, indent, more, spans=verbose)
+
+
+def _locate(finding: NamedFinding, indent: int, sentences: list[str]) -> Iterator[Line]:
+    if fix := finding.fix:
+        place = printable(str(fix.place), MESSAGE_MAX), "bold"
+        yield Line(indent, "fix at ", place, f", {printable(fix.summary, MESSAGE_MAX)}")
+        for change in list_changes(fix.diff):
+            yield Line(indent, (change, "green" if change[0] == "+" else "red"), wraps=False)
+    elif location := describe_location(finding, sentences):
+        yield Line(indent, "at ", (printable(location, MESSAGE_MAX), "bold"))
+
+
+def _meaning(group: Group, told: NamedFinding) -> tuple[str, ...]:
+    """What the code stands for, where the message names only the instance."""
+    title = group.about.title
+    if group.about.many or told.subject or "cone" in told.clues:
+        return ()
+    return (f"{title[:1].upper()}{title[1:]}.",)
+
+
+def list_findings(group: Group) -> Iterator[Line]:
+    """Every finding of a group, with its spans."""
+    title = counted(group.about, group.n)
+    yield _head(
+        group, f"{title}, explained by {group.explained_by}" if group.explained_by else title
+    )
+    for told in group.findings:
+        yield Line(2, ("- ", SEVERITY_STYLE[group.severity]), printable(told.message, MESSAGE_MAX))
+        yield from _locate(told, 4, [told.message, *told.details])
+        yield from (Line(4, printable(one, MESSAGE_MAX)) for one in told.details)
+        yield from _where(told, 4, "", spans=True)
+        yield from _help(find_own_advice(group, told), 4)
+    if group.n_left_out:
+        yield Line(2, f"… {group.n_left_out:,} more")
+    if not group.explained_by:
+        yield from _help(find_common_advice(group))
+
+
+def _where(told: NamedFinding, indent: int, more: str, *, spans: bool) -> Iterator[Line]:
+    """Its trace and file, and its spans: a line each, or their first id."""
+    place = _traces(told) if told.spans else ""
+    if told.spans and not spans:
+        place = f"trace {printable(told.trace_id)}, span {printable(told.spans[0].span_id)}"
+    source = told.clues.get("input")
+    if isinstance(source, str):
+        place += f" in {printable(source)}"
+    if told.rate and told.rate.n_requests > 1:
+        place = f"in {told.rate}; {place}"
+    if place := (place + more).strip():
+        yield Line(indent, (place, "dim"))
+    if frontier := told.clues.get("cone_frontier"):
+        ends = ", ".join(
+            f"node {printable(node)} up to line {at}"
+            for node, at in list(frontier.items())[:_SPANS_MAX]
+        )
+        size = plural(told.clues["cone_events"], "span" if told.spans else "line")
+        yield Line(indent, (f"causal cone: {size}" + ("" if told.spans else f"; {ends}"), "dim"))
+    for span in told.spans[:_SPANS_MAX] if spans else ():
+        yield _span(span)
+    if spans and len(told.spans) > _SPANS_MAX:
+        yield Line(4, f"… and {plural(len(told.spans) - _SPANS_MAX, 'span')} more")
+
+
+def _traces(told: NamedFinding) -> str:
+    """The trace of the first span; all of them where constraints join spans of several."""
+    joined = told.clues.get("constraints") or ()
+    named = [told.trace_id, *(str(c.get("trace_id", told.trace_id)) for c in joined)]
+    ids = [printable(trace) for trace in dict.fromkeys(named)]
+    shown = ids if len(ids) <= _TRACES_MAX else [*ids[:_TRACES_MAX], "…"]
+    return f"{'trace' if len(ids) == 1 else 'traces'} {', '.join(shown)}"
+
+
+def _span(span: SpanLine) -> Line:
+    facts = [span.kind] if span.kind else []
+    if span.start_ns is None:
+        facts.append("no start")
+    elif span.duration_ns is None:
+        facts.append("no duration")
+    if span.duration_ns is not None:
+        facts.append(duration(span.duration_ns))
+    named = f"{printable(span.service) or '(no service)'} · {printable(span.name)}"
+    return Line(4, named, (f"  {printable(span.span_id)}  {', '.join(facts)}", "dim"))

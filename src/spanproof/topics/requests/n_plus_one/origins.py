@@ -1,0 +1,170 @@
+"""Words the finding of an origin: the place, the edit, and the queries to expect afterwards."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+from spanproof.findings import Finding
+from spanproof.findings.durations import plural, roughly
+from spanproof.findings.fixes import Edit, Fix
+from spanproof.findings.spans import SourceLine
+from spanproof.findings.templates import Sums, Template
+from spanproof.topics.requests.n_plus_one.demands import Case, Demand, Usage, name_path
+from spanproof.topics.requests.n_plus_one.eager import EagerLoad, plan_eager_load
+from spanproof.topics.requests.n_plus_one.rewrites import Rewrite, advise_rewrite, shorten_path
+
+_ROUTES_MAX: Final = 5
+_UNUSED_MIN: Final = 10  # rows for each one that the loop uses
+
+
+def describe_origin(loop: Finding, usage: Usage, uses: frozenset[tuple[str, str]]) -> Finding:
+    """`loop` is the finding of the origin's series. `uses` has the routes that run each line."""
+    case, eager = usage.worst, plan_eager_load(usage)
+    others = sorted(demand for demand in usage.demands if demand.kind != "plain")
+    rewrites = {demand: advise_rewrite(demand, usage, eager.joined) for demand in others}
+    fix = _make_fix(usage, eager, rewrites)
+    steps = [_advise_eager_load(usage, eager)] * bool(eager.calls)
+    advice = "; then ".join(dict.fromkeys([*steps, *(one.advice for one in rewrites.values())]))
+    codes = [str(call)[1:] for call in eager.calls] or [one.code for one in rewrites.values()]
+    facts = {"fix": ".".join(dict.fromkeys(codes))}
+    routes = [*dict.fromkeys([case.route, *(one.evidence["operation"] for one in loop.series)])]
+    sharing = sorted({route for line, route in uses if line == str(fix.place)} - {*routes})
+    message, remarks = _write_message(case), (*_offer_fetch_mode(usage, fix), *_describe_cost(loop))
+    return replace(
+        loop,
+        message=message,
+        # Without a rank, a server shows the newest message, which belongs to the newest diff.
+        template=Template(message, loop.template.sums if loop.template else Sums()),
+        source=fix.place,
+        fix=fix,
+        advice=advice,
+        details=(*_list_details(usage, routes, sharing), *remarks),
+        evidence=loop.evidence | facts | {
+            "model": case.origin.model,
+            "queries": case.n_queries,
+            "lazy_loads": {_name_demand(demand): n for demand, n in case.loads.items()},
+        },
+        series=tuple(replace(s, advice=advice, evidence=s.evidence | facts) for s in loop.series),
+    )  # fmt: skip
+
+
+def _write_message(case: Case) -> str:
+    kinds, model = {demand.kind for demand in case.loads}, case.origin.model
+    what = f"load a relation of {model}"
+    if kinds == {"expired"}:
+        what = f"load expired objects of {model} again"
+    elif kinds == {"column"}:
+        what = f"load a deferred column of {model}"
+    return f"{case.route}: {_count_queries(case.n_queries)}, of which {case.n_loads:,} {what}"
+
+
+def _count_queries(n: int) -> str:
+    return f"{n:,} {'query' if n == 1 else 'queries'}"
+
+
+def _make_fix(usage: Usage, eager: EagerLoad, rewrites: dict[Demand, Rewrite]) -> Fix:
+    case, site = usage.worst, usage.worst.place.site
+    n_eager = case.n_queries - eager.n_saved
+    n_all = n_eager - sum(
+        case.loads.get(demand, 0) - one.n_added * case.n_runs for demand, one in rewrites.items()
+    )
+    n_expected = n_eager if eager.calls else n_all
+    summary = (
+        f"where the {case.origin.model} objects are selected; expect {_count_queries(n_expected)}"
+    )
+    if n_all < n_expected:
+        summary += f" after the eager load, and {n_all:,} after all of the advice"
+    return Fix(SourceLine(site.path, site.line), summary, n_expected, _make_edit(usage, eager))
+
+
+def _make_edit(usage: Usage, eager: EagerLoad) -> Edit | None:
+    origin, (site, position, _name, _helper) = usage.worst.origin, usage.worst.place
+    if not (position and eager.calls) or _find_obstacle(usage, eager):
+        return None
+    name = site.function if position in ("view", "admin") else site.method
+    manager = f"{origin.model}.{origin.manager}" if site == origin.sites[0] else ""
+    return Edit(position, name, site.end, eager.calls, eager.imports, manager)
+
+
+def _find_obstacle(usage: Usage, eager: EagerLoad) -> str:
+    """Return what the user must see to before the calls can be added, or ""."""
+    traits = usage.traits
+    if "writes" in traits or any(demand.kind == "expired" for demand in usage.demands):
+        return "but check first that nothing loaded goes stale, since the request writes meanwhile"
+    # A form's field stops streaming by itself when there is a prefetch.
+    is_streamed = "form" not in traits and not traits.isdisjoint(
+        ("streamed", "iterator", "aiterator")
+    )
+    if is_streamed and any(call.method == "prefetch_related" for call in eager.calls):
+        return "and give iterator() a chunk_size, which a prefetch needs"
+    return "in place of any lazyload() of these relationships" * ("lazyload" in traits)
+
+
+def _advise_eager_load(usage: Usage, eager: EagerLoad) -> str:
+    code, model = "".join(map(str, eager.calls)), usage.worst.origin.model
+    site, position, _name, helper = usage.worst.place
+    if site.kind == "form":
+        field = f'self.fields["{site.target}"].queryset'
+        advice = f"in the form's __init__, set {field} = {field}{code}"
+    elif site.kind == "filter":
+        advice = (
+            f'give the filter "{site.target}" a RelatedFieldListFilter whose field_choices() reads '
+            f"{model}.objects{code}"
+        )
+    elif site.kind == "admin" and not position:
+        advice = f"give {model} a ModelAdmin of its own, whose get_queryset() adds {code}"
+    elif site.kind in ("admin", "view"):
+        advice = f"add {code} in the get_queryset() of {site.function}"
+    elif helper:
+        advice = (
+            f"build the query here, and add {code}; {helper.function} "
+            f"({shorten_path(helper.path)}:{helper.line}) may serve other models too"
+        )
+    else:
+        advice = f"add {code} to that query" + f", where it selects {model}" * (not position)
+    return ", ".join(filter(None, (advice, _find_obstacle(usage, eager))))
+
+
+def _list_details(usage: Usage, routes: list[str], sharing: list[str]) -> Iterator[str]:
+    case = usage.worst
+    firsts = {demand: n for demand, n in case.loads.items() if len(demand.path) == 1}
+    # A key that is null loads nothing, so only a collection shows that a row was not used.
+    is_sure = any(demand.path[0].kind == "many" for demand in firsts)
+    if is_sure and case.n_rows >= _UNUSED_MIN * (n_used := max(firsts.values())):
+        yield (
+            f"The query selects {case.n_rows:,} objects, but the loop reads the relations of only "
+            f"{n_used:,}. Narrow it first, or these are loaded for all."
+        )
+    by_line: dict[str, list[str]] = {}
+    for demand, n in case.loads.items():
+        by_line.setdefault(shorten_path(demand.line), []).append(f"{_name_demand(demand)} ×{n:,}")
+    yield "; ".join(", ".join(own) + f" at {line}" * bool(line) for line, own in by_line.items())
+    if routes[1:]:
+        yield f"The same fix serves {_join_routes(routes[1:])}."
+    if sharing:
+        yield f"Other routes use that line, and would load more too: {_join_routes(sharing)}."
+
+
+def _offer_fetch_mode(usage: Usage, fix: Fix) -> Iterator[str]:
+    """Django 6.1's fetch mode names no relation, so it also suits a line that serves any model."""
+    are_single = all(step.kind != "many" for demand in usage.demands for step in demand.path)
+    has_peers = usage.traits & {"fetch_modes", "streamed", "writes"} == {"fetch_modes"}
+    if are_single and has_peers and not fix.edit and usage.worst.n_rows > 1:
+        yield "With .fetch_mode(models.FETCH_PEERS), Django loads each of these in one query."
+
+
+def _describe_cost(loop: Finding) -> Iterator[str]:
+    if cost_ns := loop.impact.cost_ns:
+        yield f"This costs {roughly(cost_ns)} in {plural(loop.evidence['requests'], 'request')}."
+
+
+def _name_demand(demand: Demand) -> str:
+    calls = ("[…]" if method == "__getitem__" else f".{method}()" for method in demand.methods)
+    return ".".join(name_path(demand.path)) + "".join(calls)
+
+
+def _join_routes(routes: Sequence[str]) -> str:
+    n_more = len(routes) - _ROUTES_MAX
+    return ", ".join(routes[:_ROUTES_MAX]) + f" and {n_more:,} more" * (n_more > 0)

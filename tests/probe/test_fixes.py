@@ -1,0 +1,280 @@
+"""Each diff and each other kind of advice is applied to its example in programs/fixes/.
+
+The queries must fall to the expected number, and the answer must stay the same.
+"""
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+from collections import Counter
+
+import pytest
+from tests.support.fixes import Project
+from tests.support.spools import PROGRAMS, list_pythons
+
+pytestmark = pytest.mark.thorough
+
+# By route: words of its advice, its queries afterwards if the finding predicts none, and pairs of
+# old and new code for its marked line. FIX is the finding's own code, whose … the last pair fills.
+DJANGO = {
+    "admin/__main__/author/": (
+        "a ModelAdmin of its own", None,
+        ("Author)", "Author, get_queryset=lambda *a: admin.ModelAdmin.get_queryset(*a).FIX)"),
+    ),
+    "form": (
+        'set self.fields["author"].queryset = self.fields["author"].queryset.select_related', None,
+        ("):", ("):\n    def __init__(self):\n        super().__init__()\n"
+               '        self.fields["author"].queryset = self.fields["author"].queryset.FIX')),
+    ),
+    "base_class": ("build the query here", None, ("load_all()", 'objects.order_by("id").FIX')),
+    "streamed_collection": ("a chunk_size", None, ("iterator()", "FIX.iterator(chunk_size=100)")),
+    "count": (
+        "read n_book at", None, ("book_set.filter(year__gt=2).count()", "n_book"),
+        ("all()", "FIX"), ("…", "year__gt=2"),
+    ),
+    "two_counts": (
+        "read n_tags at", None, ("tags.count()", "n_tags"), ("stars.count()", "n_stars"),
+        ("all()", "FIX"),
+    ),
+    "exists": (
+        "read has_tags at", None, ("tags.filter(id=2).exists()", "has_tags"), ("all()", "FIX"),
+        ("…", "id=2"),
+    ),
+    "aggregate": (
+        "read total_book at", None, ('book_set.aggregate(n=Sum("year"))["n"]', "total_book"),
+        ("all()", "FIX"), ("…", 'Sum("year")'),
+    ),
+    "first": (
+        "read the list chosen_book at", None, ("all()", "FIX"),
+        ('book_set.order_by("-year").first()', "chosen_book[0]"), ("…", '"-year"'),
+    ),
+    "values": (
+        "read tags.all() at", None, ("all()", "FIX"),
+        ('*one.tags.values_list("id", flat=True)', "tag.id for tag in one.tags.all()"),
+    ),
+    "column": ('add "year" to only()', None, ('"name"', '"name", "year"')),
+    "lookup": (
+        "in_bulk", 1, ("Author.objects.get(pk=n)", "found[n]"),
+        ("return", "found = Author.objects.in_bulk(range(1, 7)); return"),
+    ),
+    "same_values": (
+        "run it once", 1, ('Tag.objects.get(name="t1")', "tag"),
+        ("return", 'tag = Tag.objects.get(name="t1"); return'),
+    ),
+    "own_count": (
+        "values(…).annotate(Count(…))", 1, ("Book.objects.filter(author=n).count()", "ns[n]"),
+        ("return", 'ns = dict(Book.objects.values_list("author").annotate(Count("id"))); return'),
+    ),
+    "other_loop": (
+        "load the rows of all items before the loop", 2,
+        ("len(tag.book_set.filter(year=n))", "years.count(n)"),
+        ("return", "years = [book.year for book in tag.book_set.all()]; return"),
+    ),
+    "save": (
+        "bulk_update() after the loop; this skips save()", 2,
+        ("[one.save() for one in countries]", 'Country.objects.bulk_update(countries, ["name"])'),
+    ),
+    "create": (
+        "bulk_create()", 2, ("[Country.objects.create(", "Country.objects.bulk_create([Country("),
+        ('"]', '"])'),
+    ),
+    "delete": (
+        "delete() on a queryset", 2,
+        ("[Star(n).delete() for n in range(1, 7)]", "Star.objects.filter(id__lt=7).delete()"),
+    ),
+}  # fmt: skip
+SQLALCHEMY = {
+    "base_class": ("build the query here", None, ("load_all()", "query.order_by(Book.id).FIX")),
+    "column": ("undefer(Author.life)", None, ("all()", "FIX")),
+    "expired": ("expire_on_commit=False", None, ("books =", "session().FIX; books =")),
+    "lookup": (
+        "id.in_(ids)", 1, ("session().get(Book, n)", "found[n]"),
+        ("return", "found = {b.id: b for b in Book.query.filter(Book.id.in_(range(7)))}; return"),
+    ),
+    "own_count": (
+        "func.count() and group_by()", 1, ("Book.query.filter_by(author_id=n).count()", "found[n]"),
+        ("return", ("key = Book.author_id; "
+                   "found = dict(session.query(key, func.count()).group_by(key).all()); return")),
+    ),
+    "flush": ("flush or commit once", 2, (", session.flush())", ")")),
+}  # fmt: skip
+REWRITES = {"django_shelf.py": DJANGO, "sqlalchemy_shelf.py": SQLALCHEMY, "rest_shelf.py": {}}
+LIBRARIES = {"sqlalchemy_shelf.py": "sqlalchemy", "rest_shelf.py": "rest_framework"}
+WITHOUT_FIX = {"alias", "evaluated", "generated", "writing"}
+only_django = pytest.mark.parametrize("program", ["django_shelf.py"], indirect=True)
+
+
+@pytest.fixture(scope="module", params=REWRITES)
+def program(request):
+    return request.param
+
+
+@pytest.fixture(scope="module", params=list_pythons("oldest", "newest"))
+def python(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def projects():
+    return {}
+
+
+@pytest.fixture
+def project(program, python, projects, tmp_path_factory):
+    """Each program is recorded once, and its source is restored after each test."""
+    if (program, python) not in projects:
+        library = LIBRARIES.get(program, "django")
+        if subprocess.run([python, "-c", f"import {library}"], check=False).returncode:
+            pytest.skip(f"this Python has no {library}")
+        folder = shutil.copytree(PROGRAMS / "fixes", tmp_path_factory.mktemp("fixes") / "shelf")
+        projects[program, python] = Project(folder / program, python)
+    yield (own := projects[program, python])
+    own.file.write_text(own.source, "utf-8")
+
+
+def name_route(finding):
+    return finding["evidence"]["operation"].removeprefix("GET /")
+
+
+def find(project, route):
+    (finding,) = (one for one in project.loops if name_route(one) == route)
+    return finding
+
+
+def rewrite(project, changes):
+    lines = project.source.splitlines(keepends=True)
+    for route, pairs in changes.items():
+        finding = find(project, route)
+        at = finding["location"]["line"] - 1
+        for old, new in pairs:
+            assert old in lines[at]
+            lines[at] = lines[at].replace(
+                old, new.replace("FIX", finding["evidence"].get("fix", ""))
+            )
+    project.file.write_text("".join(lines), "utf-8")
+    return project.run()
+
+
+def test_each_loop_has_one_finding_at_the_place_of_its_fix(project):
+    marks = [
+        (mark[1], number)
+        for number, line in enumerate(project.source.splitlines(), 1)
+        if (mark := re.search(r"# fix: (\S+)$", line))
+    ]
+    found = [(name_route(one), one["location"]["line"]) for one in project.loops]
+    assert sorted(found) == sorted(marks)
+    assert len({one["identity"] for one in project.loops}) == len(marks)
+    assert project.run() == project.before, "the probe has changed an answer"
+
+
+def test_each_diff_saves_the_expected_queries_and_keeps_the_answer(project):
+    patched = [one for one in project.loops if "diff" in one.get("fix", ())]
+    others = {name_route(one) for one in project.loops if one not in patched}
+    assert others == {*REWRITES[project.file.name], *WITHOUT_FIX.intersection(project.before)}
+    saved, changes = Counter(), project.list_sarif_changes()
+    for finding, change in zip(patched, changes, strict=True):
+        route, fix = name_route(finding), finding["fix"]
+        assert finding["evidence"]["queries"] == project.before[route][0]
+        saved[route] += project.before[route][0] - fix["expected_queries"]
+        assert project.apply_diff(fix["diff"]) == project.apply_sarif([change])
+    project.apply_sarif(changes)
+    after = project.run()
+    assert {route: project.before[route][0] - after[route][0] for route in saved} == +saved
+    assert [body for _n, body in after.values()] == [body for _n, body in project.before.values()]
+    assert not any("diff" in one.get("fix", ()) for one in project.list_loops()), "applied twice"
+
+
+@pytest.mark.parametrize("program", ["django_shelf.py", "sqlalchemy_shelf.py"], indirect=True)
+def test_each_other_advice_saves_the_expected_queries_and_keeps_the_answer(project):
+    rewrites = REWRITES[project.file.name]
+    after = rewrite(project, {route: pairs for route, (_words, _n, *pairs) in rewrites.items()})
+    for route, (words, n_queries, *_pairs) in rewrites.items():
+        finding = find(project, route)
+        assert words in finding["help"]
+        expected = n_queries or finding["fix"]["expected_queries"]
+        assert after[route] == [expected, project.before[route][1]], route
+        assert expected < project.before[route][0]
+
+
+@only_django
+def test_a_loop_that_writes_has_no_diff_since_that_would_change_its_answer(project):
+    assert "goes stale" in find(project, "writing")["help"]
+    assert "diff" not in find(project, "writing")["fix"]
+    after = rewrite(project, {"writing": [('"id")', '"id").FIX')]})
+    assert after["writing"][1] != project.before["writing"][1]
+
+
+@only_django
+def test_a_count_below_a_relation_is_annotated_in_its_prefetch(project):
+    code = re.search(
+        r"then add (\S.*) in place of any other", find(project, "count_below")["help"]
+    )[1]
+    after = rewrite(project, {"count_below": [("book_set.count()", "n_book"), (".all()", code)]})
+    assert after["count_below"] == [2, project.before["count_below"][1]]
+    assert "7 queries after the eager load, and 2 after all" in project.check().text(every=True)
+
+
+@only_django
+def test_routes_share_the_finding_of_their_origin(project):
+    finding = find(project, "shared")
+    assert (
+        finding["evidence"]["fix"] == 'select_related("author__country").prefetch_related("tags")'
+    )
+    assert finding["details"][1:3] == [
+        "The same fix serves GET /shared_too.",
+        "Other routes use that line, and would load more too: GET /shared_without_loop.",
+    ]
+
+
+@only_django
+def test_a_fetch_mode_is_offered_only_where_it_works(project):
+    has_modes = subprocess.run(
+        [project.python, "-c", "from django.db.models import FETCH_PEERS"], check=False
+    )
+    is_offered = "FETCH_PEERS" in json.dumps(find(project, "column"))
+    assert is_offered == (has_modes.returncode == 0)
+    assert "FETCH_PEERS" not in json.dumps(find(project, "form"))
+    if is_offered:
+        after = rewrite(project, {"column": [('")', '").fetch_mode(models.FETCH_PEERS)')]})
+        assert after["column"] == [2, project.before["column"][1]]
+
+
+@only_django
+@pytest.mark.parametrize("python", [sys.executable], ids=["locked"], indirect=True)
+def test_an_origin_keeps_its_identity_after_a_partial_fix(project, tmp_path):
+    folder = shutil.copytree(PROGRAMS / "fixes", tmp_path / "shelf")
+    edited = project.source.replace(
+        'order_by("-id")[:10]', 'select_related("author").order_by("id")'
+    )
+    (folder / project.file.name).write_text(f"\n\n{edited}", "utf-8")
+    later = Project(folder / project.file.name)
+    assert {one["identity"] for one in later.loops} == {one["identity"] for one in project.loops}
+
+
+LOOKING_AT_OBJECTS = """
+import copy, gc, json, pickle, weakref
+from django_shelf import Book, fill
+
+fill()
+gc.disable()
+seen = []
+Book.__eq__ = Book.__bool__ = lambda *_: seen.append("compared") or True
+books = Book.objects.select_related("author").order_by("id")
+seen += [str(book.author) for book in books] + [len(books[0].tags.all())]
+seen += [[*vars(one)] for one in (books, books[0], books[0]._state, copy.deepcopy(books[0]))]
+seen += [pickle.dumps(books[0]).hex(), len(pickle.dumps(books))]
+gone = [weakref.ref(one) for one in (books, books[1], books[1].author, books[1].author.country)]
+del books
+print(json.dumps([*seen, [one() is None for one in gone]]))
+"""
+
+
+def test_objects_are_stored_copied_and_freed_as_without_the_probe(python, probe, tmp_path):
+    shutil.copy(PROGRAMS / "fixes/django_shelf.py", tmp_path)
+    (tmp_path / "main.py").write_text(LOOKING_AT_OBJECTS)
+    alone = probe.run("main.py", python=python, is_probed=False)
+    assert json.loads(alone[1])[-1] == [True] * 4
+    assert probe.run("main.py", python=python) == alone
+    assert any("spanproof.orm.origin" in span for span in probe.read_spans())
