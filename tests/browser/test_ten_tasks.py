@@ -247,9 +247,10 @@ def test_see_whether_my_fix_worked_in_a_django_application(page, tmp_path):
         expect(page.locator(REQUESTS).first).to_contain_text("GET /books")
         follow(page, "N+1", REQUESTS)
         assert page.inner_text("h1") == "N+1 query in GET /books"
-        assert 'add select_related("author")' in page.inner_text(".advice")
-        editor = page.get_by_role("link", name="books.html:3").get_attribute("href")
-        assert editor == f"vscode://file{tmp_path}/templates/books.html:3"
+        assert 'all().select_related("author")' in page.inner_text(".diff .added")
+        assert page.text_content(".diff pre").startswith("--- a/manage.py\n+++ b/manage.py\n@@ ")
+        editor = page.get_by_role("link", name="manage.py:46").get_attribute("href")
+        assert editor == f"vscode://file{tmp_path}/manage.py:46"
         expect(page.locator(".heading .chip")).to_have_text("new")
         audit(page)
 

@@ -17,8 +17,9 @@ from pathlib import Path
 import pytest
 from tests.support.dev_runs import DEV, find_port, get, read_until, running
 from tests.support.paths import ROOT
-from tests.support.server import PATIENCE_S, clean_environment
+from tests.support.server import PATIENCE_S, clean_environment, running_server
 
+import spanproof
 from spanproof import cli
 
 NODE = ROOT / "tests/probe/node"
@@ -71,6 +72,19 @@ def test_a_recipe_leads_to_the_line_and_its_fix(stack, address, line, fix, tmp_p
         assert f"  fix at {line}, where the Book objects are selected; expect " in text
         assert re.search(rf"\n  - return .*\n  \+ return .*{re.escape(fix)}", text)
     assert "+++ b/" + line.partition(":")[0] in json.dumps(findings)
+
+
+def test_only_dev_shows_the_source_of_its_stored_findings(tmp_path):
+    shutil.copytree(ROOT / "examples/dev", tmp_path, dirs_exist_ok=True)
+    words = ["--data", "kept", *read_recipe("Flask"), f"--port={(port := find_port())}"]
+    assert "render_template" in json.dumps(visit_and_interrupt(words, port)[1])
+    with running_server(tmp_path / "kept") as server:
+        texts = [
+            json.dumps(server.get_json(path)) for path in ("/api/findings", "/api/view/findings")
+        ]
+    for text in (*texts, spanproof.check(tmp_path / "kept").text()):
+        assert "app.py:13, where the Book objects are selected" in text
+        assert "render_template" not in text
 
 
 def test_the_tutorial_finds_fixes_and_confirms(tmp_path):

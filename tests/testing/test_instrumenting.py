@@ -1,5 +1,6 @@
 """`--spanproof-instrument`, and the warning without it."""
 
+import re
 import shutil
 
 import pytest
@@ -40,5 +41,5 @@ def test_the_official_instrumentations_get_no_second_spans(tmp_path):
     assert "saw no query" not in plain.output
     assert (hooked.passed, hooked.problems.keys()) == (plain.passed, plain.problems.keys())
     [text] = hooked.problems.values()
-    assert "20 queries in one request" in text
-    assert "add options(joinedload(Book.author)) to the query for Book" in text
+    assert "21 queries, of which 20 load a relation of Book" in text
+    assert re.search(r"\n  \+ .*options\(selectinload\(Book.author\)\)", text)

@@ -3,6 +3,7 @@
 import json
 import sqlite3
 from contextlib import closing
+from types import SimpleNamespace
 
 import pytest
 from tests.support.field_worlds import CLIENT, SERVER
@@ -13,8 +14,10 @@ from tests.support.request_worlds import Script
 import spanproof
 from spanproof import Verdict
 from spanproof.report import json_report, sarif
-from spanproof.report.known import baseline_of, known
+from spanproof.report.known import baseline_of, known, list_entries
+from spanproof.serve.faults.decisions import Decided
 from spanproof.serve.faults.identities import Identities
+from spanproof.serve.faults.states import Decision
 
 LOOP = "pattern.n_plus_one"
 
@@ -68,9 +71,30 @@ def test_one_origin_takes_over_a_stored_fault_and_the_other_gets_its_own(tmp_pat
         first, second = map(identities.assign_fault, origins)
         assert stored == first != second
         assert [*map(identities.assign_fault, origins[::-1])] == [second, first]
-        assert identities.assign_fault(before) not in (first, second)
+        assert identities.assign_fault(before) == first
+        [other] = check(("/a", [send(**{"spanproof.orm.name": "django"})] * 12)).findings
+        assert identities.assign_fault(other) not in (first, second)
         (path := tmp_path / "known.json").write_text(baseline_of([before])[0])
         assert identities.is_known(first, known((), path))
+
+
+def test_an_origin_is_muted_if_each_of_its_loops_was():
+    loops = [("/a", [send()] * 12), ("/b", [send(line=6)] * 12)]
+    mutes = {one.key: Decision("muted", 0, list_entries(one)) for one in check(*loops).findings}
+    [origin] = check(("/a", [load()] * 12), ("/b", [load()] * 12)).findings
+    summary = SimpleNamespace(entries=list_entries(origin), description=origin)
+    fault = SimpleNamespace(id="", summary=summary)
+    assert Decided(mutes).find(fault).covers(summary)
+    mutes.popitem()
+    assert not Decided(mutes).find(fault).covers(summary)
+    effect = summary.entries[0]._replace(
+        code="pattern.duplicate_query", identity="1", fingerprint="2"
+    )
+    assert Decided({"": Decision("muted", 0, [effect])}).find(fault).covers(summary)
+    name = summary.entries[0].fingerprint
+    assert (
+        Decided({name: Decision("muted", 0, [effect, *summary.entries])}).find_name(fault) == name
+    )
 
 
 def test_any_split_gives_the_findings_of_the_whole():

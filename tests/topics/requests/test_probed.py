@@ -1,5 +1,6 @@
 """What the probe of `spanproof dev` adds to findings: relations, equal values and functions."""
 
+import json
 import re
 
 import pytest
@@ -84,3 +85,21 @@ def test_a_filtered_relation_is_told_to_read_what_is_prefetched():
         query(world, books, 2 * n, "tag", orm_relation="Book.tags", orm_fix=fix)
     [finding] = spanproof.check(world.table, only="pattern").findings
     assert "read that attribute here, since filter() and order_by() bypass" in finding.advice
+
+
+def test_a_blocked_loop_has_the_line_that_blocks_longest_in_all(tmp_path):
+    def block(nth, line, ms):
+        numbers = {"code.line.number": line, "spanproof.blocked_loop.ms": ms}
+        attributes = [{"key": key, "value": {"intValue": n}} for key, n in numbers.items()]
+        attributes.append({"key": "code.file.path", "value": {"stringValue": "main.py"}})
+        times = {"startTimeUnixNano": 10**18, "endTimeUnixNano": 10**18 + 10**9}
+        ids = {"traceId": f"{nth:032x}", "spanId": f"{nth:016x}"}
+        return {**ids, **times, "name": "GET /", "kind": 2, "events": [{"attributes": attributes}]}
+
+    spans = [block(1, 12, 500), block(2, 11, 300), block(3, 11, 300)]
+    (path := tmp_path / "spans.json").write_text(
+        json.dumps({"resourceSpans": [{"scopeSpans": [{"spans": spans}]}]})
+    )
+    [finding] = spanproof.check(path, only="pattern.blocked_server").findings
+    assert (str(finding.source), finding.n_cases) == ("main.py:11", 3)
+    assert finding.details[1] == "1 of these blocks, of up to 500 ms, is at main.py:12."

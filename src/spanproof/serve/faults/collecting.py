@@ -147,7 +147,11 @@ def _describe_fault(fault: Fault, findings: list[NamedFinding], place: int) -> S
     example, checks = fault.example, list(BUILT_IN.checks.values())
     check, template = BUILT_IN.check_of(example.code), example.template
     stated = template.sums if template else Sums(example.n_cases)
-    named = {one.key: one for one in (*fault.own, *fault.explained) if one.needs_baseline_entry}
+    named = {
+        (one.code, one.key): one
+        for one in (*fault.own, *fault.explained)
+        if one.needs_baseline_entry
+    }
     services = dict.fromkeys(name[:_NAME_MAX] for one in findings for name in one.services)
     sums = [one.template.sums if one.template else Sums(one.n_cases) for one in fault.own]
     return Summary(

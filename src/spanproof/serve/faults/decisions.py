@@ -37,12 +37,13 @@ class Decided:
 
     def __init__(self, faults: dict[str, Decision]) -> None:
         self.faults = faults
-        self._names = {
-            entry.identity: name
-            for name, decision in faults.items()
-            for entry in decision.entries
-            if entry.identity and entry.code == decision.entries[0].code
-        }
+        self._names: dict[str, str] = {}  # by identity; not by that of a fault's effects
+        for name, decision in faults.items():
+            entries = decision.entries
+            own = [one for one in entries if name in (one.fingerprint, one.identity)] or entries
+            self._names |= {
+                e.identity: name for e in entries if e.identity and e.code == own[0].code
+            }
 
     def find_name(self, fault: StoredFault) -> str:
         """A fault that is found anew may get its id from another of its routes."""
@@ -51,7 +52,14 @@ class Decided:
         return fault.id if fault.id in self.faults else next(earlier, fault.id)
 
     def find(self, fault: StoredFault) -> Decision | None:
-        return self.faults.get(self.find_name(fault))
+        """An origin may join loops that were muted one by one, so their mutes count together."""
+        decision = self.faults.get(self.find_name(fault))
+        if decision is None or decision.state != "muted" or decision.covers(fault.summary):
+            return decision
+        names = {self._names.get(one.identity) for one in fault.summary.entries}
+        others = (self.faults[name] for name in names if name)
+        entries = [entry for one in others if one.state == "muted" for entry in one.entries]
+        return msgspec.structs.replace(decision, entries=decision.entries + entries)
 
 
 class Decisions:

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import re
 import sqlite3
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
@@ -37,9 +38,9 @@ class Identities:
             return identify_fault(finding)
         series = _list_hashes(finding)
         own = self._find(identify(finding)) if finding.fix else ""
-        shared = (
-            one for one in map(self._find, series) if one and not self._find(_name_claim(one))
-        )
+        shared: Iterator[str] = filter(None, map(self._find, series))
+        if "orm" in finding.clues:  # an earlier probe's spans may be of any origin
+            shared = (one for one in shared if not self._find(_name_claim(one)))
         if not (fault := own or next(shared, "")):
             released = fingerprint(finding)
             is_taken = self._list(released) or self._find(_name_claim(released))

@@ -75,7 +75,12 @@ class Decision(msgspec.Struct, frozen=True):
     entries: list[BaselineEntry]
 
     def covers(self, summary: Summary) -> bool:
-        """As with a baseline, a fault is new if any of its series is."""
+        """As with a baseline, a fault is new if any of its series is.
+
+        An earlier release lost a fault's entries if one of its effects had the same names.
+        """
+        if self.entries and all(one.code != summary.description.code for one in self.entries):
+            return True
         known = {one.identity or one.fingerprint for one in self.entries}
         own = (one for one in summary.entries if one.code == summary.description.code)
         return all(one.identity in known or one.fingerprint in known for one in own)

@@ -78,9 +78,12 @@ def run_checks(
     )
     findings = [finding for finding in report.findings if finding.about.live != "expected"]
     faults: dict[str, Fault] = {}
+    for origin in (finding for finding in findings if finding.fix):
+        assign(origin)  # first, since the fault that it takes over is then no other finding's
     for fault in report.faults:  # the store may know several of them as one
         stored = faults.setdefault(key := assign(fault.example), Fault([], [], fault.cases, key))
         stored.own.extend(fault.own)
+        stored.own.sort(key=lambda finding: finding.fix is None)
         stored.explained.extend(fault.explained)
     return Answer(findings, unknown, list(faults.values()))
 

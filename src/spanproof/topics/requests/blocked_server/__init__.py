@@ -79,7 +79,8 @@ def list_blockers(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[F
         whole = reduce(Total.plus, probed or totals)
         if probed:  # the line that costs most comes first, and one request may block at several
             requests = unite(one.requests for one in probed)
-            whole = whole._replace(worst=probed[0].worst, rank=probed[0].rank, requests=requests)
+            facts = probed[0].worst.facts | {"held_ns": whole.worst.facts["held_ns"]}
+            whole = whole._replace(worst=probed[0].worst._replace(facts=facts), requests=requests)
         operations = frozenset().union(*(one.worst.operations for one in totals))
         whole = whole._replace(worst=whole.worst._replace(key=key, operations=operations))
         victims = [one.worst.facts["victim"] for one in totals[len(probed) :]]

@@ -15,6 +15,7 @@ from spanproof.topics.requests.n_plus_one.demands import Case, Demand, Usage, na
 from spanproof.topics.requests.n_plus_one.eager import EagerLoad, plan_eager_load
 from spanproof.topics.requests.n_plus_one.rewrites import Rewrite, advise_rewrite, shorten_path
 
+_RANK: Final = (2**62,)  # of equal ranks, a server shows the newest message, which fits its diff
 _ROUTES_MAX: Final = 5
 _UNUSED_MIN: Final = 10  # rows for each one that the loop uses
 
@@ -35,8 +36,7 @@ def describe_origin(loop: Finding, usage: Usage, uses: frozenset[tuple[str, str]
     return replace(
         loop,
         message=message,
-        # Without a rank, a server shows the newest message, which belongs to the newest diff.
-        template=Template(message, loop.template.sums if loop.template else Sums()),
+        template=Template(message, loop.template.sums if loop.template else Sums(), _RANK),
         source=fix.place,
         fix=fix,
         advice=advice,
