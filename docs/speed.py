@@ -267,6 +267,8 @@ SECTIONS: Final = (
         (
             Row("probe", 0, "Processor time added to a Django request of 21 queries",
                 "by the official instrumentation and exporter: {1}", LONGER, "{0}, to {2}"),
+            Row("probe", 4, "A Django request that loads 10,000 objects", "without the probe: {1}",
+                LONGER),
             Row("probe", 1, "Start an empty Python process", "without the probe: {1}", LONGER,
                 "{0}, or {2} more"),
             Row("probe", 2, "Start Python and set up Django", "without the probe: {1}", LONGER,

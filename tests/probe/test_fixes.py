@@ -23,6 +23,12 @@ DJANGO = {
         "a ModelAdmin of its own", None,
         ("Author)", "Author, get_queryset=lambda *a: admin.ModelAdmin.get_queryset(*a).FIX)"),
     ),
+    "admin/__main__/prize/": (
+        'give the filter "author" a RelatedFieldListFilter whose field_choices()', None,
+        ("):", ("):\n    class Own(admin.RelatedFieldListFilter):\n"
+                "        field_choices = lambda *_: [(a.pk, str(a)) for a in Author.objects.FIX]\n"
+                '    get_list_filter = lambda self, _request: [("author", self.Own)]')),
+    ),
     "form": (
         'set self.fields["author"].queryset = self.fields["author"].queryset.select_related', None,
         ("):", ("):\n    def __init__(self):\n        super().__init__()\n"
@@ -31,9 +37,10 @@ DJANGO = {
     "base_class": ("build the query here", None, ("load_all()", 'objects.order_by("id").FIX')),
     "streamed_collection": ("a chunk_size", None, ("iterator()", "FIX.iterator(chunk_size=100)")),
     "count": (
-        "read n_book at", None, ("book_set.filter(year__gt=2).count()", "n_book"),
-        ("all()", "FIX"), ("…", "year__gt=2"),
+        "read n_prize at", None, ("prize_set.filter(id__gt=2).count()", "n_prize"),
+        ("all()", "FIX"), ("…", "id__gt=2"),
     ),
+    "count_after_join": ("Subquery", None, ("tags.count()", "n_tags"), ("all()", "FIX")),
     "two_counts": (
         "read n_tags at", None, ("tags.count()", "n_tags"), ("stars.count()", "n_stars"),
         ("all()", "FIX"),
@@ -102,7 +109,8 @@ SQLALCHEMY = {
 }  # fmt: skip
 REWRITES = {"django_shelf.py": DJANGO, "sqlalchemy_shelf.py": SQLALCHEMY, "rest_shelf.py": {}}
 LIBRARIES = {"sqlalchemy_shelf.py": "sqlalchemy", "rest_shelf.py": "rest_framework"}
-WITHOUT_FIX = {"alias", "evaluated", "generated", "writing"}
+WITHOUT_FIX = {"alias", "evaluated", "generated", "refreshed", "writing"}
+WITHOUT_FIX |= {"deferred_elsewhere", "prefetched_elsewhere", "stale_elsewhere"}
 only_django = pytest.mark.parametrize("program", ["django_shelf.py"], indirect=True)
 
 

@@ -80,6 +80,8 @@ def test_a_model_is_named_as_its_file_can(head, at_top, inside, name, tmp_path):
     ("edit", "conflicting", "harmless"),
     [
         (JOIN, 'only("b")', 'values("b")'),
+        (JOIN, 'filter(Prefetch("a", x))', 'filter(Tag.objects.only("b"))'),
+        (OPTION, "jsonable_encoder(x)", "dumps(x)"),
         (PREFETCH, "iterator()", "iterator(chunk_size=9)"),
         (PREFETCH, 'prefetch_related(Prefetch("a", x))', 'prefetch_related(Prefetch("ab", x))'),
         (OPTION, "options(joinedload(Book.a))", "options(joinedload(Book.b))"),
@@ -89,6 +91,12 @@ def test_there_is_no_diff_that_another_method_would_refuse(edit, conflicting, ha
     source = "import a\nclass V:\n def get_queryset(s):\n  return q.all()\n def f(s):\n  q.{}\n"
     assert apply(tmp_path, source.format(conflicting), edit) is None
     assert apply(tmp_path, source.format(harmless), edit)
+
+
+def test_a_later_import_in_the_function_does_not_hide_the_new_one(tmp_path):
+    line = " from sqlalchemy.orm import selectinload\n"
+    source = f"from .models import Book\ndef view():\n q.all()\n{line}"
+    assert f"def view():\n{line} q.all().options(" in apply(tmp_path, source, OPTION)
 
 
 def test_only_python_files_of_the_project_are_read(tmp_path):

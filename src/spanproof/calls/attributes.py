@@ -52,7 +52,7 @@ class BlockedLoops(NamedTuple):
 class LazyLoads(NamedTuple):
     """By span: the JSON of `origins.py`, which run of the origin it is, and that run's rows.
 
-    Any query of an ORM has the lines that it was `built_at`.
+    Any query of an ORM has the keys of the sites that it was `built_at`; in Django, `traits` too.
     """
 
     origin: Texts
@@ -60,6 +60,7 @@ class LazyLoads(NamedTuple):
     run: Int64
     n_rows: Int64
     built_at: Texts
+    traits: Texts
 
 
 class CallAttributes(AttributeColumns):
@@ -318,7 +319,7 @@ class CallAttributes(AttributeColumns):
     def lazy_loads(self) -> LazyLoads:
         origin, load, built_at = map(self.texts, (names.ORIGIN, names.LOAD, names.BUILT_AT))
         run, n_rows = self.counts(names.ORIGIN_RUN), self.counts(names.ORIGIN_ROWS)
-        return LazyLoads(origin, load, run, n_rows, built_at)
+        return LazyLoads(origin, load, run, n_rows, built_at, self.texts(names.TRAITS))
 
     def read_loop(self, row: int) -> tuple[str, str]:
         """`file:line` of the loop around a call, and of the caller of its function; or "".

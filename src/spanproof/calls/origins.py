@@ -47,6 +47,13 @@ class Site(Struct, frozen=True, order=True):
     is_optional: bool = False
     is_given: bool = False
     nearby: tuple[str, ...] = ()
+    offset: _Number = 0  # in the bytecode
+    is_only_query: bool = False  # of its function
+
+    @property
+    def key(self) -> str:
+        """As the spans of the queries that were built here list it."""
+        return f"{self.path}:{self.line}:{self.method}{self.offset}"
 
 
 class Origin(Struct, frozen=True, order=True):
@@ -75,6 +82,8 @@ class Step(Struct, frozen=True, order=True):
     module      "" if the class cannot be imported by its name
     query_name  its name in Django's lookups, and `back_name` that of the way back
     is_eager    the origin loads it already
+
+    A collection `has_own_manager` if the program overrides that manager's `get_queryset`.
     """
 
     name: _Name
@@ -85,6 +94,7 @@ class Step(Struct, frozen=True, order=True):
     query_name: _Name = ""
     back_name: _Name = ""
     is_eager: bool = False
+    has_own_manager: bool = False
 
 
 class Load(Struct, frozen=True):

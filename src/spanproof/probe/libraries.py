@@ -60,7 +60,7 @@ HOOKS = {  # a module: the file in hooks/ and its function
     "django.core.handlers.base": "django.trace_requests",
     "django.core.handlers.exception": "django.trace_errors",
     "django.db.backends.base.base": "django_orm.trace_queries",
-    "django.db.models": "django_objects.follow_objects",
+    "django.db.models.fields.related_descriptors": "django_objects.follow_objects",
     "django.forms.boundfield": "django_querysets.follow_forms",
     "django.http.response": "django.follow_streams",
     "django.template.base": "django.find_template_lines",

@@ -20,6 +20,7 @@ RELATION: Final = "spanproof.orm.relation"
 FIX: Final = "spanproof.orm.fix"
 ORM: Final = "spanproof.orm.name"
 BUILT_AT: Final = "spanproof.orm.built_at"
+TRAITS: Final = "spanproof.orm.traits"
 ORIGIN: Final = "spanproof.orm.origin"
 RUN: Final = "spanproof.orm.origin_run"
 ROWS: Final = "spanproof.orm.origin_rows"
@@ -43,6 +44,7 @@ class Step(NamedTuple):
     query_name: str = ""
     back_name: str = ""
     is_eager: bool = False
+    has_own_manager: bool = False
 
 
 class Origin:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterator
+from functools import lru_cache
 from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple, Union
 
@@ -31,7 +32,7 @@ _REMEMBERED_MAX: Final = 2**14
 _IS_FUNCTION: Final = 1  # `inspect.CO_OPTIMIZED`
 _STARTS: Final = ("objects", "query", "select")
 _RESTRICTING: Final = frozenset({  # not every eager load can be combined with these
-    "RawSQL", "aiterator", "defer", "difference", "extra", "intersection", "iterator", "lazyload",
+    "RawSQL", "aiterator", "defer", "difference", "extra", "intersection", "lazyload",
     "only", "select_for_update", "union",
 })  # fmt: skip
 
@@ -141,7 +142,11 @@ def find_owner(code: CodeType, namespace: dict[str, Any]) -> type | None:
 def is_default_query(code: CodeType, namespace: dict[str, Any]) -> bool:
     """A Django manager's `get_queryset` serves every query, so it is no place for a fix."""
     owner = find_owner(code, namespace) if code.co_name == "get_queryset" else None
-    return owner is not None and find_in_class(owner, "from_queryset") is not None
+    if owner is None:
+        return False
+    return find_in_class(owner, "from_queryset") is not None or "ManagerMixin" in get_class_name(
+        owner
+    )
 
 
 def serves_only(owner: type, model: type) -> bool:
@@ -208,6 +213,7 @@ def _describe_call(site: CallSite, model: type, accessor: str) -> dict[str, Any]
         for name in flow.list_names(site.offset, in_statement=True)
     )
     is_member = owner is not None and (owner is model or serves_only(owner, model))
+    everywhere = flow.list_names(len(code.co_code), in_statement=False)
     before = flow.list_names(site.offset, in_statement=False)
     return _describe_place(Place(rank_path(site.path), site.path, site.line, function)) | {
         "method": site.method,
@@ -215,10 +221,22 @@ def _describe_call(site: CallSite, model: type, accessor: str) -> dict[str, Any]
         "target": flow.name_target(site.offset),
         "nth": sum(name in (*_STARTS, accessor) for name in before),
         "is_for_model": is_named or is_member,
+        "offset": site.offset,
+        "is_only_query": sum(name in _STARTS for name in everywhere) <= 1,
         "nearby": sorted(_RESTRICTING.intersection(code.co_names)),
     }
 
 
-def list_lines(sites: Sites) -> str:
-    """Return `file:line` of each call, one below the other."""
-    return "\n".join({f"{s.path}:{s.line}": 0 for s in sites if isinstance(s, CallSite)})
+@lru_cache(1024)
+def list_keys(sites: Sites) -> str:
+    """Return the file, line, method and offset of each site whose edit would change the query."""
+    keys = []
+    for site in sites:
+        if isinstance(site, ClassSite):
+            keys += [f"{site.place.path}:{site.place.line}:0"] * (site.kind in ("admin", "view"))
+            continue
+        call: CallSite | None = site
+        while call is not None:
+            keys.append(f"{call.path}:{call.line}:{call.method}{call.offset}")
+            call = call.caller if read_flow(call.code).is_only_result(call.offset) else None
+    return "\n".join(keys)

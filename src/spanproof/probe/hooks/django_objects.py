@@ -7,15 +7,17 @@ from __future__ import annotations
 
 import sys
 from _weakref import ref
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
+from itertools import compress, repeat
+from operator import is_
 from types import FrameType
 from typing import Any, Final
 
 from ..guard import Call, Steps, after, around, switch_off
 from ..objects import find_in_class, get_class_name, peek, read_text
-from ..origins import BUILT_AT, FIX, RELATION, Node, Origin, Step, follow, note_load
+from ..origins import BUILT_AT, FIX, RELATION, TRAITS, Node, Step, follow, note_load
 from ..places import read_frames
-from ..sites import CallSite, find_owner, list_lines
+from ..sites import CallSite, find_owner, list_keys
 from .django_querysets import (
     DJANGO,
     LOADERS,
@@ -27,26 +29,29 @@ from .django_querysets import (
     read_stored,
 )
 from .django_relations import collections, describe_collection, describe_single, write_fix
+from .django_traits import describe_use, make_origin
 
 _DESCRIPTORS: Final = "django/db/models/fields/related_descriptors.py"
-_OBJECTS_MAX: Final = 200_000
-_GET_LIMIT: Final = 21  # Django's `MAX_GET_RESULTS`
+_SWEPT_MIN: Final = 20_000  # entries
+_UNCHUNKED: Final = 100  # the chunk size of any other query: `GET_ITERATOR_CHUNK_SIZE`
+_CHUNK_SIZE: Final = 2000  # of `iterator()`, unless it is given
 
-# By the id of an object. A callback for each would double the cost, so an entry stays until its id
-# is used again, and the weak reference tells whether it still holds.
-_references: Final[dict[int, Callable[[], object]]] = {}
+# By the id of an object. A callback for each would double the cost, so an entry stays until the
+# next sweep, and the weak reference tells whether it still holds.
+_references: Final[dict[int, ref[object]]] = {}
 _nodes: Final[dict[int, Node]] = {}
+_sweep_at: Final = [_SWEPT_MIN]
 
 
-def follow_objects(_module: Any) -> None:
+def follow_objects(descriptors: Any) -> None:
     query = sys.modules["django.db.models.query"]
-    descriptors = sys.modules["django.db.models.fields.related_descriptors"]
     follow_querysets(query)
     after(query.ModelIterable, "__iter__")(_load_objects)
     around(descriptors.ReverseManyToOneDescriptor, "__get__")(_get_manager)
     reading = "_fetch_all", "_iterator", "aggregate", "count", "exists"
     read_frames("django/db/models/query.py", *reading)(_read_queryset)
     read_frames(_DESCRIPTORS, "count", "exists")(_read_manager)
+    read_frames("django/db/models/base.py", "refresh_from_db")(_forget_origin)
     for file in (_DESCRIPTORS, "db/models/query_utils.py", "django/contrib/contenttypes/fields.py"):
         read_frames(file, "__get__")(_read_descriptor)
 
@@ -54,6 +59,15 @@ def follow_objects(_module: Any) -> None:
 def _find_node(instance: object) -> Node | None:
     reference = _references.get(id(instance))
     return _nodes.get(id(instance)) if reference and reference() is instance else None
+
+
+def _sweep() -> None:
+    """No bytecode runs while an object is looked at, so none is freed on the wrong thread."""
+    references = _references.copy()
+    for key in compress(references, map(is_, map(ref.__call__, references.values()), repeat(None))):
+        _references.pop(key, None)
+        _nodes.pop(key, None)
+    _sweep_at[0] = 2 * len(_nodes) + _SWEPT_MIN
 
 
 def _get_manager(call: Call) -> Steps:
@@ -83,15 +97,16 @@ def _start_chain(manager: object) -> Chain | None:
 def _load_objects(iterable: object, objects: Iterator[Any], _keywords: object) -> Iterator[Any]:
     """`map` adds no frame to the stack of the query, and loads no row before it is asked for."""
     queryset = read_stored(iterable, "queryset")
-    node = _choose_node(queryset, is_streamed=read_stored(iterable, "chunked_fetch") is True)
+    node = _choose_node(queryset, read_stored(iterable, "chunk_size"))
     if node is None or not node.origin.sites:
         return objects
-    if len(_nodes) > _OBJECTS_MAX and not node.path:
-        _references.clear()
-        _nodes.clear()
+    if len(_nodes) > _sweep_at[0]:
+        _sweep()
     origin, is_root = node.origin, not node.path
     below: dict[str, Any] = {}
     has_joins = read_stored(read_stored(queryset, "_query"), "select_related") is not False
+    # Another iterable may give the joined objects instead, as that of django-model-utils does.
+    has_joins = has_joins and get_class_name(type(iterable)) == "ModelIterable"
 
     def note(instance: Any) -> Any:
         try:
@@ -121,7 +136,7 @@ def _note_joined(instance: object, node: Node, below: dict[str, Any]) -> None:
                 _note_joined(other, own, further)
 
 
-def _choose_node(queryset: object, *, is_streamed: bool) -> Node | None:
+def _choose_node(queryset: object, chunk_size: int) -> Node | None:
     """Return the node of the objects that this queryset is about to load."""
     chain = chains.get(queryset) or NO_CHAIN
     if loader := DJANGO.find_frame(LOADERS):
@@ -139,9 +154,9 @@ def _choose_node(queryset: object, *, is_streamed: bool) -> Node | None:
                     name=name, kind=step.kind.replace("join", "one"), is_eager=True
                 )
             return _follow_relation(first, step)
-    elif chain.step and not (chain.methods or is_streamed or _starts_origin(chain)):
+    elif chain.step and not (chain.methods or chunk_size != _UNCHUNKED or _starts_origin(chain)):
         return follow(chain.parent, chain.step)
-    return Node(_make_origin(queryset, chain, is_streamed=is_streamed))
+    return Node(make_origin(queryset, chain, is_streamed=chunk_size == _CHUNK_SIZE))
 
 
 def _follow_relation(instance: object, step: Step | None) -> Node | None:
@@ -167,42 +182,6 @@ def _starts_origin(chain: Chain) -> bool:
     )
 
 
-def _make_origin(queryset: object, chain: Chain, *, is_streamed: bool) -> Origin:
-    query = peek(queryset, "_query")  # the property `query` applies a filter that was put off
-    model, stored = peek(queryset, "model"), read_stored(query, "__dict__").get
-    options, joins = find_in_class(model, "_meta"), stored("select_related")
-    is_default = stored("default_ordering", True) and not stored("order_by")
-    ordering = peek(options, "ordering") if is_default else ()
-    ordering = tuple(map(read_text, ordering)) if type(ordering) in (list, tuple) else ()
-    is_page = stored("high_mark") not in (None, _GET_LIMIT)
-    traits = {
-        "all_joins": joins is True,
-        "combined": stored("combinator"),
-        "deferring": stored("deferred_loading", ((),))[0],
-        "fetch_modes": peek(queryset, "_fetch_mode") is not None,
-        "locking": stored("select_for_update"),
-        "several_tables": len(stored("alias_map", ())) > 1,
-        "streamed": is_streamed,
-        "unordered_page": is_page and not (ordering or stored("order_by")),
-    }
-    return Origin(
-        model,
-        chain.sites,
-        chain.step.name if chain.step else "",
-        orm="django",
-        traits=tuple(name for name, holds in traits.items() if holds),
-        joins=tuple(_list_joins(joins)),
-        ordering=ordering,
-        manager=read_text(peek(options, "default_manager", "name")),
-    )
-
-
-def _list_joins(joins: Any) -> Iterator[str]:
-    for name, below in joins.items() if type(joins) is dict else ():
-        own = read_text(name)
-        yield from [f"{own}__{rest}" for rest in _list_joins(below)] or [own]
-
-
 def _read_descriptor(frame: FrameType, attributes: dict[str, Any]) -> None:
     """`book.author`, `user.profile`, a generic foreign key, or a deferred field."""
     names = frame.f_locals
@@ -221,10 +200,19 @@ def _read_queryset(frame: FrameType, attributes: dict[str, Any]) -> None:
         and outer.f_code.co_filename.endswith(_DESCRIPTORS)
     ):
         return  # it loads a key, and `f_locals` is costly
-    if chain := chains.get(frame.f_locals.get("self")):
-        if lines := list_lines(chain.sites):
-            attributes.setdefault(BUILT_AT, lines)
+    names = frame.f_locals
+    if chain := chains.get(queryset := names.get("self")):
+        if BUILT_AT not in attributes and (keys := list_keys(chain.sites)):
+            is_streamed = names.get("chunk_size", 0) is None
+            attributes[BUILT_AT] = keys
+            attributes[TRAITS] = describe_use(queryset, chain, is_streamed=is_streamed)
         _note_collection(attributes, chain, frame.f_code.co_name)
+
+
+def _forget_origin(frame: FrameType, _attributes: dict[str, Any]) -> None:
+    """`refresh_from_db()` drops all that the origin could load eagerly."""
+    if (names := frame.f_locals).get("fields") is None:
+        _nodes.pop(id(names.get("self")), None)
 
 
 def _read_manager(frame: FrameType, attributes: dict[str, Any]) -> None:

@@ -11,6 +11,7 @@ from ..objects import (
     Notes,
     find_in_class,
     get_class_name,
+    get_module_name,
     get_namespace,
     is_a,
     list_bases,
@@ -52,7 +53,8 @@ def _read_single(descriptor: object) -> Step:
         return Step(read_text(peek(field, "attname")), "column")
     # A join drops the rows with a dangling key, and bypasses a base manager of the program.
     options = find_in_class(target, "_meta") if is_a(target, type) else None
-    is_plain = read_text(peek(options, "base_manager", "name")) in ("", "_base_manager")
+    manager = peek(options, "base_manager")
+    is_plain = manager is None or get_module_name(type(manager)).startswith("django.")
     can_join = is_plain and peek(field, "db_constraint") is True
     return Step(name, "join" if can_join else "one", query_name=in_query, back_name=back_name)
 
@@ -71,6 +73,7 @@ def describe_collection(descriptor: object, model: type, manager: object) -> Ste
     name = next((key for key, value in members if value is descriptor), "")
     key = read_text(peek(manager, "field", "name"))  # only if it is one to many
     target = peek(manager, "model")
+    querying = [base for base in list_bases(type(manager)) if "get_queryset" in get_namespace(base)]
     return Step(
         name,
         "many",
@@ -79,6 +82,7 @@ def describe_collection(descriptor: object, model: type, manager: object) -> Ste
         query_name=read_text(peek(manager, "prefetch_cache_name"))
         or _name_in_query(peek(descriptor, "rel")),
         back_name=key or read_text(peek(manager, "query_field_name")),
+        has_own_manager=len(querying) > 2,  # more than the related manager and `BaseManager`
     )
 
 

@@ -16,9 +16,10 @@ from ..guard import Call, Steps, after, around
 from ..objects import Notes, get_class_name, get_module_name, list_bases, peek, read_text
 from ..origins import BUILT_AT, FIX, RELATION, Node, Origin, Step, follow, note_load
 from ..places import read_frames
-from ..sites import CallSite, Library, Sites, add_site, list_lines
+from ..sites import CallSite, Library, Sites, add_site, list_keys
 
-_SQLALCHEMY: Final = Library("sqlalchemy.", "flask_sqlalchemy", "sqlmodel.")
+_DEPRECATING: Final = ("typing_extensions", "warnings", "_py_warnings")  # wrap SQLModel's methods
+_SQLALCHEMY: Final = Library("sqlalchemy.", "flask_sqlalchemy", "sqlmodel.", *_DEPRECATING)
 _LOADERS: Final = frozenset({"_load_for_state", "_load_expired", "chunks", "_compiler"})
 _NEW_ENTITIES: Final = ("from_self", "union", "union_all", "with_entities", "with_only_columns")
 _OF_ONE_ROW: Final = ("first", "get", "one", "scalar")
@@ -91,7 +92,8 @@ def _extend_chain(query: object, chain: _Chain) -> None:
             return
         if not accessor and code.co_filename.endswith(("dynamic.py", "writeonly.py")):
             accessor = read_text(peek(one.f_locals.get("self"), "attr", "key"))
-    method = inner[-1].f_code.co_name if inner else "Query"
+    names = (one.f_code.co_name for one in reversed(inner))
+    method = next((name for name in names if name != "wrapper"), "Query")
     sites = add_site(() if method in _NEW_ENTITIES else sites, frame, method)
     _chains.put(query, _Chain(sites, accessor))
 
@@ -194,4 +196,4 @@ def _read_expired(frame: FrameType, attributes: dict[str, Any]) -> None:
 
 def _read_statement(frame: FrameType, attributes: dict[str, Any]) -> None:
     if (chain := _chains.get(frame.f_locals.get("statement"))) and chain.sites:
-        attributes.setdefault(BUILT_AT, list_lines(chain.sites))
+        attributes.setdefault(BUILT_AT, list_keys(chain.sites))

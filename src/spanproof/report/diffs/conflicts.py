@@ -1,8 +1,8 @@
 """Calls near an edit that would raise an error with it, perhaps in a branch that has not run.
 
 Django refuses to join a deferred key or one part of a union, to stream a prefetch without a chunk
-size, and a `Prefetch` of a relation that is prefetched already. SQLAlchemy refuses two loaders for
-one relationship.
+size, and a `Prefetch` of a relation that is prefetched already; after a join, it ignores that.
+SQLAlchemy refuses two loaders for one relationship.
 """
 
 from __future__ import annotations
@@ -41,8 +41,12 @@ def has_conflict(module: Module, edit: Edit, line: int) -> bool:
 
 def _conflicts(call: Call, other: ast.Call) -> bool:
     name = name_node(other)
-    if call.method == "select_related":
-        return name in _WITHOUT_JOINS
+    if name in ("defer", "only", "iterator") and re.match(r"[A-Z]\w*\.", ast.unparse(other)):
+        return False  # it begins at a model, so it is another query, or one that the probe has seen
+    if name in _WITHOUT_JOINS:
+        return call.method == "select_related"
+    if name in ("jsonable_encoder", "vars"):  # these would give the loaded objects too
+        return call.method == "options"
     if not other.args:
         return call.method == "prefetch_related" and name == "iterator" and not other.keywords
     if call.method == "options":

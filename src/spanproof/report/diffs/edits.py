@@ -98,7 +98,7 @@ def _prepend_calls(
         return _append_calls(module, first, calls) if manager in ("", name_node(first)) else []
     if calls[0].method == "options":
         # `session.get(Book, 1)` and `db.paginate(statement)` are not methods of a query.
-        if edit.name == "get" and len(node.args) == 2 and not node.keywords:
+        if edit.name in ("get", "get_one") and len(node.args) == 2 and not node.keywords:
             return [
                 module.insert_after(node.args[1], f", options=[{', '.join(calls[0].arguments)}]")
             ]

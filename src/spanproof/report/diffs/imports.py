@@ -33,6 +33,10 @@ def provide_names(
     body = next((f.body for f in functions if f.body[0].lineno <= line <= (f.end_lineno or 0)), [])
     at_top = [one for one in _list_imports(module.tree.body) if one.statement.lineno < line]
     visible = [*at_top, *(one for one in _list_imports(body) if one.statement.lineno < line)]
+    # An import further down in the function makes its name local to all of that.
+    inner = _list_imports([node for statement in body for node in ast.walk(statement)])
+    shadowed = {one.bound for one in inner} - {one.bound for one in visible[len(at_top) :]}
+    visible = [one for one in visible if one.bound not in shadowed]
     spellings, missing = {}, dict[str, list[str]]()
     for home, name in wanted:
         if not (spelling := _find_spelling(module, visible, home, name)):
@@ -42,7 +46,7 @@ def provide_names(
     insertions = []
     for home, names in missing.items():
         text = f"from {home} import {', '.join(names)}"
-        if neighbour := _find_neighbour(at_top, home):
+        if shadowed.isdisjoint(names) and (neighbour := _find_neighbour(at_top, home)):
             insertions.append(module.insert_below(neighbour.end_lineno or 1, text))
         elif body and home != "__main__" and not _is_file_of(module, home):
             first = body[_is_docstring(body[0]) and len(body) > 1]

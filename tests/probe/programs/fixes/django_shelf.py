@@ -30,6 +30,7 @@ from django.contrib.contenttypes.models import ContentType
 from django.core.paginator import Paginator
 from django.db import connection, models
 from django.db.models import Count, Exists, OuterRef, Prefetch, Q, Subquery, Sum
+from django.db.models.functions import Coalesce
 from django.http import JsonResponse
 from django.shortcuts import get_object_or_404, render
 from django.test import Client
@@ -64,6 +65,10 @@ class Author(Named):
 
 class Portrait(Named):
     author = models.OneToOneField(Author, models.CASCADE, related_query_name="picture")
+
+
+class Prize(Named):
+    author = models.ForeignKey(Author, models.CASCADE)
 
 
 class Tag(Named):
@@ -314,7 +319,76 @@ def shared_without_loop():
     return [book.name for book in load_shared()]
 
 
+def choose(is_book):
+    if is_book:
+        return Book.objects.all()  # fix: one_of_two
+    return Tag.objects.all()
+
+
+@route
+def one_of_two():
+    return name_authors(choose(is_book=True).order_by("id"))
+
+
+@route
+def in_chunks():
+    return [len(book.tags.all()) for book in Book.objects.iterator(chunk_size=50)]  # fix: in_chunks
+
+
 # These get no diff.
+
+
+def select_slim():
+    return [Book.objects.order_by("id")]  # fix: deferred_elsewhere
+
+
+@route
+def deferred_elsewhere():
+    return name_authors(*select_slim())
+
+
+@route
+def deferring():
+    return [book.name for book in select_slim()[0].only("name")]
+
+
+def load_winners():
+    return list(Author.objects.all())  # fix: stale_elsewhere
+
+
+@route
+def stale_elsewhere():
+    return [len(author.prize_set.all()) for author in load_winners()]
+
+
+@route
+def awarding():
+    author = load_winners()[0]
+    Prize.objects.create(author=author)
+    return [author.prize_set.count()]
+
+
+def select_tagged():
+    return [Book.objects.all()]  # fix: prefetched_elsewhere
+
+
+@route
+def prefetched_elsewhere():
+    return [len(book.tags.all()) for book in select_tagged()[0]]
+
+
+@route
+def prefetching():
+    return [len(select_tagged()[0].prefetch_related(Prefetch("tags", Tag.objects.all())))]
+
+
+@route
+def refreshed():
+    return [book.refresh_from_db() or book.author.name for book in Book.objects.all()]  # fix: refreshed
+
+
+class Filtering(admin.ModelAdmin):  # fix: admin/__main__/prize/
+    list_filter = ("author",)
 
 
 class BookForm(forms.ModelForm):  # fix: form
@@ -339,7 +413,12 @@ def streamed_collection():
 
 @route
 def count():
-    return [(one.name, one.book_set.filter(year__gt=2).count()) for one in Author.objects.all()]  # fix: count
+    return [(one.name, one.prize_set.filter(id__gt=2).count()) for one in Author.objects.all()]  # fix: count
+
+
+@route
+def count_after_join():
+    return [one.tags.count() for one in Book.objects.filter(tags=1).all()]  # fix: count_after_join
 
 
 @route
@@ -441,6 +520,7 @@ def fill():
         country = Country.objects.create(name=f"c{n}")
         author = Author.objects.create(name=f"a{n}", country=country)
         Star.objects.create(item=Portrait.objects.create(name=f"p{n}", author=author))
+        Prize.objects.create(author=author)
         for year in (2 * n, 2 * n + 1):
             book = Novel.objects.create(name=f"b{year}", author=author, printed_in=country, year=year)
             book.tags.set(tags[: 1 + year % 3])
@@ -457,6 +537,7 @@ def visit(name):
 
 
 admin.site.register(Book, Listing)
+admin.site.register(Prize, Filtering)
 admin.site.register(Author)  # fix: admin/__main__/author/
 urlpatterns[:0] = [
     *(path(view.__name__, view) for view in (template, awaited, awaited_one)),
@@ -465,7 +546,7 @@ urlpatterns[:0] = [
     path("declared", Declared.as_view()),
     path("overridden", Overridden.as_view()),
 ]
-names = ["admin/__main__/book/", "admin/__main__/author/", *(str(one.pattern) for one in urlpatterns)]
+names = ["admin/__main__/book/", "admin/__main__/author/", "admin/__main__/prize/", *(str(one.pattern) for one in urlpatterns)]
 urlpatterns.append(path("admin/", admin.site.urls))
 if __name__ == "__main__":
     fill()

@@ -43,9 +43,9 @@ def search_loops() -> Steps[tuple[Loops, dict[str, int]]]:
     return (yield from collect(tally_loops, Loops.plus)), {}
 
 
-def list_loops(found: Mapping[str, Loops], _limits: Thresholds) -> Iterator[Finding]:
+def list_loops(found: Mapping[str, Loops | None], _limits: Thresholds) -> Iterator[Finding]:
     """Loops of different routes are one finding if their leads are the same code."""
-    if not (loops := found["loops"]):
+    if not (loops := found["loops"]):  # the search was skipped
         return
     findings: dict[tuple[str, ...], list[Total]] = defaultdict(list)
     for loop in _join_series({n: one for n, one in loops.series.items() if not one.worst.part}):

@@ -50,7 +50,7 @@ _BY_LANGUAGE: Final = {
     "select": _EAGER_LOADING,
     "count": {"python": "annotate(Count(…)) (Django), func.count() with group_by() (SQLAlchemy)"},
 }
-_NO_RELATION: Final = "the code builds this query itself, so no eager load replaces it"
+_NO_RELATION: Final = "this query loads no known relation, so there is no sure fix"
 _SKIPS: Final = "; this skips save() and its signals"
 # Where the probe has seen that the query loads no relation.
 _BY_ORM: Final = {
@@ -105,7 +105,7 @@ def _advise_series(lead: Total) -> str:
     if facts["shape"] not in ("statement", "operation"):
         advice = "send all items in one call, or make the calls at the same time"
     elif facts.get("has_origin") and kind in ("lookup", "select"):
-        advice = "no eager load saves these queries; load the rows of all items before the loop"
+        advice = "no eager load is sure to help; load the rows of all items before the loop"
     elif not (advice := _BY_ORM.get(facts.get("orm", ""), {}).get(kind, "")):
         special = "" if "loop" in facts else _BY_LANGUAGE.get(kind, {}).get(lead.language)
         advice = ": ".join(filter(None, (_GENERAL[kind], special)))

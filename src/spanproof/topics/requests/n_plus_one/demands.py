@@ -49,6 +49,18 @@ class Case(NamedTuple):
     place: Place
 
 
+class Use(NamedTuple):
+    """A route runs a query with these traits, which was built at the site with this key.
+
+    Beside those of an origin, there are "model:NAME", "prefetch:LOOKUP" for a `Prefetch` with a
+    queryset, and "stale:RELATION" if the route loads that after a write.
+    """
+
+    site: str
+    route: str
+    traits: frozenset[str]
+
+
 class Usage(NamedTuple):
     """The worst request, the demands and traits of all, and the position of the `latest`."""
 

@@ -49,12 +49,9 @@ class _Query(NamedTuple):
 
 def list_usages(requests: Requests, entries: Int32) -> Iterator[tuple[str, Usage, list[int]]]:
     """For each origin in each of these requests: its name, its usage, and the loads to save."""
-    attributes = requests.attributes
-    rows = rows_where(attributes.orm.present & mask_of(entries, len(requests))[requests.entry])
-    by_request = requests.by_start(Groups.by(rows, requests.entry[rows]))
-    for calls in map(by_request.members, range(len(by_request))):
+    for calls in list_queries(requests, entries):
         n_named = Counter[str]()
-        for place, queries in sorted(_group_loads(requests, calls), key=lambda one: one[0].site):
+        for place, queries in sorted(group_loads(requests, calls), key=lambda one: one[0].site):
             if chosen := _choose_demands(requests, queries):
                 n_named[place.name] += 1  # such as two queries in one dictionary
                 name = place.name + "'" * (n_named[place.name] - 1)
@@ -62,7 +59,17 @@ def list_usages(requests: Requests, entries: Int32) -> Iterator[tuple[str, Usage
                 yield name, _describe_usage(requests, calls, place, chosen), saved
 
 
-def _group_loads(requests: Requests, calls: Int32) -> list[tuple[Place, list[_Query]]]:
+def list_queries(requests: Requests, entries: Int32) -> Iterator[Int32]:
+    """For each of these requests: the calls of its ORM, by their start."""
+    rows = rows_where(
+        requests.attributes.orm.present & mask_of(entries, len(requests))[requests.entry]
+    )
+    by_request = requests.by_start(Groups.by(rows, requests.entry[rows]))
+    return map(by_request.members, range(len(by_request)))
+
+
+def group_loads(requests: Requests, calls: Int32) -> list[tuple[Place, list[_Query]]]:
+    """Return the lazy loads of one request, by the place of their origin."""
     attributes, lazy = requests.attributes, requests.attributes.lazy_loads
     places = rows_where(lazy.origin.present[calls])
     columns = (
@@ -98,7 +105,7 @@ def _choose_demands(requests: Requests, queries: list[_Query]) -> dict[Demand, l
 
     def repeats(own: list[_Query]) -> bool:
         """The origin may be in a loop itself, and a prefetch costs a query for each of its runs."""
-        runs = {(lazy.run[one.row], _name_table(requests, one.row)) for one in own}
+        runs = {(lazy.run[one.row], name_table(requests, one.row)) for one in own}
         return len(own) >= _LOADS_MIN * len(runs)
 
     def is_joined(own: list[_Query]) -> bool:
@@ -159,7 +166,7 @@ def _describe_usage(
         loads={demand: len(own) for demand, own in chosen.items()},
         n_tables={
             name_path(demand.path): len(
-                {_name_table(requests, q.row) for q in own if not q.load.methods}
+                {name_table(requests, q.row) for q in own if not q.load.methods}
             )
             for demand, own in chosen.items()
             if demand.kind == "plain"
@@ -178,38 +185,31 @@ def _writes_meanwhile(requests: Requests, calls: Int32, queries: list[_Query]) -
     attributes = requests.attributes
     first, last = min(query.nth for query in queries), max(query.nth for query in queries)
     statement = attributes.statement.take(calls[:last])
-    writes = rows_where(statement.matches(statements.is_write))
+    writes = find_writes(requests, calls[:last], queries[0].origin)
     commits = attributes.db_operation.take(calls[first:last]).matches("COMMIT".__eq__)
     if commits.any() or (writes > first).any():
         return True
-    lines = {f"{site.path}:{site.line}" for site in queries[0].origin.sites}
-    built_at = attributes.lazy_loads.built_at.take(calls[:first])
-    runs = rows_where(built_at.matches(lambda text: lines.issuperset(text.split("\n"))))
-    writes = writes[writes > runs[0]] if runs.size else writes
     written = {table for at in writes.tolist() for table in _list_tables(statement.at(at))[:1]}
     loaded = (_list_tables(attributes.statement.at(query.row)) for query in queries)
     return bool(written) and not all(map(written.isdisjoint, loaded))
 
 
-def _name_table(requests: Requests, row: int) -> tuple[str, ...]:
+def find_writes(requests: Requests, calls: Int32, origin: Origin) -> Int32:
+    """Return the places among these calls of the writes after the origin's first run."""
+    attributes, keys = requests.attributes, {site.key for site in origin.sites}
+    writes = rows_where(attributes.statement.take(calls).matches(statements.is_write))
+    built_at = attributes.lazy_loads.built_at.take(calls)
+    runs = rows_where(built_at.matches(lambda text: keys.issuperset(text.split("\n"))))
+    return writes[writes > runs[0]] if runs.size else writes
+
+
+def name_table(requests: Requests, row: int) -> tuple[str, ...]:
     return _list_tables(requests.attributes.statement.at(row))[:1]
 
 
 @lru_cache(1024)
 def _list_tables(statement: str) -> tuple[str, ...]:
     return read_query(statement).tables
-
-
-def list_uses(requests: Requests) -> frozenset[tuple[str, str]]:
-    """Return each line that builds a query, with each route that runs such a query."""
-    built_at = requests.attributes.lazy_loads.built_at
-    if not (rows := rows_where(built_at.present)).size:
-        return frozenset()
-    routes = name_requests(requests, rows)
-    firsts = Groups.by(np.arange(rows.size), built_at.codes[rows], routes.codes).first.tolist()
-    return frozenset(
-        (line, routes.at(at)) for at in firsts for line in built_at.at(rows[at]).split("\n")
-    )
 
 
 def has_place(requests: Requests, row: int) -> bool:

@@ -11,7 +11,7 @@ from spanproof.findings.durations import plural, roughly
 from spanproof.findings.fixes import Edit, Fix
 from spanproof.findings.spans import SourceLine
 from spanproof.findings.templates import Sums, Template
-from spanproof.topics.requests.n_plus_one.demands import Case, Demand, Usage, name_path
+from spanproof.topics.requests.n_plus_one.demands import Case, Demand, Usage, Use, name_path
 from spanproof.topics.requests.n_plus_one.eager import EagerLoad, plan_eager_load
 from spanproof.topics.requests.n_plus_one.rewrites import Rewrite, advise_rewrite, shorten_path
 
@@ -20,8 +20,10 @@ _ROUTES_MAX: Final = 5
 _UNUSED_MIN: Final = 10  # rows for each one that the loop uses
 
 
-def describe_origin(loop: Finding, usage: Usage, uses: frozenset[tuple[str, str]]) -> Finding:
+def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use]) -> Finding:
     """`loop` is the finding of the origin's series. `uses` has the routes that run each line."""
+    own = [use for use in uses if use.site == usage.worst.place.site.key]
+    usage = usage._replace(traits=usage.traits.union(*(use.traits for use in own)))
     case, eager = usage.worst, plan_eager_load(usage)
     others = sorted(demand for demand in usage.demands if demand.kind != "plain")
     rewrites = {demand: advise_rewrite(demand, usage, eager.joined) for demand in others}
@@ -31,7 +33,7 @@ def describe_origin(loop: Finding, usage: Usage, uses: frozenset[tuple[str, str]
     codes = [str(call)[1:] for call in eager.calls] or [one.code for one in rewrites.values()]
     facts = {"fix": ".".join(dict.fromkeys(codes))}
     routes = [*dict.fromkeys([case.route, *(one.evidence["operation"] for one in loop.series)])]
-    sharing = sorted({route for line, route in uses if line == str(fix.place)} - {*routes})
+    sharing = sorted({use.route for use in own} - {*routes})
     message, remarks = _write_message(case), (*_offer_fetch_mode(usage, fix), *_describe_cost(loop))
     return replace(
         loop,
@@ -93,10 +95,16 @@ def _find_obstacle(usage: Usage, eager: EagerLoad) -> str:
     traits = usage.traits
     if "writes" in traits or any(demand.kind == "expired" for demand in usage.demands):
         return "but check first that nothing loaded goes stale, since the request writes meanwhile"
-    # A form's field stops streaming by itself when there is a prefetch.
-    is_streamed = "form" not in traits and not traits.isdisjoint(
-        ("streamed", "iterator", "aiterator")
-    )
+    paths = [name_path(demand.path) for demand in usage.demands if demand.kind == "plain"]
+    if any(f"stale:{name}" in traits for names in paths for name in names):
+        return "but only for this route, since another one reads these relations after a write"
+    if any(f"prefetch:{'__'.join(p[: n + 1])}" in traits for p in paths for n in range(len(p))):
+        return "but only for requests that have no Prefetch of these relations"
+    if "deferring" in traits and "deferring" not in usage.worst.origin.traits:
+        return "but not for the requests that use only() or defer(), which may lack the keys"
+    if usage.worst.place.position and sum(trait.startswith("model:") for trait in traits) > 1:
+        return f"but only where it selects {usage.worst.origin.model}"
+    is_streamed = not traits.isdisjoint(("streamed", "aiterator"))
     if is_streamed and any(call.method == "prefetch_related" for call in eager.calls):
         return "and give iterator() a chunk_size, which a prefetch needs"
     return "in place of any lazyload() of these relationships" * ("lazyload" in traits)
@@ -145,12 +153,14 @@ def _list_details(usage: Usage, routes: list[str], sharing: list[str]) -> Iterat
         yield f"The same fix serves {_join_routes(routes[1:])}."
     if sharing:
         yield f"Other routes use that line, and would load more too: {_join_routes(sharing)}."
+    if sharing and case.origin.orm == "sqlalchemy":
+        yield "Check their responses: without a response model, FastAPI sends all that is loaded."
 
 
 def _offer_fetch_mode(usage: Usage, fix: Fix) -> Iterator[str]:
     """Django 6.1's fetch mode names no relation, so it also suits a line that serves any model."""
     are_single = all(step.kind != "many" for demand in usage.demands for step in demand.path)
-    has_peers = usage.traits & {"fetch_modes", "streamed", "writes"} == {"fetch_modes"}
+    has_peers = usage.traits & {"fetch_modes", "form", "streamed", "writes"} == {"fetch_modes"}
     if are_single and has_peers and not fix.edit and usage.worst.n_rows > 1:
         yield "With .fetch_mode(models.FETCH_PEERS), Django loads each of these in one query."
 

@@ -31,7 +31,7 @@ _BUILDING: Final = {
 # These run it, so the load goes before them. In Django, that suits the program's own methods too.
 _RUNNING: Final = {
     "django": r"(?!_|a?(?:add|clear|delete|remove|set|\w*create)$)\w+",
-    "sqlalchemy": "all|get|limit|offset|paginate|scalar|(?:first|get|one)(?:_or_none|_or_404)?",
+    "sqlalchemy": "all|get_one|limit|offset|paginate|scalar|(?:first|get|one)(?:_or_none|_or_404)?",
 }
 
 
@@ -84,6 +84,7 @@ def _choose_call(origin: Origin, sites: list[Site]) -> Place | None:
             continue
         # A method may be overridden for another model, but a function's caller knows what it gets.
         is_called = best and "." not in best.site.function and best.site.function != "get_queryset"
+        is_called = is_called and best and (site.kind == "result" or best.site.is_only_query)
         if site.is_for_model or is_near or is_called or site.function.startswith(classes):
             best = Place(site, "after" if builds else "before", _name_origin(origin, site))
     return best

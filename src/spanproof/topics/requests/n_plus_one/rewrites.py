@@ -57,14 +57,21 @@ def advise_rewrite(demand: Demand, usage: Usage, joined: frozenset[Names]) -> Re
         code = f'prefetch_related(Prefetch("{"__".join(above)}", {query}))'
         advice = f"add .{code} in place of any other eager load of {above[-1]}"
         advice += ", keep its order with order_by()" * (
-            demand.kind == "count" and demand.path[-2].kind == "many"
+            _joins_to_count(demand, usage) and demand.path[-2].kind == "many"
         )
         return Rewrite(code, f"{advice}, and read {name} {there}", int(above in joined))
-    ordering = usage.worst.origin.ordering if demand.kind == "count" else ()
+    ordering = usage.worst.origin.ordering if _joins_to_count(demand, usage) else ()
     order = ", ".join(f'"{column}"' if column else "…" for column in ordering)
     code = annotation + f".order_by({order})" * bool(order)
     why = " (Count drops the model's own order)" * bool(order)
     return Rewrite(code, f"add .{code}{why}, and read {name} {there}")
+
+
+def _joins_to_count(demand: Demand, usage: Usage) -> bool:
+    """`Count` would share a filter's join, multiply other aggregates, and bypass a manager."""
+    step = demand.path[-1]
+    is_safe = not step.has_own_manager and "several_tables" not in usage.traits
+    return demand.kind == "count" and (is_safe or not step.back_name)
 
 
 def _name_result(prefix: str, demand: Demand, usage: Usage) -> str:
@@ -93,6 +100,9 @@ def _write_annotation(demand: Demand, usage: Usage) -> tuple[str, str]:
     elif demand.kind == "aggregate":
         grouped = f'.values("{step.back_name}").annotate(value=…).values("value")'
         prefix, value = "total", f"Subquery({rows}{grouped})"
+    elif not _joins_to_count(demand, usage):
+        grouped = f'.values("{step.back_name}").annotate(n=Count("pk")).values("n")'
+        prefix, value = "n", f"Coalesce(Subquery({rows}{grouped}), 0)"
     else:
         counted = {one.path for one in usage.demands if one.kind == "count"}
         is_multiplied = len(counted) > 1 or "several_tables" in usage.traits

@@ -22,7 +22,7 @@ from spanproof.recording import Recording
 from spanproof.rules.tallies import Example, Tally, find_worst, merge_tallies, tally
 from spanproof.table.grouping import Groups, number_keys, rows_where
 from spanproof.topics.requests.n_plus_one.advice import classify_statement
-from spanproof.topics.requests.n_plus_one.demands import Usage
+from spanproof.topics.requests.n_plus_one.demands import Usage, Use
 from spanproof.topics.requests.n_plus_one.series import CALLS, find_revisions, find_series
 
 _SOURCES_MAX: Final = 4  # lines that a series names
@@ -35,7 +35,7 @@ class Loops(NamedTuple):
 
     series: Tally
     usages: dict[_Version, Usage]
-    uses: frozenset[tuple[str, str]]
+    uses: frozenset[Use]
 
     def plus(self, other: Loops) -> Loops:
         usages = _add_usages((*self.usages.items(), *other.usages.items()))
@@ -53,7 +53,8 @@ def tally_loops(part: Recording) -> Loops:
     requests, (series, keys) = part.requests, find_series(part)
     if not requests.attributes.has_orm:
         return Loops(_tally_series(part, series, keys, {}), {}, frozenset())
-    from spanproof.topics.requests.n_plus_one.loads import list_usages, list_uses
+    from spanproof.topics.requests.n_plus_one.loads import list_usages
+    from spanproof.topics.requests.n_plus_one.uses import list_uses
 
     found = [*list_usages(requests, requests.entry[series.first])]
     origins = {row: name for name, _usage, rows in found for row in rows}
@@ -62,7 +63,7 @@ def tally_loops(part: Recording) -> Loops:
         for name, usage, rows in found
         for site in [usage.worst.place.site]
     )
-    return Loops(_tally_series(part, series, keys, origins), usages, list_uses(requests))
+    return Loops(_tally_series(part, series, keys, origins), usages, frozenset(list_uses(requests)))
 
 
 def _split_series(series: Groups, origins: dict[int, str]) -> tuple[Groups, Int32, list[str]]:
@@ -154,7 +155,7 @@ def _read_code(requests: Requests, row: int) -> dict[str, Any]:
     attributes = requests.attributes
     relation, fix = attributes.read_lazy_load(row)
     loop, caller = attributes.read_loop(row)
-    facts = {
+    facts: dict[str, Any] = {
         "source": str(attributes.read_source(row) or ""),
         "loop": loop,
         "called_at": caller,
