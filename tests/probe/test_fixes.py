@@ -286,3 +286,24 @@ def test_objects_are_stored_copied_and_freed_as_without_the_probe(python, probe,
     assert json.loads(alone[1])[-1] == [True] * 4
     assert probe.run("main.py", python=python) == alone
     assert any("spanproof.orm.origin" in span for span in probe.read_spans())
+
+
+SWEEPING = """
+from django_shelf import Book, Tag, fill
+from _spanproof_probe.hooks import django_objects
+
+fill()
+kept = list(Book.objects.all())
+Tag.objects.bulk_create(Tag() for _ in range(21_000))
+list(Tag.objects.all())
+Tag.objects.first()
+assert len(django_objects._nodes) < 100
+kept[0].author
+"""
+
+
+def test_freed_objects_are_forgotten_and_the_others_keep_their_origin(probe, tmp_path):
+    shutil.copy(PROGRAMS / "fixes/django_shelf.py", tmp_path)
+    (tmp_path / "main.py").write_text(SWEEPING)
+    assert probe.run("main.py") == (0, "", "")
+    assert json.loads(probe.read_spans()[-1]["spanproof.orm.origin"])["model"] == "Book"

@@ -90,6 +90,7 @@ def test_a_model_is_named_as_its_file_can(head, at_top, inside, name, tmp_path):
 def test_there_is_no_diff_that_another_method_would_refuse(edit, conflicting, harmless, tmp_path):
     source = "import a\nclass V:\n def get_queryset(s):\n  return q.all()\n def f(s):\n  q.{}\n"
     assert apply(tmp_path, source.format(conflicting), edit) is None
+    assert "no diff" in add_diff(Fix(SourceLine("views.py", 4), "", 1, edit), tmp_path).summary
     assert apply(tmp_path, source.format(harmless), edit)
 
 

@@ -156,7 +156,7 @@ def advice(group: Group) -> str:
 
 
 def _has_own_advice(group: Group) -> bool:
-    """Whether "help:" stands under each finding, because one names its own code or library."""
+    """Whether "help:" stands under each finding, because their advice may differ."""
     is_specific = any(
         one.fix or one.evidence.keys() >= {"gap_ns", "function"} for one in group.findings
     )

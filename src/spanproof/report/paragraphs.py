@@ -81,12 +81,12 @@ def _count_faults(group: Group, *, verbose: bool) -> Iterator[Line]:
     yield _head(group, heading(group))
     shown = split_faults(group)[0]
     for nth, fault in enumerate(shown):
-        told = fault.example
-        yield Line(2, printable(told.message, MESSAGE_MAX) + _count_alike(group, fault))
+        finding = fault.example
+        yield Line(2, printable(finding.message, MESSAGE_MAX) + _count_alike(group, fault))
         if nth:
-            yield from _locate(told, 4, [told.message])
+            yield from _locate(finding, 4, [finding.message])
         else:
-            yield from _explain(group, told, 4, "", verbose=verbose)
+            yield from _explain(group, finding, 4, "", verbose=verbose)
     yield from _count_rest(group, shown)
     if verbose and group.about.why:
         yield Line(2, group.about.why)
@@ -104,17 +104,17 @@ def _count_rest(group: Group, shown: Sequence[Fault]) -> Iterator[Line]:
 
 
 def _explain(
-    group: Group, told: NamedFinding, indent: int, more: str, *, verbose: bool
+    group: Group, finding: NamedFinding, indent: int, more: str, *, verbose: bool
 ) -> Iterator[Line]:
     """Its place, its details, and an example."""
-    details = told.details or _meaning(group, told)
-    if told.series and not told.fix and len(details) > _SERIES_MAX:
+    details = finding.details or _meaning(group, finding)
+    if finding.series and not finding.fix and len(details) > _SERIES_MAX:
         n_more = len(details) - _SERIES_MAX + 1
         details = (*details[: _SERIES_MAX - 1], f"… and {n_more:,} more: --all lists them")
-    yield from _locate(told, indent, [told.message, *details])
+    yield from _locate(finding, indent, [finding.message, *details])
     yield from (Line(indent, printable(one, MESSAGE_MAX)) for one in details)
     if verbose or group.severity > Severity.NOTE or not group.about.cause:  # else harmless
-        yield from _where(told, indent, more, spans=verbose)
+        yield from _where(finding, indent, more, spans=verbose)
 
 
 def _locate(finding: NamedFinding, indent: int, sentences: list[str]) -> Iterator[Line]:
@@ -127,10 +127,10 @@ def _locate(finding: NamedFinding, indent: int, sentences: list[str]) -> Iterato
         yield Line(indent, "at ", (printable(location, MESSAGE_MAX), "bold"))
 
 
-def _meaning(group: Group, told: NamedFinding) -> tuple[str, ...]:
+def _meaning(group: Group, finding: NamedFinding) -> tuple[str, ...]:
     """What the code stands for, where the message names only the instance."""
     title = group.about.title
-    if group.about.many or told.subject or "cone" in told.clues:
+    if group.about.many or finding.subject or "cone" in finding.clues:
         return ()
     return (f"{title[:1].upper()}{title[1:]}.",)
 
@@ -141,47 +141,49 @@ def list_findings(group: Group) -> Iterator[Line]:
     yield _head(
         group, f"{title}, explained by {group.explained_by}" if group.explained_by else title
     )
-    for told in group.findings:
-        yield Line(2, ("- ", SEVERITY_STYLE[group.severity]), printable(told.message, MESSAGE_MAX))
-        yield from _locate(told, 4, [told.message, *told.details])
-        yield from (Line(4, printable(one, MESSAGE_MAX)) for one in told.details)
-        yield from _where(told, 4, "", spans=True)
-        yield from _help(find_own_advice(group, told), 4)
+    for finding in group.findings:
+        yield Line(
+            2, ("- ", SEVERITY_STYLE[group.severity]), printable(finding.message, MESSAGE_MAX)
+        )
+        yield from _locate(finding, 4, [finding.message, *finding.details])
+        yield from (Line(4, printable(one, MESSAGE_MAX)) for one in finding.details)
+        yield from _where(finding, 4, "", spans=True)
+        yield from _help(find_own_advice(group, finding), 4)
     if group.n_left_out:
         yield Line(2, f"… {group.n_left_out:,} more")
     if not group.explained_by:
         yield from _help(find_common_advice(group))
 
 
-def _where(told: NamedFinding, indent: int, more: str, *, spans: bool) -> Iterator[Line]:
+def _where(finding: NamedFinding, indent: int, more: str, *, spans: bool) -> Iterator[Line]:
     """Its trace and file, and its spans: a line each, or their first id."""
-    place = _traces(told) if told.spans else ""
-    if told.spans and not spans:
-        place = f"trace {printable(told.trace_id)}, span {printable(told.spans[0].span_id)}"
-    source = told.clues.get("input")
+    place = _traces(finding) if finding.spans else ""
+    if finding.spans and not spans:
+        place = f"trace {printable(finding.trace_id)}, span {printable(finding.spans[0].span_id)}"
+    source = finding.clues.get("input")
     if isinstance(source, str):
         place += f" in {printable(source)}"
-    if told.rate and told.rate.n_requests > 1:
-        place = f"in {told.rate}; {place}"
+    if finding.rate and finding.rate.n_requests > 1:
+        place = f"in {finding.rate}; {place}"
     if place := (place + more).strip():
         yield Line(indent, (place, "dim"))
-    if frontier := told.clues.get("cone_frontier"):
+    if frontier := finding.clues.get("cone_frontier"):
         ends = ", ".join(
             f"node {printable(node)} up to line {at}"
             for node, at in list(frontier.items())[:_SPANS_MAX]
         )
-        size = plural(told.clues["cone_events"], "span" if told.spans else "line")
-        yield Line(indent, (f"causal cone: {size}" + ("" if told.spans else f"; {ends}"), "dim"))
-    for span in told.spans[:_SPANS_MAX] if spans else ():
+        size = plural(finding.clues["cone_events"], "span" if finding.spans else "line")
+        yield Line(indent, (f"causal cone: {size}" + ("" if finding.spans else f"; {ends}"), "dim"))
+    for span in finding.spans[:_SPANS_MAX] if spans else ():
         yield _span(span)
-    if spans and len(told.spans) > _SPANS_MAX:
-        yield Line(4, f"… and {plural(len(told.spans) - _SPANS_MAX, 'span')} more")
+    if spans and len(finding.spans) > _SPANS_MAX:
+        yield Line(4, f"… and {plural(len(finding.spans) - _SPANS_MAX, 'span')} more")
 
 
-def _traces(told: NamedFinding) -> str:
+def _traces(finding: NamedFinding) -> str:
     """The trace of the first span; all of them where constraints join spans of several."""
-    joined = told.clues.get("constraints") or ()
-    named = [told.trace_id, *(str(c.get("trace_id", told.trace_id)) for c in joined)]
+    joined = finding.clues.get("constraints") or ()
+    named = [finding.trace_id, *(str(c.get("trace_id", finding.trace_id)) for c in joined)]
     ids = [printable(trace) for trace in dict.fromkeys(named)]
     shown = ids if len(ids) <= _TRACES_MAX else [*ids[:_TRACES_MAX], "…"]
     return f"{'trace' if len(ids) == 1 else 'traces'} {', '.join(shown)}"

@@ -33,10 +33,9 @@ from .django_traits import describe_use, make_origin
 
 _DESCRIPTORS: Final = "django/db/models/fields/related_descriptors.py"
 _SWEPT_MIN: Final = 20_000  # entries
-_UNCHUNKED: Final = 100  # the chunk size of any other query: `GET_ITERATOR_CHUNK_SIZE`
-_CHUNK_SIZE: Final = 2000  # of `iterator()`, unless it is given
+_ASKING: Final = (*LOADERS, "_iterator", "aiterator")  # the last two ignore what is prefetched
 
-# By the id of an object. A callback for each would double the cost, so an entry stays until the
+# By the id of an object. A callback for each would be costly, so an entry stays until the
 # next sweep, and the weak reference tells whether it still holds.
 _references: Final[dict[int, ref[object]]] = {}
 _nodes: Final[dict[int, Node]] = {}
@@ -97,7 +96,7 @@ def _start_chain(manager: object) -> Chain | None:
 def _load_objects(iterable: object, objects: Iterator[Any], _keywords: object) -> Iterator[Any]:
     """`map` adds no frame to the stack of the query, and loads no row before it is asked for."""
     queryset = read_stored(iterable, "queryset")
-    node = _choose_node(queryset, read_stored(iterable, "chunk_size"))
+    node = _choose_node(queryset)
     if node is None or not node.origin.sites:
         return objects
     if len(_nodes) > _sweep_at[0]:
@@ -136,12 +135,13 @@ def _note_joined(instance: object, node: Node, below: dict[str, Any]) -> None:
                 _note_joined(other, own, further)
 
 
-def _choose_node(queryset: object, chunk_size: int) -> Node | None:
+def _choose_node(queryset: object) -> Node | None:
     """Return the node of the objects that this queryset is about to load."""
     chain = chains.get(queryset) or NO_CHAIN
-    if loader := DJANGO.find_frame(LOADERS):
-        names = loader.f_locals
-        if loader.f_code.co_name == "__get__":
+    asker = DJANGO.find_frame(_ASKING)
+    names = asker.f_locals if asker else {}
+    if asker and asker.f_code.co_name in LOADERS:
+        if asker.f_code.co_name == "__get__":
             instance = names.get("instance")
             return _follow_relation(instance, describe_single(names.get("self"), instance))
         lookup, level = names.get("lookup"), names.get("level", 0)
@@ -154,9 +154,9 @@ def _choose_node(queryset: object, chunk_size: int) -> Node | None:
                     name=name, kind=step.kind.replace("join", "one"), is_eager=True
                 )
             return _follow_relation(first, step)
-    elif chain.step and not (chain.methods or chunk_size != _UNCHUNKED or _starts_origin(chain)):
+    elif chain.step and not (chain.methods or asker or _starts_origin(chain)):
         return follow(chain.parent, chain.step)
-    return Node(make_origin(queryset, chain, is_streamed=chunk_size == _CHUNK_SIZE))
+    return Node(make_origin(queryset, chain, is_streamed=names.get("chunk_size", 0) is None))
 
 
 def _follow_relation(instance: object, step: Step | None) -> Node | None:

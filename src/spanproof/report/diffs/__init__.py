@@ -28,7 +28,9 @@ def add_diff(fix: Fix, project: Path) -> Fix:
     if fix.edit is None or not place.path.endswith(".py"):
         return fix
     module = read_module(project, place.path)
-    if module and not has_conflict(module, fix.edit, place.line):
+    if module and has_conflict(module, fix.edit, place.line):
+        return fix._replace(summary=f"{fix.summary}; no diff, since a call nearby may not allow it")
+    if module:
         insertions = tuple(list_insertions(module, fix.edit, place.line))
         if diff := _write_diff(module, insertions):
             return fix._replace(insertions=insertions, diff=diff)

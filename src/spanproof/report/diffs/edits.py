@@ -105,6 +105,8 @@ def _prepend_calls(
         if len(node.args) != (edit.name in ("get", "get_or_404", "limit", "offset")):
             return []
     query = getattr(node.func, "value", None)
+    if query and name_node(query) in _EAGER:  # it was added after the request
+        return []
     is_plain = (
         isinstance(query, ast.Name | ast.Attribute | ast.Call) and name_node(query) != "super"
     )

@@ -331,8 +331,15 @@ def one_of_two():
 
 
 @route
+def streamed_owner():
+    tag, *_others = Tag.objects.all()
+    books = tag.book_set.iterator(chunk_size=100)  # fix: streamed_owner
+    return name_authors(books)
+
+
+@route
 def in_chunks():
-    return [len(book.tags.all()) for book in Book.objects.iterator(chunk_size=50)]  # fix: in_chunks
+    return [len(book.tags.all()) for book in Book.objects.iterator(chunk_size=2000)]  # fix: in_chunks
 
 
 # These get no diff.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
@@ -46,10 +47,18 @@ def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use]) -> Findin
         evidence=loop.evidence | facts | {
             "model": case.origin.model,
             "queries": case.n_queries,
-            "lazy_loads": {_name_demand(demand): n for demand, n in case.loads.items()},
+            "lazy_loads": _count_loads(case),
         },
         series=tuple(replace(s, advice=advice, evidence=s.evidence | facts) for s in loop.series),
     )  # fmt: skip
+
+
+def _count_loads(case: Case) -> dict[str, int]:
+    """Several lines may ask for the same."""
+    counts = Counter[str]()
+    for demand, n in case.loads.items():
+        counts[_name_demand(demand)] += n
+    return dict(counts)
 
 
 def _write_message(case: Case) -> str:
