@@ -144,6 +144,17 @@ def test_a_test_may_read_a_streamed_body_or_leave_it(probe, python, client):
     assert [call["parentSpanId"] for call in calls] == [request["spanId"]] * n_calls
 
 
+@pytest.mark.thorough
+@pytest.mark.parametrize("client", ["Django, unread", "Flask, unread"])
+@pytest.mark.parametrize(("then", "state"), [("", "running"), ("del r", "ended")])
+def test_a_request_ends_when_a_test_drops_its_unread_response(probe, client, then, state):
+    source = f"import gc, os, shop\nURL = '/books/7'\n{CLIENTS[client]}\n{then}\ngc.collect()"
+    assert probe.run("-c", f"{source}\nos._exit(0)") == (0, "", "")
+    [request] = probe.read_spans(SERVER)
+    lines = [line for line in probe.read_lines() if line.get("span") == request["spanId"]]
+    assert lines[-1]["state"] == state
+
+
 @pytest.mark.parametrize("client", ["Django", "Flask"])
 @pytest.mark.parametrize(
     ("ending", "error"),
@@ -158,6 +169,24 @@ def test_a_body_that_breaks_off_fails_its_request_or_leaves_it_unfinished(
     assert list_requests([request]) == [("GET /books/<pk>", 200, error)]
     assert ("spanproof.unfinished" in request) == (error is None)
     assert len(probe.read_calls("/books/<pk>")) == 3
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("python", PYTHONS.values())
+@pytest.mark.parametrize("protocol", ["wsgi", "streamed", "asgi"])
+@pytest.mark.parametrize("how", ["signals", "anywhere"])
+def test_a_request_stays_unfinished_if_a_second_signal_interrupts_the_probe(
+    probe, python, protocol, how
+):
+    status, n_requests, errors = probe.run(
+        PROGRAMS / "interrupted.py", protocol, how, python=python
+    )
+    assert (status, errors, probe.read_unseen()) == (0, "", [])
+    *cut_short, whole = probe.read_spans(SERVER)
+    assert len(cut_short) == int(n_requests) >= (10 if how == "anywhere" else 1)
+    assert [span["url.path"] for span in cut_short if "spanproof.unfinished" not in span] == []
+    assert "spanproof.unfinished" not in whole
+    assert [span["url.path"] for span in (*cut_short, whole) if span["parentSpanId"]] == []
 
 
 ROUTERS = """

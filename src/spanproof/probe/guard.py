@@ -20,6 +20,9 @@ from .wrapping import wrap_attribute
 Function = Callable[..., Any]
 Steps = Iterator[None]
 _COROUTINE: Final = 0x80  # `inspect.CO_COROUTINE`; that module is slow to import
+# A call's error until its outcome is stored. A signal handler can raise before that, even at the
+# start of an `except` block, and the call must not look as if it had returned. It is never raised.
+_INTERRUPTED: Final = KeyboardInterrupt()
 
 
 class Call:
@@ -36,7 +39,7 @@ class Call:
         self.name, self.args, self.kwargs, self.is_async = name, args, kwargs, is_async
         self.drive: Function | None = None
         self.result: Any = None
-        self.error: BaseException | None = None
+        self.error: BaseException | None = _INTERRUPTED
 
     def get(self, position: int, keyword: str = "", default: object = None) -> Any:
         """Return an argument, or the default if it was left out."""
@@ -149,16 +152,18 @@ def attach(original: Function, hook: Hook, name: str = "", *, is_async: bool = F
         call = Call(name, args, kwargs, is_async)
         steps = None if hook in _failed else _advance(hook, call)
         try:
-            call.result = original(*call.args, **call.kwargs)
+            call.result, call.error = original(*call.args, **call.kwargs), None
         except BaseException as error:
-            hide_frame(error)
             call.error = error
+            hide_frame(error)
             raise
         finally:
-            if steps:
-                _advance(hook, call, steps)
-            del args, kwargs, steps
-            call.release()
+            try:
+                if steps:
+                    _advance(hook, call, steps)
+            finally:  # a signal handler may have raised in the hook
+                del args, kwargs, steps
+                call.release()
         return call.take_result()
 
     async def await_hooked(*args: Any, **kwargs: Any) -> Any:
@@ -169,17 +174,19 @@ def attach(original: Function, hook: Hook, name: str = "", *, is_async: bool = F
             awaited = original(*call.args, **call.kwargs)
             if call.drive and type(awaited) is CoroutineType:
                 awaited = call.drive(awaited)
-            call.result = await awaited
+            call.result, call.error = await awaited, None
         except BaseException as error:
-            hide_frame(error)
             call.error = error
+            hide_frame(error)
             raise
         finally:
-            if steps:
-                _advance(hook, call, steps)
-            del args, kwargs, steps
-            awaited = None
-            call.release()
+            try:
+                if steps:
+                    _advance(hook, call, steps)
+            finally:  # a signal handler may have raised in the hook
+                del args, kwargs, steps
+                awaited = None
+                call.release()
         return call.take_result()
 
     return await_hooked if is_async else run_hooked

@@ -7,6 +7,7 @@ it. Its request counts as answered between two reads, so that it is not taken fo
 from __future__ import annotations
 
 import sys
+from _weakref import ref
 from contextlib import nullcontext
 from functools import partial
 from typing import Any, Final
@@ -20,6 +21,10 @@ from .spans import Span
 
 _PAUSES_MAX: Final = 100  # each one is written; a test that reads more parts will read all
 
+# While it is a test's turn to read, dropping the response ends the request. `__del__` would run
+# for all other requests too, and Python discards what a signal handler raises during a finalizer.
+_waiting: Final[dict[Span, ref[Stream]]] = {}
+
 
 class Stream:
     """The rest of a request. `n_bytes` is its Content-Length, or 0."""
@@ -31,6 +36,8 @@ class Stream:
 
     def pause(self) -> None:
         """Note that it is the reader's turn."""
+        if not self.is_served:
+            _waiting[self.span] = ref(self, partial(_finish_dropped, self.span))
         if "http.response.status_code" in self.span.attributes:
             begin_response(self.span)
             if not (self.is_served or self.span.end) and self._n_pauses < _PAUSES_MAX:
@@ -40,6 +47,7 @@ class Stream:
     def read(self, call: Call) -> Steps:
         """The hook for reading one part."""
         span = self.span
+        _waiting.pop(span, None)
         if self._is_paused:
             self._is_paused = False
             resume_response(span)
@@ -60,16 +68,17 @@ class Stream:
 
     def close(self, call: Call) -> Steps:
         """The hook for closing the body. A server also does that while Ctrl-C unwinds it."""
-        unwinding = sys.exc_info()[1] if self.is_served else None
+        unwinding = None if _waiting.pop(self.span, None) else sys.exc_info()[1]
         with work_for(self.span):
             yield
         self.span.fail(call.error)
         self.span.finish(unwinding)
 
-    @guarded
-    def __del__(self) -> None:
-        if not self.is_served:  # the test has dropped the response
-            self.span.finish()
+
+@guarded
+def _finish_dropped(span: Span, _stream: object) -> None:
+    _waiting.pop(span, None)
+    span.finish()
 
 
 def follow_body(body: Any, stream: Stream) -> Any:
