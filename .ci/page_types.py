@@ -25,12 +25,15 @@ declared = {"Tone": " | ".join(map(json.dumps, get_args(Tone)))}
 def spell(kind: inspect.Type) -> str:
     """The type's name in TypeScript. Each struct is declared when it is first met."""
     match kind:
-        case inspect.StructType(cls=struct, fields=fields):
+        case (
+            inspect.StructType(cls=struct, fields=fields)
+            | inspect.DataclassType(cls=struct, fields=fields)
+        ):
             if (name := struct.__name__) not in declared:
                 declared[name] = ""  # it may contain itself
                 declared[name] = f"{{ {'; '.join(f'{f.name}: {spell(f.type)}' for f in fields)} }}"
             return name
-        case inspect.ListType(item_type=item):
+        case inspect.ListType(item_type=item) | inspect.VarTupleType(item_type=item):
             return f"({spell(item)})[]"
         case inspect.TupleType(item_types=items):
             return f"[{', '.join(map(spell, items))}]"

@@ -46,7 +46,7 @@ def running_django(folder, *, is_fixed=False):
     with subprocess.Popen(
         [*command, "runserver", address],
         cwd=folder,
-        env=clean_environment(),
+        env=clean_environment() | {"XDG_STATE_HOME": str(folder / ".state")},
         stdin=subprocess.DEVNULL,
         stdout=subprocess.DEVNULL,
         stderr=subprocess.PIPE,

@@ -162,6 +162,11 @@ class CallAttributes(AttributeColumns):
         """For these rows: the whole URL, else the path."""
         return self.url.take(rows).otherwise(self.path.take(rows))
 
+    def read_target(self, row: int) -> str:
+        """The path of a request, with its query string."""
+        path, query = self.path.at(row), self.texts(names.QUERY_STRING).at(row).lstrip("?")
+        return f"{path}?{query}" if path and query and "?" not in path else path
+
     def read_paths(self, rows: Integers) -> Texts:
         """For these rows: the path without a host or a query, in a dictionary of its own."""
         return self.path.take(rows).otherwise(self.url.take(rows)).templates(Style.PATH)

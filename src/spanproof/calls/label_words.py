@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from spanproof.calls.rare_words import FEW, MANY
-from spanproof.calls.statements import drop_columns, mask_statement
+from spanproof.calls.statements import drop_columns, is_sql, mask_statement, summarise_statement
 from spanproof.findings.credentials import hide_credentials
 from spanproof.table.texts import MASK
 
@@ -97,6 +97,12 @@ def shorten(label: str, room: int = _SHORT) -> str:
     if len(label := hide_credentials(label)) > room:
         label = drop_columns(label)
     return label if len(label) <= _SHORT else f"{label[: _SHORT - 31]}…{label[-30:]}"
+
+
+def shorten_statement(label: str) -> str:
+    """A long statement as findings have it, with its tables and condition. Other labels stay."""
+    is_long = len(label) > _SHORT // 2 and is_sql(label)
+    return summarise_statement(hide_credentials(label), _SHORT) if is_long else label
 
 
 class _Servers:

@@ -22,6 +22,15 @@ def count_received(requests: Requests) -> Counter[Receiver]:
     return counts
 
 
+def count_in_routes(
+    requests: Requests, wanted: frozenset[tuple[Receiver, str]]
+) -> Counter[tuple[Receiver, str]]:
+    """Count the requests of these receivers and routes."""
+    entries, routes = requests.list_entries(), {route for _receiver, route in wanted}
+    entries = entries[name_requests(requests, entries).matches(routes.__contains__)]
+    return RequestCounter(requests, entries).count(np.arange(entries.size))
+
+
 class RequestCounter:
     """Counts the requests of any of these spans, by receiver and route."""
 

@@ -36,6 +36,18 @@ class _Format(NamedTuple):
 
 def find_application_frame(text: str) -> Frame | None:
     """None if the format is unknown, or if every frame with a file and a line is a library's."""
+    return next(list_application_frames(text), None)
+
+
+def find_cause(text: str) -> str:
+    """The first exception of a chain, as in "KeyError: 'id'"; or "". Python writes it first."""
+    first, is_chain, _rest = text[:_END_MAX].partition("\n\nThe above exception was the direct")
+    lines = (line for line in first.split("\n") if not line.startswith((" ", "Traceback (")))
+    return next(lines, "") if is_chain else ""
+
+
+def list_application_frames(text: str) -> Iterator[Frame]:
+    """The innermost first."""
     if len(text) > 2 * _END_MAX:
         text = text[:_END_MAX].rpartition("\n")[0] + "\n\n" + text[-_END_MAX:].partition("\n")[2]
     text = _blank_long_lines(text)
@@ -43,8 +55,7 @@ def find_application_frame(text: str) -> Frame | None:
         for found in form.order(text, re.compile(form.frame, re.MULTILINE)):
             frame, is_library = _read_frame(found, form)
             if not is_library:
-                return frame
-    return None
+                yield frame
 
 
 def list_frames(text: str) -> list[tuple[int, Frame, bool]]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import sys
+from collections.abc import Callable, Iterable
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
@@ -17,6 +18,7 @@ from spanproof.cli.report_outputs import add_outputs, read_outputs, write_report
 
 if TYPE_CHECKING:
     from spanproof.report.model import Report
+    from spanproof.report.paragraphs import Line
 
 EVENTS_MAX: Final = 30  # of a window whose orders are all tried
 _THREADS_MAX: Final = 2  # each adds to the memory, and more would wait for the interpreter's lock
@@ -165,7 +167,10 @@ def _window(text: str) -> int:
     return int(text)
 
 
-def run(args: argparse.Namespace) -> int:
+def run(
+    args: argparse.Namespace, write_text: Callable[[Report], Iterable[Line]] | None = None
+) -> int:
+    """`dev` has a text of its own."""
     from spanproof.errors import SpanproofError, UsageError
 
     outputs = read_outputs(args, args.paths)
@@ -184,7 +189,7 @@ def run(args: argparse.Namespace) -> int:
             hint = "to write a report, put -o before its name"
             raise UsageError(f"{last} is not a readable file of traces", hint) from error
         raise
-    return write_report(args, outputs, report)
+    return write_report(args, outputs, report, [*write_text(report)] if write_text else ())
 
 
 def _write_baseline(args: argparse.Namespace, output: Output) -> int:

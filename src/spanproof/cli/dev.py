@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import argparse
 import os
+import re
 import sys
+import time
 import zlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
@@ -16,17 +18,19 @@ from typing import TYPE_CHECKING, Final
 from spanproof.cli import check, command_runs, serve_options, usage
 from spanproof.cli.interrupts import protect_report
 from spanproof.cli.report_outputs import read_outputs
-from spanproof.cli.terminal import complain
+from spanproof.cli.terminal import complain, measure_errors
 
 if TYPE_CHECKING:
+    from spanproof.report.paragraphs import Line
     from spanproof.serve.dev.ownership import Supervised
     from spanproof.serve.dev.spool import Spool
-    from spanproof.serve.faults.findings import StoredFinding
+    from spanproof.serve.faults.reading import StoredFaults
     from spanproof.serve.server import Server, ServerOptions
     from spanproof.serve.status import Status
 
 _SIGNALLED: Final = 128  # and above: the status of a command that a signal has ended
 _QUIET_S: Final = 0.5  # all spans of a request are stored at once
+_CATCH_UP_S: Final = 20
 _PAGE_PORTS: Final = range(23000, 24000)  # no usual server's, and below the ephemeral ones
 
 _EPILOG: Final = """\
@@ -45,14 +49,19 @@ def parser() -> argparse.ArgumentParser:
         prog="spanproof dev",
         usage="%(prog)s [options] -- COMMAND…",
         description="Run a Python or Node application, or its tests, with tracing added. Print "
-        "each N+1 query or other finding with its line of code, serve a page with the requests, "
-        "and end with the report of `check`.",
+        "each request, each N+1 query or other finding with its code, and what each edit has "
+        "fixed. Serve a page with the same, and end with a report.",
         epilog=_EPILOG,
     )
     parser.add_argument(
         "--install",
         action="store_true",
         help="install OpenTelemetry's packages for Node without asking, if they are missing",
+    )
+    parser.add_argument(
+        "--no-requests",
+        action="store_true",
+        help="print no line for each request (default: print one if standard error is a terminal)",
     )
     serve_options.add_server_options(parser, is_temporary=True)
     check.add_report_options(parser)
@@ -80,11 +89,13 @@ def _receive(
         command.remove_at_end(temporary)  # before the slow imports
 
     from spanproof.findings.durations import plural
-    from spanproof.serve.announcing import format_change
     from spanproof.serve.command import run_command, start_process
     from spanproof.serve.dev import environment, node
     from spanproof.serve.dev.ownership import claim_folder
     from spanproof.serve.dev.spool import Spool
+    from spanproof.serve.dev.terminal import Terminal
+    from spanproof.serve.faults.decisions import NAME as DECISIONS
+    from spanproof.serve.faults.reading import StoredFaults
     from spanproof.serve.printing import Printer
     from spanproof.serve.server import Server
 
@@ -96,20 +107,24 @@ def _receive(
     def warn(sentence: str) -> None:
         say(command_runs.format_warning(sentence))
 
-    def announce(finding: StoredFinding) -> None:
-        if finding.harm != "minor" and not args.quiet:
-            say(_describe_finding(finding))
+    def write(lines: Iterable[Line]) -> None:
+        if not args.quiet:
+            printer.print(sys.stderr, _render(lines, args.color))
 
-    def announce_change(finding: StoredFinding) -> None:
-        if finding.harm != "minor" and not args.quiet:
-            say(f"{format_change(finding)}\n")
-
+    faults = StoredFaults(directory, shows_source=True)
+    lists_requests = sys.stderr.isatty() and not args.no_requests
+    terminal = Terminal(write, faults.find_card, lists_requests=lists_requests)
+    listeners = terminal.show_finding, warn, terminal.show_state, terminal.show_request
     with ExitStack() as stack:
         stack.callback(printer.close)
+        stack.callback(terminal.flush)
         is_first = stack.enter_context(claim_folder(Path.cwd()))
-        server = stack.enter_context(Server(chosen, announce, warn, announce_change))
-        spool = stack.enter_context(Spool(temporary / "spool", server.receive, warn))
-        pointed, port = stack.enter_context(command_runs.open_endpoint(server))
+        server = stack.enter_context(Server(chosen, *listeners))
+        receiving = stack.enter_context(ExitStack())
+        spool = receiving.enter_context(
+            Spool(temporary / "spool", server.receive, warn, Path.cwd())
+        )
+        pointed, port = receiving.enter_context(command_runs.open_endpoint(server))
         ports = port, server.http.port, server.grpc.port
         probed = environment.add_probe(pointed, args.command, temporary / "spool", ports)
         if not args.quiet:
@@ -123,10 +138,48 @@ def _receive(
         if command and command.n_left_behind and not args.quiet:
             n_processes = plural(command.n_left_behind, "process")
             say(f"ended {n_processes} that the command had left running\n")
+        receiving.close()
+        # With one version and no decision, the report of the whole run is that of the current code.
+        is_followed = len(spool.versions) > (0 if lists_requests or args.data else 1)
+        is_followed |= (directory / DECISIONS).exists()
+        if is_followed and not (is_followed := _catch_up(server)):
+            warn("the live checks are behind, so the report lists fixed and muted findings too")
     if sys.stdout.isatty() and not args.quiet:
         sys.stdout.write("\n")  # the terminal has echoed Ctrl-C
     has_failed = 0 < status < _SIGNALLED
-    return status, partial(_check, args, server.read_status(), spool, has_failed=has_failed)
+    return status, partial(
+        _check,
+        args,
+        server.read_status(),
+        spool,
+        faults if is_followed else None,
+        has_failed=has_failed,
+    )
+
+
+def _render(lines: Iterable[Line], color: str) -> str:
+    """In a pipe, a message says whose it is, since the application writes there too."""
+    from spanproof.drawing.characters import captured
+    from spanproof.report.text import print_lines
+
+    if not sys.stderr.isatty():
+        return "spanproof: " + "".join(f"{line.plain}\n" for line in lines if line.plain)
+    text = captured(partial(print_lines, lines), width=measure_errors(), colour=True)
+    is_plain = color == "never" or os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb"
+    return re.sub(r"\x1b\[[\d;]*m", "", text) if is_plain else text
+
+
+def _catch_up(server: Server) -> bool:
+    """Wait until the live checks have seen each complete trace. Return whether they did."""
+    start = time.monotonic()
+    while (waited := time.monotonic() - start) < _CATCH_UP_S:
+        checking = server.read_status().checking
+        if not (checking and checking.spans_waiting):
+            return True
+        if waited > 4 * _QUIET_S and checking.spans_checked and not checking.lag_seconds:
+            return True  # the rest has no root, or was checked alone
+        time.sleep(0.05)
+    return False
 
 
 def _describe_start(args: argparse.Namespace, server: Server, probed: dict[str, str]) -> None:
@@ -155,7 +208,24 @@ def _read_options(args: argparse.Namespace, directory: Path) -> ServerOptions:
     judging = replace(judging, plan=judging.plan.adapt_to_development(Path.cwd()), quiet=_QUIET_S)
     options = serve_options.read_server_options(args, directory)
     port, folder = 0 if args.http else choose_port(), Path.cwd().as_uri()
-    return replace(options, judging=judging, preferred_port=port, project=folder)
+    return replace(
+        options,
+        judging=judging,
+        preferred_port=port,
+        project=folder,
+        mutes=None if args.data else _locate_mutes(),
+    )
+
+
+def _locate_mutes() -> Path:
+    """A folder for this project. Source: the XDG Base Directory Specification, version 0.8."""
+    from hashlib import sha256
+
+    state = Path(os.environ.get("XDG_STATE_HOME", ""))
+    if not state.is_absolute():
+        state = Path(os.path.expanduser("~"), ".local", "state")  # noqa: PTH111 - it raises nothing
+    digest = sha256(os.fsencode(Path.cwd())).hexdigest()[:16]
+    return state / "spanproof" / f"{Path.cwd().name[:40]}-{digest}"
 
 
 def choose_port() -> int:
@@ -186,21 +256,18 @@ def _provide_packages(args: argparse.Namespace) -> Path | None:
     return node.install_packages()
 
 
-def _describe_finding(finding: StoredFinding) -> str:
-    from spanproof.findings.fixes import list_changes
-    from spanproof.findings.printable import printable
-
-    lines = [f"{finding.severity} {finding.code}: {finding.message}"]
-    lines += [f"  {finding.fix or f'at {finding.location}'}"] * bool(finding.location)
-    lines += [f"  {change}" for change in list_changes(finding.diff)]
-    lines += [f"  help: {finding.advice}"] * bool(finding.advice)
-    return "".join(f"{printable(line, 1000)}\n" for line in lines)
-
-
-def _check(args: argparse.Namespace, status: Status, spool: Spool, *, has_failed: bool) -> int:
+def _check(
+    args: argparse.Namespace,
+    status: Status,
+    spool: Spool,
+    faults: StoredFaults | None,
+    *,
+    has_failed: bool,
+) -> int:
     """What was not traced or not stored is named in the report, and is no pass."""
     from spanproof.findings import Verdict
     from spanproof.findings.printable import printable
+    from spanproof.serve.dev.closing import list_lines
 
     args.losses = [f"the server {loss}" for loss in command_runs.list_refusals(status)]
     args.losses += spool.list_losses()
@@ -214,7 +281,10 @@ def _check(args: argparse.Namespace, status: Status, spool: Spool, *, has_failed
             text = f"unknown: {'; '.join(args.losses)}"
             complain(f"{printable(text, 4000)}\n  help: {remedy}\n")
             return Verdict.UNKNOWN.exit_status
-    return check.run(args)
+    return check.run(
+        args,
+        partial(list_lines, faults, spool.versions.total(), every=args.all, verbose=args.verbose),
+    )
 
 
 def _explain_silence(words: list[str], languages: set[str]) -> tuple[str, str]:

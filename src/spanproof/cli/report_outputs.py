@@ -15,6 +15,7 @@ from spanproof.cli.answers import Answer, Forms, Output, Styled
 
 if TYPE_CHECKING:
     from spanproof.report.model import Report
+    from spanproof.report.paragraphs import Line
 
 FORMATS: Final = ("text", "json", "ndjson", "sarif", "junit", "html", "markdown")
 _OF_ONE_REPORT: Final = tuple(name for name in FORMATS if name != "ndjson")
@@ -83,9 +84,18 @@ def read_outputs(args: argparse.Namespace, inputs: Sequence[str] = ()) -> list[O
     return outputs
 
 
-def write_report(args: argparse.Namespace, outputs: list[Output], report: Report) -> int:
-    """The files come first, since the reader of a pipe may leave early."""
+def write_report(
+    args: argparse.Namespace, outputs: list[Output], report: Report, lines: Sequence[Line] = ()
+) -> int:
+    """The files come first, since the reader of a pipe may leave early. `lines` are its text."""
     answer = answer_of(report, every=args.all, verbose=args.verbose, root=args.source_root)
+    if lines:
+        from spanproof.report.text import print_lines
+
+        text = Styled(partial(print_lines, lines), lambda: "".join(f"{n.plain}\n" for n in lines))
+        answer = answer._replace(
+            forms={**answer.forms, "text": lambda: text}, summary=lines[0].plain
+        )
     for output in outputs[1:]:
         output.write(answer._replace(summary=""))
     return outputs[0].write(answer)

@@ -79,11 +79,17 @@ def complain(text: str) -> None:
     if sys.stderr.isatty():
         from spanproof.drawing.tables import folded
 
-        asked = os.environ.get("COLUMNS", "")
-        with suppress(OSError):  # shutil would measure standard output, which may be a pipe
-            width = int(asked) if asked.isdecimal() else 0
-            text = folded(text, width or os.get_terminal_size(sys.stderr.fileno()).columns or 80)
+        text = folded(text, measure_errors())
     Inert(sys.stderr).write(text)
+
+
+def measure_errors() -> int:
+    """The width of standard error. shutil would measure standard output, which may be a pipe."""
+    asked = os.environ.get("COLUMNS", "")
+    width = int(asked) if asked.isdecimal() else 0
+    with suppress(OSError):
+        width = width or os.get_terminal_size(sys.stderr.fileno()).columns
+    return width or 80
 
 
 def is_plain() -> bool:

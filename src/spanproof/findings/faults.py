@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from spanproof.findings.cases import Cases
 from spanproof.findings.fixes import Fix
+from spanproof.findings.frames import CodeFrame
 from spanproof.findings.harm import Harm, Impact, Rate
 from spanproof.findings.printable import label, printable
 from spanproof.findings.spans import SourceLine, SpanLine
@@ -34,12 +35,16 @@ class NamedFinding:
     subject: str = ""  # what it concerns, where its spans are mere examples
     identity: str = field(default="", repr=False)
     fix: Fix | None = field(default=None, repr=False)
+    headline: str = field(default="", compare=False, repr=False)
+    frames: tuple[CodeFrame, ...] = field(default=(), compare=False, repr=False)
+    excerpts: tuple[CodeFrame, ...] = field(default=(), compare=False, repr=False)  # those read
     series: tuple[NamedFinding, ...] = field(default=(), repr=False)
     key: str = field(default="", compare=False, repr=False)  # with its code, names its fault
     about: Code = field(default=UNLISTED, compare=False, repr=False)
     is_own: bool = field(default=False, compare=False, repr=False)  # of a user's check
     impact: Impact = field(default=Impact(), repr=False)
     rate: Rate | None = field(default=None, repr=False)
+    rate_in_routes: Rate | None = field(default=None, compare=False, repr=False)
     blamed: tuple[str, ...] = field(default=(), compare=False, repr=False)  # `Finding.services`
     calls: tuple[tuple[str, str], ...] = field(default=(), compare=False, repr=False)
     place: str = field(default="", compare=False, repr=False)

@@ -37,6 +37,14 @@ def printable(text: str, n_characters_max: int = CHARACTERS_MAX) -> str:
     return "".join(map(_visible, text))
 
 
+def abridge(text: str, n_characters_max: int) -> str:
+    """An error without credentials. If it is long, its middle goes: its cause often comes last."""
+    text, n_first = hide_credentials(text), n_characters_max // 2
+    if len(text) <= n_characters_max:
+        return text
+    return f"{text[:n_first]}…{text[n_first + 1 - n_characters_max :]}"
+
+
 def _visible(character: str) -> str:
     if unicodedata.category(character) not in _INVISIBLE or character in _JOINERS:
         return character

@@ -36,3 +36,4 @@ class NamedSpan(NamedTuple):
     input: str
     stack: tuple[str, ...]
     source: SourceLine | None = None
+    callers: str = ""  # a line `file:line function` for each frame that led to its source

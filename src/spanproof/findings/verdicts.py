@@ -14,6 +14,7 @@ from typing import Any, Final, Literal, NamedTuple, cast
 
 from spanproof.findings.cases import Cases
 from spanproof.findings.fixes import Fix
+from spanproof.findings.frames import CodeFrame
 from spanproof.findings.harm import Harm, Impact
 from spanproof.findings.spans import NamedSpan, SourceLine
 from spanproof.findings.templates import Template
@@ -83,6 +84,8 @@ class Finding:
     - `template`: internal; its message for other numbers of cases.
     - `source`: internal; the line to fix, if that is not the first one that its spans name.
     - `fix`: internal; the exact change, if the rule knows it.
+    - `headline`: internal; its title on the page, if the headings of its code cannot say it.
+    - `frames`: internal; the lines at fault, if the rule knows more than `source`.
     - `series`: internal; if it joins several statements or routes, a finding for each.
     - `impact`: internal; what decides its harm. A check lists its minor findings last.
     - `services`: internal; those at fault, if its spans do not show that.
@@ -110,6 +113,8 @@ class Finding:
     identity: str = field(default="", repr=False)
     source: SourceLine | None = field(default=None, repr=False)
     fix: Fix | None = field(default=None, repr=False)
+    headline: str = field(default="", compare=False, repr=False)
+    frames: tuple[CodeFrame, ...] = field(default=(), compare=False, repr=False)
     series: tuple[Finding, ...] = field(default=(), repr=False)
     impact: Impact = field(default=Impact(), repr=False)
     services: tuple[str, ...] = field(default=(), repr=False)

@@ -17,6 +17,7 @@ from spanproof.mcp.findings import name_card, outline_card
 from spanproof.page.documents.findings import Card, Findings
 from spanproof.page.documents.search import Hit
 from spanproof.serve.faults.outcome import ACTIVE
+from spanproof.serve.faults.states import WORDS
 
 _ONE_ROUTE: Final = "If it occurred at other routes too, request those as well."
 
@@ -42,13 +43,16 @@ def follow_forgotten(
         n, needed = card.clean_requests * is_forgotten + clean[route], card.clean_requests_needed
         reason = "The restart forgot it, and no request is known that could show a fix."
         if route and needed:
-            reason = f"It takes {needed:,} clean requests to {route}; since the restart: {n:,}."
+            reason = (
+                f"No fix is confirmed yet. That takes {needed:,} requests to {route} without it; "
+                f"since the restart: {n:,}."
+            )
         is_fixed = bool(route) and 0 < needed <= n and not findings.is_pending
         if is_fixed:
             reason = f"Not seen in {n:,} requests to {route} since the restart. {_ONE_ROUTE}"
         state = "not_seen" if is_fixed else card.state
-        card = replace(card, state=state, state_reason=reason, clean_requests=n)  # noqa: PLW2901 - its successor
-        followed.append(Known(card, route, is_forgotten=True))
+        later = replace(card, state=state, state_reason=reason, clean_requests=n, change="")
+        followed.append(Known(later, route, is_forgotten=True))
     return followed
 
 
@@ -61,27 +65,42 @@ def list_changes(
 ) -> Iterator[tuple[str, list[str]]]:
     """(a word, lines): whole findings if they are new or back, then the others in brief."""
     cards = [*findings.cards, *(one.card for one in forgotten)]
-    later = []
+    later, minor = [], []
     for card in cards:
         before = known[card.id].card if card.id in known else None
-        if before is None or (card.state in ACTIVE and before.state not in ACTIVE):
+        if word := _name_news(card, before):
             head, *rest = outline_card(card, findings)
-            word = "back" if before else "new"
-            yield word, ["", f"{word}: {head}" if card.state in ACTIVE else head, *rest]
-        elif card.state in ACTIVE:
+            lines = ["", f"{word}: {head}" if card.state in ACTIVE else head, *rest]
+            if card.harm == "minor":  # such as the slowness of a first request
+                minor.append((word, lines))
+            else:
+                yield word, lines
+        elif before and card.state in ACTIVE:
             has_recurred = card.last_seen_us != before.last_seen_us or card.n_cases > before.n_cases
-            later.append(("occurred again" if has_recurred else "no new case", card))
-        elif card.state != before.state:
+            word = "occurred again" if has_recurred else "no new case"
+            later.append((word, card))
+        elif before and card.state != before.state:
             later.insert(0, (label(card.state), card))
     listed = {card.id for card in cards}
     for card, _route, _is_forgotten in () if findings.left_out else known.values():
         if card.id not in listed and card.state in ACTIVE:
-            reason = "Later spans refuted it, or the server's data was cleared."
+            reason = "Later spans refuted it, a newer finding replaced it, or the data was cleared."
             later.append(("no longer listed", replace(card, state_reason=reason)))
     for word, card in later:
         place = f" at {card.location}" * bool(card.location)
-        lines = (f"  {line}" for line in (card.message, card.state_reason) if line)
+        lines = [f"  {line}" for line in (card.message, card.state_reason) if line]
         yield word, ["", f"{word}: {name_card(card)}{place}", *lines]
+    yield from minor
+
+
+def _name_news(card: Card, before: Card | None) -> str:
+    """Return a word if the whole finding is worth reading, since an edit changes its advice."""
+    if before is None:
+        return "new"
+    if card.state in ACTIVE and before.state not in ACTIVE:
+        return "back"
+    is_decided = card.state in ("muted", "resolved")
+    return WORDS[card.change] if card.state_reason != before.state_reason and not is_decided else ""
 
 
 def find_fix(known: Mapping[str, Known], findings: Findings) -> int:

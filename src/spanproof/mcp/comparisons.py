@@ -59,7 +59,7 @@ def _describe_suspect(suspect: SuspectCard) -> Iterator[str]:
 
 def _describe_operation(row: ComparedRow) -> str:
     figures = f"{_write_figures(row.before)} → {_write_figures(row.during)}"
-    change = f", {row.change}" * bool(row.change)
+    change = f", {row.change}" * bool(row.change) + " calls to compare" * (row.change == "too few")
     return f"operation{change}: {row.service} · {printable(shorten(row.name))}: {figures}"
 
 

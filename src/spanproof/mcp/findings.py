@@ -65,6 +65,8 @@ def name_card(card: Card) -> str:
 def outline_card(card: Card, findings: Findings) -> list[str]:
     """What to fix and where. A finding that asks for nothing now is brief."""
     head = f"{name_card(card)}: {card.message}"
+    if card.change == "fixed" and card.state == "not_seen":
+        return [f"fixed: {name_card(card)}: {card.title}", *_describe_state(card)]
     if card.state not in ACTIVE:
         return [f"{label(card.state)}: {head}", *_describe_state(card)]
     if card.harm == "minor" and findings.hides_minor:
@@ -78,6 +80,8 @@ def outline_card(card: Card, findings: Findings) -> list[str]:
 def _describe_facts(card: Card) -> Iterator[str]:
     if card.location:
         yield f"  {card.fix or f'at {card.location}'}"
+    if callers := [str(frame.place) for frame in card.frames if frame.is_caller]:
+        yield f"  called from {', '.join(callers)}"
     if any(piece not in card.message for piece in card.statement.split("…")):
         yield f"  statement: {card.statement}"
     parts = [f"{roughly(card.cost_ns)} in all"] * bool(card.cost_ns)

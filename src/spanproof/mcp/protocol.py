@@ -6,6 +6,7 @@ serves the revisions with `initialize`. While it runs, it points standard output
 
 from __future__ import annotations
 
+import os
 import threading
 from collections.abc import Callable
 from functools import cache, partial
@@ -31,7 +32,10 @@ def serve(open_tools: Callable[[], Tools]) -> None:
         async with stdio_server() as (reading, writing):
             await server.run(reading, writing, server.create_initialization_options())
 
-    anyio.run(run)
+    try:
+        anyio.run(run)
+    except* (ConnectionError, anyio.BrokenResourceError, anyio.ClosedResourceError):
+        os._exit(0)  # the client is gone, and an ordinary exit would flush to its pipe again
 
 
 def make_server(open_tools: Callable[[], Tools]) -> Server[Any]:

@@ -12,6 +12,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from statistics import median_low
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from spanproof.errors import UsageError
 from spanproof.findings.durations import moment, plural, roughly
 from spanproof.formats.filter import Filter
@@ -116,7 +118,7 @@ class Watcher:
         if not changes:
             is_sure = findings.tone == "passed" and not news.n_waiting
             answer.quote("No open findings" + ("." if is_sure else " in what was checked so far."))
-        if any(word == "occurred again" for word, _lines in changes):
+        if any(word in ("occurred again", "unchanged") for word, _lines in changes):
             answer.note("If a finding that you had fixed occurred again, was the new code loaded?")
         if news.has_forgotten:
             answer.note(f"{_FORGOT}.")
@@ -171,6 +173,10 @@ class Watcher:
         is_restarted = old.started not in ("", status.started)
         has_forgotten = is_restarted and _is_new_store(status, self._server.read_status())
         requests = self._server.list_requests("" if has_forgotten else old.cursor, old.until_ns)
+        if status.project:  # the queries of a start-up are no requests
+            requests = replace(
+                requests, hits=[hit for hit in requests.hits if hit.outside != "call"]
+            )
         return _News(self._server.read_status(), requests, has_forgotten)
 
     def _await_checks(
@@ -248,6 +254,7 @@ def _list_endpoints(hits: Sequence[Hit], requests: NewRequests) -> Iterator[str]
         hit, summary = own[0], own[0].summary
         outcome = "FAILED, " * hit.failed + "median " * (len(own) > 1) + roughly(_find_median(own))
         latest = [describe_response(summary), plural(summary.n_spans, "span")] if summary else []
+        latest += [plural(summary.n_queries, "query")] if summary and summary.n_queries else []
         facts = ", ".join(filter(None, (*latest, f"trace {hit.trace_id}")))
         yield f"  {len(own):,} × {hit.service} · {hit.name}: {outcome}; latest: {facts}"
     if requests.n_left_out:

@@ -17,9 +17,9 @@ from .guard import Call, Steps
 from .jobs import find_job
 from .masks import mask_query
 from .objects import count_items, peek_first, read_text
-from .origins import FIX, OF_LAZY_LOADS, RELATION
+from .origins import FIX, OF_LAZY_LOADS, ORIGIN, RELATION
 from .otlp import VALUES
-from .places import find_caller
+from .places import describe_callers, find_caller
 from .spans import CLIENT, PRODUCER, SERVER, Links, Span, adopt, current, find_parent
 from .statements import hash_values, read_statement
 
@@ -55,6 +55,11 @@ def start_call(
         handler = parent.work.handler
         place = handler if handler.rank < place.rank else place
     attributes.update(place.describe())
+    series = place, attributes.get("db.query.text"), attributes.get(ORIGIN)
+    if parent and parent.work and series not in parent.work.traced:  # only the first call of a loop
+        parent.work.traced.add(series)
+        if callers := describe_callers(place):
+            attributes["spanproof.code.callers"] = callers
     if parent and not parent.is_hooked and parent.kind == kind and parent.name != "connect":
         return adopt(parent, attributes)
     return Span(name, kind, attributes, parent).begin()

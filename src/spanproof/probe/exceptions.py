@@ -20,6 +20,7 @@ from .statements import is_plain
 
 _FRAMES_MAX: Final = 40
 _DEPTH_MAX: Final = 3
+_CAUSED: Final = "\n\nThe above exception was the direct cause of the following exception:\n\n"
 # What the built-in exceptions show besides their arguments.
 _SHOWN: Final = ("errno", "strerror", "filename", "filename2", "msg", "encoding", "reason")
 
@@ -37,9 +38,9 @@ def unwrap_group(error: Any) -> Any:
 def describe_error(error: BaseException) -> tuple[str, dict[str, Any]]:
     """Return a status message, as OpenTelemetry's SDK words it, and the attributes of an event.
 
-    The stack has no source text.
+    The stack has no source text. Of the causes of the error, it has the first, without frames.
     """
-    kind, message = type(error), mask_message(_read_message(error, _DEPTH_MAX))[:1000]
+    kind, message = type(error), _write_message(error)
     lines, entry = [], peek(error, "__traceback__")
     while entry:
         code = entry.tb_frame.f_code
@@ -49,8 +50,21 @@ def describe_error(error: BaseException) -> tuple[str, dict[str, Any]]:
     stack = (
         f"Traceback (most recent call last):\n{''.join(lines[-_FRAMES_MAX:])}{name}: {message}\n"
     )
+    cause = error
+    for _ in range(_FRAMES_MAX):  # causes can form a cycle
+        if (earlier := vars(BaseException)["__cause__"].__get__(cause)) is None:
+            break
+        cause = earlier
+    if cause is not error:
+        stack = f"{get_class_name(type(cause))}: {_write_message(cause)}{_CAUSED}{stack}"
     event = {"exception.type": name, "exception.message": message, "exception.stacktrace": stack}
     return ": ".join(filter(None, (get_class_name(kind), message))), event
+
+
+def _write_message(error: BaseException) -> str:
+    """A long one loses its middle, since its cause often comes last."""
+    text = mask_message(_read_message(error, _DEPTH_MAX))
+    return text if len(text) <= 1000 else f"{text[:499]}…{text[-500:]}"
 
 
 def _read_message(error: Any, depth: int) -> str:

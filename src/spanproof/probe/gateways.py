@@ -48,7 +48,7 @@ def serve_wsgi(call: Call, layer: Layer = Layer.FRAMEWORK) -> Steps:
     if not method or upgrade.lower() == "websocket":
         return
     path = read_wsgi_path(environ, "SCRIPT_NAME") + read_wsgi_path(environ, "PATH_INFO")
-    head = Head(method, path, scheme or "http", header)
+    head = Head(method, path, scheme or "http", header, read_wsgi_path(environ, "QUERY_STRING"))
     span, is_owner = open_request(head, is_framework=layer is Layer.FRAMEWORK)
     if not is_owner:
         with run_work(call, span):
@@ -96,7 +96,7 @@ def serve_asgi(call: Call, layer: Layer = Layer.FRAMEWORK, *, has_routes: bool =
     if kind != "http":
         return
     header = _find_header(peek_item(scope, "headers"), "traceparent")
-    head = Head(method, path, scheme or "http", header)
+    head = Head(method, path, scheme or "http", header, read_text(peek_item(scope, "query_string")))
     span, is_owner = open_request(head, is_framework=layer is Layer.FRAMEWORK)
     if has_routes:
         note_route(span, "")

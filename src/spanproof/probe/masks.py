@@ -9,11 +9,21 @@ _PARAMETER: Final = (
     r"(?i)([?&](?:sig|[\w-]{0,40}(?:signature|credential|token|secret|password|api[_-]?key"
     r"|access[_-]?key(?:id)?))=)"
 )
+# A request to the application itself may also be a login, or the end of one at another site.
+_OF_LOGIN: Final = (
+    r"(?i)((?:^|&)(?:[^&=]{0,40}(?:pass|pwd|secret|token|session|jwt|csrf)[^&=]{0,40}"
+    r"|[^&=]{0,40}(?:key|auth|authorization|code|otp))=)[^&]+"
+)
 _PASSWORD: Final = r"(://[^\s/:?#]{0,200}:)[^\s/?#]+@"  # noqa: S105 - a pattern
 
 
 def mask_query(url: str) -> str:
     return re.sub(_PARAMETER + "[^&#]*", r"\1REDACTED", url)
+
+
+def mask_own_query(query: str) -> str:
+    """For the query string of a request that the application serves."""
+    return mask_message(re.sub(_OF_LOGIN, r"\1REDACTED", mask_query(f"?{query}")[1:]))
 
 
 def mask_message(text: str) -> str:

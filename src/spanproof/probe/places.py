@@ -56,6 +56,7 @@ NOWHERE: Final = Place(LIBRARY)
 caller: Final[ContextVar[Place]] = ContextVar("spanproof.caller", default=NOWHERE)
 made_at: Final[Notes[Place]] = Notes()  # by handler, if a line makes it of a library's class
 
+_CALLERS_MAX: Final = 8  # with the outermost
 _FILES_MAX: Final = 2**14
 _SOURCE_BYTES_MAX: Final = 2**22
 _PLAIN_LIBRARY: Final = LIBRARY, None
@@ -157,6 +158,24 @@ def _find_loop(sender: FrameType, own_rank: int, passed: list[FrameType]) -> Pla
         elif code.co_name == "to_representation" and "iterable" in code.co_varnames:
             break  # REST framework loops over a list
     return None
+
+
+def describe_callers(place: Place) -> str:
+    """Return the user's frames that led to a place, innermost first, as `file:line function`.
+
+    Beyond the request's dispatcher only a test counts, since the rest is the same in each request.
+    """
+    lines: list[str] = []
+    is_beyond = False
+    for frame in walk_frames(sys._getframe(1)):
+        code = frame.f_code
+        rank = (_files.get(code.co_filename) or _examine(code.co_filename))[0]
+        is_beyond = is_beyond or rank > LIBRARY
+        if rank == USER and (not is_beyond or code.co_name.startswith("test")):
+            own = _locate_frame(frame, rank)
+            if own[1:3] != place[1:3]:
+                lines[_CALLERS_MAX - 1 :] = [f"{own.path}:{own.line} {own.function}"]
+    return "\n".join(lines)
 
 
 def rank_path(path: str) -> int:

@@ -15,6 +15,7 @@ from typing import Any, Final, NamedTuple
 
 from .calls import note_response
 from .guard import Call
+from .masks import mask_own_query
 from .objects import read_number
 from .places import NOWHERE, Place, caller, locate_definition
 from .sampling import watch
@@ -35,6 +36,7 @@ class Head(NamedTuple):
     path: str
     scheme: str
     traceparent: str
+    query: str = ""
 
 
 def open_request(head: Head, *, is_framework: bool) -> tuple[Span, bool]:
@@ -43,8 +45,10 @@ def open_request(head: Head, *, is_framework: bool) -> tuple[Span, bool]:
     A request has no other parent than that of its header, or an unanswered request that calls it
     directly. uvicorn can carry the context of one request into the next of its connection.
     """
-    method, path, scheme, traceparent = head
+    method, path, scheme, traceparent, query = head
     attributes = {"http.request.method": method, "url.path": path, "url.scheme": scheme}
+    if query:  # not as `url.query`, which would replace what the program's own SDK records
+        attributes["spanproof.request.query"] = mask_own_query(query)[:_PATH_MAX]
     name = f"{method} {_mask_ids(path)}"  # until a framework finds a route
     parent, is_owner = find_parent(), True
     work = parent and parent.work

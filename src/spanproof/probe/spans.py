@@ -12,6 +12,7 @@ from . import otlp, spool
 from .exceptions import describe_error, unwrap_group
 from .objects import is_a
 from .places import NOWHERE, Place
+from .rows import RowCounts
 from .sampling import stop_watching, weigh_places
 from .system import make_id, make_ids, read_clock
 
@@ -125,6 +126,8 @@ class Work:
         self.spare_ids = iter(make_ids(32))  # enough for most requests
         self.open_calls: set[Span] = set()
         self.is_answered = False  # its response has begun
+        self.rows = RowCounts()
+        self.traced: set[object] = set()  # the calls whose callers it has recorded
         self.n_records = 0  # that it has logged
         self._writer, self._n_spans = otlp.RequestWriter(root), 0
         self._held: set[Span] = set()  # they have ended, but not their twins in the program's SDK
@@ -179,10 +182,15 @@ class Work:
         if span is self.root:
             self.explain_time(span.end)
             stop_watching(self)
+            if sizes := self.rows.describe():
+                span.attributes["spanproof.request.rows"] = sizes
             for held in self._held.copy():
                 self.release(held)
         self.open_calls.discard(span)
         if statement := span.attributes.get("db.query.text"):
+            self.rows.last_statement = statement
+            if n_rows := span.attributes.get("db.response.returned_rows"):
+                self.rows.add(n_rows)
             if len(_quick) > _QUICK_MAX:
                 _quick.clear()
             (_quick.add if span.end - span.start < _QUICK_NS else _quick.discard)(statement)

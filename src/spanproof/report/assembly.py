@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 
 from spanproof.diagnosis.causes import fold_causes
 from spanproof.findings import Finding, Harm, Judgement, Severity, Verdict
 from spanproof.findings.credentials import hide_credentials, hide_in_data
 from spanproof.findings.faults import CasesByFinding, NamedFinding
-from spanproof.findings.harm import RARE_REQUESTS, Rate, Receiver
+from spanproof.findings.frames import parse_callers
+from spanproof.findings.harm import RARE_REQUESTS, Rate
 from spanproof.findings.spans import NamedSpan
 from spanproof.report.fingerprints import subject
 from spanproof.report.judging import Judged
@@ -27,12 +27,15 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
     """(the report, its findings with their spans' positions)."""
     judgements: Sequence[Judgement] = judged.judgements
     spans = {position: span for each in judgements for position, span in each.spans.items()}
-    name = partial(_name, spans, judged.requests, plan.registry, with_input=len(judged.inputs) > 1)
+    name = partial(_name, spans, judged, plan.registry)
     has_many = judged.requests.total() >= plan.thresholds[RARE_REQUESTS]
     judgements = [_mark_minor(each, can_be_rare=has_many) for each in judgements]
     left_out: dict[str, Counter[str]] = {"ignored": Counter(), "known": Counter()}
-    if any(plan.known):
-        judgements = _leave_out_known(judgements, plan, name, left_out)
+    accepted: dict[tuple[object, ...], NamedFinding] = {}
+    if plan.project:
+        judgements = [_read_comments(each, plan, name, accepted) for each in judgements]
+    if any(plan.known) or accepted:
+        judgements = _leave_out_known(judgements, plan, name, left_out, accepted)
         judgements = [mark_later(each, plan.known.outdated) for each in judgements]
         plan = replace(plan, gate=spare_later(plan.gate, judgements, plan.registry))
         judgements = [_limit_findings(each, plan.limit) for each in judgements]
@@ -44,7 +47,7 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         for each in judgements
         for one in _list_rows(each, failing)
     )
-    named = tuple(_add_diff(name(finding), plan.project) for finding in findings)
+    named = tuple(_add_code(name(finding), plan) for finding in findings)
     report = Report(
         verdict=Verdict.of([result.verdict for result in results]),
         inputs=judged.inputs,
@@ -65,17 +68,41 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         later_codes=plan.gate.later_codes,
         requests=tuple(sorted(judged.requests.items())),
         hides_minor=has_many and not plan.gate.counts_minor,
+        accepted=tuple(accepted.values()),
         registry=Registry(tuple(replace(c, find=None, concerns=None) for c in plan.registry.own)),
     )
     return report, drop_own_evidence(findings, plan.registry)
 
 
-def _add_diff(finding: NamedFinding, project: Path | None) -> NamedFinding:
-    if finding.fix is None or project is None:
+def _add_code(finding: NamedFinding, plan: Plan) -> NamedFinding:
+    if plan.project is None:
         return finding
-    from spanproof.report.diffs import add_diff
+    from spanproof.report.project.excerpts import add_code
 
-    return replace(finding, fix=add_diff(finding.fix, project))
+    return add_code(finding, plan.project, plan.code_version)
+
+
+def _read_comments(
+    judgement: Judgement,
+    plan: Plan,
+    name: Callable[[Finding], NamedFinding],
+    accepted: dict[tuple[object, ...], NamedFinding],
+) -> Judgement:
+    """Add the findings that a comment accepts to `accepted`, by their key.
+
+    If only the line that a finding names is accepted, its next series takes the lead.
+    """
+    from spanproof.report.project.comments import find_comment
+
+    def read(finding: Finding) -> Finding:
+        if place := find_comment(named := name(finding), plan):
+            accepted[_key(finding)] = replace(named, source=place)
+        elif not finding.fix and find_comment(replace(named, series=()), plan):
+            rest = tuple(one for one in finding.series if not find_comment(name(one), plan))
+            return replace(rest[0], series=rest)
+        return finding
+
+    return replace(judgement, findings=tuple(map(read, judgement.findings)))
 
 
 def _list_rows(judgement: Judgement, failing: set[str]) -> list[Judgement]:
@@ -118,14 +145,12 @@ def drop_own_evidence(findings: list[Finding], registry: Registry) -> list[Findi
 
 def _name(
     spans: Mapping[int, NamedSpan],
-    requests: Mapping[Receiver, int],
+    judged: Judged,
     registry: Registry,
     finding: Finding,
-    *,
-    with_input: bool,
 ) -> NamedFinding:
     own, evidence = [spans[position] for position in finding.rows], dict(finding.evidence)
-    if path := own[0].input if with_input and own else "":
+    if path := own[0].input if len(judged.inputs) > 1 and own else "":
         evidence.setdefault("input", path)
     stacks = {span.line.span_id: list(span.stack) for span in own if span.stack}
     if stacks and (check := registry.check_of(finding.code)) and check.stacks:
@@ -137,6 +162,8 @@ def _name(
         replace(one, impact=one.impact._replace(harm=impact.harm, is_rare=impact.is_rare))
         for one in finding.series
     )
+    affected = dict(impact.requests)
+    n_in_routes = sum(max(judged.in_routes[route], n) for route, n in affected.items())
     named = NamedFinding(
         code=finding.code,
         severity=finding.severity,
@@ -151,14 +178,15 @@ def _name(
         subject=finding.subject,
         identity=finding.identity,
         fix=finding.fix,
-        series=tuple(
-            _name(spans, requests, registry, one, with_input=with_input) for one in series
-        ),
+        headline=finding.headline,
+        frames=(*finding.frames, *parse_callers(own[culprit].callers if own[culprit:] else "")),
+        series=tuple(_name(spans, judged, registry, one) for one in series),
         key=finding.identity or finding.subject,
         about=registry.about(finding.code),
         is_own=registry.is_own(finding.code),
         impact=impact,
-        rate=Rate.of(dict(impact.requests), requests) if impact.requests else None,
+        rate=Rate.of(affected, judged.requests) if affected else None,
+        rate_in_routes=Rate(sum(affected.values()), n_in_routes) if affected else None,
         blamed=finding.services,
         calls=finding.calls,
         place=finding.place,
@@ -182,6 +210,7 @@ def _leave_out_known(
     plan: Plan,
     name: Callable[[Finding], NamedFinding],
     left_out: dict[str, Counter[str]],
+    accepted: Container[tuple[object, ...]],
 ) -> list[Judgement]:
     """Without the findings that are ignored or known, which are counted in `left_out`.
 
@@ -193,7 +222,11 @@ def _leave_out_known(
     partly_known: dict[tuple[object, ...], Finding] = {}
     for code in plan.known.codes & left.keys():
         left_out["ignored"][code], left[code], why_gone[code] = left[code], 0, "ignored"
-    why_at = {at: "ignored" for at, f in enumerate(findings) if f.code in plan.known.codes}
+    why_at = {
+        at: "ignored"
+        for at, f in enumerate(findings)
+        if f.code in plan.known.codes or _key(f) in accepted
+    }
     for at, finding in enumerate(findings):
         if finding.code not in looked_at or finding.explained_by:
             continue

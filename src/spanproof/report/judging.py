@@ -43,6 +43,7 @@ class Judged(NamedTuple):
     n_traces: int
     n_services: int
     requests: Counter[Receiver]  # if the harm of a finding depends on them
+    in_routes: Counter[tuple[Receiver, str]]  # the requests of the routes that have findings
 
 
 class _Overview(NamedTuple):
@@ -104,8 +105,9 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
         complete = dict(zip(again, listed, strict=True))
         judgements = [complete.get(each.check, each) for each in judgements]
     judgements = [_restrict(each, plan) for each in judgements]
-    judgements, requests = recording.run(
-        together([_name_spans(judgements, registry), _count_requests(judgements, registry)])
+    counts = _count_requests(judgements, registry), _count_in_routes(judgements)
+    judgements, requests, in_routes = recording.run(
+        together([_name_spans(judgements, registry), *counts])
     )
     inputs, remarks = recording.inputs, [_ONE_TRACE] if recording.trace else []
     if with_mappings:  # a name may be misspelt
@@ -118,7 +120,7 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
         inputs = tuple(replace(r, facts=of_spans.get(r.path, {}) | r.facts) for r in inputs)
     if remarks and inputs:  # those about the whole recording go with its first input
         inputs = (replace(inputs[0], remarks=(*inputs[0].remarks, *remarks)), *inputs[1:])
-    amounts = overview.n_traces, len(overview.services), requests
+    amounts = overview.n_traces, len(overview.services), requests, in_routes
     return Judged(tuple(judgements), inputs, repairs, *amounts)
 
 
@@ -267,6 +269,21 @@ def _count_own_requests(recording: Recording) -> Counter[Receiver]:
     return count_received(recording.requests)
 
 
+def _count_in_routes(judgements: list[Judgement]) -> Steps[Counter[tuple[Receiver, str]]]:
+    findings = (finding for each in judgements for finding in each.findings)
+    if not (wanted := frozenset(key for one in findings for key, _n in one.impact.requests)):
+        return Counter()
+    return (yield from collect(partial(_count_in_own_routes, wanted), add))
+
+
+def _count_in_own_routes(
+    wanted: frozenset[tuple[Receiver, str]], recording: Recording
+) -> Counter[tuple[Receiver, str]]:
+    from spanproof.calls.rates import count_in_routes
+
+    return count_in_routes(recording.requests, wanted)
+
+
 def _name_own_spans(
     positions: np.ndarray, recording: Recording, *, with_stacks: bool
 ) -> dict[int, NamedSpan]:
@@ -278,6 +295,7 @@ def _name_own_spans(
             recording.input_of(row),
             lines.stack(row) if with_stacks else (),
             lines.source(row),
+            lines.read_callers(row),
         )
         for position, row in zip(positions.tolist(), rows.tolist(), strict=True)
         if row >= 0

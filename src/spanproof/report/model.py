@@ -95,6 +95,7 @@ class Report:
     requests: tuple[tuple[Receiver, int], ...] = ()  # internal; if a finding needs them
     hides_minor: bool = False  # internal; whether the short forms only count minor findings
     cases: CasesByFinding = field(default_factory=CasesByFinding, compare=False)  # internal
+    accepted: tuple[NamedFinding, ...] = ()  # internal; by the comment that is their `source`
     faults: tuple[Fault, ...] = field(init=False, compare=False)  # internal; of `findings`
 
     def __post_init__(self) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -10,6 +11,7 @@ from spanproof.findings import Harm, Severity
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.faults import Fault, NamedFinding, write_help
 from spanproof.findings.fixes import list_changes
+from spanproof.findings.frames import CodeFrame, drop_shown
 from spanproof.findings.printable import printable
 from spanproof.findings.spans import SpanLine
 from spanproof.report.groups import (
@@ -27,13 +29,21 @@ _SPANS_MAX: Final = 8  # named per finding; a cycle may have thousands
 _TRACES_MAX: Final = 4  # likewise
 MESSAGE_MAX: Final = 1000
 _SERIES_MAX: Final = 5  # lines of details of a finding that joins several series
+Part = str | tuple[str, str]
 
 
 class Line:
-    """Parts of text, each bare or with its style. Only a terminal needs rich to show them."""
+    """Parts of text, each bare or with its style. Only a terminal needs rich to show them.
 
-    def __init__(self, indent: int, *parts: str | tuple[str, str], wraps: bool = True) -> None:
-        self.indent, self.parts, self.wraps = indent, parts, wraps
+    If it is wrapped, the further lines are indented by `hanging`. `for_terminal` replaces parts
+    that scripts look for.
+    """
+
+    def __init__(
+        self, indent: int, *parts: Part, hanging: int = 0, for_terminal: tuple[Part, ...] = ()
+    ) -> None:
+        self.indent, self.parts = indent, parts
+        self.hanging, self.for_terminal = hanging, for_terminal
 
     @property
     def plain(self) -> str:
@@ -41,17 +51,28 @@ class Line:
         return (" " * self.indent + words).rstrip()
 
 
-def _head(group: Group, said: str) -> Line:
-    colour = Severity.ERROR if group.harm is Harm.FAILURE else group.severity
-    severity = (group.severity.label, "bold " + SEVERITY_STYLE[colour])
-    return Line(
-        0, severity, (f" {printable(group.code)}", "bold"), f": {printable(said, MESSAGE_MAX)}"
-    )
+def _head(group: Group | NamedFinding, said: str) -> Line:
+    """A failing request is only a note to `--fail-on`, but not to a person."""
+    rest = (f" {printable(group.code)}", "bold"), f": {printable(said, MESSAGE_MAX)}"
+    if group.harm is Harm.FAILURE:
+        style = "bold " + SEVERITY_STYLE[Severity.ERROR]
+        return Line(
+            0, (group.severity.label, style), *rest, for_terminal=(("failure", style), *rest)
+        )
+    return Line(0, (group.severity.label, "bold " + SEVERITY_STYLE[group.severity]), *rest)
 
 
 def _help(todo: str, indent: int = 2) -> Iterator[Line]:
-    if todo:
-        yield Line(indent, ("help: ", "bold"), printable(todo, MESSAGE_MAX))
+    """A line for each step."""
+    for step in re.split("; (?=then )", printable(todo, MESSAGE_MAX)) if todo else ():
+        yield Line(indent, ("help: ", "bold"), step)
+
+
+def write_finding(finding: NamedFinding) -> Iterator[Line]:
+    """The paragraph of one finding, without its spans."""
+    yield _head(finding, finding.message)
+    yield from describe_code(finding, 2, finding.details[:_SERIES_MAX])
+    yield from _help(finding.advice)
 
 
 def write_paragraphs(group: Group, *, verbose: bool) -> Iterator[Line]:
@@ -84,7 +105,7 @@ def _count_faults(group: Group, *, verbose: bool) -> Iterator[Line]:
         finding = fault.example
         yield Line(2, printable(finding.message, MESSAGE_MAX) + _count_alike(group, fault))
         if nth:
-            yield from _locate(finding, 4, [finding.message])
+            yield from describe_code(finding, 4, ())
         else:
             yield from _explain(group, finding, 4, "", verbose=verbose)
     yield from _count_rest(group, shown)
@@ -111,20 +132,39 @@ def _explain(
     if finding.series and not finding.fix and len(details) > _SERIES_MAX:
         n_more = len(details) - _SERIES_MAX + 1
         details = (*details[: _SERIES_MAX - 1], f"… and {n_more:,} more: --all lists them")
-    yield from _locate(finding, indent, [finding.message, *details])
-    yield from (Line(indent, printable(one, MESSAGE_MAX)) for one in details)
-    if verbose or group.severity > Severity.NOTE or not group.about.cause:  # else harmless
+    yield from describe_code(finding, indent, details)
+    is_harmless = group.severity is Severity.NOTE and group.about.cause
+    if verbose or not (is_harmless or finding.excerpts):  # the code says more than an id
         yield from _where(finding, indent, more, spans=verbose)
 
 
-def _locate(finding: NamedFinding, indent: int, sentences: list[str]) -> Iterator[Line]:
+def describe_code(finding: NamedFinding, indent: int, details: Sequence[str]) -> Iterator[Line]:
+    """Its lines and their callers, its fix or place, and the details that add to these."""
+    frames = finding.excerpts
+    width = max((len(str(frame.line)) for frame in frames), default=0)
+    for frame in frames:
+        yield from _quote_frame(frame, indent, width)
     if fix := finding.fix:
         place = printable(str(fix.place), MESSAGE_MAX), "bold"
         yield Line(indent, "fix at ", place, f", {printable(fix.summary, MESSAGE_MAX)}")
         for change in list_changes(fix.diff):
-            yield Line(indent, (change, "green" if change[0] == "+" else "red"), wraps=False)
-    elif location := describe_location(finding, sentences):
+            yield Line(indent, (change, "green" if change[0] == "+" else "red"), hanging=2)
+    elif location := describe_location(
+        finding, [finding.message, *details, *(str(frame.place) for frame in frames)]
+    ):
         yield Line(indent, "at ", (printable(location, MESSAGE_MAX), "bold"))
+    yield from (Line(indent, printable(one, MESSAGE_MAX)) for one in drop_shown(details, frames))
+
+
+def _quote_frame(frame: CodeFrame, indent: int, width: int) -> Iterator[Line]:
+    function = f" in {frame.function}" * bool(frame.function)
+    if frame.is_caller:
+        yield Line(indent, (f"called from {frame.place}{function}", "dim"))
+        return
+    label = f": {frame.label}" * bool(frame.label)
+    yield Line(indent, ("--> ", "blue"), (str(frame.place), "bold"), function, (label, "yellow"))
+    if frame.text:
+        yield Line(indent + 2, (f"{frame.line:{width}} | ", "blue"), frame.text, hanging=width + 3)
 
 
 def _meaning(group: Group, finding: NamedFinding) -> tuple[str, ...]:
@@ -145,8 +185,7 @@ def list_findings(group: Group) -> Iterator[Line]:
         yield Line(
             2, ("- ", SEVERITY_STYLE[group.severity]), printable(finding.message, MESSAGE_MAX)
         )
-        yield from _locate(finding, 4, [finding.message, *finding.details])
-        yield from (Line(4, printable(one, MESSAGE_MAX)) for one in finding.details)
+        yield from describe_code(finding, 4, finding.details)
         yield from _where(finding, 4, "", spans=True)
         yield from _help(find_own_advice(group, finding), 4)
     if group.n_left_out:

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Literal
 
 from spanproof.errors import UsageError
+from spanproof.findings.spans import SourceLine
 from spanproof.order.vouched import Vouched
 from spanproof.recording.assumptions import Groups, Threads, assumptions, listed, vouched_for
 from spanproof.report.gate import FailOn, Gate
@@ -36,6 +37,8 @@ class Plan:
     registry: Registry = BUILT_IN
     n_threads: int = 1  # that may run the checks of a large recording in memory
     project: Path | None = None  # the only folder whose source may be read
+    places: Mapping[str, SourceLine] = field(default_factory=dict)  # by span, if it names no line
+    code_version: int = 0  # the time of the last edit that the recorded code has, if it is known
 
     def allow_absent_clocks(self) -> Plan:
         """For a window or one trace, in which a clock that the user named need not occur."""
@@ -43,7 +46,7 @@ class Plan:
         return replace(self, vouched=replace(self.vouched, same_clock=()), usual_clocks=usual)
 
     def adapt_to_development(self, project: Path) -> Plan:
-        """For tests and `dev`, whose data is small: even a fast N+1 counts. Fixes get a diff."""
+        """For tests and `dev`, whose data is small: even a fast N+1 counts. Source is read."""
         from spanproof.topics.requests.n_plus_one.series import CALLS, MANY
 
         thresholds = self.thresholds.with_default(MANY, self.thresholds[CALLS])

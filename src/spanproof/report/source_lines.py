@@ -43,4 +43,10 @@ def summarise(finding: NamedFinding) -> str:
     if finding.fix:
         return f"{finding.message}; fix at {finding.fix.place}"
     location = describe_location(finding, [finding.message])
-    return finding.message + f"; at {location}" * bool(location)
+    return finding.message + f"; at {name_source(finding)}" * bool(location)
+
+
+def name_source(finding: NamedFinding) -> str:
+    """`file:line`, relative to the project if its source was read."""
+    places = (str(frame.place) for frame in finding.excerpts)
+    return next(filter(str(finding.source).endswith, places), str(finding.source))

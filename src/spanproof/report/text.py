@@ -33,6 +33,7 @@ from spanproof.report.paragraphs import MESSAGE_MAX, Line, list_findings, write_
 
 if TYPE_CHECKING:  # a report is rendered without NumPy
     from rich.console import Console
+    from rich.text import Text
 
     from spanproof.recording.inputs import Input
 
@@ -64,16 +65,31 @@ def print_report(
     A paragraph for each cause; `every`: each finding that the report holds, with its spans;
     `verbose`: the inputs, what each check covered, and the figures as well.
     """
+    print_lines(_lines(report, every=every, verbose=verbose), console)
+
+
+def print_lines(lines: Iterable[Line], console: Console) -> None:
+    """On a terminal, they are wrapped to its width."""
     from rich.text import Text
 
-    for line in _lines(report, every=every, verbose=verbose):
-        parts = [Text.assemble(*line.parts)]
-        if line.wraps and console.is_terminal and console.width - line.indent > 20:
-            parts = list(parts[0].wrap(console, console.width - line.indent)) or parts
+    for line in lines:
+        parts = [Text.assemble(*(console.is_terminal and line.for_terminal) or line.parts)]
+        if console.is_terminal and console.width - line.indent > 20:
+            parts = _fit_line(parts[0], line, console)
         for part in parts:
             part.rstrip()
             whole = Text.assemble(" " * line.indent, part) if part.plain else part
             console.print(whole, soft_wrap=True, markup=False, highlight=False, emoji=False)
+
+
+def _fit_line(text: Text, line: Line, console: Console) -> list[Text]:
+    room = console.width - line.indent
+    if text.cell_len <= room:
+        return [text]
+    first, *rest = text[line.hanging :].wrap(console, room - line.hanging)
+    for part in rest:
+        part.pad_left(line.hanging)
+    return [text[: line.hanging + len(first)], *rest]
 
 
 def _lines(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
@@ -82,6 +98,16 @@ def _lines(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
     yield Line(0, (lead, warning if symptoms(report) else VERDICT_STYLE[report.verdict]), rest)
     if most_time := report.most_time():
         yield Line(0, f"most time: {most_time}; details: spanproof critical-path FILE")
+    yield from list_body(report, every=every, verbose=verbose)
+    shown = groups(report) if every else choose_shown(report, _SHOWN_MAX)
+    command = write_explain_command(report, [group.code for group in shown])
+    parts = ("" if verbose else name_passed(report, shown), command and f"details: {command}")
+    if any(parts):
+        yield Line(0, "; ".join(filter(None, parts)))
+
+
+def list_body(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
+    """All between the first line and the last."""
     yield from _list_leadership(report)
     shown = groups(report) if every else choose_shown(report, _SHOWN_MAX)
     read = (_input(one) if verbose else _unread(one) for one in report.inputs)
@@ -99,7 +125,7 @@ def _lines(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
         yield from (Line(0), *block)
     if n_blocks:
         yield Line(0)
-    yield from _foot(report, shown, every=every, verbose=verbose)
+    yield from _foot(report, every=every, verbose=verbose)
 
 
 def _list_leadership(report: Report) -> Iterator[Line]:
@@ -140,21 +166,18 @@ def name_passed(report: Report, shown: list[Group]) -> str:
     passed = [
         r.check for r in report.checks if r.verdict is Verdict.HOLDS and r.check not in silent
     ]
-    word = "checked" if report.verdict is Verdict.HOLDS and not shown else "passed"
+    word = "passed" if shown else "checked"
+    word = word if report.verdict is Verdict.HOLDS else "no failure in"
     return f"{word}: {', '.join(map(printable, passed))}" if passed else ""
 
 
-def _foot(report: Report, shown: list[Group], *, every: bool, verbose: bool) -> Iterator[Line]:
-    """What stayed undecided and why, what was left out on request, what passed."""
+def _foot(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
+    """What stayed undecided and why, and what was left out on request."""
     yield from _list_remarks(report)
     yield from () if verbose else _list_unknown(report)
     yield from _list_limits(report)
     if not every and (minor := count_minor(report)):
         yield Line(0, (f"{minor}: --all lists them", "dim"))
-    command = write_explain_command(report, [group.code for group in shown])
-    parts = ("" if verbose else name_passed(report, shown), command and f"details: {command}")
-    if any(parts):
-        yield Line(0, "; ".join(filter(None, parts)))
 
 
 def _list_remarks(report: Report) -> Iterator[Line]:

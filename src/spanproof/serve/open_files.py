@@ -152,6 +152,7 @@ class FileRoutes:
             self._options,
             directory=directory,
             retention=Retention(),
+            mutes=None,
             judging=judging and _adapt_to_file(judging, len(converted.requests)),
         )
         with ExitStack() as stack:
@@ -185,6 +186,7 @@ def _adapt_to_file(judging: JudgeOptions, n_requests: int) -> JudgeOptions:
     """A file arrives at once, so no trace is worth waiting for, and no incident begins in it."""
     quiet, known = _QUIET_S + n_requests * _QUIET_S_PER_REQUEST, judging.plan.known
     plan = replace(judging.plan, known=known._replace(codes=known.codes | {INCIDENT}))
+    plan = replace(plan, project=None)  # its lines may be those of other code
     return replace(judging, plan=plan, quiet=quiet, rootless=quiet)
 
 

@@ -13,6 +13,7 @@ from spanproof.serve.access import Access, Address, join_host_port
 from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.grpc import GrpcDoor
 from spanproof.serve.http import HttpDoor
+from spanproof.serve.judge.messages import Served
 from spanproof.serve.listening import listen
 from spanproof.serve.open_files import FileRoutes
 from spanproof.serve.replies import JSON
@@ -40,7 +41,7 @@ class Server:
     """Serves from entering it to leaving it. Entering raises UsageError if it cannot start.
 
     `on_finding` gets each new finding, `on_change` each whose state has changed, and `notify` each
-    warning, all from other threads.
+    warning, all from other threads. Under `dev`, `on_request` gets each checked request.
     """
 
     def __init__(
@@ -49,9 +50,12 @@ class Server:
         on_finding: Callable[[StoredFinding], None],
         notify: Callable[[str], None],
         on_change: Callable[[StoredFinding], None] = lambda _finding: None,
+        on_request: Callable[[Served], None] = lambda _served: None,
     ) -> None:
         self.options, self._workers = options, Workers()
-        self._own = Workspace(options, options.mode, self._workers, on_finding, notify, on_change)
+        self._own = Workspace(
+            options, options.mode, self._workers, on_finding, notify, on_change, on_request
+        )
 
     def __enter__(self) -> Self:
         options = self.options

@@ -20,6 +20,7 @@ from spanproof.serve.api.routes import QueryApi
 from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.faults.reading import StoredFaults
 from spanproof.serve.faults.routes import DecisionRoutes
+from spanproof.serve.judge.messages import Served
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.serve.judge.process import JudgeProcess
 from spanproof.serve.monitoring import Monitor
@@ -60,6 +61,7 @@ class WorkspaceOptions:
     judging: JudgeOptions | None
     names: str | Literal[False] | None = None
     project: str = ""  # as in `Status`
+    mutes: Path | None = None  # a folder in which they outlast the store
 
 
 def _ignore(_news: object) -> None:
@@ -70,7 +72,7 @@ class Workspace:
     """Stores from entering it to leaving it. Entering raises UsageError if it cannot.
 
     `on_finding` gets each new finding, `on_change` each whose state has changed, and `notify` each
-    warning, all from other threads.
+    warning, all from other threads. Under `dev`, `on_request` gets each checked request.
     """
 
     def __init__(
@@ -81,6 +83,7 @@ class Workspace:
         on_finding: Callable[[StoredFinding], None] = _ignore,
         notify: Callable[[str], None] = _ignore,
         on_change: Callable[[StoredFinding], None] = _ignore,
+        on_request: Callable[[Served], None] = _ignore,
     ) -> None:
         self._options, self._mode, self._workers = options, mode, workers
         self._notify, self._on_change = notify, on_change
@@ -90,7 +93,9 @@ class Workspace:
             limit = options.retention.max_bytes
             bytes_max = limit and max(limit // _FINDINGS_SHARE, _FINDINGS_BYTES_MIN)
             judging = replace(options.judging, bytes_max=bytes_max)
-            self._judge = JudgeProcess(options.directory, judging, on_finding, notify, on_change)
+            self._judge = JudgeProcess(
+                options.directory, judging, on_finding, notify, on_change, on_request
+            )
             self._faults = StoredFaults(
                 options.directory,
                 self._judge.test_findings,
@@ -105,6 +110,8 @@ class Workspace:
             )
             stack.callback(self._writer.close)
             self._faults.decisions.set_aside_unreadable(self._notify)
+            if options.mutes:
+                self._faults.decisions.share_mutes(options.mutes, self._notify)
             remove_catalog(directory)
             quiet = options.judging.quiet if options.judging else 0
             self._monitor = Monitor(directory, self._notify, quiet, mode=self._mode)
@@ -136,7 +143,7 @@ class Workspace:
         task, faults = self._describe_comparisons(), self._faults
         plan, signals = judging.plan if judging else None, SignalReader(reader)
         state = StateRoutes(self.read_status, faults.list_findings, faults.describe)
-        stored = StoredSpans(reader, self._index)
+        stored, is_dev = StoredSpans(reader, self._index), bool(judging and judging.is_watched)
         routes = [
             *QueryApi(reader, self._index).list_routes(),
             *state.list_routes(),
@@ -144,8 +151,8 @@ class Workspace:
             *WhyRoute(task, workers).list_routes(),
             *ServicesRoute(task, reader, self._index, workers, faults.list_locations).list_routes(),
             *EndpointRoutes(task, reader, self._index, faults).list_routes(),
-            *search.SearchRoute(stored, faults).list_routes(),
-            *LiveRoute(stored, faults).list_routes(),
+            *search.SearchRoute(stored, faults, is_dev=is_dev).list_routes(),
+            *LiveRoute(stored, faults, is_dev=is_dev).list_routes(),
             *list_summary_routes(reader),
             *TraceRoute(stored, task, plan, faults.find_marks).list_routes(),
             *LogsRoute(signals).list_routes(),

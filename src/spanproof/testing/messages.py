@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import linecache
 import os
+import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
@@ -12,7 +12,7 @@ from typing import Final
 from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.faults import NamedFinding
-from spanproof.findings.fixes import list_changes
+from spanproof.findings.frames import CodeFrame
 from spanproof.findings.printable import printable
 from spanproof.report.groups import (
     Group,
@@ -23,8 +23,9 @@ from spanproof.report.groups import (
     split_faults,
 )
 from spanproof.report.model import Report
+from spanproof.report.paragraphs import describe_code
+from spanproof.report.project.excerpts import read_frame
 from spanproof.report.source_lines import summarise
-from spanproof.runtime.places import USER, rank_file
 from spanproof.testing.spans import CapturedSpan
 
 _FINDINGS_MAX: Final = 5  # of one code
@@ -67,11 +68,9 @@ def list_findings(
             message = printable(finding.message, _MESSAGE_MAX)
             more = f" (and {n - 1:,} like it)" if n > 1 else ""
             yield f"{finding.severity.label} {printable(group.code)}: {message}{more}"
-            if finding.fix:
-                yield f"  {printable(str(finding.fix), _MESSAGE_MAX)}"
-                yield from (f"  {change}" for change in list_changes(finding.fix.diff))
-            yield from (f"  {printable(line, _MESSAGE_MAX)}" for line in finding.details)
-            yield from _list_places(finding, by_id, root)
+            yield from (line.plain for line in describe_code(finding, 2, finding.details))
+            if not any(frame.text and not frame.is_caller for frame in finding.excerpts):
+                yield from _list_places(finding, by_id, root)
             if todo := find_own_advice(group, finding):
                 yield f"  help: {printable(todo, _MESSAGE_MAX)}"
         for finding in (fault.example for fault in others):
@@ -91,7 +90,7 @@ def _list_places(
     places = Counter((span.place, span.name) for span in spans if span and span.place[0])
     for (place, name), _n in places.most_common(_PLACES_MAX):
         yield f"  {describe_place(place, root)}: {printable(name)}"
-        if source := read_source(place):
+        if source := read_source(place, root):
             yield f"    {source}"
 
 
@@ -101,11 +100,10 @@ def describe_place(place: tuple[str, int], root: Path) -> str:
     return printable(path.removeprefix(f"{root}{os.sep}")) + (f":{line}" if line else "")
 
 
-def read_source(place: tuple[str, int]) -> str:
-    """Return a line of the user's Python code, or ""."""
-    path, line = place
-    is_source = path.endswith(".py") and rank_file(path) == USER and os.path.isfile(path)  # noqa: PTH113 - never raises
-    return printable(linecache.getline(path, line).strip()) if is_source else ""
+def read_source(place: tuple[str, int], root: Path) -> str:
+    """Return a line of the project's code, or ""."""
+    frame = read_frame(CodeFrame(*place), root, sys.maxsize)
+    return frame.text if frame else ""
 
 
 def list_spans(spans: Sequence[CapturedSpan], root: Path) -> str:

@@ -18,6 +18,7 @@ import pytest
 
 from spanproof.errors import UsageError, suggestion
 from spanproof.findings import Severity, Verdict
+from spanproof.findings.spans import SourceLine
 from spanproof.recording import Recording
 from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, listed
 from spanproof.recording.settings import FILE, PYPROJECT, settings
@@ -57,7 +58,8 @@ class Policy(NamedTuple):
     def check(self, spans: Sequence[CapturedSpan], losses: Sequence[str] = ()) -> Report:
         """Return the report of these spans. With `losses`, it cannot pass."""
         source: Any = spans
-        report = follow_plan(self.plan, Recording(source, names=self.names))
+        places = {f"{span.context.span_id:016x}": SourceLine(*span.place) for span in spans}
+        report = follow_plan(replace(self.plan, places=places), Recording(source, names=self.names))
         loops = (f for f in report.findings if f.code == _N_PLUS_ONE and not f.explained_by)
         if self.fails_on_n_plus_one and not all(loop.impact.is_later for loop in loops):
             checks = tuple(

@@ -57,7 +57,9 @@ def compare_counts(telemetry: Telemetry, division: Division) -> Diagnosis:
         headline = f"too few requests to say: {too_few}"
     else:
         compared = plural(len(common), "route")
-        headline = f"no more queries or calls than before, in {compared}{state_repair(routes)}"
+        headline = (
+            f"queries and calls did not increase in the {compared} compared{state_repair(routes)}"
+        )
     return Diagnosis(
         changed=bool(rises),
         too_few=too_few,

@@ -7,11 +7,16 @@ from typing import Final, Literal, cast
 from msgspec import Struct
 
 from spanproof.findings import Harm, Severity
+from spanproof.findings.frames import CodeFrame
 from spanproof.page.documents.pictures import Diagram, Tone
 
 MESSAGE_MAX: Final = 1000
 Level = Literal["error", "warning", "note"]
 State = Literal["open", "not_seen", "regressed", "resolved", "muted"]
+Change = Literal[
+    "", "fixed", "better", "same", "worse", "back", "unconfirmed", "ignored", "replaced"
+]
+"""What the last edit did to a finding under `dev`. If it is replaced, a newer one has its loop."""
 HarmName = Literal["error", "damage", "failure", "broken_trace", "time_lost", "hygiene", "minor"]
 
 
@@ -99,7 +104,7 @@ class Card(Struct, frozen=True):
     """One fault. `culprit` is the span to open, and `ignore` the lines for `spanproof.toml`.
 
     A list shows its `title`, `gist` and `statement`. `flag` names its kind, as at its spans.
-    It has `n_affected` of `n_requests`, which on a server are those of its latest window.
+    It has `n_affected` of the `n_requests` to its routes; on a server, in its latest window.
     """
 
     id: str
@@ -140,6 +145,9 @@ class Card(Struct, frozen=True):
     is_slowdown: bool = False  # an incident in which no more requests fail
     fix: str = ""  # where it belongs, and what to expect of it
     diff: str = ""  # unified; only under `dev`
+    whole_statement: str = ""  # of its span at fault
+    frames: list[CodeFrame] = []  # only under `dev`
+    change: Change = ""  # likewise; `state_reason` explains it
 
 
 class Caveat(Struct, frozen=True):
@@ -170,6 +178,7 @@ class Findings(Struct, frozen=True):
     basis: str = ""  # on a server, how much was received and checked
     is_pending: bool = False  # spans wait to be checked
     shown_since: str | None = None  # as in the status: when the data was last cleared
+    project: str = ""  # as in the status: the folder of `dev`
 
 
 class Mark(Struct, frozen=True):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 from msgspec import Struct
 
 
@@ -18,6 +20,8 @@ class TraceSummary(Struct, frozen=True, omit_defaults=True):
     request: str = ""  # that root's label
     http_status: int = 0  # and its answer and path, if it is an HTTP request
     path: str = ""
+    url: str = ""  # the path with its query string; only under `dev`
+    n_queries: int | None = None  # likewise
 
 
 class Hit(Struct, frozen=True):
@@ -32,6 +36,7 @@ class Hit(Struct, frozen=True):
     failed: bool
     findings: list[str]  # the ids of those with a case in the trace
     summary: TraceSummary | None = None  # the server leaves it to /api/view/summaries
+    outside: Literal["", "call", "job"] = ""  # under `dev`: its root, if that is no request
 
 
 class Hits(Struct, frozen=True):

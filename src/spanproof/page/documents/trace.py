@@ -39,6 +39,7 @@ class SpanColumns(Struct, frozen=True):
     n_dropped: list[int]  # attributes, events and links that the SDK dropped
     duration_ns: list[int | None]
     attributes: Attributes
+    title: list[int] = []  # the label for a row: a long statement is without its columns
 
 
 class Scopes(Struct, frozen=True):
@@ -124,6 +125,7 @@ class StackFrame(Struct, frozen=True):
     line: int
     is_library: bool
     is_innermost: bool
+    source: str = ""  # its line; only under `dev`
 
 
 class Stack(Struct, frozen=True):

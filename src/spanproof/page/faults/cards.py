@@ -46,7 +46,7 @@ def outline_card(fault: Fault) -> Card:
     """The card without pictures and evidence."""
     finding, code = fault.example, fault.example.about
     culprit = list_spans(finding, finding.culprit + 1)[-1:]
-    title, (n_affected, n_requests) = write_title(finding), finding.rate or (0, 0)
+    title, (n_affected, n_requests) = write_title(finding), finding.rate_in_routes or (0, 0)
     return Card(
         id=fault.id,
         code=printable(finding.code),
@@ -69,7 +69,7 @@ def outline_card(fault: Fault) -> Card:
         n_instances=len(fault.own),
         location=printable(str(finding.source or ""), MESSAGE_MAX),
         harm=name_harm(finding.harm),
-        rate=str(finding.rate) if finding.rate and finding.rate.n_requests > 1 else "",
+        rate=str(finding.rate_in_routes) if n_requests > 1 else "",
         title=title.text,
         gist=title.gist,
         statement=title.statement,
@@ -81,6 +81,7 @@ def outline_card(fault: Fault) -> Card:
         n_requests=n_requests,
         fix=printable(str(finding.fix or ""), MESSAGE_MAX),
         diff=finding.fix.diff if finding.fix else "",
+        frames=[*finding.excerpts],
     )
 
 
@@ -100,6 +101,7 @@ def draw_card(
         outline_card(fault),
         sketches=[] if diagram else draw_sketches(fault.own[0], recorded),
         diagram=diagram,
+        whole_statement=recorded.read_statement(fault.example) if recorded else "",
         instances=list(map(_describe_instance, fault.own[:n_listed])),
         explains=[
             Consequence(

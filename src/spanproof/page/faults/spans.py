@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int64, distinct
-from spanproof.calls.label_words import shorten
+from spanproof.calls.label_words import shorten, shorten_statement
 from spanproof.calls.labels import label_alone
 from spanproof.drawing.names import service_name, span_name
 from spanproof.drawing.spans import SpanLines
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from spanproof.recording import Recording
 
 _DEPTH_MAX: Final = 10_000
+_STATEMENT_MAX: Final = 8000
 _LABEL_ROOM: Final = 40  # characters beside a small picture
 
 
@@ -81,11 +82,20 @@ class RecordedSpans:
         if not calls:
             return spans
         found = label_alone(self._recording.requests, np.array(calls))
-        labels = {row: shorten(label, _LABEL_ROOM) for row, label in zip(calls, found, strict=True)}
+        labels = {
+            row: shorten(shorten_statement(label), _LABEL_ROOM)
+            for row, label in zip(calls, found, strict=True)
+        }
         return [
             span._replace(line=replace(span.line, name=labels.get(row, span.line.name)))
             for span, row in zip(spans, rows, strict=True)
         ]
+
+    def read_statement(self, finding: NamedFinding) -> str:
+        """That of its span at fault, or ""."""
+        rows = self.find_rows(finding.positions[finding.culprit :][:1])
+        statements = map(self._recording.call_attributes.statement.at, rows[rows >= 0].tolist())
+        return printable(" ".join("".join(statements).split()), _STATEMENT_MAX)
 
     def describe(self, row: int) -> Span:
         return self.add_status(Span(self.lines(row), self.lines.trace_id(row)), row)

@@ -8,10 +8,9 @@ from typing import Any, Final, NamedTuple
 
 from spanproof.calls.label_words import shorten
 from spanproof.calls.reasons import is_address
-from spanproof.findings.credentials import hide_credentials
 from spanproof.findings.durations import roughly
 from spanproof.findings.faults import NamedFinding, name_kind
-from spanproof.findings.printable import printable
+from spanproof.findings.printable import abridge, printable
 
 _CHARACTERS_MAX: Final = 300
 
@@ -57,16 +56,17 @@ def write_title(finding: NamedFinding) -> Title:
     callee = "" if is_address(callee := facts.fill("{callee}")) else callee
     services = [facts.fill("{service}"), callee, *at_fault, *finding.services]
     parts = (
-        facts.fill(*about.headings) or name_kind(about),
+        finding.headline or facts.fill(*about.headings) or name_kind(about),
         facts.fill(about.gist) or ("" if statement else finding.message),
         statement,
         next(filter(None, services), ""),
         facts.fill("{request}", "{operation}"),
     )
-    return Title._make(printable(hide_credentials(part), _CHARACTERS_MAX) for part in parts)
+    return Title._make(printable(abridge(part, _CHARACTERS_MAX), _CHARACTERS_MAX) for part in parts)
 
 
 def _spell(key: str, value: object) -> object:
     if type(value) is int:
         return roughly(value) if key.endswith("_ns") else f"{value:,}"
-    return shorten(value) if isinstance(value, str) and key != "message" else value
+    is_label = isinstance(value, str) and key not in ("message", "call")  # a call is short already
+    return shorten(str(value)) if is_label else value

@@ -10,6 +10,7 @@ import numpy as np
 from msgspec.structs import replace
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.calls.label_words import shorten_statement
 from spanproof.calls.paths import critical_paths
 from spanproof.calls.waits import waits_of
 from spanproof.drawing.names import service_name
@@ -213,6 +214,7 @@ def _describe_spans(
         kind=texts.add(each.name.lower() if each else "" for each in SpanKind)[kind].tolist(),
         name=texts.add_column(table, "spans", "name"),
         label=texts.add(labels.texts)[labels.code].tolist(),
+        title=texts.add(map(shorten_statement, labels.texts))[labels.code].tolist(),
         status_code=table.numbers("spans", "status_code").tolist(),
         status_message=texts.add_column(table, "spans", "status_message"),
         trace_state=texts.add_column(table, "spans", "trace_state"),

@@ -70,9 +70,12 @@ def trace_requests(web: Any) -> None:
         }
         if headers.get(b"upgrade", "").lower() == "websocket":
             return
-        method, path = read_text(peek(message, "method")), _split_url(peek(message, "url"))[2]
+        method = read_text(peek(message, "method"))
+        path, query = _split_url(peek(message, "url"))[2:]
         is_plain = peek(call.get(1, "request"), "_transport_sslcontext") is None
-        head = Head(method, path, "http" if is_plain else "https", headers.get(b"traceparent", ""))
+        head = Head(
+            method, path, "http" if is_plain else "https", headers.get(b"traceparent", ""), query
+        )
         span = open_request(head, is_framework=False)[0]
         with run_work(call, span):
             yield

@@ -73,6 +73,7 @@ def _read_head(request: object) -> Head:
         read_text(peek(request, "path")),
         "".join(map(read_text, scheme)) or "http",
         read_text(peek_item(meta, "HTTP_TRACEPARENT")),
+        read_text(peek_item(meta, "QUERY_STRING")),
     )
 
 

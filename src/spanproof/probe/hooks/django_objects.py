@@ -18,6 +18,7 @@ from ..objects import find_in_class, get_class_name, peek, read_text
 from ..origins import BUILT_AT, FIX, RELATION, TRAITS, Node, Step, follow, note_load
 from ..places import read_frames
 from ..sites import CallSite, find_owner, list_keys
+from ..spans import current
 from .django_querysets import (
     DJANGO,
     LOADERS,
@@ -102,6 +103,8 @@ def _load_objects(iterable: object, objects: Iterator[Any], _keywords: object) -
     if len(_nodes) > _sweep_at[0]:
         _sweep()
     origin, is_root = node.origin, not node.path
+    if is_root and (span := current.get()) and span.work:
+        span.work.rows.watch(origin)
     below: dict[str, Any] = {}
     has_joins = read_stored(read_stored(queryset, "_query"), "select_related") is not False
     # Another iterable may give the joined objects instead, as that of django-model-utils does.

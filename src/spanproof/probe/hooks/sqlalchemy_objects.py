@@ -2,7 +2,8 @@
 
 An object's state already has the number of the result that loaded it, `runid`, and its path within
 that result, `load_path`. So only results are noted, and a new object costs nothing.
-Source: SQLAlchemy 1.4 to 2.1, `orm/loading.py`, `orm/strategies.py` and `orm/query.py`.
+Source: SQLAlchemy 1.4 to 2.1, `orm/loading.py`, `orm/strategies.py`, `orm/query.py` and
+`engine/cursor.py`.
 """
 
 from __future__ import annotations
@@ -13,10 +14,19 @@ from types import FrameType
 from typing import Any, Final, NamedTuple
 
 from ..guard import Call, Steps, after, around
-from ..objects import Notes, get_class_name, get_module_name, list_bases, peek, read_text
+from ..objects import (
+    Notes,
+    count_items,
+    get_class_name,
+    get_module_name,
+    list_bases,
+    peek,
+    read_text,
+)
 from ..origins import BUILT_AT, FIX, RELATION, Node, Origin, Step, follow, note_load
 from ..places import read_frames
 from ..sites import CallSite, Library, Sites, add_site, list_keys
+from ..spans import current
 
 _DEPRECATING: Final = ("typing_extensions", "warnings", "_py_warnings")  # wrap SQLModel's methods
 _SQLALCHEMY: Final = Library("sqlalchemy.", "flask_sqlalchemy", "sqlmodel.", *_DEPRECATING)
@@ -68,11 +78,17 @@ def follow_objects(module: Any) -> None:
         after(kind, "__init__")(_create)
     after(selectable.Select, "_generate", "_clone")(_copy)
     after(module.Query, "_generate", "_statement_20")(_copy)
+    after(sys.modules["sqlalchemy.engine.cursor"].CursorFetchStrategy, "fetchall")(_count_rows)
     around(loading, "_new_runid")(_start_result)
     around(loading, "_populate_partial")(_load_again)
     read_frames("sqlalchemy/orm/strategies.py", "_load_for_state")(_read_loader)
     read_frames("sqlalchemy/orm/state.py", "_load_expired")(_read_expired)
     read_frames("sqlalchemy/orm/session.py", "execute", "scalars", "scalar")(_read_statement)
+
+
+def _count_rows(_strategy: object, rows: object, _keywords: object) -> None:
+    if (span := current.get()) and span.work:
+        span.work.rows.add(count_items(rows))
 
 
 def _create(query: object, _result: None, _keywords: object) -> None:

@@ -42,7 +42,8 @@ def trace_requests(module: Any) -> None:
         if is_websocket or is_a(handler, module.FallbackHandler):  # which only passes it on
             return
         method, path, scheme = (read_text(peek(request, n)) for n in ("method", "path", "protocol"))
-        head = Head(method, path, scheme, _read_header(request, "Traceparent"))
+        query = read_text(peek(request, "query"))
+        head = Head(method, path, scheme, _read_header(request, "Traceparent"), query)
         span = _spans.put(handler, open_request(head, is_framework=False)[0])
         route = re.sub(_GROUP, "<id>", simplify_pattern(_patterns.pop(request) or ""))
         if route.startswith("/"):

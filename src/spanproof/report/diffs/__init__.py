@@ -1,7 +1,6 @@
 """Turns the edit of a fix into a diff. Nothing here writes to a file, or runs what it reads.
 
-Anybody who can send spans can name any file. So only `dev` and the pytest plugin give a project,
-and only Python files of that project are read.
+The guard of `report/project/files.py` holds here too.
 """
 
 from __future__ import annotations
@@ -15,6 +14,7 @@ from spanproof.findings.fixes import LINE_MAX, Fix, Insertion
 from spanproof.report.diffs.conflicts import has_conflict
 from spanproof.report.diffs.edits import list_insertions
 from spanproof.report.diffs.modules import Module, parse, read_module, split_lines
+from spanproof.report.project.files import is_source
 from spanproof.report.source_lines import make_relative
 
 _CONTEXT: Final = 2  # lines
@@ -25,7 +25,7 @@ def add_diff(fix: Fix, project: Path) -> Fix:
     if (place := make_relative(fix.place, project)) is None:
         return fix
     fix = fix._replace(place=place)
-    if fix.edit is None or not place.path.endswith(".py"):
+    if fix.edit is None or not (place.path.endswith(".py") and is_source(place.path)):
         return fix
     module = read_module(project, place.path)
     if module and has_conflict(module, fix.edit, place.line):

@@ -19,6 +19,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
+from spanproof.serve.dev.marks import Marker
 from spanproof.vocabulary.calls import UNFINISHED
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -55,12 +56,12 @@ class _Request:
 class RunningRequests:
     """The methods return what is ready to be stored, as items of `resourceSpans`.
 
-    `warn` gets a sentence for the first unfinished request of each name.
+    `warn` gets a sentence for the first unfinished request of each name. `marker` gets the others.
     """
 
-    def __init__(self, warn: Callable[[str], None]) -> None:
+    def __init__(self, warn: Callable[[str], None], marker: Marker | None = None) -> None:
         self.unfinished: Counter[str] = Counter()  # by name
-        self._warn = warn
+        self._warn, self._marker = warn, marker
         self._requests: dict[str, _Request] = {}  # by the id of the root
 
     def list_writers(self) -> set[str]:
@@ -83,6 +84,9 @@ class RunningRequests:
             return _take_ended(request) if is_full else []
         if state == "stopped":
             request.spans[root_id] = self._mark_unfinished(request.spans[root_id], 0)
+        elif self._marker:
+            root, every = request.spans[root_id], (span.text for span in request.spans.values())
+            request.spans[root_id] = root._replace(text=self._marker.mark(writer, root.text, every))
         return _take_ended(self._requests.pop(root_id))
 
     def close(self, writer: str, last_seen_ns: int) -> Iterator[msgspec.Raw]:

@@ -34,7 +34,9 @@ import msgspec
 from spanproof.calls.unfinished import describe_unfinished
 from spanproof.findings.durations import plural
 from spanproof.probe.spool import COMPLETE
+from spanproof.serve.dev.marks import Marker, read_version
 from spanproof.serve.dev.requests import RunningRequests
+from spanproof.serve.dev.versions import CodeVersions
 
 _PERIOD_S: Final = 0.1
 _TAKEN_S: Final = 5  # for which a process may still write to a file that it had opened
@@ -72,10 +74,15 @@ class Spool:
     """Follows the folder within `with`, and reads the rest at its end.
 
     `store` gets a signal and its OTLP/JSON, and `warn` each new sentence on what is not traced.
+    With a `project`, each request is marked with the version of that folder's code.
     """
 
     def __init__(
-        self, folder: Path, store: Callable[[str, bytes], object], warn: Callable[[str], None]
+        self,
+        folder: Path,
+        store: Callable[[str, bytes], object],
+        warn: Callable[[str], None],
+        project: Path | None = None,
     ) -> None:
         self.languages: set[str] = set()  # of the probes that have started
         self._folder, self._store, self._warn = folder, store, warn
@@ -85,7 +92,9 @@ class Spool:
         self._closed: dict[str, None] = {}
         self._unseen: dict[str, str] = {}  # a sentence, and its library
         self._seen: set[str] = set()
-        self._requests = RunningRequests(warn)
+        self.versions: Counter[int] = Counter()  # the stored requests of each
+        self._code = CodeVersions(project) if project else None
+        self._requests = RunningRequests(warn, Marker(self._code) if self._code else None)
         self._last_read_ns = time.time_ns()
         self._unwritten: Counter[str] = Counter()  # by cause
         self._is_complete = True
@@ -126,11 +135,17 @@ class Spool:
     def read(self, now: float) -> None:
         """Store what has been written. `now` is in seconds, and infinite at the end."""
         batches: dict[str, list[msgspec.Raw]] = {}
-        size = 0
+        size = last_version = 0
+        if self._code:
+            self._code.expire()
         for signal, part in self._list_parts(now):
-            if size + len(part) > _BATCH_BYTES:
+            if version := read_version(memoryview(part)):
+                self.versions[version] += 1
+            version = version or last_version  # the judge takes one version for a whole batch
+            if size + len(part) > _BATCH_BYTES or last_version not in (0, version):
                 self._store_batches(batches)
                 batches, size = {}, 0
+            last_version = version
             batches.setdefault(signal, []).append(part)
             size += len(part)
         self._store_batches(batches)
@@ -147,6 +162,8 @@ class Spool:
         gone = set(filter(_has_ended, self._requests.list_writers()))
         last_seen_ns, self._last_read_ns = self._last_read_ns, time.time_ns()
         for writer, line in self._list_lines(now):
+            if self._code:
+                self._code.note_process(writer)
             if line.request:
                 keys = writer, line.request, line.span, line.state
                 yield from (("traces", p) for p in self._requests.add(*keys, *line.resource_spans))

@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from spanproof.errors import UsageError
 from spanproof.findings import Harm
 from spanproof.report.known import Known
+from spanproof.serve.edits.records import RouteState
 from spanproof.serve.faults import tables
 from spanproof.serve.faults.collecting import Collected
 from spanproof.serve.faults.decisions import Decided, Decisions
@@ -136,6 +137,29 @@ class Database:
 
     def find_summary(self, fault: str) -> Summary | None:
         return row.fault.summary if (row := self._rows.get(fault)) else None
+
+    def find_fault(self, fault: str) -> StoredFault:
+        return self._rows[fault].fault
+
+    def list_route_states(self, route: str) -> dict[str, RouteState]:
+        """By fault, for those that this route has had and that the settings do not leave out."""
+        faults = (row.fault for row in self._rows.values() if not row.fault.is_ignored)
+        return {one.id: one.watch.routes[route] for one in faults if route in one.watch.routes}
+
+    def store_route_state(self, fault: str, route: str, state: RouteState, n_max: int) -> None:
+        """Beyond `n_max` routes, the one that was stored longest ago is dropped."""
+        if row := self._rows.get(fault):
+            others = [item for item in row.fault.watch.routes.items() if item[0] != route]
+            routes = dict([*others[1 - n_max :], (route, state)])
+            self._change_watch(row, replace(row.fault.watch, routes=routes))
+
+    def matters(self, name: str) -> bool:
+        """Whether a developer should hear of it: it is not minor, muted or in the settings."""
+        if name not in self._rows or (fault := self._rows[name].fault).is_ignored:
+            return False
+        decision = self._decided.find(fault)
+        is_muted = decision and decision.state == "muted" and decision.covers(fault.summary)
+        return not is_muted and fault.rank_locally(self.overview).harm is not Harm.MINOR
 
     def watch_incident(self, fault: str, exposures: list[Exposure], window: int) -> Watch:
         """Its requests are counted by whoever follows it, and not by window."""

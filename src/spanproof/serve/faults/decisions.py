@@ -68,6 +68,28 @@ class Decisions:
     def __init__(self, directory: Path) -> None:
         self._path, self._lock = directory.absolute() / NAME, threading.Lock()
         self._cached = b"", Decided({})
+        self._remember: Callable[[str, Decision | None], None] | None = None
+
+    def share_mutes(self, folder: Path, notify: Callable[[str], None]) -> None:
+        """Take over the mutes in a folder that outlasts this store, and keep new ones there too."""
+        lasting = Decisions(folder)
+
+        def remember(fault: str, decision: Decision | None) -> None:
+            mute = decision if decision and decision.state == "muted" else None
+            try:
+                if mute or fault in lasting.read().faults:
+                    folder.mkdir(0o700, parents=True, exist_ok=True)
+                    lasting.record(fault, mute)
+            except (UsageError, OSError) as error:
+                notify(f"this change of a mute lasts only until `dev` ends: {error}")
+
+        try:
+            lasting.set_aside_unreadable(notify)
+            if mutes := lasting.read().faults:
+                self._write(mutes)
+        except (UsageError, OSError) as error:
+            notify(f"the mutes of earlier runs cannot be read: {error}")
+        self._remember = remember
 
     def read(self) -> Decided:
         try:
@@ -91,13 +113,18 @@ class Decisions:
                 faults[fault] = decision
             if len(faults) > DECISIONS_MAX:  # a mute is kept longer, since it may go on
                 del faults[min(faults, key=lambda name: faults[name].state == "muted")]
-            partial = self._path.with_suffix(".partial")
-            with partial.open("wb") as file:
-                file.write(msgspec.json.format(msgspec.json.encode(_File(VERSION, faults))))
-                file.flush()
-                disk.sync_file(file.fileno())
-            partial.replace(self._path)
-            disk.sync_directory(self._path.parent)
+            self._write(faults)
+            if self._remember:
+                self._remember(fault, decision)
+
+    def _write(self, faults: dict[str, Decision]) -> None:
+        partial = self._path.with_suffix(".partial")
+        with partial.open("wb") as file:
+            file.write(msgspec.json.format(msgspec.json.encode(_File(VERSION, faults))))
+            file.flush()
+            disk.sync_file(file.fileno())
+        partial.replace(self._path)
+        disk.sync_directory(self._path.parent)
 
     def set_aside_unreadable(self, notify: Callable[[str], None]) -> None:
         """For a server's start. Raises UsageError only for a newer file."""

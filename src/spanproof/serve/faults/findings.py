@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
-from spanproof.page.documents.findings import State
+from spanproof.page.documents.findings import Change, State
 
 
 class Example(msgspec.Struct, frozen=True):
@@ -26,6 +26,7 @@ class StoredFinding(msgspec.Struct, frozen=True):
     this in a sentence.
 
     `fix` says where an exact fix belongs and what to expect of it. Only `dev` has its `diff`.
+    There, `change` says what the last edit did. A finding that is "fixed" is not seen at once.
     """
 
     fingerprint: str
@@ -50,3 +51,4 @@ class StoredFinding(msgspec.Struct, frozen=True):
     clean_requests_needed: int = 0
     fix: str = ""
     diff: str = ""
+    change: Change = ""

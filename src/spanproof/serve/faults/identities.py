@@ -53,6 +53,18 @@ class Identities:
         )
         return fault
 
+    def find_faults(self, finding: NamedFinding) -> list[str]:
+        """The ids that its series may be stored under. It remembers nothing."""
+        if not finding.identity:
+            return [identify_fault(finding)]
+        if finding.fix:
+            return [*filter(None, [self._find(identify(finding))])]
+        found = {self._find(identify(one)) for one in finding.series or (finding,)}
+        # `assign_fault` keeps a loop apart from an origin that repeats the same statement.
+        return sorted(
+            {identify(finding) if self._find(_name_claim(f)) else f for f in found} - {""}
+        )
+
     def is_known(self, fault: str, known: Known) -> bool:
         """Whether the baseline has all that was seen of a fault."""
         if not known.baseline:

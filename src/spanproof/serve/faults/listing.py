@@ -31,7 +31,6 @@ from spanproof.topics.registry import BUILT_IN
 CARDS_MAX: Final = 100
 CARD_BYTES_MAX: Final = 1 << 20  # of all cards, but for the last
 LISTED_MAX: Final = 100_000  # cases whose traces one search gets
-_COMMON_ONE_IN: Final = 3  # of the requests to its own endpoints
 _TIME_MAX: Final = 2**63 - 1
 _Period = tuple[int, int]
 
@@ -81,13 +80,14 @@ def list_cards(snapshot: Snapshot, *, is_dev: bool = False) -> Listing:
     """
     every = snapshot.list_faults()
     causes = [fault for fault in every if fault.summary.n_unexplained]
+    causes = [f for f in causes if not f.watch.routes or snapshot.describe(f).change != "replaced"]
     shown = [fault for fault in causes if not fault.is_ignored]
     states = {fault.id: snapshot.find_state(fault) for fault in shown}
     never_rare = replace(snapshot.overview, n_many=None)
     standings = {}
     for fault in shown:
-        matters = states[fault.id] == "regressed" or (is_dev and _is_common_locally(fault))
-        standings[fault.id] = fault.rank(never_rare if matters else snapshot.overview)[0]
+        overview = never_rare if states[fault.id] == "regressed" else snapshot.overview
+        standings[fault.id] = fault.rank_locally(overview) if is_dev else fault.rank(overview)[0]
     shown.sort(key=lambda fault: states[fault.id] not in ACTIVE)
     by_recency = sorted(
         shown,
@@ -101,12 +101,7 @@ def list_cards(snapshot: Snapshot, *, is_dev: bool = False) -> Listing:
     by_recency.sort(key=lambda fault: firsts[fault.summary.description.code] != fault.id)
     cards, n_bytes = {}, 0
     for fault in by_recency[:CARDS_MAX]:
-        row = snapshot.database.execute(
-            "SELECT card, is_refuted FROM occurrences WHERE fault = ? AND card NOT NULL "
-            "ORDER BY is_refuted, window DESC LIMIT 1",
-            (fault.id,),
-        ).fetchone()
-        if row:
+        if row := _read_card(fault, snapshot):
             card = _update_card(tables.decode_card(row[0]), fault, snapshot, is_refuted=row[1])
             cards[fault.id] = replace(card, harm=name_harm(standings[fault.id].harm))
             if (n_bytes := n_bytes + len(row[0])) > CARD_BYTES_MAX:
@@ -116,24 +111,40 @@ def list_cards(snapshot: Snapshot, *, is_dev: bool = False) -> Listing:
         [cards[fault.id] for fault in shown if fault.id in cards],
         len(active),
         n_ignored=len(causes) - len(shown),
-        n_explained=len(every) - len(causes),
+        n_explained=sum(not fault.summary.n_unexplained for fault in every),
         n_minor=sum(standings[name].harm is Harm.MINOR for name in active),
         hides_minor=snapshot.overview.has_many_requests,
         settled=Counter(state for state in states.values() if state not in ACTIVE),
     )
 
 
-def _is_common_locally(fault: StoredFault) -> bool:
-    """A developer tries a page once or twice, so traffic to other pages makes no fault rare."""
-    return any(_COMMON_ONE_IN * one.n_affected >= one.n_requests for one in fault.watch.exposures)
+def find_cards(ids: Iterable[str], snapshot: Snapshot) -> list[Card]:
+    """As the page of `dev` has them."""
+    cards = []
+    for fault in snapshot.list_faults(ids):
+        if row := _read_card(fault, snapshot):
+            card = _update_card(tables.decode_card(row[0]), fault, snapshot, is_refuted=row[1])
+            cards.append(replace(card, harm=name_harm(fault.rank_locally(snapshot.overview).harm)))
+    return cards
+
+
+def _read_card(fault: StoredFault, snapshot: Snapshot) -> tuple[bytes, bool] | None:
+    """The newest, and whether its example is refuted."""
+    row: tuple[bytes, bool] | None = snapshot.database.execute(
+        "SELECT card, is_refuted FROM occurrences WHERE fault = ? AND card NOT NULL "
+        "ORDER BY is_refuted, window DESC LIMIT 1",
+        (fault.id,),
+    ).fetchone()
+    return row
 
 
 def _update_card(card: Card, fault: StoredFault, snapshot: Snapshot, *, is_refuted: bool) -> Card:
-    """That of one window, with the figures of all."""
+    """That of one window, with the figures of all. After an edit, it keeps its own."""
     summary, finding = fault.summary, snapshot.describe(fault)
     if is_refuted:
         card = _drop_example(card, fault)
-    if card.n_cases != summary.n_cases:
+    is_edited = fault.watch.is_edited
+    if card.n_cases != summary.n_cases and not is_edited:
         card = replace(card, rate="")  # it is that of one window
     if summary.is_group and (summary.template or not is_refuted):
         card = replace(card, message=printable(finding.message, MESSAGE_MAX))
@@ -142,13 +153,15 @@ def _update_card(card: Card, fault: StoredFault, snapshot: Snapshot, *, is_refut
         card = replace(card, first_seen_us=seen_us[0], last_seen_us=seen_us[1])
     card = replace(
         card,
-        n_cases=summary.n_cases,
+        n_cases=card.n_cases if is_edited else summary.n_cases,
         n_instances=max(card.n_instances, summary.n_unexplained),
         state=finding.state,
         state_reason=finding.state_reason,
         clean_requests=finding.clean_requests,
         clean_requests_needed=finding.clean_requests_needed,
-        cost_ns=finding.cost_ns,
+        cost_ns=card.cost_ns if is_edited else finding.cost_ns,
+        change=finding.change,
+        frames=card.frames * snapshot.shows_source,
         diff=card.diff * snapshot.shows_source,
     )
     if not card.title:  # an earlier version drew it
@@ -215,9 +228,13 @@ def _find_rows(
 
 
 def list_traces(name: str, period: _Period, snapshot: Snapshot) -> tuple[list[str], str]:
+    """`name` is the id of a fault, or a code."""
     faults, parts, n, since = snapshot.list_faults([name]), [NO_CASES], 0, period[0]
+    if "." in name:
+        faults = [f for f in snapshot.list_faults() if f.summary.description.code == name]
+    rows = (row for fault in faults for row in _find_rows(fault.id, period, snapshot))
     notes = [note for fault in faults for note in _describe_gaps(fault, since, snapshot)]
-    for number, _window, _first, last, _on_graph in _find_rows(name, period, snapshot):
+    for number, _window, _first, last, _on_graph in sorted(rows, key=lambda row: -row[3]):
         if last < since:
             break
         parts.append(_read_cases(number, (since, period[1]), snapshot))

@@ -75,6 +75,7 @@ def describe_outcome(listing: Listing, status: Status) -> Findings:
         hides_minor=listing.hides_minor,
         basis=basis,
         shown_since=stored.shown_since,
+        project=status.project * (status.mode == "dev"),
         is_pending=bool(checking and checking.spans_waiting),
     )
 

@@ -17,14 +17,15 @@ import numpy as np
 from spanproof.arrays import Numbers
 from spanproof.errors import UsageError
 from spanproof.findings import Severity
-from spanproof.findings.faults import name_flag
+from spanproof.findings.faults import NamedFinding, name_flag
 from spanproof.findings.printable import printable
 from spanproof.formats.store.directory import read_marks
-from spanproof.page.documents.findings import Findings, Location, Mark, name_level
+from spanproof.page.documents.findings import Card, Findings, Location, Mark, name_level
 from spanproof.serve.faults import listing, tables
 from spanproof.serve.faults.cases import CASE, CaseIndex, are_among, parse_ids, spell_ids
 from spanproof.serve.faults.decisions import Decisions
 from spanproof.serve.faults.findings import StoredFinding
+from spanproof.serve.faults.identities import Identities
 from spanproof.serve.faults.listing import Snapshot
 from spanproof.serve.faults.outcome import Listing, describe_outcome
 from spanproof.serve.faults.tables import StoredFault
@@ -44,7 +45,7 @@ class StoredFaults:
 
     Periods are in the spans' own time, with both ends, and None leaves one open. If the file cannot
     be read, `describe` says so in its answer, and the others raise UsageError. If it is damaged,
-    `on_damage` is called first. Only if it `shows_source` does it give the diffs that `dev` stored.
+    `on_damage` is called first. Only if it `shows_source` does it give the code that `dev` stored.
     """
 
     def __init__(
@@ -77,6 +78,17 @@ class StoredFaults:
             return (faults[0], snapshot.describe(faults[0])) if faults else None
 
         return self._read(find, None)
+
+    def find_card(self, finding_id: str) -> Card | None:
+        return next(iter(self._read(partial(listing.find_cards, [finding_id]), list[Card]())), None)
+
+    def find_cards(self, finding: NamedFinding) -> list[Card]:
+        """Those of a finding that `check` has made of the same spans."""
+
+        def find(snapshot: Snapshot) -> list[Card]:
+            return listing.find_cards(Identities(snapshot.database).find_faults(finding), snapshot)
+
+        return self._read(find, [])
 
     def describe(self, status: Status) -> Findings:
         """Read `status` first, so that it promises no more than the findings hold."""

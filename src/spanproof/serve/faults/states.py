@@ -2,23 +2,35 @@
 
 If one request in g had the fault, a run of g · (4 + ln k) clean ones after its kth case comes by
 chance with a probability of about 2 % / k. So it is seldom taken for fixed while it goes on.
+Under `dev`, one request after an edit can decide sooner (`serve/edits/`).
 """
 
 from __future__ import annotations
 
 import math
-from typing import Final, Literal, NamedTuple
+from typing import Final, Literal, NamedTuple, get_args
 
 import msgspec
 
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
-from spanproof.page.documents.findings import State
+from spanproof.page.documents.findings import Change, State
 from spanproof.report.known import BaselineEntry
+from spanproof.serve.edits.records import RouteState, join_routes
 from spanproof.serve.faults.summaries import Summary
 
 Choice = Literal["resolved", "muted"]
 CLEAN_REQUESTS_MIN: Final = 10
+WORDS: Final[dict[str, str]] = {one: one for one in get_args(Change)} | {
+    "same": "unchanged",
+    "unconfirmed": "fix not confirmed",
+}
+_STATES: Final[dict[Change, State]] = {
+    "fixed": "not_seen",
+    "replaced": "not_seen",
+    "ignored": "muted",
+    "back": "regressed",
+}
 _NAMED_MAX: Final = 3
 _NO_REQUESTS: Final = "No request is known that could show whether it is fixed."
 
@@ -57,10 +69,17 @@ class Watch(msgspec.Struct, frozen=True):
     """A fault that is known by its routes has an exposure for each, since each needs its own fix.
 
     `clean_at` is the position of its last case when it was last taken for not seen, or −1.
+    Only `dev` has `routes`.
     """
 
     exposures: list[Exposure] = []
     clean_at: int = -1
+    routes: dict[str, RouteState] = {}
+
+    @property
+    def is_edited(self) -> bool:
+        """Whether it has been through an edit, so that only its newest figures hold."""
+        return any(state.position for state in self.routes.values())
 
     @property
     def is_clean(self) -> bool:
@@ -93,6 +112,7 @@ class FaultState(NamedTuple):
     state_reason: str
     clean_requests: int
     clean_requests_needed: int
+    change: Change = ""
 
 
 def find_state(summary: Summary, watch: Watch, decision: Decision | None) -> FaultState:
@@ -107,10 +127,20 @@ def find_state(summary: Summary, watch: Watch, decision: Decision | None) -> Fau
     elif behind:
         n_clean = min(n_clean, n_needed - 1)  # the last waits for a check of its whole window
         reason = (
-            f"It takes {n_needed:,} clean requests to {behind.name_requests()} to count as not "
-            f"seen; so far: {n_clean:,}."
+            f"No fix is confirmed yet. That takes {n_needed:,} requests to "
+            f"{behind.name_requests()} without it; so far: {n_clean:,}."
         )
     state: State = "not_seen" if is_clean else "open"
+    change, text, lacks_rows = join_routes(watch.routes, last)
+    if change in _STATES and not (is_clean and change == "back"):
+        state = _STATES[change]
+    elif is_clean and not lacks_rows:
+        change = ""
+    elif watch.routes:
+        state = "open"
+        reason = f"Not fixed yet. Edit the code, and request {next(reversed(watch.routes))} again."
+    if change:
+        reason = f"{WORDS[change].capitalize()}: {text}."
     if decision and decision.state == "muted":
         if decision.covers(summary):
             state = "muted"
@@ -120,6 +150,6 @@ def find_state(summary: Summary, watch: Watch, decision: Decision | None) -> Fau
         state = "resolved"
     if state == "open" and decision and decision.state == "resolved":
         state, reason = "regressed", f"It came back after it was resolved. {reason}"
-    elif state == "open" and 0 <= watch.clean_at < last:
+    elif state == "open" and 0 <= watch.clean_at < last and not change:
         state, reason = "regressed", f"It came back after it was not seen. {reason}"
-    return FaultState(state, reason, n_clean, n_needed)
+    return FaultState(state, reason, n_clean, n_needed, change)

@@ -56,6 +56,7 @@ decode_summary: Final = msgspec.msgpack.Decoder(Summary).decode
 decode_watch: Final = msgspec.msgpack.Decoder(Watch).decode
 decode_places: Final = msgspec.msgpack.Decoder(list[Place]).decode
 decode_card: Final = msgspec.msgpack.Decoder(Card).decode
+_COMMON_ONE_IN: Final = 3  # of the requests to its own endpoints
 _COST_MAX: Final = 2**62
 
 
@@ -106,13 +107,21 @@ class StoredFault(NamedTuple):
             standing = standing._replace(harm=harm, minus_cost_ns=-summary.first.time_ns)
         return standing, description.order, summary.first.time_ns, self.id
 
+    def rank_locally(self, overview: Overview) -> Standing:
+        """A developer tries a page once or twice, so traffic to other pages makes no fault rare."""
+        exposures = self.watch.exposures
+        is_common = any(_COMMON_ONE_IN * one.n_affected >= one.n_requests for one in exposures)
+        return self.rank(msgspec.structs.replace(overview, n_many=None) if is_common else overview)[
+            0
+        ]
+
     def describe(self, overview: Overview, decision: Decision | None) -> StoredFinding:
         summary, description = self.summary, self.summary.description
         return StoredFinding(
             fingerprint=self.id,
             code=description.code,
             severity=Severity(summary.severity).label,
-            message=summary.write_message(),
+            message=summary.message if self.watch.is_edited else summary.write_message(),
             advice=description.advice,
             services=summary.services,
             count=summary.count,

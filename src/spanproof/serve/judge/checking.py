@@ -12,6 +12,7 @@ from spanproof.report.assembly import assemble
 from spanproof.report.failures import concerns
 from spanproof.report.judging import apply_plan, judge
 from spanproof.rules.check import Check
+from spanproof.serve.edits.measuring import excuse_first_requests
 from spanproof.serve.faults.identities import identify_fault
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.table import Table
@@ -21,11 +22,15 @@ _COARSE_SPANS_MIN: Final = 20  # fewer do not show whether times were rounded to
 
 
 class Answer(NamedTuple):
-    """`unknown` has the checks that gave no answer, each with the reason."""
+    """`unknown` has the checks that gave no answer, each with the reason.
+
+    A comment in the source hides the findings that are `accepted`.
+    """
 
     findings: list[NamedFinding]
     unknown: list[tuple[str, str]]
     faults: Sequence[Fault] = ()
+    accepted: Sequence[NamedFinding] = ()
 
 
 def is_of_histories(name: str, check: Check) -> bool:
@@ -51,6 +56,7 @@ def run_checks(
     recording: Recording,
     checks: list[str],
     assign: Callable[[NamedFinding], str] = identify_fault,
+    code_version: int = 0,
 ) -> Answer:
     """Every finding that the plan neither ignores nor knows. `assign` gives its fault's id."""
     unknown = []
@@ -63,12 +69,16 @@ def run_checks(
         options.plan.allow_absent_clocks(),
         checks=tuple(checks),
         limit=_FINDINGS_MAX,
+        code_version=code_version,
         budget=options.budget,
         threads=options.plan.threads._replace(
             complete=options.plan.threads.complete and not recording.is_window
         ),
     )
     judged = judge(plan, apply_plan(plan, recording))
+    if code_version:
+        excused = (excuse_first_requests(each, recording) for each in judged.judgements)
+        judged = judged._replace(judgements=tuple(excused))
     report, _originals = assemble(plan, judged)
     unknown += dict.fromkeys(
         (each.check, one.lacking)
@@ -85,7 +95,7 @@ def run_checks(
         stored.own.extend(fault.own)
         stored.own.sort(key=lambda finding: finding.fix is None)
         stored.explained.extend(fault.explained)
-    return Answer(findings, unknown, list(faults.values()))
+    return Answer(findings, unknown, list(faults.values()), report.accepted)
 
 
 def _may_be_rounded(spans: Table) -> bool:

@@ -18,20 +18,21 @@ if TYPE_CHECKING:
 
 _NICENESS: Final = 10
 _PAUSE_S: Final = 0.2
+_WATCHED_PAUSE_S: Final = 0.1
 
 
 def main() -> int:
     """Run until the server closes the pipe. Return 1 if the store cannot be read or written."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # the server ends it, after its last requests
-    if hasattr(os, "nice"):
-        with suppress(OSError):
-            os.nice(_NICENESS)
     output = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)  # whatever a check prints must not get between the messages
     try:
         directory, options, fatal_window = pickle.load(sys.stdin.buffer)  # noqa: S301 - the parent's
     except (EOFError, pickle.UnpicklingError):
         return 0
+    if hasattr(os, "nice") and not options.is_watched:
+        with suppress(OSError):
+            os.nice(_NICENESS)
     threading.Thread(target=_end_with_parent, daemon=True).start()
 
     from spanproof.errors import SpanproofError
@@ -50,7 +51,7 @@ def main() -> int:
         ):
             while True:
                 if not judge.step():
-                    time.sleep(_PAUSE_S)
+                    time.sleep(_WATCHED_PAUSE_S if options.is_watched else _PAUSE_S)
     except (SpanproofError, OSError, sqlite3.Error) as error:
         send(Notice(f"cannot check the stored spans: {error}"))
         return 1

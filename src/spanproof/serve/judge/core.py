@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlite3
 from collections.abc import Callable
-from functools import partial
+from functools import cache, partial
 from itertools import chain
 from pathlib import Path
 from typing import Final
@@ -15,6 +15,7 @@ from spanproof.errors import SpanproofError, locate
 from spanproof.formats.store.directory import Listing
 from spanproof.formats.store.reader import StoreReader
 from spanproof.report.failures import MISTAKE
+from spanproof.serve.edits.remarks import describe_visit
 from spanproof.serve.faults.database import Database, locate_unreadable, remove_database
 from spanproof.serve.faults.tables import is_damage
 from spanproof.serve.judge.fetching import TooLargeError
@@ -75,7 +76,7 @@ class Judge:
         try:
             saved = database.read_state()
             self._state = msgspec.msgpack.decode(saved, type=State) if saved else state or State()
-            self._database, self._schedule = database, Schedule()
+            self._database, self._schedule = database, Schedule(is_watched=self._options.is_watched)
             self._intake = Intake(self._reader, self._options, self._state)
             self._inspection = Inspection(self._reader, database, self._options, self._state)
             self._incidents = IncidentWatch(self._directory, database, self._options, self._state)
@@ -240,6 +241,11 @@ class Judge:
 
     def _commit(self) -> None:
         news = self._database.commit(msgspec.msgpack.encode(self._state), self._state.window.number)
+        if follower := self._inspection.follower:
+            matters = cache(self._database.matters)
+            for visit in follower.visits:
+                self._send(describe_visit(visit, matters))
+            follower.visits.clear()
         for finding in news.new:
             self._send(NewFinding(finding))
         for finding in news.changed:

@@ -7,18 +7,20 @@ from typing import Final
 
 import msgspec
 
+from spanproof.calls.unfinished import count_unfinished, describe_unfinished
 from spanproof.findings.faults import NamedFinding
 from spanproof.findings.harm import RARE_REQUESTS
 from spanproof.findings.histogram import find_extent
 from spanproof.formats.store.reader import StoreReader
 from spanproof.recording import Recording
+from spanproof.serve.edits.following import Follower
 from spanproof.serve.faults.cases import parse_ids
 from spanproof.serve.faults.collecting import Collected, Scope, collect_occurrences
 from spanproof.serve.faults.database import Database
 from spanproof.serve.faults.exposure import WindowRequests
 from spanproof.serve.faults.identities import identify_fault
 from spanproof.serve.faults.summaries import Arrival
-from spanproof.serve.judge.checking import choose_checks, is_of_histories, run_checks
+from spanproof.serve.judge.checking import Answer, choose_checks, is_of_histories, run_checks
 from spanproof.serve.judge.fetching import date_traces, fetch_tables
 from spanproof.serve.judge.messages import Unchecked
 from spanproof.serve.judge.options import JudgeOptions
@@ -67,6 +69,7 @@ class Inspection:
         self._reader, self._database = reader, database
         self._options, self._state = options, state
         self._final: tuple[tuple[int, int], _History] | None = None  # by window and size
+        self.follower = options.plan.project and Follower(database, options.plan.project)
 
     def check_window(self, *, is_full: bool) -> None:
         """Run the checks for which whole traces suffice."""
@@ -74,7 +77,7 @@ class Inspection:
         entries = [*window.select_context(), *window.entries]
         recording, scope = self._open(entries), self._describe_scope(TRACES, window.entries)
         checks = choose_checks(self._options, recording, of_histories=False)
-        answer = run_checks(self._options, recording, checks, database.identities.assign_fault)
+        answer = self._run_checks(recording, checks)
         findings = self._withhold_conflicts(answer.findings, is_full=is_full)
         findings, n_doubted = self._drop_doubted(findings, entries, scope)
         collected = collect_occurrences(
@@ -92,6 +95,7 @@ class Inspection:
             unknown |= {"skew"} if window.is_withholding else set()
             database.watch(requests, collected, self._test_checked(None, unknown), window.number)
             self._extend_overview(recording, requests.n_requests)
+            self._follow_edits(recording, answer, collected)
         window.has_histories = bool(choose_checks(self._options, recording, of_histories=True))
         window.n_checked = window.n_seen = window.n_counted = len(window.entries)
 
@@ -110,7 +114,7 @@ class Inspection:
         recording, scope = self._open(entries), self._describe_scope(TRACES, entries)
         checks = choose_checks(self._options, recording, of_histories=False)
         checks = [name for name in checks if name not in _OF_CLOCKS]
-        answer = run_checks(self._options, recording, checks, database.identities.assign_fault)
+        answer = self._run_checks(recording, checks)
         findings, _n_doubted = self._drop_doubted(answer.findings, entries, scope)
         drawn = database.occurrences.list_faults(window.number, TRACES)
         collected = collect_occurrences(
@@ -121,7 +125,25 @@ class Inspection:
             return bool(late)
         was_checked = self._test_checked(None, {*_OF_CLOCKS, *dict(answer.unknown)})
         may_be_fixed = database.watch_more(requests, collected, was_checked, window.number)
+        self._follow_edits(recording, answer, collected)
         return may_be_fixed or bool(late)
+
+    def _run_checks(self, recording: Recording, checks: list[str]) -> Answer:
+        assign = self._database.identities.assign_fault
+        return run_checks(self._options, recording, checks, assign, self._state.window.version)
+
+    def _follow_edits(self, recording: Recording, answer: Answer, collected: Collected) -> None:
+        """A request that a reload has cut short casts no doubt on the others."""
+        window = self._state.window
+        old, new = window.entries[: window.n_followed], window.entries[window.n_followed :]
+        window.n_followed = len(window.entries)
+        seen = {entry.key for entry in old if entry.version}
+        positions = {e.key.hex(): e.last for e in new if e.version and e.key not in seen}
+        if self.follower and positions:
+            harmless = describe_unfinished(count_unfinished(recording.requests))
+            unknown = {check for check, reason in answer.unknown if reason != harmless}
+            was_checked = self._test_checked(None, unknown)
+            self.follower.follow(recording, positions, answer, collected.affected, was_checked)
 
     def check_histories(self) -> None:
         """Run the checks that need all operations, so that a cut accuses nobody.

@@ -7,6 +7,7 @@ from typing import Final
 
 from spanproof.formats.otlp.outline import read_outline
 from spanproof.formats.store.reader import StoreReader
+from spanproof.serve.dev.marks import read_version
 from spanproof.serve.judge.fetching import TRACE_WEIGHT_MAX, find_roots
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.serve.judge.pending import Entry
@@ -15,6 +16,7 @@ from spanproof.serve.judge.window import count_spans
 
 EVICTED: Final = "evicted before they were checked; help: raise --max-size or --max-age"
 _TICK_NS: Final = 250_000_000  # also the time that a record may take to appear in the log
+_WATCHED_TICK_NS: Final = 50_000_000
 _READ_BYTES_MAX: Final = 64 << 20  # at a time, so that progress is reported
 _LARGE_TRACES_MAX: Final = 1000
 _TOO_LARGE: Final = (
@@ -28,7 +30,8 @@ class Intake:
     def __init__(self, reader: StoreReader, options: JudgeOptions, state: State) -> None:
         self._reader, self._state = reader, state
         self._quiet_ns, self._rootless_ns = int(options.quiet * 1e9), int(options.rootless * 1e9)
-        self._tick = 0
+        self._is_watched = options.is_watched
+        self._tick, self._tick_ns = 0, _WATCHED_TICK_NS if options.is_watched else _TICK_NS
         self._previous_now: int | None = None
         self.is_behind = False
 
@@ -44,7 +47,8 @@ class Intake:
             self._complete_until(record.arrival)
             outline = read_outline(record.signal, record.data)
             longest_ns = self._rootless_ns + self._quiet_ns
-            state.ready += state.pending.add(record, outline, self._quiet_ns, longest_ns)
+            version = read_version(record.data) if self._is_watched else 0
+            state.ready += state.pending.add(record, outline, self._quiet_ns, longest_ns, version)
             state.ready += state.pending.take_excess()
             state.position = record.position + 1
             state.spans_read += outline.count * (record.signal == "traces")
@@ -53,7 +57,7 @@ class Intake:
             if (n_bytes := n_bytes + len(record.data)) > _READ_BYTES_MAX:
                 return False
         self.is_behind = False
-        self._advance_clock(now - _TICK_NS)
+        self._advance_clock(now - self._tick_ns)
         return self._place_ready()
 
     def notice_eviction(self) -> bool:
@@ -94,7 +98,7 @@ class Intake:
     def _complete_until(self, time: int) -> None:
         pending = self._state.pending
         pending.clock = max(pending.clock, time)
-        if (tick := pending.clock - pending.clock % _TICK_NS) != self._tick:
+        if (tick := pending.clock - pending.clock % self._tick_ns) != self._tick:
             self._tick = tick
             self._state.ready += pending.take_complete(
                 tick, self._quiet_ns, self._rootless_ns, self._find_roots

@@ -6,6 +6,7 @@ from typing import NamedTuple, TypeAlias
 
 import msgspec
 
+from spanproof.page.documents.findings import Change
 from spanproof.serve.faults.findings import StoredFinding
 
 
@@ -42,6 +43,21 @@ class NewState(msgspec.Struct, frozen=True, tag=True):
     finding: StoredFinding
 
 
+class Served(msgspec.Struct, frozen=True, tag=True):
+    """A checked request under `dev`. It has the `faults`, and has decided the `changes`."""
+
+    name: str
+    status: int
+    has_failed: bool
+    n_queries: int
+    duration_ns: int
+    version: int
+    change: Change
+    remark: str
+    faults: list[str]
+    changes: dict[str, Change]
+
+
 class Notice(msgspec.Struct, frozen=True, tag=True):
     """A line for the user."""
 
@@ -54,4 +70,4 @@ class Damage(msgspec.Struct, frozen=True, tag=True):
     line: str
 
 
-Message: TypeAlias = Damage | Progress | Checking | NewFinding | NewState | Notice
+Message: TypeAlias = Damage | Progress | Checking | NewFinding | NewState | Served | Notice

@@ -26,3 +26,8 @@ class JudgeOptions:
     rootless: float = 60
     budget: float = 10
     bytes_max: int | None = None
+
+    @property
+    def is_watched(self) -> bool:
+        """Whether a developer waits for each request, so that promptness counts more than cost."""
+        return self.plan.project is not None

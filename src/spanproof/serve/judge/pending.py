@@ -34,6 +34,7 @@ class Entry(msgspec.Struct, array_like=True, gc=False):
     is_metrics   its items are data points
     since        the arrival of its first record
     ends_until   of a trace that does not end: spans that end later are left to its next entry
+    version      of the application's code, if `dev` has marked it
     """
 
     key: bytes
@@ -48,6 +49,7 @@ class Entry(msgspec.Struct, array_like=True, gc=False):
     is_metrics: bool = False
     since: int = 0
     ends_until: int = _ANY_END
+    version: int = 0
 
     @property
     def is_trace(self) -> bool:
@@ -76,7 +78,9 @@ class Pending(msgspec.Struct):
     def __len__(self) -> int:
         return len(self.active) + len(self.rootless)
 
-    def add(self, record: Record, outline: Outline, quiet_ns: int, longest_ns: int) -> list[Entry]:
+    def add(
+        self, record: Record, outline: Outline, quiet_ns: int, longest_ns: int, version: int = 0
+    ) -> list[Entry]:
         """Return the settled part of each trace that has been arriving for over `longest_ns`.
 
         That part ended `quiet_ns` before the newest span, so the children of its spans have come.
@@ -99,6 +103,7 @@ class Pending(msgspec.Struct):
                 entry.is_metrics = record.signal == "metrics"
             self.active[key] = entry
             entry.last, entry.arrival = position, arrival
+            entry.version = max(entry.version, version)
             entry.spans += n * is_spans
             entry.weight += n * weight
             entry.has_root = entry.has_root or trace_id in roots or trace_id == NO_TRACE

@@ -27,6 +27,7 @@ from spanproof.serve.judge.messages import (
     NewState,
     Notice,
     Progress,
+    Served,
     Unchecked,
 )
 from spanproof.serve.judge.options import JudgeOptions
@@ -69,9 +70,11 @@ class JudgeProcess:
         on_finding: Callable[[StoredFinding], None],
         notify: Callable[[str], None],
         on_change: Callable[[StoredFinding], None] = lambda _finding: None,
+        on_request: Callable[[Served], None] = lambda _served: None,
     ) -> None:
         self._directory, self._options = directory.absolute(), options
         self._on_finding, self._notify, self._on_change = on_finding, notify, on_change
+        self._on_request = on_request
         self._lock = threading.Lock()
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=self._supervise, name="judge", daemon=True)
@@ -149,7 +152,7 @@ class JudgeProcess:
         with self._lock:
             if self._stopping.is_set():
                 return "was stopped"
-            child = self._child = start_child(_COMMAND)
+            child = self._child = start_child(_COMMAND, is_urgent=self._options.is_watched)
             self._is_ready = False
         requests, answers = cast("IO[bytes]", child.stdin), cast("IO[bytes]", child.stdout)
         try:
@@ -186,6 +189,11 @@ class JudgeProcess:
                 announce_damage(self._directory, line)
             case Notice(text):
                 self._notify(text)
+            case Served():
+                try:
+                    self._on_request(message)
+                except Exception as error:  # noqa: BLE001 - the checks must go on
+                    self._notify(f"cannot report the request {message.name}: {error}")
             case NewFinding(finding) | NewState(finding):
                 report = self._on_finding if isinstance(message, NewFinding) else self._on_change
                 try:

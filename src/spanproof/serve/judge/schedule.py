@@ -26,9 +26,13 @@ _PAUSES: Final = {
 
 
 class Schedule:
-    """Set `is_out_of_date` if a check of the whole window may withdraw or settle a finding."""
+    """Set `is_out_of_date` if a check of the whole window may withdraw or settle a finding.
 
-    def __init__(self) -> None:
+    If it `is_watched`, new traces wait only for as long as their last check took.
+    """
+
+    def __init__(self, *, is_watched: bool = False) -> None:
+        self._is_watched = is_watched
         self._pauses = dict.fromkeys(_PAUSES, range(0))
         self._checked = -1, 0  # the number and the weight of the last window checked as a whole
         self.is_out_of_date = False
@@ -44,7 +48,10 @@ class Schedule:
         is_idle = not is_waiting and abs(now - window.arrival) >= _IDLE_NS
         pause = "out of date" if self.is_out_of_date else "now and then"
         if is_small or has_doubled or is_idle or self.is_over(pause, now):
-            return "whole" if self.is_over("due", now) else None
+            if self.is_over("due", now):
+                return "whole"
+            if not self._is_watched:
+                return None
         has_new = window.n_seen < len(window.entries)
         return "new" if has_new and self.is_over("new", now) else None
 
@@ -58,4 +65,6 @@ class Schedule:
         for pause, (after, factor, most_s) in _PAUSES.items():
             if after == step:
                 length_ns = min(max(factor * (ended - started), _SECOND_NS), most_s * _SECOND_NS)
+                if self._is_watched and pause == "new":
+                    length_ns = ended - started
                 self._pauses[pause] = range(ended, ended + length_ns)

@@ -39,6 +39,8 @@ class Window(msgspec.Struct):
     has_histories   whether those have anything to check
     conflict_since  its arrival when clocks first contradicted each other, if they still do
     is_withholding  whether that contradiction has not been stored yet
+    version         under `dev`, that of the newest code, which shares no window with older code
+    n_followed      how many entries were compared with that older code
     """
 
     number: int = 0
@@ -54,6 +56,8 @@ class Window(msgspec.Struct):
     is_withholding: bool = False
     n_seen: int = 0
     n_counted: int = 0
+    version: int = 0
+    n_followed: int = 0
 
     def __post_init__(self) -> None:
         self.n_seen = max(self.n_seen, self.n_checked)  # a release did not store these two
@@ -64,6 +68,8 @@ class Window(msgspec.Struct):
         if not self.entries:
             return True
         if (entry.last < hidden_end) != (self.entries[0].last < hidden_end):
+            return False
+        if entry.version > self.version > 0:
             return False
         age_ns = abs(entry.arrival - self.entries[0].arrival)
         weight_max = _BURST_WEIGHT_MAX if age_ns <= _BURST_NS else WEIGHT_MAX
@@ -76,7 +82,9 @@ class Window(msgspec.Struct):
                 for e in self.context
                 if entry.arrival - e.arrival <= _AGE_NS_MAX
                 and not e.last < hidden_end <= entry.last
+                and not (e.is_trace and entry.version > self.version)
             ]
+        self.version = max(self.version, entry.version)
         self.entries.append(entry)
         self.weight += entry.weight
 
@@ -92,6 +100,7 @@ class Window(msgspec.Struct):
     def remove(self, keys: Collection[bytes]) -> list[Entry]:
         """Take these traces out, and return their entries. The rest is to be checked again."""
         removed = [entry for entry in self.entries if entry.key in keys]
+        self.n_followed -= sum(entry.key in keys for entry in self.entries[: self.n_followed])
         self.entries = [entry for entry in self.entries if entry.key not in keys]
         self.context = [entry for entry in self.context if entry.key not in keys]
         self.weight -= sum(entry.weight for entry in removed)
@@ -125,6 +134,7 @@ class Window(msgspec.Struct):
             context=traces + [e for e in untraced if e.key in kept],
             has_past=self.has_past or bool(count_spans(self.entries)),
             lacks_points=len(metrics) < len(recent),
+            version=self.version,
         )
 
 

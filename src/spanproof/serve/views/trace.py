@@ -8,17 +8,21 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 from threading import Semaphore
 from typing import TYPE_CHECKING, Final
 
+import msgspec
 import numpy as np
 
 from spanproof.errors import LimitError, UsageError
 from spanproof.findings.durations import unread
+from spanproof.findings.frames import CodeFrame
 from spanproof.formats.otlp.json_writer import write_json
 from spanproof.page.documents.findings import Mark
 from spanproof.page.documents.trace import Traces
 from spanproof.recording import Recording
+from spanproof.report.project.excerpts import read_frame
 from spanproof.serve.api.parameters import parse_trace_id
 from spanproof.serve.api.schemas import (
     TRACE_ID,
@@ -165,7 +169,19 @@ class TraceRoute:
             marks = {trace_id.hex(): self._find_marks(trace_id.hex())}
         except UsageError as error:
             marks, notes = {}, [*notes, error.message]
-        return json_response(describe_traces(recording, recording.logs, marks, notes))
+        traces = describe_traces(recording, recording.logs, marks, notes)
+        if self._plan and self._plan.project:
+            _add_source(traces, self._plan.project)
+        return json_response(traces)
+
+
+def _add_source(traces: Traces, project: Path) -> None:
+    """Give the frames of the application their lines."""
+    ran_at_ns = 1000 * max((head.start_us for head in traces.traces), default=0)
+    for frames in (stack.frames for stack in traces.stacks):
+        for nth, frame in enumerate(frames):
+            if own := read_frame(CodeFrame(frame.file, frame.line), project, ran_at_ns):
+                frames[nth] = msgspec.structs.replace(frame, source=own.text)
 
 
 def _download(recording: Recording, trace_id: bytes) -> Response:

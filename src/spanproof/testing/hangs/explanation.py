@@ -60,5 +60,5 @@ def _list_stack(evidence: Evidence, root: Path) -> Iterator[str]:
             yield from ["  …"] * (nth == _FRAMES_MAX // 2)
             continue
         yield f"  {describe_place((path, line), root)} in {function}"
-        if source := read_source((path, line)):
+        if source := read_source((path, line), root):
             yield f"    {source}"

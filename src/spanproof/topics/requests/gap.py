@@ -229,14 +229,15 @@ def _describe(
 
 def _describe_inside(total: Total) -> tuple[str, str]:
     facts = total.worst.facts
-    part = f"{roughly(facts['gap_ns'])} of {roughly(facts['span_ns'])} in {name_place(total)}"
-    between = f"between {facts['before'] or 'its start'} and {facts['after'] or 'its end'}"
+    part = f"{name_place(total)} spends {roughly(facts['gap_ns'])} of {roughly(facts['span_ns'])}"
+    sides = ((word, facts[key]) for word, key in (("after", "before"), ("before", "after")))
+    between = " and ".join(f"{word} {call}" for word, call in sides if call)
     cost = describe_cost(total, "request") if total.n_cases > 1 else ""
     if function := facts.get("function"):
         slow = function if total.source == total.worst.source else "the code at that line"
         advice = f"make {slow} faster, or move its work out of the request"
-        return f"{part} passes outside any call, mostly in {function}, {between}{cost}", advice
-    return f"{part} has no span, {between}{cost}", ""
+        return f"{part} outside any query or call, mostly in {function}{cost}", advice
+    return f"{part} in code that is not traced, {between}{cost}", ""
 
 
 def _describe_between(total: Total) -> tuple[str, str]:

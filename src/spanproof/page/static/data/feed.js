@@ -1,5 +1,6 @@
 // The findings, kept current for the whole page: the navigation counts them, and most views show some.
 
+import { project } from "../kit/source.js";
 import { poll, Server } from "./server.js";
 
 /** @import { Report } from "./report.js" */
@@ -17,6 +18,10 @@ export class Feed {
   error = null;
   /** It grows when the data was cleared or shown again, or the server is back as a new run. */
   generation = 0;
+  /** Under `dev`, while all spans are of one service. */
+  isOfOneApplication = false;
+  /** Under `dev`, until one arrives. */
+  lacksMetrics = false;
   #changes = new EventTarget();
   #nAsked = 0;
 
@@ -34,6 +39,8 @@ export class Feed {
     try {
       latest = await this.source.readFindings();
       if (this.source instanceof Server && this.source.fileId) latest.cards.forEach(reopen);
+      if (latest.project && latest.basis !== this.latest?.basis) await this.#survey();
+      project.url = latest.project;
     } catch (failure) {
       error = failure;
     }
@@ -43,6 +50,16 @@ export class Feed {
     Object.assign(this, { latest, error });
     if (before !== JSON.stringify([latest, String(error)]))
       this.#changes.dispatchEvent(new Event("change"));
+  }
+
+  /** The page leaves out what says nothing about one application. */
+  async #survey() {
+    if (!(this.source instanceof Server)) return;
+    const { signal } = new AbortController();
+    this.isOfOneApplication = (await this.source.listServices(signal)).length <= 1;
+    if (this.lacksMetrics || !this.latest)
+      this.lacksMetrics = !(await this.source.read("view/metrics")).metrics.length;
+    document.body.classList.toggle("one-application", this.isOfOneApplication);
   }
 
   /** Throws if they could never be read. */

@@ -20,7 +20,8 @@ export function findHits(traces, query, logs) {
   const [findMatches, finding] = [compileQuery(traces, query), query.get("finding")];
   const hits = traces.flatMap((trace) => {
     const findings = trace.head.marks.map((mark) => mark.finding);
-    if (finding && !findings.includes(finding)) return [];
+    const codes = trace.head.marks.map((mark) => mark.code);
+    if (finding && ![...findings, ...codes].includes(finding)) return [];
     return keepLongest(findMatches(trace)).map((span) => ({
       trace_id: trace.head.id,
       span_id: span.id,
@@ -30,6 +31,7 @@ export function findHits(traces, query, logs) {
       duration_ns: trace.head.is_logical ? null : span.duration,
       failed: span.failed,
       findings,
+      outside: /** @type {const} */ (""),
       summary: summarise(trace, logs.get(trace.head.id)?.length ?? 0),
     }));
   });
@@ -134,6 +136,8 @@ function summarise({ spans, roots, head, data }, nLogs) {
     n_services: new Set(spans.map((span) => span.service)).size,
     n_errors: spans.filter((span) => span.failed).length,
     duration_ns: head.is_logical ? null : last - first,
+    url: "",
+    n_queries: null,
     is_partial: head.is_cut,
     n_logs: nLogs,
     root_id: root?.id ?? "",

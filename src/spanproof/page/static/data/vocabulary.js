@@ -36,6 +36,7 @@ export const SPELLINGS = [
   PATH,
   HTTP_STATUS,
   RPC_STATUS,
+  ["spanproof.request.queries", "queries"],
   ["http.request.method", "http.method"],
   ["url.full", "http.url"],
   ["service.peer.name", "peer.service"],

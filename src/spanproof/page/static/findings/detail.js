@@ -27,11 +27,13 @@ import {
   drawNotes,
 } from "../kit/parts.js";
 import { drawSource } from "../kit/source.js";
+import { drawStatement } from "../kit/statement.js";
+import { drawDiff, drawFrames } from "./code.js";
 import { followFindings } from "./list.js";
 import { drawDiagram, drawSketch, drawSpanLink } from "./pictures.js";
 import { describeRate } from "./rows.js";
 import { isActive, judge } from "./standing.js";
-import { drawDecisions, drawState } from "./state.js";
+import { drawDecisions, drawState, isCounting } from "./state.js";
 import { chooseAxis, countCases } from "./trend.js";
 
 /** @import { Context } from "../main.js" */
@@ -59,7 +61,7 @@ export async function showFinding(context) {
   const evidence = h("div");
   const update = () => {
     const [card, period] = [findCard(), chooseAxis(feed.latest?.cards ?? [])];
-    trend.hidden = !card?.timeline || !period;
+    trend.hidden = !card?.timeline || !period || card.n_cases < 2;
     patch(evidence, h("div", "", card && drawEvidence(context, card)));
     if (!card || !period) return;
     const lines = [
@@ -131,7 +133,8 @@ function drawCard(context, card) {
       "div",
       "card figures",
       drawFigure(card.n_cases === 1 ? "case" : "cases", formatCount(card.n_cases)),
-      of && drawFigure(`${of} requests`, share),
+      of &&
+        drawFigure(`${of} ${card.n_requests > 1 ? "requests" : "request"} to its routes`, share),
       card.cost_ns > 0 && drawFigure("time lost", formatDuration(card.cost_ns)),
       drawTime("first seen", card.first_seen_us),
       drawTime("last seen", card.last_seen_us),
@@ -142,20 +145,20 @@ function drawCard(context, card) {
       h(
         "section",
         "card pad",
-        h("h2", "", "What to do"),
-        card.fix && h("p", "advice", `${capitalise(card.fix)}.`),
-        h("p", card.fix ? "" : "advice", capitalise(card.advice)),
-        card.location && h("p", "", drawSource(card.location, 3)),
-        card.diff ? drawDiff(card.diff) : card.statement && h("pre", "", card.statement),
+        card.change !== "fixed" && drawAdvice(card),
+        card.change !== "fixed" &&
+          card.frames.length > 0 &&
+          h("div", "progress", h("h2", "", "Your code"), drawFrames(card.frames)),
         isLive && !source.fileId && drawProgress(card),
       ),
       h(
         "section",
         "card pad",
-        h("h2", "", "What happens"),
+        h("h2", "", card.change === "fixed" ? "What happened before the edit" : "What happens"),
         h("p", "", roundDurations(card.message)),
         card.details.map((detail) => h("p", "soft", roundDurations(detail))),
         !card.diagram && pictures,
+        drawStatement(card.whole_statement),
       ),
     ),
     h("div", "tools", drawLinks(context, card)),
@@ -163,23 +166,30 @@ function drawCard(context, card) {
   );
 }
 
-/** What is copied is the whole diff, as `git apply` takes it. @param {string} diff */
-function drawDiff(diff) {
-  const lines = diff.split(/(?<=\n)/).map((line, nth) => {
-    const tone = nth < 2 || line[0] === "@" ? "soft" : { "+": "added", "-": "removed" }[line[0]];
-    return h("span", tone ?? "", line);
-  });
-  return h("div", "diff", drawCode(lines));
+/** @param {Doc.Card} card */
+function drawAdvice({ advice, fix, diff, location, statement, frames }) {
+  const steps = advice.split(/; (?=then )/).map(capitalise);
+  const isShown = frames.some(({ path, line }) => location.endsWith(`${path}:${line}`));
+  const summary = fix.slice(fix.indexOf(", where ") + 2);
+  return [
+    h("h2", "", "What to do"),
+    steps.map((step, nth) => h("p", nth ? "" : "advice", step)),
+    location &&
+      (fix || !isShown) &&
+      h("p", "", drawSource(location, 3), fix && h("span", "soft", ` ${summary}`)),
+    diff ? drawDiff(diff) : !frames.length && statement && h("pre", "", statement),
+  ];
 }
 
 /** @param {Doc.Card} card */
-function drawProgress({ clean_requests: n, clean_requests_needed: needed, state_reason }) {
+function drawProgress(card) {
+  const { clean_requests: n, clean_requests_needed: needed, state_reason } = card;
   const meter = { value: Math.min(n, needed), max: needed, "aria-label": "Clean requests" };
   return h(
     "div",
     { class: "progress", id: "progress" },
     h("h2", "", "Has the fix worked?"),
-    needed > 0 && h("meter", meter),
+    needed > 0 && isCounting(card) && h("meter", meter),
     h("p", { role: "status" }, state_reason),
   );
 }
@@ -188,16 +198,24 @@ function drawProgress({ clean_requests: n, clean_requests_needed: needed, state_
  * @param {Context} context
  * @param {Doc.Card} card
  */
-function drawLinks({ source }, { id, culprit, service, operation, last_seen_us: last }) {
+function drawLinks({ source, feed }, { id, culprit, service, operation, last_seen_us: last }) {
   const drawLink = offerViews(source);
   const example = culprit && addressOf("trace", { id: culprit.trace_id, span: culprit.span_id });
   return [
-    example && h("a", { class: "button primary", href: example }, "Show the span"),
+    example &&
+      h(
+        "a",
+        { class: "button primary", href: example },
+        feed.isOfOneApplication ? "Show the request" : "Show the span",
+      ),
     culprit && drawLink("Its requests", "requests", { finding: id }),
     service && operation && drawLink("Its endpoint", "endpoint", { service, operation }),
     service &&
-      drawLink(`Logs of ${service}`, "logs", { service, until: last && last + LOGS_AFTER_US }),
-    service && drawLink(`Metrics of ${service}`, "metrics", { service }),
+      drawLink(feed.isOfOneApplication ? "Logs" : `Logs of ${service}`, "logs", {
+        service,
+        until: last && last + LOGS_AFTER_US,
+      }),
+    service && !feed.lacksMetrics && drawLink(`Metrics of ${service}`, "metrics", { service }),
   ];
 }
 
@@ -245,6 +263,11 @@ function drawEvidence({ source }, card) {
     ),
     drawDisclosure(
       "Accept it in CI",
+      card.frames.length > 0 && [
+        h("p", "", "Add this comment to the line that it names:"),
+        drawCode(writeComment(card)),
+        h("p", "soft", "Or use a baseline:"),
+      ],
       accepting,
       card.ignore && [
         h(
@@ -258,6 +281,13 @@ function drawEvidence({ source }, card) {
       ],
     ),
   );
+}
+
+/** @param {Doc.Card} card */
+function writeComment({ code, location }) {
+  const text = `spanproof: ignore[${code}]`;
+  if (/\.py:\d+$/.test(location)) return `# ${text}`;
+  return /\.[cm]?[jt]sx?:\d+$/.test(location) ? `// ${text}` : `{# ${text} #}`;
 }
 
 /** Equal spans share a line. @param {Doc.Instance} instance */

@@ -26,12 +26,12 @@ import { chooseAxis, drawTrend } from "./trend.js";
 const N_BARS = 24;
 const PARTS = ["", "Last seen over 15 minutes before those above", "No longer open"];
 
-/** The share of requests that have it, and of how many. @param {Doc.Card} card */
+/** The share of the requests to its routes that have it, and of how many. @param {Doc.Card} card */
 export function describeRate({ n_affected: n, n_requests: all }) {
-  if (all < 2) return ["–", ""];
+  if (all < 1) return ["–", ""];
   const share = n / all;
   const rounded = share > 0.99 ? share : Number(share.toPrecision(2));
-  return [formatShare(rounded), `${formatCount(n)} of all ${formatCount(all)}`];
+  return [formatShare(rounded), `${formatCount(n)} of ${formatCount(all)}`];
 }
 
 /**
@@ -48,11 +48,7 @@ export function drawRows(context, name, cards) {
   const heads = [
     ["what", "Finding", ""],
     ["cases", "Cases", "How often it occurred; one request can have several"],
-    [
-      "rate",
-      "Rate",
-      `Of all requests to its service, or to the one where they began${isLive ? ", around its last case" : ""}`,
-    ],
+    ["rate", "Rate", `Of the requests to its own routes${isLive ? ", around its last case" : ""}`],
     ["cost", "Cost", "The time lost, over all cases"],
     ["when", "Trend", axis ? formatPeriod(...axis) : ""],
     ...(isLive
@@ -118,7 +114,7 @@ function drawRow(context, card, axis) {
     drawCell("cost", formatDuration(card.cost_ns || null)),
     drawCell(
       "when",
-      axis && drawTrend(card, axis, N_BARS),
+      axis && card.n_cases > 1 && drawTrend(card, axis, N_BARS),
       last ? h("span", { title: `Last seen ${formatMoment(last)}` }, formatAgo(last)) : null,
     ),
   ];

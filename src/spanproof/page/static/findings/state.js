@@ -20,16 +20,36 @@ const STATES = {
   muted: ["plain", "muted"],
 };
 
+/** What the last edit did. @type {Partial<Record<Doc.Card["change"], [Doc.Tone, string]>>} */
+const CHANGES = {
+  fixed: ["passed", "fixed"],
+  better: ["note", "better"],
+  same: ["plain", "unchanged"],
+  worse: ["warning", "worse"],
+  back: ["warning", "back"],
+  unconfirmed: ["plain", "unconfirmed"],
+};
+
 /** @param {Doc.Card} card */
-export function drawState({ state, first_seen_us: first }) {
+export function drawState({ state, change, first_seen_us: first }) {
+  const edited = state !== "muted" && state !== "resolved" && CHANGES[change];
+  if (edited) return drawChip(...edited);
   const isNew = state === "open" && Math.abs(1000 * Date.now() - (first ?? 0)) < NEW_US;
   return isNew ? drawChip("note", "new") : drawChip(...STATES[state]);
+}
+
+/** Whether clean requests decide, and not the next one after an edit. @param {Doc.Card} card */
+export function isCounting({ change, state_reason }) {
+  return !change && !state_reason.startsWith("Not fixed yet");
 }
 
 /** The requests without the fault since its last case, in a few words. @param {Doc.Card} card */
 export function countClean(card) {
   const [n, needed] = [card.clean_requests, card.clean_requests_needed].map(formatCount);
-  if (!card.clean_requests || card.state === "muted") return "";
+  if (card.state === "muted") return "";
+  if (card.change)
+    return /[\d.,]+(?: \S?s)? → [\d.,]+(?: \S?s\b)?/.exec(card.state_reason)?.[0] ?? "";
+  if (!card.clean_requests || !isCounting(card)) return "";
   if (isActive(card)) return h("span", "clean", `${n} of ${needed} clean`);
   return card.state === "not_seen" ? `in ${n} requests` : `${n} clean`;
 }
@@ -39,8 +59,9 @@ export function countClean(card) {
  * @param {Context} context
  * @param {Doc.Card} card
  */
-export function drawDecisions({ source, feed }, { id, state, title }) {
-  if (!(source instanceof Server)) return [];
+export function drawDecisions({ source, feed }, { id, state, change, title }) {
+  const isSettled = change === "ignored" || (change === "fixed" && state === "not_seen");
+  if (!(source instanceof Server) || isSettled) return [];
   /** @type {(chosen: "open" | "resolved" | "muted", done: string) => Promise<void>} */
   const decide = async (chosen, done) => {
     const next = document.querySelector(`#finding-${CSS.escape(id)} ~ .finding-row`);

@@ -32,7 +32,7 @@ export function drawLevel(level, severity) {
 export function drawName(service, name = "", isBrief = false) {
   const rest = name && ` · ${name}`;
   const dot = h("i", `dot ${colourOf(service)}`);
-  const words = isBrief ? name : [h("span", name ? "service" : "", service), rest];
+  const words = isBrief ? name : [h("span", name ? "service" : "", service, name && " · "), name];
   return h("span", { class: "name", title: service + rest }, dot, words);
 }
 

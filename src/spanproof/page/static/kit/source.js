@@ -15,7 +15,17 @@ export const EDITORS = {
   idea: "IntelliJ IDEA",
   webstorm: "WebStorm",
 };
+/** The folder of `dev`, as a file URL. */
+export const project = { url: "" };
 const JETBRAINS = ["pycharm", "idea", "webstorm"];
+
+function findProject() {
+  try {
+    return decodeURIComponent(new URL(project.url).pathname).replace(/^\/(?=[a-z]:)/i, "");
+  } catch {
+    return "";
+  }
+}
 
 /**
  * Null unless the path is on this machine: one such as //host/share would reach another.
@@ -25,7 +35,7 @@ const JETBRAINS = ["pycharm", "idea", "webstorm"];
 function locateInEditor(file, line) {
   const editor = Object.hasOwn(EDITORS, preferences.editor) ? preferences.editor : "vscode";
   const isAbsolute = /^([/\\]|[a-z]:[/\\])/i.test(file);
-  const folder = preferences.folder.replace(/[/\\]+$/, "");
+  const folder = (preferences.folder || findProject()).replace(/[/\\]+$/, "");
   const path = (isAbsolute || !folder ? file : `${folder}/${file}`).replaceAll("\\", "/");
   if (!/^(\/(?!\/)|[a-z]:\/)/i.test(path)) return null;
   const encoded = encodeURIComponent(path)
@@ -46,7 +56,7 @@ export function drawSource(location, nParts = Infinity) {
   const title = href
     ? `Open ${location} in ${EDITORS[preferences.editor] ?? EDITORS.vscode}`
     : `${location}\nTo open it in your editor, set the project's folder in the settings.`;
-  const text = location
+  const text = (project.url ? location.replace(`${findProject()}/`, "") : location)
     .split(/(?<=[/\\])/)
     .slice(-nParts)
     .join("");

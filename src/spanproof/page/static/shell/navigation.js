@@ -39,6 +39,7 @@ export function createNavigation(tabs, feed) {
   feed.listen(() => {
     const tones = (feed.latest?.cards ?? []).filter(isToFix).map((card) => judge(card).tone);
     fill(count, String(tones.length)).hidden = !tones.length;
+    for (const link of links) link.hidden = link.dataset.view === "metrics" && feed.lacksMetrics;
     count.className = `count ${tones.includes("error") ? "error" : "warning"}`;
   });
   const show = (/** @type {string | undefined} */ current) => {

@@ -8,12 +8,15 @@ import { formatChange, formatClock, formatCount, plural, roundDurations } from "
 import { findExtent } from "../kit/lists.js";
 import { drawDisclosure, drawFacts, drawLevel, drawName } from "../kit/parts.js";
 import { drawSource } from "../kit/source.js";
+import { drawStatement } from "../kit/statement.js";
 import { listAttributes, listLogs, listOwned } from "./contents.js";
+import { findException } from "./exception.js";
 
 /** @import { Children } from "../kit/dom.js" */
 /** @import { Span, Trace } from "./model.js" */
 /** @import { TraceState } from "./state.js" */
 
+const OF_PROBE = /^spanproof\.(code|db|loop|orm|query|request)\./;
 const ITEMS_AT_ONCE = 100;
 
 /** @param {TraceState} state */
@@ -55,6 +58,10 @@ function drawSpan(state, span, logs) {
   const clock = span.startUs === null ? "" : `, at ${formatClock(span.startUs + shift / 1000)}`;
   const repeats = state.rows[state.findCursor()]?.repeats;
   const durations = repeats && findExtent(repeats.map((one) => one.duration)).map(trace.format);
+  const thrown = findException(trace, span, logs); // it stands above the waterfall
+  const error = thrown?.title.split(": ").at(-1) ?? "";
+  const isRepeated = (/** @type {string} */ text) => Boolean(error) && text.includes(error);
+  const pairs = listAttributes(trace, spans.attributes, row);
   const drawEvent = (/** @type {number} */ i) => {
     const after = events.after_ns[i];
     const time = h(
@@ -62,26 +69,34 @@ function drawSpan(state, span, logs) {
       "soft",
       after === null ? " no time" : ` ${trace.format(after)} into the span`,
     );
-    return [h("b", "", texts[events.name[i]]), time, drawOwned(trace, events.attributes, i)];
+    const [name, facts] = [texts[events.name[i]], drawOwned(trace, events.attributes, i)];
+    const isShown = thrown && name === "exception";
+    return [h("b", "", name), time, isShown ? drawDisclosure("attributes", facts) : facts];
   };
   const drawLink = (/** @type {number} */ i) => {
     const target = { trace_id: texts[links.trace_id[i]], span_id: texts[links.span_id[i]] };
     const text = `span ${target.span_id} of ${target.trace_id === trace.head.id ? "this trace" : `trace ${target.trace_id}`}`;
     return [h("a", { href: addressOfSpan(target) }, text), drawOwned(trace, links.attributes, i)];
   };
-  const attributes = drawOwned(trace, spans.attributes, row);
+  const [ours, others] = [true, false].map((isOurs) =>
+    drawAttributes(
+      pairs.filter(([key]) => OF_PROBE.test(key) === isOurs),
+      "requests",
+    ),
+  );
   return [
     h("h2", "", drawName(span.service, span.name)),
-    span.failed && h("p", "notice error", message || "The span failed."),
+    span.failed && !isRepeated(message) && h("p", "notice error", message || "The span failed."),
     span.marks.map((mark) =>
       h(
         "p",
         `notice ${trace.toneOf(mark)}`,
         h("a", { href: addressOf("finding", { id: mark.finding }) }, mark.flag),
-        `: ${roundDurations(mark.message)}`,
+        !isRepeated(mark.message) && `: ${roundDurations(mark.message)}`,
       ),
     ),
-    drawPlace(listAttributes(trace, spans.attributes, row)),
+    drawPlace(pairs),
+    drawStatement(pairs.find(([key]) => listSpellings("db.query.text").includes(key))?.[1] ?? ""),
     drawFacts([
       [
         "repeats",
@@ -115,7 +130,8 @@ function drawSpan(state, span, logs) {
       trace,
       logs.filter((i) => trace.data.logs.span_id[i] === spans.id[row]),
     ),
-    attributes && [h("h3", "", "Attributes"), attributes],
+    others && [h("h3", "", "Attributes"), others],
+    ours && drawDisclosure("Attributes for spanproof's checks", ours),
     drawItems("event", listOwned(events, span), drawEvent),
     drawItems("link", listOwned(links, span), drawLink),
     drawDisclosure("Resource", drawOwned(trace, resources, scopes.resource[scope])),

@@ -20,7 +20,7 @@ const STACK = "exception.stacktrace";
  * @param {number[]} logs those of the trace
  * @returns {Thrown | undefined}
  */
-function findException(trace, span, logs) {
+export function findException(trace, span, logs) {
   const { events, spans, logs: records } = trace.data;
   const sources = [
     ...listOwned(events, span).map((i) => listAttributes(trace, events.attributes, i)),
@@ -80,7 +80,7 @@ export function createException(state) {
         ),
         innermost && drawSource(`${innermost.file}:${innermost.line}`, 3),
       ),
-      stack && drawStack(stack, frames),
+      stack && drawStack(stack, frames, title),
     );
   };
   state.listeners.push((change) => change === "selection" && draw());
@@ -92,12 +92,14 @@ export function createException(state) {
  * A frame has the lines that are indented below it. Runs of library frames are folded.
  * @param {string} text
  * @param {Doc.StackFrame[]} frames
+ * @param {string} title which is not repeated
  */
-function drawStack(text, frames) {
+function drawStack(text, frames, title) {
   const byRow = new Map(frames.map((frame) => [frame.row, frame]));
   /** @type {{ frame?: Doc.StackFrame, nFrames: number, lines: string[] }[]} */
   const blocks = [];
   for (const [row, line] of text.trimEnd().split("\n").entries()) {
+    if (line === title) continue;
     const [frame, last] = [byRow.get(row), blocks.at(-1)];
     const continues = frame
       ? frame.is_library && last?.frame?.is_library
@@ -108,6 +110,7 @@ function drawStack(text, frames) {
     } else blocks.push({ frame, nFrames: frame ? 1 : 0, lines: [line] });
   }
   const drawn = blocks.map(({ frame, nFrames, lines }) => {
+    if (frame?.source && lines.length === 1) lines.push(`    ${frame.source}`);
     const code = h("pre", frame ? "" : "soft", lines.join("\n"));
     if (!frame) return code;
     if (frame.is_library) return drawDisclosure(`${plural(nFrames, "frame")} of libraries`, code);

@@ -39,7 +39,7 @@ export class Span {
     this.kind = texts[spans.kind[row]];
     /** What it does, in words that equal calls share. */
     this.label = texts[spans.label[row]] || this.name;
-    this.title = this.kind === "client" ? this.label : this.name;
+    this.title = this.kind === "client" ? texts[spans.title[row]] || this.label : this.name;
     this.shape = spans.shape[row];
     this.failed = spans.failed[row] === 1;
     this.isOrphan = spans.parent[row] === -2;

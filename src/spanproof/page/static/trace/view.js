@@ -91,7 +91,7 @@ export async function showTrace(context) {
   const waterfall = createWaterfall(state);
   const tools = createTools(state, waterfall.tree);
   const diagram = hasSeveralLanes(trace) && h("div", "card", createSpaceTime(state));
-  const legend = drawLegend(LEGEND);
+  const legend = !(feed.isOfOneApplication && !diagram) && drawLegend(LEGEND);
   root.classList.add("trace");
   fill(
     root,
@@ -188,9 +188,8 @@ export function summarise({ spans, head, length, format }) {
     : head.start_us < DAY_US
       ? "no date"
       : formatMoment(head.start_us);
-  return [format(length), plural(spans.length, "span"), plural(nServices, "service"), start].join(
-    " · ",
-  );
+  const services = nServices > 1 ? [plural(nServices, "service")] : [];
+  return [format(length), plural(spans.length, "span"), ...services, start].join(" · ");
 }
 
 /** @param {Record<string, string>} keys */

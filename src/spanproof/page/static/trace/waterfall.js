@@ -171,7 +171,11 @@ function drawRow(state, index, width) {
     { class: "label", style: { "--depth": depth } },
     h("span", "toggle"),
     repeats && drawChip("plain", `${formatCount(repeats.length)} ×`),
-    drawName(span.service, repeats ? span.label : span.title, above?.span.service === span.service),
+    drawName(
+      span.service,
+      repeats && span.kind !== "client" ? span.label : span.title,
+      above?.span.service === span.service,
+    ),
     isOpen === false && !repeats && h("span", "soft", `+${formatCount(span.size - 1)}`),
     error &&
       h(

@@ -16,7 +16,8 @@ export function followArrivals({ feed, signal }, server, results, live, update) 
   const { finding, ...values } = Object.fromEntries(results.query);
   /** The live list takes no finding as a condition. @param {Doc.NewRequests} news */
   const keep = (news) => {
-    const hits = news.hits.filter((hit) => !finding || hit.findings.includes(finding));
+    const isWanted = (/** @type {string} */ id) => [id, feed.findCard(id)?.code].includes(finding);
+    const hits = news.hits.filter((hit) => !finding || hit.findings.some(isWanted));
     return finding ? { ...news, hits, n_left_out: 0 } : news;
   };
   let after = ""; // runs ahead of that of the results while the list is paused

@@ -68,6 +68,19 @@ export function createList(context, remember) {
     const date = showsDates && h("div", "", formatLocal(us).slice(0, 10));
     return h("div", { class: "soft", title: formatMoment(us) }, date, formatClock(us));
   };
+  const isDev = Boolean(context.feed.latest?.project);
+  /** @type {Column<Doc.Hit>[]} */
+  const ofApplication = [
+    { name: "Status", width: 3.4, draw: (hit) => drawLazily(hit, drawStatus) },
+    {
+      name: "Queries",
+      width: 3.8,
+      draw: (hit) =>
+        drawLazily(hit, ({ summary }) =>
+          typeof summary?.n_queries === "number" ? formatCount(summary.n_queries) : "–",
+        ),
+    },
+  ];
   /** @type {Column<Doc.Hit>[]} */
   const columns = [
     {
@@ -78,12 +91,13 @@ export function createList(context, remember) {
         h(
           "a",
           { class: "quiet covering", href: addressOfHit(hit), "data-row": true },
-          drawName(hit.service, hit.name),
+          isDev ? drawLazily(hit, drawUrl) : drawName(hit.service, hit.name),
         ),
-        drawLazily(hit, drawContext),
+        drawLazily(hit, (own) => drawContext(own, isDev)),
         ...drawFindings(context, hit),
       ],
     },
+    ...ofApplication,
     {
       name: "Spans",
       width: 3.4,
@@ -104,10 +118,12 @@ export function createList(context, remember) {
           drawLazily(hit, drawDurations),
         ),
     },
-    { name: "Start", width: 5.8, key: (hit) => hit.start_us, draw: drawTime },
+    { name: "Start", width: 5.8, isOptional: isDev, key: (hit) => hit.start_us, draw: drawTime },
     { name: "Trace", width: 5, isOptional: true, draw: drawId },
   ];
-  const table = createTable("requests", columns, [], {
+  const omitted = isDev ? ["Spans", "Trace"] : ofApplication.map(({ name }) => name);
+  const shown = columns.filter(({ name }) => !omitted.includes(name));
+  const table = createTable("requests", shown, [], {
     order: "-start",
     idOf: (hit) => hit.trace_id,
   });
@@ -145,15 +161,32 @@ function drawId({ trace_id: id }) {
   return h("code", { class: "soft id", title: id }, id.replace(/^(0{8})+(?=.{8})/, ""));
 }
 
-/** The request of a span that a search has found, and its errors. @param {Doc.Hit} hit */
-function drawContext({ failed, summary, span_id }) {
+/** The real URL in place of the route. @param {Doc.Hit} hit */
+function drawUrl({ service, name, summary, span_id }) {
+  const url = summary?.root_id === span_id && summary.url;
+  return drawName(service, url ? `${name.split(" ")[0]} ${url}` : name);
+}
+
+/** @param {Doc.Hit} hit */
+function drawStatus({ summary }) {
+  const status = summary?.http_status ?? 0;
+  if (status < 400) return String(status || "–");
+  return drawChip(status < 500 ? "warning" : "error", String(status));
+}
+
+/**
+ * The request of a span that a search has found, and its errors.
+ * @param {Doc.Hit} hit
+ * @param {boolean} hasStatus whether its row shows that
+ */
+function drawContext({ failed, summary, span_id }, hasStatus) {
   const isInner = summary?.request && summary.root_id !== span_id;
   const errors = summary?.n_errors
     ? markPartial(summary, plural(summary.n_errors, "error"))
     : failed && "error";
   return [
     isInner && h("span", "soft within", `in ${summary.request}`),
-    errors && drawChip("error", errors),
+    errors && !(hasStatus && (summary?.http_status ?? 0) >= 500) && drawChip("error", errors),
   ];
 }
 

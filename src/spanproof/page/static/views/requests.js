@@ -72,7 +72,21 @@ export async function showRequests(context) {
     source instanceof Server && !source.fileId && !results.query.has("end")
       ? new LiveSwitch()
       : null;
-  const tools = [progress, stopping, list.comparison, ...drawFilters(context), live?.element];
+  // Such as the queries of a start-up. A search still finds them.
+  let hidesCalls = !FILTERS.some((name) => parameters.get(name));
+  const showCalls = () => {
+    hidesCalls = false;
+    update();
+  };
+  const calls = h("button", { class: "link", click: showCalls });
+  const tools = [
+    progress,
+    stopping,
+    calls,
+    list.comparison,
+    ...drawFilters(context),
+    live?.element,
+  ];
   const isFiltered = FILTERS.some((name) => parameters.get(name));
   root.classList.add("tall");
   fill(
@@ -87,7 +101,11 @@ export async function showRequests(context) {
   let [running, shownStretch] = [new AbortController(), "?"];
 
   function update() {
-    const hits = [...results.hits.values()];
+    const every = [...results.hits.values()];
+    const wanted = every.some((hit) => !hit.outside) ? "" : "job"; // a script has only jobs
+    const hits = hidesCalls ? every.filter((hit) => hit.outside === wanted) : every;
+    const nCalls = every.length - hits.length;
+    fill(calls, `Show ${formatCount(nCalls)} more from outside requests`).hidden = !nCalls;
     const [start, end] = stretch ?? [0, Infinity];
     const inside = hits.filter((hit) => (hit.start_us ?? 0) >= start && (hit.start_us ?? 0) < end);
     const stretches = stretch ? [stretch, chooseBaseline(stretch, hits)] : [];
@@ -99,7 +117,7 @@ export async function showRequests(context) {
     table.hidden = !inside.length;
     nothing.hidden = hits.length > 0 || results.cursor !== null;
     fill(stopping, running.signal.aborted ? "Continue" : "Stop");
-    fill(summary, summarise(results, hits.length));
+    fill(summary, summarise({ ...results, nMatches: results.nMatches - nCalls }, hits.length));
     fill(notes, drawNotes([...results.notes]));
     if (shownStretch !== String(stretches))
       fill(
@@ -209,7 +227,7 @@ function drawFilters(context) {
 }
 
 /**
- * @param {Results} results
+ * @param {Pick<Results, "nMatches" | "cursor" | "progress">} results
  * @param {number} nShown
  */
 function summarise({ nMatches, cursor, progress }, nShown) {

@@ -4,6 +4,7 @@ import { toQuery } from "../kit/address.js";
 import { readPeriod } from "../kit/period.js";
 
 const HITS_MAX = 40_000;
+const LOOP = /(?<!\S)n\+1(?!\S)/i; // no span has this word, but a request has the flag
 export const CONDITIONS = [
   "q",
   "service",
@@ -21,7 +22,11 @@ export function readQuery(parameters) {
   // Shared addresses may have attributes apart, of which a bare key only has to be present.
   const pairs = parameters.get("attributes")?.match(/(?:"(?:[^"\\]|\\.)*"|\S)+/g) ?? [];
   const terms = pairs.map((pair) => (pair.includes("=") ? pair : `${pair}=*`));
-  const q = [conditions.q, ...terms].filter(Boolean).join(" ");
+  let q = [conditions.q, ...terms].filter(Boolean).join(" ");
+  if (!conditions.finding && LOOP.test(q)) {
+    conditions.finding = "pattern.n_plus_one";
+    q = q.replace(LOOP, "").trim();
+  }
   return toQuery({ ...conditions, q, ...readPeriod() });
 }
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Final, Protocol
+from typing import Any, Final, Protocol
 
 import numpy as np
 
@@ -14,6 +14,7 @@ from spanproof.page.documents.search import Hit
 from spanproof.serve.query.columns import SpanColumns
 from spanproof.serve.query.spans import UNKNOWN, StoredSpans
 from spanproof.serve.views.search.examples import classify_spans, read_examples
+from spanproof.vocabulary.otlp import SpanKind
 
 NO_SERVICE: Final = "(no service)"
 NO_NAME: Final = "(no name)"
@@ -37,6 +38,8 @@ def describe_hits(
     matches: np.ndarray,
     faults: Faults,
     notes: list[str],
+    *,
+    is_dev: bool,
 ) -> list[Hit]:
     """A hit for each MATCH. Adds to the notes."""
     trace_ids = [one.hex() for one in matches["trace_id"].tolist()]
@@ -50,7 +53,10 @@ def describe_hits(
     shown = {text: printable(text) for text in {*services, *labels}}
     span_ids = np.ascontiguousarray(matches["span_id"]).view("V8").tolist()
     others = matches[["start_ns", "duration_ns", "failed"]].tolist()
-    rows = zip(trace_ids, span_ids, services, labels, others, strict=True)
+    outsiders: list[Any] = [""] * matches.size
+    if is_dev:
+        outsiders = _name_outsiders(stored, files, matches).tolist()
+    rows = zip(trace_ids, span_ids, services, labels, others, outsiders, strict=True)
     return [
         Hit(
             trace_id=trace,
@@ -61,9 +67,28 @@ def describe_hits(
             duration_ns=None if duration == UNKNOWN else duration,
             failed=failed,
             findings=findings.get(trace, []),
+            outside=outside,
         )
-        for trace, span, service, label, (start, duration, failed) in rows
+        for trace, span, service, label, (start, duration, failed), outside in rows
     ]
+
+
+def _name_outsiders(
+    stored: StoredSpans, files: Mapping[int, SpanColumns], matches: np.ndarray
+) -> np.ndarray:
+    """The `outside` of each."""
+    kinds = np.zeros(matches.size, np.int64)
+    for number in np.unique(matches["file"]).tolist():
+        rows = np.flatnonzero(matches["file"] == number)
+        kinds[rows] = files[number].operations["kind"][matches["operation"][rows]]
+    is_outside = matches["is_root"] & np.isin(kinds, (SpanKind.CLIENT, SpanKind.INTERNAL))
+    if is_outside.any():
+        traces, parts = stored.read_traces(matches["trace_id"][is_outside])
+        is_served = np.zeros(len(traces), np.bool_)
+        for file, places, trace in parts:
+            is_served[trace[file.read_field("kind", places) == SpanKind.SERVER]] = True
+        is_outside[is_outside] = ~is_served[traces.number]
+    return np.where(is_outside, np.where(kinds == SpanKind.CLIENT, "call", "job"), "")
 
 
 def _read_texts(files: Mapping[int, SpanColumns], matches: np.ndarray, field: str) -> np.ndarray:

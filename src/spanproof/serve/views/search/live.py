@@ -60,8 +60,14 @@ class LiveRoute:
     """Thread-safe. `now` is the clock of the store's arrivals, in nanoseconds."""
 
     def __init__(
-        self, stored: StoredSpans, faults: Faults, now: Callable[[], int] = time.time_ns
+        self,
+        stored: StoredSpans,
+        faults: Faults,
+        now: Callable[[], int] = time.time_ns,
+        *,
+        is_dev: bool = False,
     ) -> None:
+        self._is_dev = is_dev
         self._stored, self._faults, self._now = stored, faults, now
 
     def list_routes(self) -> list[Route]:
@@ -107,7 +113,7 @@ class LiveRoute:
             ids = ids[~_find_ids(ids, _keep_listed(stored, search, after, ids, notes))]
         tops = take_step(stored, _UNFILTERED, ids[:REQUESTS_MAX])
         matches = tops.matches[np.argsort(-tops.matches["start_ns"], kind="stable")]
-        hits = describe_hits(stored, tops.files, matches, self._faults, notes)
+        hits = describe_hits(stored, tops.files, matches, self._faults, notes, is_dev=self._is_dev)
         text = "-".join(map(str, cursor))
         return NewRequests(hits, ids.size - len(hits), text, [*dict.fromkeys(notes)])
 

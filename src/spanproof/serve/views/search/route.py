@@ -50,7 +50,7 @@ FILTERS: Final = (
 )
 _PARAMETERS: Final = (
     *FILTERS,
-    Parameter("finding", TEXT, "The id of a finding that has a case in the trace."),
+    Parameter("finding", TEXT, "The id or the code of a finding that has a case in the trace."),
     Parameter("cursor", DIGITS, "From the previous step, which had the same conditions."),
 )
 _DESCRIPTION: Final = (
@@ -65,8 +65,14 @@ class SearchRoute:
     """Thread-safe."""
 
     def __init__(
-        self, stored: StoredSpans, faults: Faults, clock: Callable[[], float] = time.monotonic
+        self,
+        stored: StoredSpans,
+        faults: Faults,
+        clock: Callable[[], float] = time.monotonic,
+        *,
+        is_dev: bool = False,
     ) -> None:
+        self._is_dev = is_dev
         self._stored, self._faults, self._clock = stored, faults, clock
 
     def list_routes(self) -> list[Route]:
@@ -101,7 +107,14 @@ class SearchRoute:
         start_deadline = cache(partial(Deadline, seconds, self._clock))
         step = take_step(self._stored, search, wanted, lambda _n: start_deadline().has_passed())
         notes += step.notes
-        hits = describe_hits(self._stored, step.files, _sample(step.matches), self._faults, notes)
+        hits = describe_hits(
+            self._stored,
+            step.files,
+            _sample(step.matches),
+            self._faults,
+            notes,
+            is_dev=self._is_dev,
+        )
         if step.cursor is None:
             notes += self._describe_losses(since)
         cursor = None if step.cursor is None else str(step.cursor)

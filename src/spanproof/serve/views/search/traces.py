@@ -25,6 +25,7 @@ from spanproof.serve.routing import Answer, Parameter, Route, describe_errors
 from spanproof.serve.web import json_response
 from spanproof.table import views
 from spanproof.table.identity import NO_PARENT
+from spanproof.vocabulary.calls import N_QUERIES
 
 BYTES_MAX: Final = 64 << 20
 
@@ -93,6 +94,7 @@ def summarize_trace(
     path = (
         attributes.path.take(root).otherwise(attributes.url.take(root)).at(0) if root.size else ""
     )
+    n_queries = int(attributes.counts(N_QUERIES[:1])[root].max(initial=-1))
     return TraceSummary(
         n_spans=rows.size,
         n_services=np.unique(recording.identity.service[rows]).size,
@@ -103,4 +105,6 @@ def summarize_trace(
         request=printable(hide_credentials(request)),
         http_status=int(attributes.http_status[root].sum()),
         path=printable(path),
+        url=printable(attributes.read_target(int(root[0]))) if n_queries >= 0 else "",
+        n_queries=n_queries if n_queries >= 0 else None,
     )

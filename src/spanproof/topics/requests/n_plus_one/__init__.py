@@ -26,6 +26,7 @@ from typing import Any, Final
 from spanproof.findings import Finding
 from spanproof.findings.cases import add_cases
 from spanproof.findings.durations import plural, roughly
+from spanproof.findings.frames import label_place, parse_place
 from spanproof.findings.harm import unite
 from spanproof.findings.spans import SourceLine
 from spanproof.recording.steps import Steps, collect
@@ -77,8 +78,7 @@ def _find_caller(series: Total) -> SourceLine | None:
         return None
     if "orm" in facts and caller != loop and facts.get("query_kind") != "lookup":
         return None
-    found = re.fullmatch(r"(.+):([0-9]{1,9})", caller if "orm" in facts else loop)
-    return found and SourceLine(found[1], int(found[2]))
+    return parse_place(caller if "orm" in facts else loop)
 
 
 def _list_origins(loops: Loops) -> Iterator[Finding]:
@@ -134,10 +134,17 @@ def _describe_loop(series: list[Total], names: tuple[str, ...]) -> Finding:
     noun = "statement" if lead.worst.facts["shape"] == "statement" else "call"
     more = ((len({one.worst.key for one in series}) - 1, noun), (len(busiest) - 1, "route"))
     also = " and ".join(plural(n, f"more {word}") for n, word in more if n)
-    finding = describe_with_template(partial(_describe, more=also), whole, names)
+    finding = describe_with_template(partial(_describe, more=also, others=others), whole, names)
     finding = replace(finding, advice=advise_loop(*series))
     each = map(_describe, sorted(series, key=lambda one: one.rank, reverse=True))
     return join_series(finding, [*each], *(_describe_other(one, lead) for one in others))
+
+
+def _shares_request(series: Total, lead: Total) -> bool:
+    """Requests with equally many calls are equally bad, so each series may have chosen another."""
+    own, other = series.worst, lead.worst
+    is_alike = own.route == other.route and series.n_cases == lead.n_cases
+    return own.facts["shape"] == other.facts["shape"] and (is_alike or own.rows[0] == other.rows[0])
 
 
 def _describe_other(series: Total, lead: Total) -> str:
@@ -148,19 +155,22 @@ def _describe_other(series: Total, lead: Total) -> str:
     return f"{route} also repeats {facts['call']}{lazily} ({facts['calls']:,} times{line})"
 
 
-def _describe(total: Total, more: str = "") -> Finding:
+def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Finding:
+    """Its sentences count the calls of the `others` too, if they are in the same request."""
     facts = total.worst.facts
+    alike = [facts, *(one.worst.facts for one in others if _shares_request(one, total))]
+    n_calls, wait_ns = (sum(own[key] for own in alike) for key in ("calls", "worst_cost_ns"))
     is_query = facts["shape"] in ("statement", "operation")
     few = f", only {facts['distinct_calls']:,} distinct" if has_few_values(total) else ""
+    few, noun = few * (len(alike) == 1), "query" if is_query else "call"
     message = (
-        f"{facts['calls']:,} {'queries' if is_query else 'calls'} in one request{few}: "
+        f"{plural(n_calls, noun)} in one request{few}: "
         f"{name_place(total)} repeats {facts['call']}{more and f' (and {more})'}"
-        f"{describe_cost(total, 'request')}"
+        f"{describe_cost(total, 'request') * (total.n_cases > 1)}"
     )
     detail = (
-        f"{'The worst' if total.n_cases > 1 else 'The'} request waits for "
-        f"{'these calls' if more else 'them'} for "
-        f"{roughly(facts['worst_cost_ns'])} of {roughly(facts['request_ns'])}."
+        f"They take {roughly(min(wait_ns, facts['request_ns']))} of the "
+        f"{'worst ' * (total.n_cases > 1)}request's {roughly(facts['request_ns'])}."
     )
     evidence = {"requests": total.n_cases, "all_calls": total.n_spans}
     details: tuple[str, ...] = (detail,) if facts["worst_cost_ns"] else ()
@@ -180,6 +190,10 @@ def _describe(total: Total, more: str = "") -> Finding:
         evidence,
         details=details,
         advice=advise_loop(total),
+        frames=(
+            *label_place(total.source, plural(facts["calls"], noun)),
+            *label_place(loop, "the loop"),
+        ),
         is_of_worst_case=True,
     )
     return replace(finding, source=outer) if outer else finding

@@ -128,8 +128,13 @@ def _is_lazy_load(total: Total) -> bool:
 def _advise_eager_loading(series: list[Total]) -> str:
     facts = (one.worst.facts for one in series if _is_lazy_load(one))
     fixes = {one["relation"]: one["fix"] for one in facts}
-    return "; ".join(
-        f"{relation} is loaded lazily: add {fix} to the query for {relation.partition('.')[0]}"
-        + _READ_PREFETCHED * ("to_attr" in fix)
-        for relation, fix in islice(fixes.items(), _FIXES_MAX)
+    by_model: dict[str, dict[str, str]] = {}
+    for relation, fix in islice(fixes.items(), _FIXES_MAX):
+        by_model.setdefault(relation.partition(".")[0], {})[relation] = fix
+    return "; then ".join(
+        f"{', '.join(own)} {'are' if len(own) > 1 else 'is'} loaded lazily: "
+        f"add {'.'.join(own.values())} to the query for {model}"
+        + _READ_PREFETCHED
+        * any("to_attr" in fix for fix in own.values())
+        for model, own in by_model.items()
     )

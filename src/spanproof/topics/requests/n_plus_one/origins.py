@@ -8,8 +8,9 @@ from dataclasses import replace
 from typing import Final
 
 from spanproof.findings import Finding
-from spanproof.findings.durations import plural, roughly
+from spanproof.findings.durations import roughly
 from spanproof.findings.fixes import Edit, Fix
+from spanproof.findings.frames import CodeFrame, label_place
 from spanproof.findings.spans import SourceLine
 from spanproof.findings.templates import Sums, Template
 from spanproof.topics.requests.n_plus_one.demands import Case, Demand, Usage, Use, name_path
@@ -42,6 +43,7 @@ def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use]) -> Findin
         template=Template(message, loop.template.sums if loop.template else Sums(), _RANK),
         source=fix.place,
         fix=fix,
+        frames=_list_frames(case),
         advice=advice,
         details=(*_list_details(usage, routes, sharing), *remarks),
         evidence=loop.evidence | facts | {
@@ -51,6 +53,14 @@ def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use]) -> Findin
         },
         series=tuple(replace(s, advice=advice, evidence=s.evidence | facts) for s in loop.series),
     )  # fmt: skip
+
+
+def _list_frames(case: Case) -> tuple[CodeFrame, ...]:
+    labels: dict[str, list[str]] = {}
+    for demand, n in case.loads.items():
+        labels.setdefault(demand.line, []).append(f"{_count_queries(n)} for {_name_demand(demand)}")
+    frames = (f for line, own in labels.items() for f in label_place(line, ", ".join(own)))
+    return tuple(sorted(frames, key=lambda frame: frame.place))
 
 
 def _count_loads(case: Case) -> dict[str, int]:
@@ -176,7 +186,8 @@ def _offer_fetch_mode(usage: Usage, fix: Fix) -> Iterator[str]:
 
 def _describe_cost(loop: Finding) -> Iterator[str]:
     if cost_ns := loop.impact.cost_ns:
-        yield f"This costs {roughly(cost_ns)} in {plural(loop.evidence['requests'], 'request')}."
+        n = loop.evidence["requests"]
+        yield f"These queries take {roughly(cost_ns // n)}{' per request' * (n > 1)}."
 
 
 def _name_demand(demand: Demand) -> str:

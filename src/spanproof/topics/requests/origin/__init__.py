@@ -14,7 +14,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from functools import partial
-from itertools import count
+from itertools import count, islice
 from operator import add, or_
 from typing import Any, Final, NamedTuple
 
@@ -29,12 +29,14 @@ from spanproof.calls.reasons import (
     without_numbers,
     without_particulars,
 )
+from spanproof.calls.stack_traces import find_application_frame, find_cause, list_application_frames
 from spanproof.findings import Finding, Harm
 from spanproof.findings.cases import add_cases
 from spanproof.findings.credentials import hide_credentials
 from spanproof.findings.durations import moment, plural
+from spanproof.findings.frames import CodeFrame
 from spanproof.findings.harm import RARE_CASES, Impact, unite
-from spanproof.findings.spans import SourceLine
+from spanproof.findings.printable import abridge
 from spanproof.findings.templates import CASES, Sums, Template
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
@@ -57,6 +59,8 @@ from spanproof.topics.requests.wording import name_errors, name_timeout
 from spanproof.vocabulary.thresholds import Thresholds
 
 _MESSAGE_MAX: Final = 120
+_SUMMARY_MAX: Final = 300
+_FRAMES_MAX: Final = 40
 _NAMED_MAX: Final = 3
 _PLACE_MAX: Final = 100  # characters of a frame's file, and of its function
 _METHOD: Final = re.compile(r"^[\w.]+/")
@@ -167,8 +171,6 @@ def _find_shared_key(origin: Origin) -> tuple[object, ...]:
 
     That is the line that raised it and its type, or else a message that says more than a status.
     """
-    from spanproof.calls.stack_traces import find_application_frame
-
     service, _operation, callee, message, _reason = origin.failure
     if callee:
         return ()
@@ -229,7 +231,18 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
     which = f"to {callee}" if several else f"{who} → {callee}" if callee else f"of {who}"
     noun, summary = "call" if callee or unreached else "span", _summarise(cause)
 
+    routes = [*dict.fromkeys(one.crash[0] for one in cause if one.crash)]
+    is_crash = impact.harm is Harm.FAILURE and len(callers) == 1 and all(o.crash for o in cause)
+
     def write_message(n: int) -> str:
+        if is_crash and worst.crash:
+            where = f"{callers[0]} · {_some(routes)}".removeprefix(" · ")
+            how = (
+                f" ({plural(n, 'failed call')} to {callee})"
+                if callee
+                else f" ({n:,} times)" * (n > 1)
+            )
+            return f"{where} crashed with status {worst.crash[1]}{how}: {summary}"
         message = f"{plural(n, noun)} {which} fail{'s' * (n == 1)}"
         if cause[0].is_timed:
             message += f"{' at' if n == 1 else ', the first at'} {_time(first_ns)}"
@@ -246,19 +259,27 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
             {
                 "caller": one.failure.service,
                 "operation": one.failure.operation,
-                "message": hide_credentials(one.failure.message)[:1000],
+                "message": abridge(one.failure.message, 1000),
                 "spans": one.n_spans,
             }
             for one in cause[:_GROUPS_MAX]
         ],
     }
-    details, advice, source = [f"Called by {who}."] * several + outcome, "", None
-    if worst.stack_trace:
-        detail, advice, facts = _describe_stack_trace(worst.stack_trace)
-        details.append(detail)
-        evidence |= facts
-        if frame := facts.get("frame"):
-            source = SourceLine(frame["file"], frame["line"])
+    details = [f"Called by {who}."] * (several and not is_crash) + outcome
+    advice, frames = "", _list_frames(worst)
+    if frames:
+        path, line, function = frames[0].path, frames[0].line, frames[0].function
+        evidence["frame"] = {"file": path, "line": line, "function": function}
+        details.append(
+            f"Raised at {_tail(path)}:{line}" + f" in {_tail(function)}" * bool(function)
+        )
+        name = _tail(re.split(r"[/\\]", path)[-1])
+        advice = f"fix the error at {name}:{line}, or handle it"
+    elif worst.stack_trace:
+        details.append("A library raised the error.")
+        advice = "check the call that failed" if callee else "read the error's stack trace"
+    if (first := find_cause(worst.stack_trace)) and first.partition(": ")[2] not in summary:
+        details.append(f"Caused by {abridge(first, _SUMMARY_MAX)}")
     if callee and unreached:
         advice = f"check that {callee} runs, and read its logs"
     return Finding.of(
@@ -271,7 +292,9 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
         advice=advice,
         subject=_identify(cause[0].released),
         identity=without_files(_identify(cause[0].failure)),
-        source=source,
+        headline=f"{_some(routes)} crashes" * is_crash,
+        source=frames[0].place if frames else None,
+        frames=frames,
         template=Template(write_message(CASES), Sums(n), (-first_ns,)),
         cases=add_cases(one.cases for one in cause),
         impact=impact,
@@ -286,18 +309,14 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
     )
 
 
-def _describe_stack_trace(text: str) -> tuple[str, str, dict[str, Any]]:
-    """(a line of detail, the advice, more evidence)."""
-    from spanproof.calls.stack_traces import find_application_frame
-
-    frame = find_application_frame(text)
-    if frame is None:
-        return "The span has a stack trace.", "start with that stack trace", {}
-    function = f" in {_tail(frame.function)}" if frame.function else ""
-    return (
-        f"Innermost application frame: {_tail(frame.file)}:{frame.line}{function}",
-        "start at that line; the span has the whole stack trace",
-        {"frame": frame._asdict()},
+def _list_frames(origin: Origin) -> tuple[CodeFrame, ...]:
+    """The application's own, from the one that raised the error."""
+    kind = re.match(r"[\w.]{1,60}(?=:|$)", origin.failure.message)
+    label = f"raises {kind[0] if kind else 'the error'}"
+    own = list_application_frames(origin.stack_trace) if origin.stack_trace else ()
+    return tuple(
+        CodeFrame(*frame, label="" if nth else label, is_caller=nth > 0)
+        for nth, frame in enumerate(islice(own, _FRAMES_MAX))
     )
 
 
@@ -314,7 +333,7 @@ def _summarise(cause: list[Origin]) -> str:
     reasons = [*dict.fromkeys(one.failure.reason for one in cause)]
     if reasons[0] and (len(message) > _MESSAGE_MAX // 2 or len(reasons) > 1):
         return ", then ".join(reasons)
-    return message if len(message) <= _MESSAGE_MAX else message[: _MESSAGE_MAX - 1] + "…"
+    return abridge(" ".join(message.split()), _SUMMARY_MAX)
 
 
 def _tail(name: str) -> str:

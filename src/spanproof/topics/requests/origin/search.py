@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Integers, Mask
+from spanproof.calls.attributes import SERVER_ERROR
 from spanproof.calls.errors import Logged, read_callees, read_errors, select_logged
 from spanproof.calls.operation import Operation
 from spanproof.calls.rates import RequestCounter
@@ -45,7 +46,8 @@ class Origin(NamedTuple):
     that start is a time. `worst` is (harm, start, position, outcome) of the first span with the
     worst harm, whose `stack_trace` it has. `n_by_harm` counts the spans, and `requests` the
     requests that fail or handle the error. With `is_lone`, each span that fails its root is a call
-    that is that root.
+    that is that root. `crash` is the route and status of the worst span's request, if an exception
+    in the application made that answer with 500 or more.
     """
 
     failure: Failure
@@ -61,6 +63,7 @@ class Origin(NamedTuple):
     n_by_harm: Counter[int]
     requests: Counter[tuple[int, tuple[Receiver, str]]]
     is_lone: bool
+    crash: tuple[str, int] | None = None
 
     @property
     def key(self) -> tuple[str, ...]:
@@ -75,6 +78,7 @@ class Origin(NamedTuple):
             last_ns=max(self.last_ns, other.last_ns),
             is_timed=early.is_timed,
             stack_trace=min(self, other, key=lambda origin: origin.worst).stack_trace,
+            crash=min(self, other, key=lambda origin: origin.worst).crash,
             worst=min(self.worst, other.worst),
             n_by_harm=self.n_by_harm + other.n_by_harm,
             requests=self.requests + other.requests,
@@ -223,7 +227,17 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
                 }
             ),
             is_lone=bool(outcomes.is_lone_call[own[harm == Harm.FAILURE]].all()),
+            crash=_find_crash(requests, rows[worst]) if errors.stack_trace.at(worst) else None,
         )
+
+
+def _find_crash(requests: Requests, row: int) -> tuple[str, int] | None:
+    """A failed call is about its callee, unless it has the line of the application that made it."""
+    span = Operation(requests, row)
+    status = int(requests.attributes.http_status[span.entry])
+    is_own = not requests.is_call[row] or requests.attributes.read_source(row)
+    is_crash = is_own and requests.is_served[span.entry] and status >= SERVER_ERROR
+    return (span.request, status) if is_crash else None
 
 
 def find_services_at(addresses: frozenset[str], requests: Requests) -> set[tuple[str, str, str]]:

@@ -1,0 +1,94 @@
+"""Gives a finding the lines of the user's code, its diff, and the project's own short names."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from spanproof.findings.credentials import HIDDEN
+from spanproof.findings.faults import NamedFinding
+from spanproof.findings.frames import CodeFrame
+from spanproof.findings.printable import printable
+from spanproof.report.diffs import add_diff
+from spanproof.report.project.files import read_source
+
+_CONTEXT: Final = 2  # lines before and after
+_FRAMES_MAX: Final = 5  # of those at fault, and of their callers
+_READ_MAX: Final = 2000  # characters of a line
+_SENSITIVE_NAME: Final = (
+    r"(?i)(?:passw(?:or)?d|(?<![a-z])pass(?:phrase)?|pwd|secret|token|credentials?|salt|dsn"
+    r"|(?<!primary)(?<!foreign)[_-]key|(?:api|secret|access)key|\bauth(?:orization)?)"
+    r"""["'\]]*+\s*+[=:,(]"""
+)
+_STRING: Final = r"""(["'`])((?:(?!\1)[^\\]|\\.)*+)\1"""
+_VARIABLE: Final = r"[A-Z]++(?:_[A-Z]++)++|"  # of the environment; or nothing
+_RANDOM: Final = r"(?<![A-Za-z\d])(?=(?:[A-Za-z]*+\d){3})(?=\d*+[A-Za-z])[A-Za-z\d]{20,}+"
+
+
+def add_code(finding: NamedFinding, project: Path, version: int = 0) -> NamedFinding:
+    """`version` is the time of the last edit that its code has, if that is known."""
+    ran_at = version or max((span.start_ns or 0 for span in finding.spans), default=0)
+    frames = [*filter(None, (read_frame(one, project, ran_at) for one in _list_frames(finding)))]
+    callers = [frame for frame in frames if frame.is_caller]
+    callers[_FRAMES_MAX - 1 : -1] = []  # the outermost is the view, or the test
+    shorten, template = partial(shorten_names, project), finding.template
+    return replace(
+        finding,
+        message=shorten(finding.message),
+        details=tuple(map(shorten, finding.details)),
+        template=template and template._replace(text=shorten(template.text)),
+        fix=finding.fix and add_diff(finding.fix, project),
+        excerpts=(*[frame for frame in frames if not frame.is_caller][:_FRAMES_MAX], *callers),
+    )
+
+
+def shorten_names(project: Path, text: str) -> str:
+    """Without the project's folder, and without the service that is only named after it."""
+    names = map(re.escape, (f"{project}{os.sep}", f"{project.name} · "))
+    return re.sub(rf"(?<![^\s(])(?:{'|'.join(names)})", "", text) if project.name else text
+
+
+def _list_frames(finding: NamedFinding) -> Iterator[CodeFrame]:
+    """Each line once. The finding's own line counts too, unless the fix names it."""
+    own = [CodeFrame(*finding.source)] if finding.source and not finding.fix else []
+    seen = set()
+    for frame in sorted((*finding.frames, *own), key=lambda frame: frame.is_caller):
+        if frame.place not in seen:
+            seen.add(frame.place)
+            yield frame
+
+
+def read_frame(frame: CodeFrame, project: Path, ran_at_ns: int) -> CodeFrame | None:
+    """Return None if it is not the project's. If its file was edited since, it gets no text."""
+    if (file := read_source(project, frame.path)) is None:
+        return None
+    function, label = printable(frame.function.partition(".<locals>.<")[0]), printable(frame.label)
+    frame = replace(frame, path=printable(file.path, _READ_MAX), function=function, label=label)
+    if file.changed_ns > ran_at_ns or not 0 < frame.line <= len(file.lines):
+        return frame
+    rows = range(max(frame.line - 1 - _CONTEXT, 0), min(frame.line + _CONTEXT, len(file.lines)))
+    lines = tuple(clean_line(file.lines[row], file.lines[row - 1] * bool(row)) for row in rows)
+    return replace(frame, first=rows[0] + 1, lines=lines)
+
+
+def clean_line(line: str, before: str = "") -> str:
+    """Return a line of source as it may be shown. `before` is the line above it.
+
+    Code has more ways to spell a credential than a span has. So every string after the name of
+    one is hidden, and so is every long word that looks random.
+    """
+    line, before = line[:_READ_MAX].expandtabs(4).rstrip(), before[-_READ_MAX:].rstrip()
+    start = name.end() if (name := re.search(_SENSITIVE_NAME, line)) else len(line)
+    if re.search(_SENSITIVE_NAME + r"""[\s\w.(\\"']*+(?<![\w"'])$""", before):
+        start = 0  # its value is in this line
+
+    def hide(string: re.Match[str]) -> str:
+        is_kept = string.start() < start or re.fullmatch(_VARIABLE, string[2])
+        return string[0] if is_kept else f"{string[1]}{HIDDEN}{string[1]}"
+
+    return printable(re.sub(_RANDOM, HIDDEN, re.sub(_STRING, hide, line)))

@@ -1,0 +1,121 @@
+"""The text with which `dev` ends: what is still to fix, and a line for each fixed or muted finding.
+
+The verdict and the other forms of the report are about the whole run, whatever was edited in it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
+
+from spanproof.drawing.styles import VERDICT_STYLE
+from spanproof.errors import UsageError
+from spanproof.findings import Harm, Verdict
+from spanproof.findings.durations import plural
+from spanproof.findings.faults import Fault, NamedFinding
+from spanproof.page.documents.findings import Card
+from spanproof.report.groups import first_line
+from spanproof.report.model import Report
+from spanproof.report.paragraphs import Line
+from spanproof.report.text import list_body
+from spanproof.serve.dev.terminal import restore_finding, summarise_card
+from spanproof.serve.edits.comparing import FOLLOWED
+from spanproof.serve.edits.remarks import name_kind_briefly
+from spanproof.serve.faults.reading import StoredFaults
+
+
+def list_lines(
+    faults: StoredFaults | None, n_requests: int, report: Report, *, every: bool, verbose: bool
+) -> Iterator[Line]:
+    """`faults` are those of the live checks, if they know more than the report."""
+    current, settled = _follow_edits(report, faults)
+    inputs = tuple(replace(one, path="this run") for one in report.inputs)
+    yield _write_head(current, settled, n_requests)
+    yield from list_body(replace(current, inputs=inputs), every=every, verbose=verbose)
+    yield from map(summarise_card, settled)
+    if reason := _explain_verdict(report, current):
+        yield Line(
+            0, (report.verdict.word, VERDICT_STYLE[report.verdict]), f": {reason}", hanging=2
+        )
+
+
+def _follow_edits(report: Report, faults: StoredFaults | None) -> tuple[Report, list[Card]]:
+    """Return the report of the newest code, and the cards of the findings that it leaves out."""
+    settled: dict[str, Card] = {}
+    shown: set[str] = set()
+    successors: dict[int, list[NamedFinding]] = {}  # by the id of a finding
+    for fault in report.faults:
+        cards = []
+        with suppress(UsageError):  # they cannot be read, so nothing is left out
+            cards = faults.find_cards(fault.example) if faults else []
+        settled |= {card.id: card for card in cards if _is_settled(card)}
+        active = [card for card in cards if card.id not in settled]
+        if cards and (not active or fault.example.code in FOLLOWED):
+            successors |= {id(one): [] for one in (*fault.own, *fault.explained * (not active))}
+            successors[id(fault.example)] = [
+                replace(restore_finding(card, fault.example), key=card.id)
+                for card in active
+                if card.id not in shown
+            ]
+            shown.update(card.id for card in active)
+    findings: list[NamedFinding] = []
+    counts = Counter(report.counts)
+    explained = {code: Counter(causes) for code, causes in report.explained.items()}
+    for one in report.findings:
+        own = successors.get(id(one), [one])
+        findings += (replace(each, cause=None) for each in own)
+        counts[one.code] += len(own) - 1
+        if one.explained_by and one.code in explained:
+            explained[one.code][one.explained_by] += len(own) - 1
+    current = replace(
+        report,
+        findings=tuple(findings),
+        counts=+counts,
+        explained={code: +causes for code, causes in explained.items()},
+        hides_minor=not report.gate.counts_minor,
+    )
+    cards = [c for c in settled.values() if c.change != "replaced" and c.harm != Harm.MINOR.label]
+    return current, sorted(cards, key=lambda card: card.state == "muted")
+
+
+def _is_settled(card: Card) -> bool:
+    """Clean requests without an edit do not prove a fix, so such a finding is still listed."""
+    return card.state in ("muted", "resolved") or card.change in ("fixed", "replaced")
+
+
+def _list_serious(report: Report) -> list[Fault]:
+    return [f for f in report.faults if f.example.harm is not Harm.MINOR or not report.hides_minor]
+
+
+def _write_head(current: Report, settled: list[Card], n_requests: int) -> Line:
+    verdict = current.verdict.word, VERDICT_STYLE[current.verdict]
+    kinds = Counter(name_kind_briefly(fault.example) for fault in _list_serious(current))
+    states = Counter("fixed" if card.state == "not_seen" else card.state for card in settled)
+    if not (kinds or states) and (current.verdict is not Verdict.HOLDS or not n_requests):
+        return Line(0, verdict, first_line(current)[1])
+    amount = "only minor" if current.faults else "no new" if current.known else "no"
+    text = (
+        "nothing left to fix" if states else f"{amount} findings in {plural(n_requests, 'request')}"
+    )
+    if kinds:
+        named = ", ".join(kind + f" ({n:,})" * (n > 1) for kind, n in kinds.items())
+        text = f"{plural(kinds.total(), 'finding')} to fix: {named}"
+    text += "".join(f"; {n:,} {state}" for state, n in states.items())
+    if kinds and current.verdict is Verdict.HOLDS:  # "passed" would read as "all is well"
+        return Line(0, (text, "bold yellow"))
+    return Line(0, verdict, f": {text}")
+
+
+def _explain_verdict(report: Report, current: Report) -> str:
+    gate, serious = report.gate, _list_serious(current)
+    if report.verdict is Verdict.HOLDS:
+        is_strict = gate.spares_minor or gate.counts_minor
+        hint = "; with --fail-on bug, they would" * (not is_strict)
+        return f"these findings do not change the exit status{hint}" * bool(serious)
+    if report.verdict is Verdict.UNKNOWN:
+        return ""
+    if n := sum(gate.stops(f.example.code, f.severity, f.example.harm) for f in serious):
+        return f"{plural(n, 'finding')} above {'fail' if n > 1 else 'fails'} the run"
+    return "the exit status counts every finding of this run, even if it is fixed or muted now"

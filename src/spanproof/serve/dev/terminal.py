@@ -1,0 +1,196 @@
+"""What `dev` prints while the application runs: a line for each request, and each finding."""
+
+from __future__ import annotations
+
+import re
+import threading
+from collections import Counter
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from typing import Final
+
+from spanproof.findings import Harm, Severity
+from spanproof.findings.durations import plural, roughly
+from spanproof.findings.faults import NamedFinding
+from spanproof.findings.fixes import Fix
+from spanproof.findings.frames import parse_place
+from spanproof.findings.harm import Impact
+from spanproof.findings.spans import SourceLine
+from spanproof.page.documents.findings import Card
+from spanproof.report.paragraphs import Line, Part, write_finding
+from spanproof.serve.faults.findings import StoredFinding
+from spanproof.serve.faults.states import WORDS
+from spanproof.serve.judge.messages import Served
+
+_STATIC: Final = re.compile(
+    r"(?i)(?:GET|HEAD) [^?]*\.(?:css|m?js|map|ico|png|jpe?g|gif|svg|webp|avif|woff2?|[ot]tf|eot)"
+    r"(?:\?|$)"
+)
+_FOLD_S_MIN: Final = 1.0
+_FOLD_S_MAX: Final = 60.0
+_RECENT_MAX: Final = 3  # lines that a request may repeat, as when a page polls several routes
+_STYLES: Final = {
+    "fixed": "bold green",
+    "better": "bold green",
+    "worse": "bold red",
+    "back": "bold red",
+}
+
+
+class Terminal:
+    """Thread-safe. `write` gets the lines of one message, and `find_card` a fault's id.
+
+    Without `lists_requests`, a change has a line of its own.
+    """
+
+    def __init__(
+        self,
+        write: Callable[[Iterable[Line]], None],
+        find_card: Callable[[str], Card | None],
+        *,
+        lists_requests: bool,
+    ) -> None:
+        self._write, self._find_card, self._lists_requests = write, find_card, lists_requests
+        self._lock = threading.RLock()
+        self._advice: dict[str, str] = {}  # that was printed, by fault
+        self._recent: list[tuple[object, ...]] = []
+        self._repeats: Counter[str] = Counter()  # not printed yet, by request
+        self._files: Counter[int] = Counter()  # likewise, by status
+        self._timer: threading.Timer | None = None
+        self._fold_s = _FOLD_S_MIN
+
+    def show_request(self, served: Served) -> None:
+        with self._lock:
+            if self._lists_requests:
+                self._list_request(served)
+            for fault, change in served.changes.items():
+                # The request is only better if one of its findings is fixed and another is left.
+                is_hidden = change in ("fixed", "ignored") and served.change != change
+                is_news = change != "same" if not self._lists_requests else is_hidden
+                if is_news and (card := self._find_card(fault)):
+                    self._write([summarise_card(card)])
+            for fault in served.faults:
+                if fault not in self._advice or fault in served.changes:
+                    self._show_card(fault, is_wanted=served.changes.get(fault, "same") != "same")
+
+    def show_finding(self, finding: StoredFinding) -> None:
+        with self._lock:
+            if finding.harm != Harm.MINOR.label and finding.fingerprint not in self._advice:
+                self._show_card(finding.fingerprint, is_wanted=True)
+
+    def show_state(self, finding: StoredFinding) -> None:
+        """The line of a request has said what an edit changed."""
+        is_said = finding.change in ("fixed", "replaced", "back") and finding.state != "muted"
+        if finding.harm == Harm.MINOR.label or is_said:
+            return
+        if card := self._find_card(finding.fingerprint):
+            self._write([summarise_card(card, is_of_edit=False)])
+
+    def flush(self) -> None:
+        """Print what is folded."""
+        with self._lock:
+            if self._timer:
+                self._timer.cancel()
+            parts = [f"{name} {plural(n, 'more time')}" for name, n in self._repeats.items()]
+            if self._files:
+                missing = f" ({self._files[404]:,} not found)" * bool(self._files[404])
+                parts.append(plural(self._files.total(), "static file") + missing)
+            if parts:
+                self._write([Line(0, (f"… {', '.join(parts)}", "dim"), hanging=2)])
+            self._timer, self._repeats, self._files = None, Counter(), Counter()
+
+    def _list_request(self, served: Served) -> None:
+        key = served.name, served.status, served.has_failed, served.n_queries, *served.faults
+        is_plain = not (served.faults or served.has_failed or served.change)
+        if is_plain and _STATIC.match(served.name):
+            self._files[served.status] += 1
+        elif (*key, served.version) in self._recent and not served.change:
+            self._repeats[served.name] += 1
+        else:
+            self.flush()
+            self._recent = [*self._recent[1 - _RECENT_MAX :], (*key, served.version)]
+            self._fold_s = _FOLD_S_MIN
+            self._write([_describe_request(served)])
+            return
+        if self._timer is None:  # the longer a page polls, the more seldom it is mentioned
+            self._timer = threading.Timer(self._fold_s, self.flush)
+            self._timer.daemon, self._fold_s = True, min(2 * self._fold_s, _FOLD_S_MAX)
+            self._timer.start()
+
+    def _show_card(self, fault: str, *, is_wanted: bool) -> None:
+        """It is printed again if it is wanted, or if its advice is another."""
+        if card := self._find_card(fault):
+            advice = re.sub(r":\d+", "", card.advice)
+            if is_wanted or self._advice.get(fault) != advice:
+                self._advice[fault] = advice
+                self._write([*write_finding(restore_finding(card)), Line(0)])
+
+
+def _describe_request(served: Served) -> Line:
+    status = str(served.status or ("failed" if served.has_failed else "done"))
+    style = "red" if served.has_failed else "yellow" if served.status >= 400 else "green"
+    n, _space, noun = plural(served.n_queries, "query").partition(" ")
+    ns = served.duration_ns
+    time = f"{max(round(ns / 1e6), 1)} ms" if ns < 10**9 else roughly(ns)
+    parts: list[Part] = [
+        (served.name, "bold"),
+        (f" {status}", style),
+        f"  {n:>3} {noun:7}  {time:>6}   ",
+    ]
+    if served.change:
+        parts += ((WORDS[served.change], _STYLES.get(served.change, "bold yellow")), ": ")
+    tone = (
+        ""
+        if served.change
+        else "red"
+        if served.has_failed
+        else "yellow"
+        if served.faults
+        else "dim"
+    )
+    return Line(0, *parts, (served.remark, tone), hanging=4)
+
+
+def summarise_card(card: Card, *, is_of_edit: bool = True) -> Line:
+    """One line: what became of a finding, which it is, and why."""
+    word, _colon, reason = card.state_reason.removesuffix(".").partition(": ")
+    is_decided = card.state in ("muted", "resolved") and card.change != "ignored"
+    if is_decided or not (card.change and is_of_edit) or word.lower() != WORDS[card.change]:
+        names = {"not_seen": "probably fixed", "regressed": "back", "open": "open again"}
+        word, reason = names.get(card.state, card.state), card.title
+        reason += f"; {plural(card.clean_requests, 'request')} without it" * (
+            card.state == "not_seen"
+        )
+    elif card.operation not in reason:
+        reason = f"{card.title}; {reason}"
+    places = [
+        *filter(None, (parse_place(card.fix.removeprefix("fix at ").partition(", where ")[0]),))
+    ]
+    places += (frame.place for frame in card.frames)
+    place = f" at {places[0]}" if places and card.change != "ignored" else ""
+    head = word.lower(), _STYLES.get(word.lower(), "bold")
+    return Line(0, head, f": {card.code}{place}: {reason}", hanging=2)
+
+
+def restore_finding(card: Card, finding: NamedFinding | None = None) -> NamedFinding:
+    """Return the finding, or a new one, with all that the card says of it."""
+    place, where, summary = card.fix.removeprefix("fix at ").partition(", where ")
+    fix = Fix(parse_place(place) or SourceLine(place, 0), f"where {summary}", 0, diff=card.diff)
+    finding = finding or NamedFinding(
+        code=card.code,
+        severity=Severity[card.severity.upper()],
+        message="",
+        trace_id="",
+        spans=(),
+        evidence={},
+    )
+    return replace(
+        finding,
+        message=card.message,
+        details=tuple(card.details),
+        advice=card.advice,
+        fix=fix if where else None,
+        source=parse_place(card.location),
+        excerpts=tuple(card.frames),
+        impact=Impact(Harm[card.harm.upper()], is_later=finding.impact.is_later),
+    )

@@ -1,0 +1,81 @@
+"""The version of the code that serves a request: the time of the last edit that it has.
+
+A process has the code that was on the disk when it started. Templates are read again while it
+runs. A restart without an edit keeps the version, and so does an edit without a restart.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from collections import deque
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import islice
+from pathlib import Path
+from typing import Final
+
+from spanproof.report.project.files import CODE, is_source, read_change_time
+
+_ENTRIES_MAX: Final = 50_000
+_WRITERS_MAX: Final = 10_000
+_SKIPPED: Final = ("__pycache__", "node_modules", "site-packages", "dist-packages", "htmlcov")
+_RELOAD_NS: Final = 2 * 10**9  # Django looks for changed templates once a second
+
+
+class CodeVersions:
+    """It looks at the disk at most once between two calls of `expire`."""
+
+    def __init__(self, project: Path) -> None:
+        self._project = project
+        self._writers: dict[str, int] = {}
+        self._templates: list[str] = []
+        self._code_ns: int | None = None
+        self._template_times: list[int] | None = None
+
+    def expire(self) -> None:
+        self._code_ns = self._template_times = None
+
+    def note_process(self, writer: str) -> None:
+        """Call it for each line that a process writes."""
+        if writer not in self._writers:
+            if self._code_ns is None:
+                self._code_ns = self._scan()
+            self._writers[writer] = self._code_ns
+            if len(self._writers) > _WRITERS_MAX:
+                del self._writers[next(iter(self._writers))]
+
+    def find_version(self, writer: str, start_ns: int) -> int:
+        """Just after its edit, a template may still be the old one. Later requests get 1 more."""
+        if self._template_times is None:
+            self._template_times = [*_read_times(self._templates)]
+        known = self._writers.get(writer, 0)
+        edited = max((at for at in self._template_times if at <= start_ns), default=0)
+        self._writers[writer] = max(known, edited + (start_ns > edited + _RELOAD_NS))
+        return self._writers[writer]
+
+    def _scan(self) -> int:
+        """In a folder that is too large to search, each new process counts as an edit."""
+        paths = [*islice(self._list_entries(), _ENTRIES_MAX)]
+        prefix = f"{self._project}{os.sep}"
+        sources = [one for one in paths if is_source(one.removeprefix(prefix).replace(os.sep, "/"))]
+        self._templates = [path for path in sources if not path.endswith(CODE)]
+        latest = time.time_ns() if len(paths) == _ENTRIES_MAX else 0
+        return max([latest, *_read_times(sources)]) + 1
+
+    def _list_entries(self) -> Iterator[str]:
+        """Level by level, without hidden folders, links to folders and installed packages."""
+        folders = deque([str(self._project)])
+        while folders:
+            with suppress(OSError), os.scandir(folders.popleft()) as entries:
+                for entry in entries:
+                    yield entry.path
+                    is_skipped = entry.name.startswith(".") or entry.name in _SKIPPED
+                    if not is_skipped and entry.is_dir(follow_symlinks=False):
+                        folders.append(entry.path)
+
+
+def _read_times(paths: list[str]) -> Iterator[int]:
+    for path in paths:
+        with suppress(OSError):
+            yield read_change_time(os.stat(path))  # noqa: PTH116 - faster, for thousands

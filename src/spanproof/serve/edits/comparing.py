@@ -1,0 +1,185 @@
+"""Compares a request of newer code with a fault's last case.
+
+That the fault is absent proves little: a list may be shorter, or the request may have ended at a
+login. So a fix needs a sign of its own, and without one it stays unconfirmed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from pathlib import Path
+from typing import Final, Literal
+
+from spanproof.findings.durations import plural, roughly
+from spanproof.report.project.files import read_source
+from spanproof.serve.edits.measuring import hash_line
+from spanproof.serve.edits.records import N_PLUS_ONE, Call, Case, CodeLine, Outcome, Request
+
+ERROR: Final = "status.origin"
+_DUPLICATE: Final = "pattern.duplicate_query"
+_OF_TIME: Final = ("pattern.gap", "pattern.slow_query", "pattern.serial_calls")
+FOLLOWED: Final = (
+    N_PLUS_ONE, ERROR, _DUPLICATE, *_OF_TIME, "pattern.blocked_server",
+    "pattern.call_in_transaction",
+)  # fmt: skip
+"""The codes that one request shows. The others need load, or a callee that fails."""
+
+_REFUSED: Final = (401, 403, 405, 429)  # usually before the view runs
+_NOISE: Final = 1.5  # the factor by which two durations must differ
+_FEWER_ROWS: Final = Outcome(
+    "unconfirmed", "this request has too few rows to show it", lacks_rows=True
+)
+_STILL_LOOPS: Final = _FEWER_ROWS._replace(text="the loop still runs, but over fewer rows")
+_NO_SIGN: Final = Outcome("unconfirmed", "the loop did not run, but its list may just be empty")
+
+
+def compare_cases(code: str, old: Case, new: Case, project: Path) -> Outcome:
+    """The request has the fault again."""
+    before, now = old.request, new.request
+    queries = count_queries(before.n_queries, now.n_queries)
+    if code == N_PLUS_ONE:
+        gone = (call for call in old.loops if call not in new.loops)
+        is_better = any(_doubt_loop(call, old, now, project) is None for call in gone)
+        known = {call.statement for call in before.calls}
+        has_more = len(new.loops) > len(old.loops) and not new.signature <= known
+        is_same_data = before.name == now.name and bool(before.rows) and before.rows == now.rows
+        n_before, n_now = (sum(map(c.request.calls.__getitem__, c.loops)) for c in (old, new))
+        if has_more or (is_same_data and n_now >= _NOISE * n_before > 0):
+            return Outcome("worse", queries)
+        if is_better or (is_same_data and _NOISE * n_now < n_before):
+            return Outcome("better", queries)
+    elif before.name == now.name and not _has_fewer_rows(before, now):
+        if code == _DUPLICATE and new.n_repeats != old.n_repeats:
+            return Outcome("better" if new.n_repeats < old.n_repeats else "worse", queries)
+        if code in _OF_TIME and _NOISE * new.cost_ns < old.cost_ns:
+            return Outcome("better", _write_times(before, now))
+        if code in _OF_TIME and new.cost_ns > _NOISE * old.cost_ns:
+            return Outcome("worse", _write_times(before, now))
+    return Outcome("same", "the edit did not remove it")
+
+
+def judge_loops(old: Case, now: Request, project: Path, taken: Collection[Call]) -> Outcome | None:
+    """The request lacks this N+1. Return why that is no fix, or None.
+
+    The calls that are `taken` belong to other findings, which it had before too.
+    """
+    doubts = (_doubt_loop(call, old, now, project, taken) for call in old.loops)
+    return _doubt_status(old.request, now) or next(
+        filter(None, doubts), None if old.loops else _NO_SIGN
+    )
+
+
+def judge_absence(code: str, old: Case, now: Request) -> Outcome:
+    """The request lacks this fault, which is no N+1."""
+    before = old.request
+    statements = {call.statement for call in now.calls}
+    does_the_same = bool(before.calls) and all(one.statement in statements for one in before.calls)
+    if now.name != before.name and (code in (ERROR, *_OF_TIME) or not does_the_same):
+        return Outcome("unconfirmed", f"repeat {before.name}, which had it")
+    if doubt := _doubt_status(before, now):
+        return doubt
+    if code == ERROR:
+        if any(max(now.rows.get(name, [1])) == 0 < max(own) for name, own in before.rows.items()):
+            return _FEWER_ROWS
+        is_other = before.status != now.status
+        return Outcome(
+            "fixed", f"status {before.status} → {now.status}" if is_other else "no error"
+        )
+    # Reading fewer rows is a way to fix a slow query, but then its statement is another.
+    if _has_fewer_rows(before, now) and statements <= {call.statement for call in before.calls}:
+        return _FEWER_ROWS
+    if code == _DUPLICATE:
+        return Outcome("fixed", count_queries(before.n_queries, now.n_queries))
+    if code not in _OF_TIME:
+        is_blocking = code == "pattern.blocked_server"
+        return Outcome("fixed", "nothing blocks" if is_blocking else "no call in a transaction")
+    if 2 * (before.duration_ns - now.duration_ns) < old.cost_ns:
+        return Outcome("unconfirmed", f"it is hardly faster, {_write_times(before, now)}")
+    return Outcome("fixed", _write_times(before, now))
+
+
+def count_queries(before: int, now: int) -> str:
+    return "fewer calls" if before == now == 0 else f"{before:,} → {plural(now, 'query')}"
+
+
+def is_alike(call: Call, other: Call) -> bool:
+    """Whether an edit may have turned the one into the other."""
+    has_table = bool(call.tables) and call.tables[:1] == other.tables[:1]
+    return call.statement == other.statement or has_table
+
+
+def _write_times(before: Request, now: Request) -> str:
+    return f"{roughly(before.duration_ns)} → {roughly(now.duration_ns)}"
+
+
+def _doubt_status(before: Request, now: Request) -> Outcome | None:
+    """A crash may rightly become a 404, or the redirect after a form."""
+    if before.has_failed:
+        is_redirected = now.status // 100 == 3 and now.name.startswith("GET ")
+        ended_early = now.status in _REFUSED or is_redirected
+    else:
+        ended_early = now.status // 100 != before.status // 100
+    if now.has_failed or ended_early:
+        return Outcome("unconfirmed", "this request may have ended before that code")
+    return None
+
+
+def _doubt_loop(
+    loop: Call, old: Case, now: Request, project: Path, taken: Collection[Call] = ()
+) -> Outcome | None:
+    """Return None if the loop is gone for good: replaced by one query, cached, or removed."""
+    before = old.request
+    new = {call: n for call, n in now.calls.items() if call not in before.calls}
+    # The loop itself may have moved to another function, or select other columns.
+    moved = [c for c in new if is_alike(loop, c) and (new[c] > 1 or c.relation or c[0] == loop[0])]
+    n_left = sum(now.calls.get(call, 0) for call in (loop, *moved) if call not in taken)
+    is_replaced = any({*loop.tables[:1]} <= {*call.tables} for call in new if call not in moved)
+    data, is_same_url = _compare_list(before, now, before.calls[loop]), before.name == now.name
+    if n_left:
+        is_cached = n_left <= old.n_distinct < before.calls[loop] and not loop.relation
+        is_cached &= data == "kept" or (data == "unknown" and _is_edited(old, project))
+        is_shared = n_left == 1 and is_replaced and data in ("kept", "unknown")  # as by a login
+        return None if is_same_url and (is_cached or is_shared) else _STILL_LOOPS
+    if data == "empty":
+        return _FEWER_ROWS
+    if is_replaced and (is_same_url or data != "unknown"):
+        return None
+    if data == "shorter":
+        return _FEWER_ROWS
+    is_removed = _is_gone(old.loops[loop], project) or (data == "kept" and _is_edited(old, project))
+    if is_removed and is_same_url:
+        return None
+    return (
+        _NO_SIGN if is_same_url else Outcome("unconfirmed", f"repeat {before.name}, which had it")
+    )
+
+
+def _compare_list(
+    before: Request, now: Request, n_calls: int
+) -> Literal["kept", "shorter", "empty", "unknown"]:
+    """Of the list that most likely drove a loop: the nearest in size. Ties count together."""
+    sizes = [(n, name) for name, own in before.rows.items() for n in own]
+    fitting = [n for n, _name in sizes if n >= n_calls or (n > 1 and n_calls % n == 0)]
+    size = min(fitting, key=lambda n: abs(n - n_calls), default=-1)
+    lists = [(before.rows[k], now.rows[k]) for n, k in sizes if n == size and k in now.rows]
+    if any(max(new) == 0 or min(new) == 0 < min(old) for old, new in lists):
+        return "empty"
+    if any(max(new) < size for _old, new in lists):
+        return "shorter"
+    return "kept" if lists else "unknown"
+
+
+def _has_fewer_rows(before: Request, now: Request) -> bool:
+    return any(
+        _NOISE * max(now.rows.get(name, own)) < max(own) for name, own in before.rows.items()
+    )
+
+
+def _is_gone(line: CodeLine, project: Path) -> bool:
+    file = read_source(project, line.path) if line.text else None
+    return file is not None and line.text not in map(hash_line, file.lines)
+
+
+def _is_edited(old: Case, project: Path) -> bool:
+    files = (read_source(project, path) for path in old.files)
+    return any(file.changed_ns > old.request.version for file in files if file)

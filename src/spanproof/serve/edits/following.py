@@ -1,0 +1,164 @@
+"""Takes each new request through the faults of its route, and stores what became of them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from spanproof.findings.faults import NamedFinding
+from spanproof.findings.printable import printable
+from spanproof.recording import Recording
+from spanproof.serve.edits import comparing
+from spanproof.serve.edits.measuring import AFTER_START, Measurements
+from spanproof.serve.edits.records import N_PLUS_ONE, Case, Outcome, Request, RouteState
+from spanproof.serve.faults.database import Database
+from spanproof.serve.faults.exposure import Affected
+from spanproof.serve.judge.checking import Answer
+
+_ROUTES_MAX: Final = 40  # of a fault
+_URLS_MAX: Final = 5  # of a route
+_REMEMBERED_MAX: Final = 1000
+
+
+class Visit(NamedTuple):
+    """A request, and by fault: what it has, and what it has changed.
+
+    `earlier` is the last request with the same URL.
+    """
+
+    request: Request
+    earlier: Request | None
+    findings: dict[str, NamedFinding]
+    cases: dict[str, Case]
+    outcomes: dict[str, Outcome]
+
+
+class Follower:
+    """Commits nothing. `visits` grows until the judge takes them."""
+
+    def __init__(self, database: Database, project: Path) -> None:
+        self._database, self._project = database, project
+        self._last: dict[str, Request] = {}  # by name
+        self.visits: list[Visit] = []
+
+    def follow(
+        self,
+        recording: Recording,
+        positions: Mapping[str, int],
+        answer: Answer,
+        affected: Mapping[str, Affected],
+        was_checked: Callable[[str], bool],
+    ) -> None:
+        """`positions` has the traces that are new. The database has their faults already."""
+        database, measurements = self._database, Measurements(recording, self._project)
+        causes = {fault.id: fault.example for fault in answer.faults}
+        accepted = {name: f for f in answer.accepted for name in database.identities.find_faults(f)}
+        by_request = defaultdict(set)
+        for name, cases in affected.items():
+            for row in recording.requests.entry[cases.span].tolist():
+                by_request[row].add(name)
+        # Of these faults, not every case is listed.
+        unlisted = {name for name, cases in affected.items() if not cases.is_complete}
+        for row, position, request in measurements.list_requests(positions):
+            findings = {name: one for name, one in causes.items() if name in by_request[row]}
+            visit = Visit(request, self._last.pop(request.name, None), findings, {}, {})
+            self._last[request.name] = request
+            if len(self._last) > _REMEMBERED_MAX:
+                del self._last[next(iter(self._last))]
+            for name, finding in findings.items():
+                if finding.code in comparing.FOLLOWED and len(set(finding.trace_ids)) == 1:
+                    visit.cases[name] = measurements.describe_case(finding, request)
+            states = database.list_route_states(request.route)
+            for name in sorted(states.keys() - by_request[row] - unlisted):
+                if was_checked(code := database.find_fault(name).summary.description.code):
+                    self._note_absence(name, code, states, visit, position, accepted.get(name))
+            for name in visit.cases:
+                self._note_case(name, states.get(name), visit, position)
+            self.visits.append(visit)
+
+    def _note_case(self, name: str, state: RouteState | None, visit: Visit, position: int) -> None:
+        request, finding, case = visit.request, visit.findings[name], visit.cases[name]
+        if state is None:
+            state = RouteState({}, {}, version=request.version)
+        elif request.version < state.version:  # a process that has not been reloaded yet
+            return
+        elif request.version > state.newest.request.version or state.is_settled:
+            if AFTER_START in finding.details:
+                return  # the next request decides
+            old = state.choose_case(request)
+            outcome = comparing.compare_cases(finding.code, old, case, self._project)
+            if state.is_settled:
+                outcome = Outcome("back", "it has occurred again")
+            # Versions that differ by one are the same edit of a template (`dev/versions.py`).
+            if outcome.change != "same" or request.version > state.version + 1:
+                state = replace(state, outcome=outcome, position=position)
+                visit.outcomes[name] = outcome
+        elif state.outcome.change == "unconfirmed":
+            state = replace(state, outcome=Outcome())
+        others = [item for item in state.cases.items() if item[0] != request.name]
+        cases = dict([*others[1 - _URLS_MAX :], (request.name, case)])
+        firsts = {url: state.first_queries.get(url, request.n_queries) for url in cases}
+        state = replace(state, cases=cases, first_queries=firsts, version=request.version)
+        self._store(name, request, state)
+
+    def _note_absence(
+        self,
+        name: str,
+        code: str,
+        states: dict[str, RouteState],
+        visit: Visit,
+        position: int,
+        accepted: NamedFinding | None,
+    ) -> None:
+        state, request = states[name], visit.request
+        if state.is_settled or request.version < state.version:
+            return
+        if accepted:
+            outcome = Outcome("ignored", f"by the comment at {printable(str(accepted.source))}")
+        elif request.version == state.newest.request.version:
+            self._note_same_code(name, code, state, visit)
+            return
+        elif code == N_PLUS_ONE:
+            outcome = self._judge_loops(name, states, visit)
+        elif state.is_intermittent:
+            outcome = Outcome("unconfirmed", "only some requests had it, so it takes more")
+        else:
+            outcome = comparing.judge_absence(code, state.choose_case(request), request)
+        if (outcome, request.version) != (state.outcome, state.version):
+            visit.outcomes[name] = outcome
+            state = replace(state, outcome=outcome, version=request.version, position=position)
+            self._store(name, request, state)
+
+    def _note_same_code(self, name: str, code: str, state: RouteState, visit: Visit) -> None:
+        """The data or chance made the difference."""
+        request, old = visit.request, state.choose_case(visit.request)
+        if code == N_PLUS_ONE:
+            doubt = comparing.judge_loops(old, request, self._project, ())
+            outcome = state.outcome._replace(lacks_rows=bool(doubt and doubt.lacks_rows))
+            self._store(name, request, replace(state, outcome=outcome))
+            return
+        is_same = (old.request.name, old.request.version) == (request.name, request.version)
+        if is_same and comparing.judge_absence(code, old, request).change == "fixed":
+            self._store(name, request, replace(state, is_intermittent=True))
+
+    def _judge_loops(self, name: str, states: dict[str, RouteState], visit: Visit) -> Outcome:
+        """If a new finding has its loop, such as after a renaming, that takes over its state."""
+        state, request = states[name], visit.request
+        old = state.choose_case(request)
+        known = {other for other, own in states.items() if not own.is_settled}
+        taken = [call for other in known & visit.cases.keys() for call in visit.cases[other].loops]
+        if not (doubt := comparing.judge_loops(old, request, self._project, taken)):
+            n_first = state.first_queries[old.request.name]
+            return Outcome("fixed", comparing.count_queries(n_first, request.n_queries))
+        for other in sorted(visit.cases.keys() - known):
+            if any(comparing.is_alike(a, b) for a in old.loops for b in visit.cases[other].loops):
+                states[other] = state
+                return Outcome("replaced", "a newer finding describes this loop")
+        return doubt
+
+    def _store(self, name: str, request: Request, state: RouteState) -> None:
+        self._database.store_route_state(name, request.route, state, _ROUTES_MAX)

@@ -1,0 +1,103 @@
+"""What the line of a request says after its figures."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import PurePath
+from typing import Final
+
+from spanproof.findings.durations import plural
+from spanproof.findings.faults import NamedFinding, name_flag
+from spanproof.findings.printable import printable
+from spanproof.page.documents.findings import Change
+from spanproof.report.source_lines import name_source
+from spanproof.serve.edits.comparing import ERROR, count_queries
+from spanproof.serve.edits.following import Visit
+from spanproof.serve.edits.measuring import AFTER_START
+from spanproof.serve.edits.records import N_PLUS_ONE, Outcome
+from spanproof.serve.judge.messages import Served
+
+_ORDER: Final[tuple[Change, ...]] = (
+    "back", "worse", "fixed", "better", "ignored", "unconfirmed", "same",
+)  # fmt: skip
+_FLAGS: Final = {"pattern.gap": "slow code", "pattern.duplicate_query": "duplicate query"}
+
+
+def describe_visit(visit: Visit, matters: Callable[[str], bool]) -> Served:
+    """`matters` says whether a fault is neither minor, muted nor ignored by the settings."""
+    request = visit.request
+    findings = {name: one for name, one in visit.findings.items() if matters(name)}
+    outcomes = {
+        name: one for name, one in visit.outcomes.items() if one.change in _ORDER and matters(name)
+    }
+    change, text = _choose_outcome(visit, findings, outcomes)
+    rest = _name_findings([*findings.values()])
+    loops = [
+        visit.cases[n] for n, f in findings.items() if f.code == N_PLUS_ONE and n in visit.cases
+    ]
+    if change == "better" and loops:
+        n, lines = sum(case.n_loops for case in loops), [*loops[0].loops.values()]
+        rest = f"{n:,} loops are left" if n > 1 else "one loop is left"
+        if lines and lines[0].path:
+            rest += f", {'one ' * (n > 1)}at {PurePath(lines[0].path).name}:{lines[0].line}"
+    elif not rest and any(AFTER_START in one.details for one in visit.findings.values()):
+        rest = "the first request after a start"
+    return Served(
+        name=request.name,
+        status=request.status,
+        has_failed=request.has_failed,
+        n_queries=request.n_queries,
+        duration_ns=request.duration_ns,
+        version=request.version,
+        change=change,
+        remark=printable("; ".join(filter(None, (text, rest))), 400),
+        faults=[*findings],
+        changes={name: one.change for name, one in outcomes.items()},
+    )
+
+
+def _choose_outcome(
+    visit: Visit, findings: dict[str, NamedFinding], outcomes: dict[str, Outcome]
+) -> tuple[Change, str]:
+    """That of the whole request, which is only better for as long as another loop is left."""
+    request, earlier = visit.request, visit.earlier
+    change, text, _ = min(
+        outcomes.values(), key=lambda o: _ORDER.index(o.change), default=Outcome()
+    )
+    loops = {name for name, one in findings.items() if one.code == N_PLUS_ONE}
+    if earlier and earlier.version < request.version and earlier.status == request.status:
+        queries = count_queries(earlier.n_queries, request.n_queries)
+        new = (visit.cases[name] for name in (loops - outcomes.keys()) & visit.cases.keys())
+        known = {call.statement for call in earlier.calls}
+        is_worse = request.n_queries > earlier.n_queries
+        if is_worse and any(known.isdisjoint(case.signature) for case in new):
+            return "worse", queries
+        if change == "back" and loops and is_worse:
+            return change, queries
+        if change == "fixed" and loops and request.n_queries < earlier.n_queries:
+            return "better", queries
+    if change == "unconfirmed" and request.has_failed:
+        return "", ""  # the crash says enough
+    return change, "" if change in ("same", "back") else text
+
+
+def _name_findings(findings: list[NamedFinding]) -> str:
+    """The worst with its place, and the number of the others."""
+    if not findings:
+        return ""
+    worst, *others = findings
+    text = name_kind_briefly(worst)
+    if worst.code == ERROR and worst.frames and worst.frames[0].label:
+        text += f": {worst.frames[0].label.removeprefix('raises ')}"
+    if worst.fix:
+        text += f": fix at {worst.fix.place}"
+    elif worst.source:
+        text += f" at {name_source(worst)}"
+    return text + f", and {plural(len(others), 'more finding')}" * bool(others)
+
+
+def name_kind_briefly(finding: NamedFinding) -> str:
+    """For people who have never seen a span."""
+    if finding.code == ERROR:
+        return "crash" if finding.headline else "error"
+    return _FLAGS.get(finding.code) or name_flag(finding.code, finding.about)

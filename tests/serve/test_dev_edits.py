@@ -1,0 +1,162 @@
+"""What `dev` makes of edits, of changed data and of mutes. Each request has a new process."""
+
+import json
+import re
+from contextlib import closing
+from http.client import HTTPConnection
+
+import pytest
+from tests.support.helpdesk import running_helpdesk
+
+pytestmark = pytest.mark.thorough
+JOIN = "manage.py", "Ticket.objects.all()", 'Ticket.objects.select_related("author")'
+LOAD_ALL = "manage.py", ".filter(", '.select_related().prefetch_related("notes").filter('
+UNRELATED = "manage.py", "warmed = []", "\nwarmed = []"
+COMMENT = "  # spanproof: ignore[pattern.n_plus_one]"
+
+
+@pytest.fixture
+def dev(tmp_path):
+    with running_helpdesk(tmp_path) as session:
+        yield session
+
+
+@pytest.mark.parametrize("url", ["/board", "/names"])
+def test_fewer_rows_are_no_fix(dev, url):
+    assert dev.visit(url).startswith("200 26 queries N+1")
+    for n_rows, remark in ((8, "unchanged"), (1, "over fewer rows"), (0, "fix not confirmed")):
+        dev.keep_tickets(n_rows)
+        dev.edit(*UNRELATED)
+        assert remark in dev.visit(url)
+    assert [card["state"] for card in dev.list_cards()] == ["open"]
+    assert "1 finding to fix: N+1\n" in dev.finish()
+
+
+def test_many_short_lists_do_not_close_a_finding(dev):
+    dev.visit("/tickets")
+    dev.send(*["/tickets?last=2"] * 12, "/missing")
+    dev.read_line("/missing")
+    assert "1 finding to fix" in dev.finish()
+    assert "fixed" not in dev.text
+
+
+def test_a_restart_is_no_edit_and_repeats_are_folded(dev):
+    dev.visit("/board")
+    dev.send("/board", "/a.css", "/missing")
+    dev.read_line("/missing")
+    assert "GET /board 1 more time" in dev.text
+    assert "1 static file (1 not found)" in dev.text
+    assert "unchanged" not in dev.text
+
+
+def test_a_template_makes_it_worse_and_then_fixes_it(dev):
+    dev.visit("/board")
+    dev.edit("templates/board.html", "</li>", "{{ ticket.queue.name }}</li>")
+    assert "worse: 26 → 51 queries" in dev.visit("/board")
+    dev.edit("templates/board.html", "{{ ticket.author.name }}{{ ticket.queue.name }}", "")
+    assert dev.visit("/board") == "200 1 query fixed: 26 → 1 query"
+    dev.edit("templates/board.html", "<li>", "<li>{{ ticket.author.name }}")
+    assert "back: 1 → 26 queries" in dev.visit("/board")
+    assert [card["state"] for card in dev.list_cards()] == ["regressed"]
+
+
+def test_a_loop_of_plain_sql_is_fixed_by_one_statement(dev):
+    dev.visit("/names")
+    dev.edit("manage.py", ' WHERE id = %s", one).fetchone() for one in ids', '").fetchall()')
+    assert dev.visit("/names") == "200 2 queries fixed: 26 → 2 queries"
+
+
+def test_a_renamed_query_is_neither_fixed_nor_listed_twice(dev):
+    dev.visit("/board")
+    for _ in range(2):
+        dev.edit("manage.py", "show_board", "draw_board")
+    assert "unchanged: N+1" in dev.visit("/board")
+    assert len(dev.list_cards()) == 1
+    assert "1 finding to fix: N+1\n" in dev.finish()
+
+
+def test_a_fix_names_the_routes_that_were_not_requested_again(dev):
+    dev.send("/archive")
+    dev.visit("/tickets")
+    dev.edit(*LOAD_ALL)
+    assert "fixed: 76 → 2 queries" in dev.visit("/tickets")
+    assert "in GET /tickets; not confirmed in GET /archive\n" in dev.finish()
+
+
+def test_a_crash_is_fixed_only_by_the_request_that_crashed(dev):
+    assert re.fullmatch(r"500 0 queries crash: KeyError at manage.py:\d+", dev.visit("/export"))
+    dev.read_until("^failure status.origin: GET /export crashed with status 500: KeyError: 'pdf'")
+    dev.read_until(r"in choose_writer: raises KeyError\n.*\[name\]\n  called from .* in export")
+    dev.edit("manage.py", "}[name]", "}.get(name)")
+    assert "not confirmed: repeat GET /export" in dev.visit("/export?format=csv")
+    assert dev.visit("/export") == "200 0 queries fixed: status 500 → 200"
+
+
+def test_a_crash_before_a_loop_does_not_fix_it(dev):
+    dev.visit("/board")
+    dev.edit("manage.py", "objects.all()", "objects.every()")
+    assert "crash: AttributeError" in dev.visit("/board")
+    assert "2 findings to fix" in dev.finish()
+
+
+def test_a_slow_first_request_is_reported_only_if_the_second_is_slow_too(dev):
+    assert dev.visit("/warm") == "200 0 queries the first request after a start"
+    assert [card["harm"] for card in dev.list_cards()] == ["minor"]
+    dev.edit("manage.py", "warmed or ", "")
+    dev.send("/warm", "/warm")
+    dev.read_until("^note pattern.gap: GET /warm spends .* mostly in warm_up")
+
+
+def test_the_report_has_the_newest_code_but_the_status_and_json_the_whole_run(tmp_path):
+    with running_helpdesk(tmp_path, "--fail-on", "bug", "--also", "json=run.json") as dev:
+        dev.send("/board")
+        dev.visit("/tickets")
+        dev.edit(*JOIN)
+        dev.edit("manage.py", ".filter(", ".select_related().filter(")
+        dev.send("/board")
+        dev.visit("/tickets")
+        report = dev.finish().partition("failed: 1 finding to fix: N+1; 1 fixed\n")[2]
+    assert "GET /tickets: 26 queries" in report
+    assert 'help: add .prefetch_related("notes") to' in report
+    assert "passed" not in report
+    assert dev.process.returncode == 1
+    assert json.loads((dev.folder / "run.json").read_text())["counts"] == {"pattern.n_plus_one": 2}
+
+
+def test_a_comment_accepts_a_finding_for_the_gate_too(tmp_path):
+    with running_helpdesk(tmp_path, "--fail-on", "bug") as dev:
+        dev.visit("/board")
+        dev.edit("manage.py", ".all()})", f".all()}}){COMMENT}")
+        assert "ignored: by the comment at manage.py:" in dev.visit("/board")
+        assert [card["state"] for card in dev.list_cards()] == ["muted"]
+        assert "ignored: 1 pattern.n_plus_one" in dev.finish()
+    assert dev.process.returncode == 0
+
+
+def test_a_mute_lasts_until_it_is_undone_and_stays_out_of_the_project(tmp_path):
+    lines = []
+    for state in ("muted", "open", "open"):
+        with running_helpdesk(tmp_path) as dev:
+            lines.append(dev.visit("/board"))
+            files, [card] = {*dev.folder.rglob("*")}, dev.list_cards()
+            with closing(HTTPConnection("127.0.0.1", dev.port)) as page:
+                path = f"/api/findings/{card['id']}/state?state={state}"
+                page.request("POST", path, headers={"Content-Type": "application/json"})
+                assert page.getresponse().status == 200
+            assert ("nothing left to fix; 1 muted\nmuted: " in dev.finish()) == (state == "muted")
+            assert {*dev.folder.rglob("*")} == files
+            dev.edit(*UNRELATED)
+    assert ["N+1" in line for line in lines] == [True, False, True]
+
+
+def test_without_request_lines_a_change_has_its_own_and_all_fit_the_terminal(tmp_path):
+    with running_helpdesk(tmp_path, "--no-requests", columns=60) as dev:
+        dev.send("/board")
+        dev.read_until("help:")
+        dev.edit(*JOIN)
+        dev.send("/board")
+        dev.read_until("^fixed: pattern.n_plus_one at manage.py")
+        dev.finish()
+    assert "/board 200" not in dev.text
+    assert max(map(len, dev.text.splitlines())) <= 60
+    assert b"\x1b[1;32mfixed" in dev.screen
