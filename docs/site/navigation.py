@@ -19,6 +19,7 @@ GROUPS: Final = {
         "docs/install": "Install",
         "docs/first-bug": "Your first bug",
         "docs/dev": "Your application",
+        "docs/edits": "Edit, reload, see",
         "docs/fixes": "Fix an N+1 query",
         "docs/mcp": "Coding assistants",
         "docs/first-check": "Your first check",

@@ -283,7 +283,7 @@ def _check(
             return Verdict.UNKNOWN.exit_status
     return check.run(
         args,
-        partial(list_lines, faults, spool.versions.total(), every=args.all, verbose=args.verbose),
+        partial(list_lines, faults, spool.versions, every=args.all, verbose=args.verbose),
     )
 
 

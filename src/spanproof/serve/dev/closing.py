@@ -27,12 +27,20 @@ from spanproof.serve.faults.reading import StoredFaults
 
 
 def list_lines(
-    faults: StoredFaults | None, n_requests: int, report: Report, *, every: bool, verbose: bool
+    faults: StoredFaults | None,
+    versions: Counter[int],
+    report: Report,
+    *,
+    every: bool,
+    verbose: bool,
 ) -> Iterator[Line]:
-    """`faults` are those of the live checks, if they know more than the report."""
-    current, settled = _follow_edits(report, faults)
+    """`faults` are those of the live checks, if they know more than the report.
+
+    `versions` counts the requests of each version of the code.
+    """
+    current, settled = _follow_edits(report, faults, is_edited=len(versions) > 1)
     inputs = tuple(replace(one, path="this run") for one in report.inputs)
-    yield _write_head(current, settled, n_requests)
+    yield _write_head(current, settled, versions.total())
     yield from list_body(replace(current, inputs=inputs), every=every, verbose=verbose)
     yield from map(summarise_card, settled)
     if reason := _explain_verdict(report, current):
@@ -41,7 +49,9 @@ def list_lines(
         )
 
 
-def _follow_edits(report: Report, faults: StoredFaults | None) -> tuple[Report, list[Card]]:
+def _follow_edits(
+    report: Report, faults: StoredFaults | None, *, is_edited: bool
+) -> tuple[Report, list[Card]]:
     """Return the report of the newest code, and the cards of the findings that it leaves out."""
     settled: dict[str, Card] = {}
     shown: set[str] = set()
@@ -52,7 +62,9 @@ def _follow_edits(report: Report, faults: StoredFaults | None) -> tuple[Report, 
             cards = faults.find_cards(fault.example) if faults else []
         settled |= {card.id: card for card in cards if _is_settled(card)}
         active = [card for card in cards if card.id not in settled]
-        if cards and (not active or fault.example.code in FOLLOWED):
+        # Without an edit the report is current, and it knows all windows.
+        is_newer = is_edited or any(c.change or c.harm != fault.example.harm.label for c in active)
+        if cards and (not active or (is_newer and fault.example.code in FOLLOWED)):
             successors |= {id(one): [] for one in (*fault.own, *fault.explained * (not active))}
             successors[id(fault.example)] = [
                 replace(restore_finding(card, fault.example), key=card.id)
