@@ -47,16 +47,12 @@ def main() -> None:
         run_shop(FAULTS, Path(folder, "shop"), address)
         for _ in range(6):
             open_books()
-        fix_django(library, open_books)
-        for _ in range(5):
-            open_books()
-        page.get_by_text("6 of 10 clean").wait_for()
         follow(page, "N+1 query in GET /books")
-        take_picture("finding.png", 522)
-        for _ in range(6):
-            open_books()
+        page.get_by_text("6 of 6").wait_for()
+        take_picture("finding.png", 860)
+        fix_django(library, open_books)
         follow(page, "Findings", "nav")
-        page.get_by_text("in 12 requests").wait_for()
+        page.get_by_text("21 → 1").wait_for()
         take_picture("page.png", 620)
         follow(page, "Retry storm")
         follow(page, "Show the span")

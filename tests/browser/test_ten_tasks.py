@@ -249,7 +249,7 @@ def test_see_whether_my_fix_worked_in_a_django_application(page, tmp_path):
         assert page.inner_text("h1") == "N+1 query in GET /books"
         assert 'all().select_related("author")' in page.inner_text(".diff .added")
         assert page.text_content(".diff pre").startswith("--- a/manage.py\n+++ b/manage.py\n@@ ")
-        editor = page.get_by_role("link", name="manage.py:46").get_attribute("href")
+        editor = page.get_by_role("link", name="manage.py:46").first.get_attribute("href")
         assert editor == f"vscode://file{tmp_path}/manage.py:46"
         expect(page.locator(".heading .chip")).to_have_text("new")
         audit(page)
@@ -257,10 +257,7 @@ def test_see_whether_my_fix_worked_in_a_django_application(page, tmp_path):
         follow(page, "Findings", "nav")
         fix_django(tmp_path, open_books)
         row = page.locator(".finding-row")
-        expect(row).to_contain_text("1 of 10 clean")
-        for _ in range(9):
-            open_books()
-        expect(row.locator(".chip")).to_have_text("not seen")
-        expect(page.locator(".finding-row.passed")).to_contain_text("in 10 requests")
+        expect(row.locator(".chip")).to_have_text("fixed")
+        expect(page.locator(".finding-row.passed")).to_contain_text("21 → 1")
         expect(page.locator("nav .count")).to_be_hidden()
         audit(page)

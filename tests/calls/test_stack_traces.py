@@ -146,9 +146,9 @@ def failure(*stack_traces, error="no price", kind=SERVER, attributes=None):
 
 def test_the_finding_names_the_frame_of_its_example_and_keeps_its_fingerprint():
     finding, plain = failure(DOTNET, PYTHON), failure()
-    assert finding.details == ("Innermost application frame: /srv/app.py:13 in price",)
+    assert finding.details == ("Raised at /srv/app.py:13 in price",)
     assert finding.evidence["frame"] == {"file": "/srv/app.py", "line": 13, "function": "price"}
-    assert finding.advice.startswith("start at that line")
+    assert finding.advice.startswith("fix the error at app.py:13")
     assert (plain.details, plain.advice) == ((), "")
     assert fingerprint(finding) == fingerprint(plain)
     assert failure(attributes={"exception.stacktrace": PYTHON}).details == finding.details
@@ -156,7 +156,7 @@ def test_the_finding_names_the_frame_of_its_example_and_keeps_its_fingerprint():
 
 def test_a_stack_trace_without_a_readable_frame_is_mentioned():
     (detail,) = failure("cart.rb:23:in `total'").details
-    assert detail == "The span has a stack trace."
+    assert detail == "No line of your code was found in its stack trace."
     assert failure(7).details == ()
 
 

@@ -2,6 +2,8 @@
 
 import re
 import shutil
+import subprocess
+import sys
 from contextlib import chdir
 from itertools import count
 
@@ -47,14 +49,9 @@ def test_the_sdk_s_client_finds_fixes_and_confirms_an_n_plus_one_under_dev(tmp_p
 
             fix_django(tmp_path, open_books)
             text = wait_until_checked(tools)
-            needed = int(re.search(r"It takes (\d+) clean requests", text)[1])
-            for _ in range(needed - 2):
-                open_books()
-            assert f"no new case: finding {found[1]}" in wait_until_checked(
-                tools, requests=needed - 2
-            )
-            open_books()
-            assert f"not seen: finding {found[1]}" in wait_until_checked(tools)
+            assert f"fixed: finding {found[1]}" in text
+            assert "Fixed: 21 → 1 query in GET /books." in text
+            assert "select_related" not in text + tools.ask("check")
             open_books()
             wait_until_checked(tools)  # which must not move the moment of the change
             assert "21 → 1 query" in tools.ask("compare")
@@ -147,7 +144,7 @@ def test_wait_confirms_a_fix_that_needed_a_restart_of_dev(tmp_path):
         with running_django(tmp_path, is_fixed=True) as (_port, open_books):
             open_books()
             text = wait_until_checked(tools)
-            assert "It takes 10 clean requests to GET /books; since the restart: 1." in text
+            assert "10 requests to GET /books without it; since the restart: 1." in text
             for _ in range(9):
                 open_books()
             text = wait_until_checked(tools, requests=9)
@@ -202,3 +199,13 @@ def test_the_dev_of_another_project_gives_no_answer(tmp_path):
             ("wait", {"seconds": 0}),
         ):
             assert "is not the `dev` of this project" in tools.fail(tool, **arguments)
+
+
+@pytest.mark.thorough
+def test_it_ends_quietly_when_its_client_stops_reading(tmp_path):
+    pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+    with subprocess.Popen([sys.executable, "-m", "spanproof", "mcp", tmp_path], **pipes) as process:
+        process.stdout.close()
+        process.stdin.write(b'{"jsonrpc": "2.0", "id": 1, "method": "ping"}\n' * 200)
+        process.stdin.close()
+        assert (process.stderr.read(), process.wait()) == (b"", 0)

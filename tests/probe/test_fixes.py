@@ -37,28 +37,28 @@ DJANGO = {
     "base_class": ("build the query here", None, ("load_all()", 'objects.order_by("id").FIX')),
     "streamed_collection": ("a chunk_size", None, ("iterator()", "FIX.iterator(chunk_size=100)")),
     "count": (
-        "read n_prize at", None, ("prize_set.filter(id__gt=2).count()", "n_prize"),
+        "with n_prize", None, ("prize_set.filter(id__gt=2).count()", "n_prize"),
         ("all()", "FIX"), ("…", "id__gt=2"),
     ),
     "count_after_join": ("Subquery", None, ("tags.count()", "n_tags"), ("all()", "FIX")),
     "two_counts": (
-        "read n_tags at", None, ("tags.count()", "n_tags"), ("stars.count()", "n_stars"),
+        "with n_tags", None, ("tags.count()", "n_tags"), ("stars.count()", "n_stars"),
         ("all()", "FIX"),
     ),
     "exists": (
-        "read has_tags at", None, ("tags.filter(id=2).exists()", "has_tags"), ("all()", "FIX"),
+        "with has_tags", None, ("tags.filter(id=2).exists()", "has_tags"), ("all()", "FIX"),
         ("…", "id=2"),
     ),
     "aggregate": (
-        "read total_book at", None, ('book_set.aggregate(n=Sum("year"))["n"]', "total_book"),
+        "with total_book", None, ('book_set.aggregate(n=Sum("year"))["n"]', "total_book"),
         ("all()", "FIX"), ("…", 'Sum("year")'),
     ),
     "first": (
-        "read the list chosen_book at", None, ("all()", "FIX"),
+        "with the list chosen_book", None, ("all()", "FIX"),
         ('book_set.order_by("-year").first()', "chosen_book[0]"), ("…", '"-year"'),
     ),
     "values": (
-        "read tags.all() at", None, ("all()", "FIX"),
+        "use tags.all() at", None, ("all()", "FIX"),
         ('*one.tags.values_list("id", flat=True)', "tag.id for tag in one.tags.all()"),
     ),
     "column": ('add "year" to only()', None, ('"name"', '"name", "year"')),
@@ -216,12 +216,11 @@ def test_a_loop_that_writes_has_no_diff_since_that_would_change_its_answer(proje
 
 @only_django
 def test_a_count_below_a_relation_is_annotated_in_its_prefetch(project):
-    code = re.search(
-        r"then add (\S.*) in place of any other", find(project, "count_below")["help"]
-    )[1]
+    finding = find(project, "count_below")
+    code = re.search(r"^add (\S.*), as the only eager load", finding["help"])[1]
     after = rewrite(project, {"count_below": [("book_set.count()", "n_book"), (".all()", code)]})
     assert after["count_below"] == [2, project.before["count_below"][1]]
-    assert "7 queries after the eager load, and 2 after all" in project.check().text(every=True)
+    assert (finding["fix"]["expected_queries"], "diff" in finding["fix"]) == (2, False)
 
 
 @only_django

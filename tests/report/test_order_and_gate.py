@@ -120,8 +120,8 @@ def test_three_faults_of_a_code_are_shown_in_full_and_the_others_in_one_line():
     for nth in range(3):
         add_gap(world, 10_000 + 1000 * nth)
     text = spanproof.check(world.table).text()
-    assert re.findall(r"(?m)^note .*(GET /\w(?= repeats)|has no span).*\n( ?)", text) == [
-        ("GET /a", " "), ("GET /b", " "), ("has no span", " "), ("GET /c", " "),
+    assert re.findall(r"(?m)^note .*(GET /\w(?= repeats)|is not traced).*\n( ?)", text) == [
+        ("GET /a", " "), ("GET /b", " "), ("is not traced", " "), ("GET /c", " "),
         ("GET /d", ""), ("GET /e", ""), ("GET /f", ""),
     ]  # fmt: skip
 

@@ -89,6 +89,9 @@ def test_a_file_that_was_edited_after_the_request_has_no_lines(project):
     "text",
     [
         'SECRET_KEY = "hunter"',
+        'DB_PASSWORD_PROD = "hunter"',
+        'API_KEYS = ["hunter"]',
+        'if form.get("password") == "hunter":',
         'STRIPE_KEY: str = "hunter"',
         'key = os.environ.get("DB_PASSWORD", "hunter")',
         "get(url, auth=('me', 'hunter'))",

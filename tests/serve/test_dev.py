@@ -114,7 +114,7 @@ def test_the_recipe_for_express_leads_to_the_line(postgres_folder, tmp_path):
     live, _, report = visit_and_interrupt(read_recipe("Express"), port, PORT=str(port), **variables)
     for text in (live, report):
         assert "20 queries in one request" in text
-        assert "start.cjs:10\n" in text
+        assert "--> start.cjs:10: 20 queries\n" in text
 
 
 def test_the_recipe_for_pytest_fails_on_a_loop_until_it_is_in_the_baseline(capfd):
@@ -122,7 +122,11 @@ def test_the_recipe_for_pytest_fails_on_a_loop_until_it_is_in_the_baseline(capfd
     Path("test_shop.py").write_text("import shop\ndef test_report(): shop.report()")
     recipe = [*read_recipe("pytest"), "-q", "-W", "ignore"]
     assert cli.main(["dev", *recipe]) == 1
-    assert re.search(r"1 passed.*· report repeats.*shop\.py:5", capfd.readouterr().out, re.DOTALL)
+    assert re.search(
+        r"1 passed.*run: report repeats.*shop\.py:5.*in test_report",
+        capfd.readouterr().out,
+        re.DOTALL,
+    )
     for option in ("--write-baseline", "--baseline"):
         assert cli.main(["dev", option, "known.json", *recipe]) == 0
 
@@ -130,7 +134,7 @@ def test_the_recipe_for_pytest_fails_on_a_loop_until_it_is_in_the_baseline(capfd
 @pytest.mark.parametrize(
     ("words", "status", "text"),
     [
-        (["python", "-c", f"{LOOP}raise SystemExit(7)"], 7, "5 queries in one request"),
+        (["python", "-c", f"{LOOP}raise SystemExit(7)"], 7, "5 queries in one "),
         (["python", "-I", "-c", LOOP], 3, "unknown: no spans arrived: no probe started"),
         (["python", "-c", "pass"], 3, "served no request and made no call that is traced"),
         (["python", "-c", f"import pymongo\n{LOOP}"], 3, "pymongo is loaded, but its queries"),
@@ -193,7 +197,7 @@ def test_signals_for_dev_alone_reach_the_application():
         for number in (signal.SIGHUP, signal.SIGUSR1, signal.SIGINT):
             read_until(process, "waiting")
             process.send_signal(number)
-        assert process.communicate()[0].startswith("SIGHUP\nSIGUSR1\nSIGINT\nN+1 calls in")
+        assert process.communicate()[0].startswith("SIGHUP\nSIGUSR1\nSIGINT\n1 finding to fix: N+1")
     assert process.returncode == 0
 
 

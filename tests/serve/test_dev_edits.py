@@ -2,8 +2,6 @@
 
 import json
 import re
-from contextlib import closing
-from http.client import HTTPConnection
 
 import pytest
 from tests.support.helpdesk import running_helpdesk
@@ -24,7 +22,7 @@ def dev(tmp_path):
 @pytest.mark.parametrize("url", ["/board", "/names"])
 def test_fewer_rows_are_no_fix(dev, url):
     assert dev.visit(url).startswith("200 26 queries N+1")
-    for n_rows, remark in ((8, "unchanged"), (1, "over fewer rows"), (0, "fix not confirmed")):
+    for n_rows, remark in ((8, "unchanged"), (1, "list is shorter"), (0, "fix not confirmed")):
         dev.keep_tickets(n_rows)
         dev.edit(*UNRELATED)
         assert remark in dev.visit(url)
@@ -66,11 +64,45 @@ def test_a_loop_of_plain_sql_is_fixed_by_one_statement(dev):
     assert dev.visit("/names") == "200 2 queries fixed: 26 → 2 queries"
 
 
+def test_a_batch_of_the_same_statement_is_a_fix(dev):
+    update = '"UPDATE author SET name = 1 WHERE id = %s"'
+    dev.edit("manage.py", '"SELECT name FROM author WHERE id = %s"', update)
+    dev.visit("/names")
+    dev.edit(
+        "manage.py", f"({update}, one).fetchone() for one in ids", f"many({update}, ids).rowcount"
+    )
+    assert "fixed: 26 → 2 queries" in dev.visit("/names")
+
+
+def test_another_branch_of_the_view_is_no_fix(dev):
+    brief = "if request.GET:\n        return JsonResponse({1: Author.objects.count()})"
+    dev.edit("manage.py", "return render(", f"{brief}\n    return render(")
+    dev.visit("/board")
+    dev.edit(*UNRELATED)
+    assert "not confirmed: repeat GET /board," in dev.visit("/board?brief=1")
+
+
+def test_a_finding_follows_its_line_when_other_edits_move_it(dev):
+    line = int(dev.visit("/export").rpartition(":")[2])
+    dev.edit(*UNRELATED)
+    dev.visit("/missing")
+    assert dev.list_cards()[0]["location"].endswith(f"manage.py:{line + 1}")
+    assert f'{line + 1} | return {{"csv"' in dev.finish()
+
+
+def test_a_mute_hides_no_other_query_with_the_same_loop(dev):
+    other = "other = Ticket.objects.all()\n    [one.author for one in other]"
+    dev.edit("manage.py", "return render(", f"{other}\n    return render(")
+    assert "and 1 more finding" in dev.visit("/board")
+    dev.set_state(dev.list_cards()[0], "muted")
+    assert [card["state"] for card in dev.list_cards()] == ["open", "muted"]
+
+
 def test_a_renamed_query_is_neither_fixed_nor_listed_twice(dev):
     dev.visit("/board")
     for _ in range(2):
         dev.edit("manage.py", "show_board", "draw_board")
-    assert "unchanged: N+1" in dev.visit("/board")
+    assert "unchanged: still N+1" in dev.visit("/board")
     assert len(dev.list_cards()) == 1
     assert "1 finding to fix: N+1\n" in dev.finish()
 
@@ -80,12 +112,12 @@ def test_a_fix_names_the_routes_that_were_not_requested_again(dev):
     dev.visit("/tickets")
     dev.edit(*LOAD_ALL)
     assert "fixed: 76 → 2 queries" in dev.visit("/tickets")
-    assert "in GET /tickets; not confirmed in GET /archive\n" in dev.finish()
+    assert "in GET /tickets; not requested again: GET /archive\n" in dev.finish()
 
 
 def test_a_crash_is_fixed_only_by_the_request_that_crashed(dev):
     assert re.fullmatch(r"500 0 queries crash: KeyError at manage.py:\d+", dev.visit("/export"))
-    dev.read_until("^failure status.origin: GET /export crashed with status 500: KeyError: 'pdf'")
+    dev.read_until("^failure: GET /export crashed with status 500: KeyError: 'pdf'")
     dev.read_until(r"in choose_writer: raises KeyError\n.*\[name\]\n  called from .* in export")
     dev.edit("manage.py", "}[name]", "}.get(name)")
     assert "not confirmed: repeat GET /export" in dev.visit("/export?format=csv")
@@ -100,7 +132,7 @@ def test_a_crash_before_a_loop_does_not_fix_it(dev):
 
 
 def test_a_slow_first_request_is_reported_only_if_the_second_is_slow_too(dev):
-    assert dev.visit("/warm") == "200 0 queries the first request after a start"
+    assert dev.visit("/warm") == "200 0 queries slow, but the first request after a start"
     assert [card["harm"] for card in dev.list_cards()] == ["minor"]
     dev.edit("manage.py", "warmed or ", "")
     dev.send("/warm", "/warm")
@@ -115,7 +147,7 @@ def test_the_report_has_the_newest_code_but_the_status_and_json_the_whole_run(tm
         dev.edit("manage.py", ".filter(", ".select_related().filter(")
         dev.send("/board")
         dev.visit("/tickets")
-        report = dev.finish().partition("failed: 1 finding to fix: N+1; 1 fixed\n")[2]
+        report = dev.finish().partition("failed: 1 finding to fix: N+1; 1 other fixed\n")[2]
     assert "GET /tickets: 26 queries" in report
     assert 'help: add .prefetch_related("notes") to' in report
     assert "passed" not in report
@@ -126,7 +158,8 @@ def test_the_report_has_the_newest_code_but_the_status_and_json_the_whole_run(tm
 def test_a_comment_accepts_a_finding_for_the_gate_too(tmp_path):
     with running_helpdesk(tmp_path, "--fail-on", "bug") as dev:
         dev.visit("/board")
-        dev.edit("manage.py", ".all()})", f".all()}}){COMMENT}")
+        dev.edit(*UNRELATED)
+        dev.edit("manage.py", "    return render(", f"  {COMMENT}\n    return render(")
         assert "ignored: by the comment at manage.py:" in dev.visit("/board")
         assert [card["state"] for card in dev.list_cards()] == ["muted"]
         assert "ignored: 1 pattern.n_plus_one" in dev.finish()
@@ -139,10 +172,7 @@ def test_a_mute_lasts_until_it_is_undone_and_stays_out_of_the_project(tmp_path):
         with running_helpdesk(tmp_path) as dev:
             lines.append(dev.visit("/board"))
             files, [card] = {*dev.folder.rglob("*")}, dev.list_cards()
-            with closing(HTTPConnection("127.0.0.1", dev.port)) as page:
-                path = f"/api/findings/{card['id']}/state?state={state}"
-                page.request("POST", path, headers={"Content-Type": "application/json"})
-                assert page.getresponse().status == 200
+            dev.set_state(card, state)
             assert ("nothing left to fix; 1 muted\nmuted: " in dev.finish()) == (state == "muted")
             assert {*dev.folder.rglob("*")} == files
             dev.edit(*UNRELATED)

@@ -63,10 +63,10 @@ def test_a_request_that_never_ends_is_checked_and_named(ending, n_queries, statu
 
 @pytest.mark.parametrize(("n_presses", "status"), [(2, 0), (3, 130)])
 def test_ctrl_c_after_the_command_does_not_lose_the_report(n_presses, status, monkeypatch, capfd):
-    def press_and_check(args, run=check.run):
+    def press_and_check(*arguments, run=check.run):
         for _ in range(n_presses):
             signal.raise_signal(signal.SIGINT)
-        return run(args)
+        return run(*arguments)
 
     monkeypatch.setattr(check, "run", press_and_check)
     before = signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's job ignores it

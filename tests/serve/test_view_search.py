@@ -62,6 +62,7 @@ class Span(NamedTuple):
             "duration_ns": self.lasts,
             "failed": self.failed,
             "findings": ["f"] if self.trace in FAULTY else [],
+            "outside": "",
             "summary": None,
         }
 

@@ -12,6 +12,7 @@ import sqlite3
 import subprocess
 import sys
 from contextlib import closing, contextmanager, suppress
+from http.client import HTTPConnection
 
 from tests.support.dev_runs import DEV, get
 from tests.support.paths import ROOT
@@ -70,6 +71,12 @@ class Session:
 
     def list_cards(self):
         return json.loads(get(self.process, self.port, "/api/view/findings"))["cards"]
+
+    def set_state(self, card, state):
+        with closing(HTTPConnection("127.0.0.1", self.port)) as page:
+            path = f"/api/findings/{card['id']}/state?state={state}"
+            page.request("POST", path, headers={"Content-Type": "application/json"})
+            assert page.getresponse().status == 200
 
     def finish(self):
         """Return what it prints from now on."""

@@ -14,8 +14,8 @@ WARNING = "warning: spanproof saw no query of sqlite3, so it cannot find N+1 que
 def test_the_hooks_find_loops_in_requests_and_functions(tmp_path):
     preloaded = "-c", "import flask, pytest, sqlite3, sys; sys.exit(pytest.main())"
     run = run_pytest(tmp_path, "--spanproof-instrument", "instrumented.py", python=preloaded)
-    loop = ["spanproof: pattern.n_plus_one", "5 queries in one request", "untraced.py:8"]
-    run.expect({"test_request": [*loop, "GET /<int:n>"], "test_function": [*loop, "· read"]})
+    loop = ["spanproof: pattern.n_plus_one", "5 queries in one r", "untraced.py:8"]
+    run.expect({"test_request": [*loop, "GET /<int:n>"], "test_function": [*loop, "read repeats"]})
     assert "warning" not in run.output
 
 
@@ -43,3 +43,15 @@ def test_the_official_instrumentations_get_no_second_spans(tmp_path):
     [text] = hooked.problems.values()
     assert "21 queries, of which 20 load a relation of Book" in text
     assert re.search(r"\n  \+ .*options\(selectinload\(Book.author\)\)", text)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("option", ["--spanproof", "--spanproof-instrument"])
+def test_a_comment_accepts_a_loop(option, tmp_path):
+    shutil.copytree(ROOT / "examples/pytest", tmp_path, dirs_exist_ok=True)
+    for file in tmp_path.glob("*.py"):
+        comment = r"\g<0>  # spanproof: ignore[pattern.n_plus_one]"
+        file.write_text(re.sub(r"book\.author.*", comment, file.read_text()))
+    run = run_pytest(tmp_path, option, "test_books.py")
+    assert run.status == 0, run.output
+    assert "ignored by a comment: 1 finding" in run.output

@@ -14,6 +14,7 @@ import numpy.typing as npt
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.findings.spans import SourceLine
+from spanproof.probe.masks import mask_own_query
 from spanproof.table.attribute_columns import AttributeColumns
 from spanproof.table.table import Table
 from spanproof.table.texts import Style, Texts, combine_texts
@@ -163,9 +164,10 @@ class CallAttributes(AttributeColumns):
         return self.url.take(rows).otherwise(self.path.take(rows))
 
     def read_target(self, row: int) -> str:
-        """The path of a request, with its query string."""
-        path, query = self.path.at(row), self.texts(names.QUERY_STRING).at(row).lstrip("?")
-        return f"{path}?{query}" if path and query and "?" not in path else path
+        """The path of a request, with its query string, in which credentials are masked."""
+        path, _mark, query = self.path.at(row).partition("?")
+        query = query or self.texts(names.QUERY_STRING).at(row).lstrip("?")
+        return f"{path}?{mask_own_query(query)}" if path and query else path
 
     def read_paths(self, rows: Integers) -> Texts:
         """For these rows: the path without a host or a query, in a dictionary of its own."""

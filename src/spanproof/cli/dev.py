@@ -111,7 +111,7 @@ def _receive(
         if not args.quiet:
             printer.print(sys.stderr, _render(lines, args.color))
 
-    faults = StoredFaults(directory, shows_source=True)
+    faults = StoredFaults(directory, project=Path.cwd())
     lists_requests = sys.stderr.isatty() and not args.no_requests
     terminal = Terminal(write, faults.find_card, lists_requests=lists_requests)
     listeners = terminal.show_finding, warn, terminal.show_state, terminal.show_request

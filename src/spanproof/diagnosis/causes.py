@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
-from spanproof.findings import Finding, Judgement
+from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.harm import Standing
 from spanproof.findings.verdicts import find_harm
@@ -246,9 +246,8 @@ def _add_cost(cause: Finding, effect: Finding) -> Finding:
     if effect.impact.cost_ns <= cause.impact.cost_ns:
         return cause
     impact = cause.impact._replace(cost_ns=effect.impact.cost_ns)
-    return replace(
-        cause, impact=impact, details=(f"At the same spans, {effect.message}.", *cause.details)
-    )
+    named = [f"Also, {effect.message}."] * (effect.impact.harm is not Harm.MINOR)
+    return replace(cause, impact=impact, details=(*named, *cause.details))
 
 
 def _resets(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Join]:

@@ -74,6 +74,11 @@ class NamedFinding:
         return find_harm(self.severity, self.about, self.impact)
 
     @property
+    def time_ns(self) -> int:
+        """When the last of its spans started, or 0."""
+        return max((span.start_ns or 0 for span in self.spans), default=0)
+
+    @property
     def needs_baseline_entry(self) -> bool:
         """An effect goes with its cause, unless it is a symptom that may need its own fix."""
         return not self.explained_by or bool(self.about.symptom)

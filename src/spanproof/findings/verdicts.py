@@ -156,6 +156,9 @@ class Finding:
         )
 
 
+Measure = Literal["", "loops", "repeats", "time", "error", "presence"]
+
+
 class Code(NamedTuple):
     """What all findings of one code have in common. Reports and `spanproof explain` show it.
 
@@ -178,6 +181,10 @@ class Code(NamedTuple):
     - `is_case_of_cause`: internal; whether it adds a case to the fault that explains it.
     - `headings`, `gist`: internal; its row on the page. `{key}` stands for a value of the evidence,
       and `{key=value}` is a condition. The first heading whose keys all have a value holds.
+    - `noun`: internal; what `dev` calls one finding, if its flag does not do.
+    - `measure`: internal; what `dev` compares after an edit, if one request shows the fault.
+    - `warm_up_s`: internal; if not 0, the first request of a process may have it without harm, and
+      that of a route for so long.
     """
 
     severity: Severity
@@ -196,6 +203,9 @@ class Code(NamedTuple):
     is_case_of_cause: bool = False
     headings: tuple[str, ...] = ()
     gist: str = ""
+    noun: str = ""
+    measure: Measure = ""
+    warm_up_s: float = 0
 
 
 def find_harm(severity: Severity, about: Code, impact: Impact) -> Harm:

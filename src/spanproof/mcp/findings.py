@@ -70,7 +70,7 @@ def outline_card(card: Card, findings: Findings) -> list[str]:
     if card.state not in ACTIVE:
         return [f"{label(card.state)}: {head}", *_describe_state(card)]
     if card.harm == "minor" and findings.hides_minor:
-        return [head, *_describe_facts(card)]
+        return [head, *_describe_facts(card), *(f"  {one}" for one in card.details[:1])]
     details = [f"  {detail}" for detail in card.details[:_DETAILS_MAX]]
     if n := len(card.details) - len(details):
         details[-1] += f" (and {plural(n, 'more detail')})"

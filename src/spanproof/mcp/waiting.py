@@ -174,9 +174,9 @@ class Watcher:
         has_forgotten = is_restarted and _is_new_store(status, self._server.read_status())
         requests = self._server.list_requests("" if has_forgotten else old.cursor, old.until_ns)
         if status.project:  # the queries of a start-up are no requests
-            requests = replace(
-                requests, hits=[hit for hit in requests.hits if hit.outside != "call"]
-            )
+            served = [hit for hit in requests.hits if not hit.outside]
+            jobs = [hit for hit in requests.hits if hit.outside == "job"]
+            requests = replace(requests, hits=served or jobs)
         return _News(self._server.read_status(), requests, has_forgotten)
 
     def _await_checks(

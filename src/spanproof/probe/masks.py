@@ -11,8 +11,9 @@ _PARAMETER: Final = (
 )
 # A request to the application itself may also be a login, or the end of one at another site.
 _OF_LOGIN: Final = (
-    r"(?i)((?:^|&)(?:[^&=]{0,40}(?:pass|pwd|secret|token|session|jwt|csrf)[^&=]{0,40}"
-    r"|[^&=]{0,40}(?:key|auth|authorization|code|otp))=)[^&]+"
+    r"(?i)((?:^|&)(?:[^&=]{0,40}(?:passw|pwd|secret|token|session|jwt|csrf"
+    r"|(?:api|access|auth|private|account|subscription)[_-]?key)[^&=]{0,40}"
+    r"|key|auth|authorization|code|otp|pass|pw)=|(?:token|key|secret|password|code)%3D)[^&]+"
 )
 _PASSWORD: Final = r"(://[^\s/:?#]{0,200}:)[^\s/?#]+@"  # noqa: S105 - a pattern
 

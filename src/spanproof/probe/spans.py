@@ -182,6 +182,10 @@ class Work:
         if span is self.root:
             self.explain_time(span.end)
             stop_watching(self)
+            if span.error is not None and (view := self.handler).path:  # its stack may lack it
+                span.attributes["spanproof.code.callers"] = (
+                    f"{view.path}:{view.line} {view.function}"
+                )
             if sizes := self.rows.describe():
                 span.attributes["spanproof.request.rows"] = sizes
             for held in self._held.copy():

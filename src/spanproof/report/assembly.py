@@ -11,7 +11,7 @@ from spanproof.diagnosis.causes import fold_causes
 from spanproof.findings import Finding, Harm, Judgement, Severity, Verdict
 from spanproof.findings.credentials import hide_credentials, hide_in_data
 from spanproof.findings.faults import CasesByFinding, NamedFinding
-from spanproof.findings.frames import parse_callers
+from spanproof.findings.frames import CodeFrame, parse_callers
 from spanproof.findings.harm import RARE_REQUESTS, Rate
 from spanproof.findings.spans import NamedSpan
 from spanproof.report.fingerprints import subject
@@ -179,7 +179,7 @@ def _name(
         identity=finding.identity,
         fix=finding.fix,
         headline=finding.headline,
-        frames=(*finding.frames, *parse_callers(own[culprit].callers if own[culprit:] else "")),
+        frames=(*finding.frames, *_find_callers(finding, own[culprit:])),
         series=tuple(_name(spans, judged, registry, one) for one in series),
         key=finding.identity or finding.subject,
         about=registry.about(finding.code),
@@ -203,6 +203,13 @@ def _name(
         template=template and template._replace(text=hide_credentials(template.text)),
     )
     return named if named.key else replace(named, key=subject(named))
+
+
+def _find_callers(finding: Finding, spans: list[NamedSpan]) -> list[CodeFrame]:
+    """Those of a span at one of its lines. Other code may have sent the same statement."""
+    places = {frame.place for frame in finding.frames}
+    own = (span for span in spans if span.callers and (not places or span.source in places))
+    return parse_callers(next((span.callers for span in own), ""))
 
 
 def _leave_out_known(

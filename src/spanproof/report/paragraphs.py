@@ -57,7 +57,10 @@ def _head(group: Group | NamedFinding, said: str) -> Line:
     if group.harm is Harm.FAILURE:
         style = "bold " + SEVERITY_STYLE[Severity.ERROR]
         return Line(
-            0, (group.severity.label, style), *rest, for_terminal=(("failure", style), *rest)
+            0,
+            (group.severity.label, style),
+            *rest,
+            for_terminal=(("failure", style), rest[1], (f" [{printable(group.code)}]", "dim")),
         )
     return Line(0, (group.severity.label, "bold " + SEVERITY_STYLE[group.severity]), *rest)
 

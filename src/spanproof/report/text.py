@@ -99,6 +99,8 @@ def _lines(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
     if most_time := report.most_time():
         yield Line(0, f"most time: {most_time}; details: spanproof critical-path FILE")
     yield from list_body(report, every=every, verbose=verbose)
+    if not every and (minor := count_minor(report)):
+        yield Line(0, (f"{minor}: --all lists them", "dim"))
     shown = groups(report) if every else choose_shown(report, _SHOWN_MAX)
     command = write_explain_command(report, [group.code for group in shown])
     parts = ("" if verbose else name_passed(report, shown), command and f"details: {command}")
@@ -107,7 +109,7 @@ def _lines(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
 
 
 def list_body(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
-    """All between the first line and the last."""
+    """The findings, and what they do not cover."""
     yield from _list_leadership(report)
     shown = groups(report) if every else choose_shown(report, _SHOWN_MAX)
     read = (_input(one) if verbose else _unread(one) for one in report.inputs)
@@ -125,7 +127,7 @@ def list_body(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
         yield from (Line(0), *block)
     if n_blocks:
         yield Line(0)
-    yield from _foot(report, every=every, verbose=verbose)
+    yield from _foot(report, verbose=verbose)
 
 
 def _list_leadership(report: Report) -> Iterator[Line]:
@@ -171,13 +173,11 @@ def name_passed(report: Report, shown: list[Group]) -> str:
     return f"{word}: {', '.join(map(printable, passed))}" if passed else ""
 
 
-def _foot(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
+def _foot(report: Report, *, verbose: bool) -> Iterator[Line]:
     """What stayed undecided and why, and what was left out on request."""
     yield from _list_remarks(report)
     yield from () if verbose else _list_unknown(report)
     yield from _list_limits(report)
-    if not every and (minor := count_minor(report)):
-        yield Line(0, (f"{minor}: --all lists them", "dim"))
 
 
 def _list_remarks(report: Report) -> Iterator[Line]:

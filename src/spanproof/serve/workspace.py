@@ -99,7 +99,7 @@ class Workspace:
             self._faults = StoredFaults(
                 options.directory,
                 self._judge.test_findings,
-                shows_source=bool(judging.plan.project),
+                project=judging.plan.project,
             )
 
     def __enter__(self) -> Self:

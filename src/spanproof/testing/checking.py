@@ -125,6 +125,7 @@ class Checking:
             n_spans=len(capture.started),
             n_foreign=capture.n_foreign,
             n_known=sum(report.known.values()),
+            n_accepted=len(report.accepted),
             n_later=sum(
                 finding.impact.is_later or finding.code in policy.plan.known.later_codes
                 for finding in report.findings

@@ -15,6 +15,7 @@ class Outcome(TypedDict):
     n_spans: int
     n_foreign: int  # spans that started meanwhile, but belong to an earlier test
     n_known: int  # findings that are in the baseline
+    n_accepted: int  # findings that a comment accepts
     n_later: int  # findings that no rule made when the baseline was written
     findings: list[list[str]]
 
@@ -27,6 +28,7 @@ def leave_unchecked(reason: str) -> Outcome:
         n_spans=0,
         n_foreign=0,
         n_known=0,
+        n_accepted=0,
         n_later=0,
         findings=[],
     )

@@ -142,6 +142,8 @@ class Summary:
             )
         if n_known := sum(outcome["n_known"] for outcome in outcomes):
             yield f"in the baseline: {plural(n_known, 'finding')}"
+        if n_accepted := sum(outcome["n_accepted"] for outcome in outcomes):
+            yield f"ignored by a comment: {plural(n_accepted, 'finding')}"
         if n_later := sum(outcome["n_later"] for outcome in outcomes):
             yield (
                 f"newer than the baseline, so not failing: {plural(n_later, 'finding')}; "

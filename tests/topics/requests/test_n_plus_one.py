@@ -217,8 +217,7 @@ def test_series_that_take_turns_are_one_finding():
     assert list_loops(world) == [[f"web {A} GET /a", f"web {JOINED} GET /a"], [f"web {B} GET /a"]]
     first = world.findings("pattern")[0]
     assert first.message == (
-        f"12 queries in one request: web · GET /a repeats {JOINED} (and 1 more statement); "
-        "this costs 24 ms"
+        f"24 queries in one request: web · GET /a repeats {JOINED} (and 1 more statement)"
     )
     assert first.details[1] == f"The loop also repeats {A} (12 times)"
     assert (first.n_cases, first.evidence["all_calls"]) == (1, 24)

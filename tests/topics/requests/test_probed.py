@@ -35,13 +35,14 @@ def test_each_loop_has_the_fixes_of_its_own_relations():
     advice = [
         (
             "Book.author is loaded lazily: add one() to the query for Book; "
-            "Author.land is loaded lazily: add two() to the query for Author"
+            "then Author.land is loaded lazily: add two() to the query for Author"
         ),
         "Book.tags is loaded lazily: add three() to the query for Book",
     ]
     assert [finding.advice for finding in report.findings] == advice
+    steps = "; ".join(advice).split("; ")
     for text in (report.text(), report.text(every=True), markdown.render(report)):
-        assert [re.sub(r"[\\`\u200b]", "", text).count(one) for one in advice] == [1, 1], text
+        assert [re.sub(r"[\\`\u200b]", "", text).count(one) for one in steps] == [1, 1, 1], text
 
 
 @pytest.mark.parametrize(("n_values", "words"), [(1, "only 1 distinct"), (3, "only 3"), (12, "t:")])
@@ -56,16 +57,16 @@ def test_hashes_count_the_distinct_queries(n_values, words):
 
 
 @pytest.mark.parametrize(
-    ("before", "activity", "after", "between"),
+    ("before", "activity", "after", "is_gap"),
     [
-        ("", "code", "", "its start and its end"),
-        ("x", "code", "", "SELECT a FROM x WHERE b = ? and its end"),
-        ("x", "code", "y", "SELECT a FROM x WHERE b = ? and SELECT a FROM y WHERE b = ?"),
-        ("x", "code", "x", None),  # a poll
-        ("x", "expected", "y", None),
+        ("", "code", "", True),
+        ("x", "code", "", True),
+        ("x", "code", "y", True),
+        ("x", "code", "x", False),  # a poll
+        ("x", "expected", "y", False),
     ],
 )
-def test_a_sampled_span_is_a_gap_with_a_function(before, activity, after, between):
+def test_a_sampled_span_is_a_gap_with_a_function(before, activity, after, is_gap):
     world = Script(0)
     books = request(world, "/books")
     for start, table in ((0, before), (901, after)):
@@ -74,8 +75,8 @@ def test_a_sampled_span_is_a_gap_with_a_function(before, activity, after, betwee
     place = {"spanproof.sampled": activity, "code.file.path": "views.py", "code.line.number": 7}
     world.add(WEB, "resize", INTERNAL, 1, 900, books, place)
     found = [(one.message, str(one.source)) for one in world.findings("pattern")]
-    message = "900 ms of 1 s in web · GET /books passes outside any call, mostly in resize, between"
-    assert found == [(f"{message} {between}", "views.py:7")] * bool(between)
+    message = "web · GET /books spends 900 ms of 1 s outside any query or call, mostly in resize"
+    assert found == [(message, "views.py:7")] * is_gap
 
 
 def test_a_filtered_relation_is_told_to_read_what_is_prefetched():

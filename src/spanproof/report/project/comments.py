@@ -12,13 +12,13 @@ from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import lru_cache
-from pathlib import Path
 from typing import Final
 
 from spanproof.findings.faults import NamedFinding
+from spanproof.findings.frames import parse_place
 from spanproof.findings.spans import SourceLine
 from spanproof.report.plan import Plan
-from spanproof.report.project.files import SourceFile, read_source
+from spanproof.report.project.files import SourceFile, find_line, list_versions, read_source
 
 _COMMENT: Final = re.compile(r"(?:#|//|/\*|<!--)\s*+spanproof:\s*+ignore ?\[([\w.,\s]++)\]")
 _NO_CODE: Final = (tokenize.COMMENT, tokenize.NL, tokenize.INDENT, tokenize.DEDENT)
@@ -31,22 +31,31 @@ def find_comment(finding: NamedFinding, plan: Plan) -> SourceLine | None:
     """
     if (project := plan.project) is None:
         return None
-    if finding.fix and (place := _test_line(finding.fix.place, finding, project)):
+
+    def test(place: SourceLine | None, *, may_be_later: bool = False) -> SourceLine | None:
+        """A live check asks the code that ran. A report asks the line where it is now."""
+        if not (place and (old := read_source(project, place.path, ran_at))):
+            return None
+        versions = [old] if plan.code_version else list_versions(project, place.path)
+        later = [file for file in versions if file.changed_ns > old.changed_ns] * may_be_later
+        for line in (
+            find_line(file, versions[-1], place.line) for file in (old, *later) if versions
+        ):
+            if {finding.code, finding.check} & _list_ignored(versions[-1]).get(line, set()):
+                return SourceLine(old.path, line)
+        return None
+
+    ran_at = plan.code_version or finding.time_ns
+    if finding.fix and (place := test(finding.fix.place, may_be_later=True)):  # than its spans
         return place
     if finding.series:
         places = [find_comment(one, plan) for one in finding.series]
         return places[0] if all(places) else None
     known = (plan.places.get(span.span_id) for span in finding.spans[finding.culprit :][:1])
     frames = (frame.place for frame in finding.frames if not frame.is_caller)
-    lines = filter(None, (finding.source, *frames, *known))
-    return next(filter(None, (_test_line(line, finding, project) for line in lines)), None)
-
-
-def _test_line(place: SourceLine, finding: NamedFinding, project: Path) -> SourceLine | None:
-    file = read_source(project, place.path)
-    if file and {finding.code, finding.check} & _list_ignored(file).get(place.line, set()):
-        return place._replace(path=file.path)
-    return None
+    if not all(test(parse_place(other)) for other in finding.clues.get("other_sources", ())):
+        return None  # another loop repeats the same statement
+    return next(filter(None, map(test, (finding.source, *frames, *known))), None)
 
 
 @lru_cache(64)

@@ -22,8 +22,8 @@ _FRAMES_MAX: Final = 5  # of those at fault, and of their callers
 _READ_MAX: Final = 2000  # characters of a line
 _SENSITIVE_NAME: Final = (
     r"(?i)(?:passw(?:or)?d|(?<![a-z])pass(?:phrase)?|pwd|secret|token|credentials?|salt|dsn"
-    r"|(?<!primary)(?<!foreign)[_-]key|(?:api|secret|access)key|\bauth(?:orization)?)"
-    r"""["'\]]*+\s*+[=:,(]"""
+    r"|(?<!primary)(?<!foreign)[_-]key|(?-i:\bKEY)|(?:api|secret|access)key|\bauth(?:orization)?)"
+    r"""(?-i:S?(?:_[A-Z\d]++)*+)["'\])]*+\s*+[=!:,(]"""
 )
 _STRING: Final = r"""(["'`])((?:(?!\1)[^\\]|\\.)*+)\1"""
 _VARIABLE: Final = r"[A-Z]++(?:_[A-Z]++)++|"  # of the environment; or nothing
@@ -32,9 +32,12 @@ _RANDOM: Final = r"(?<![A-Za-z\d])(?=(?:[A-Za-z]*+\d){3})(?=\d*+[A-Za-z])[A-Za-z
 
 def add_code(finding: NamedFinding, project: Path, version: int = 0) -> NamedFinding:
     """`version` is the time of the last edit that its code has, if that is known."""
-    ran_at = version or max((span.start_ns or 0 for span in finding.spans), default=0)
+    ran_at = version or finding.time_ns
     frames = [*filter(None, (read_frame(one, project, ran_at) for one in _list_frames(finding)))]
-    callers = [frame for frame in frames if frame.is_caller]
+    if finding.about.measure == "loops":
+        frames = [*map(_explain_definition, frames)]
+    outer = {(frame.path, frame.function): frame for frame in reversed(frames) if frame.is_caller}
+    callers = [frame for frame in frames if frame in outer.values()]
     callers[_FRAMES_MAX - 1 : -1] = []  # the outermost is the view, or the test
     shorten, template = partial(shorten_names, project), finding.template
     return replace(
@@ -45,6 +48,13 @@ def add_code(finding: NamedFinding, project: Path, version: int = 0) -> NamedFin
         fix=finding.fix and add_diff(finding.fix, project),
         excerpts=(*[frame for frame in frames if not frame.is_caller][:_FRAMES_MAX], *callers),
     )
+
+
+def _explain_definition(frame: CodeFrame) -> CodeFrame:
+    """A query without a line of its own has that of its view or serializer."""
+    if frame.label and frame.text.startswith(("@", "class ", "def ", "async def ")):
+        return replace(frame, label=f"{frame.label}, sent by the framework")
+    return frame
 
 
 def shorten_names(project: Path, text: str) -> str:
@@ -64,8 +74,8 @@ def _list_frames(finding: NamedFinding) -> Iterator[CodeFrame]:
 
 
 def read_frame(frame: CodeFrame, project: Path, ran_at_ns: int) -> CodeFrame | None:
-    """Return None if it is not the project's. If its file was edited since, it gets no text."""
-    if (file := read_source(project, frame.path)) is None:
+    """Return None if it is not the project's. It gets its text as it was then, if known."""
+    if (file := read_source(project, frame.path, ran_at_ns)) is None:
         return None
     function, label = printable(frame.function.partition(".<locals>.<")[0]), printable(frame.label)
     frame = replace(frame, path=printable(file.path, _READ_MAX), function=function, label=label)

@@ -1,9 +1,14 @@
-"""The guard on source files: only code and templates below the project's folder are read."""
+"""The guard on source files: only code and templates below the project's folder are read.
+
+A process keeps the versions that it has read, since a span names a line as it was then.
+"""
 
 from __future__ import annotations
 
 import os
 import re
+import sys
+from difflib import SequenceMatcher, get_close_matches
 from functools import lru_cache
 from pathlib import Path, PurePosixPath
 from typing import Final, NamedTuple
@@ -16,6 +21,7 @@ _TEMPLATES: Final = (
     ".html", ".htm", ".djhtml", ".jinja", ".jinja2", ".j2", ".mako", ".ejs", ".hbs", ".njk", ".pug",
 )  # fmt: skip
 _OTHER_TEMPLATES: Final = (".txt", ".xml")  # only in a folder of templates
+_VERSIONS_MAX: Final = 50  # of a file; they share their equal lines
 _BYTES_MAX: Final = 2**21
 
 
@@ -36,18 +42,53 @@ def is_source(relative: str) -> bool:
     return not is_hidden and ("templates" in parts or not relative.endswith(_OTHER_TEMPLATES))
 
 
-def read_source(project: Path, path: str) -> SourceFile | None:
-    """Return None unless the path leads to a source file of the project, after any links."""
+def read_source(project: Path, path: str, at_ns: int = 0) -> SourceFile | None:
+    """Return it as it was at that time, if that is known, and else as it is."""
+    versions = list_versions(project, path)
+    earlier = [file for file in versions if file.changed_ns <= at_ns]
+    return (earlier or versions)[-1] if versions else None
+
+
+def list_versions(project: Path, path: str) -> list[SourceFile]:
+    """The current one is last. There is none unless the path leads to the project's source."""
     place = make_relative(SourceLine(path, 0), project)
     if place is None or not is_source(place.path):
-        return None
+        return []
     try:
-        status = (project / place.path).stat()
+        status = (file := project / place.path).stat()
         if status.st_size >= _BYTES_MAX:
-            return None
-        return _read_lines(project, place.path, read_change_time(status), status.st_size)
+            return []
+        current = _read_lines(project, place.path, read_change_time(status), status.st_size)
     except OSError:
-        return None
+        return []
+    if (versions := _find_versions(file))[-1:] != [current]:
+        versions[:] = [*versions[1 - _VERSIONS_MAX :], current]
+    return versions.copy()
+
+
+def follow_line(project: Path, place: SourceLine, since_ns: int) -> int:
+    """Return the number that a line of that time has now."""
+    old, new = read_source(project, place.path, since_ns), read_source(project, place.path)
+    return find_line(old, new, place.line) if old and new else place.line
+
+
+@lru_cache(1024)
+def find_line(old: SourceFile, new: SourceFile, line: int) -> int:
+    """If it was rewritten, return the most similar of the lines that took its place."""
+    blocks = SequenceMatcher(None, old.lines, new.lines).get_opcodes() if old != new else ()
+    for kind, start, end, new_start, new_end in blocks:
+        if start < line <= end:
+            if kind == "equal":
+                return line + new_start - start
+            own = new.lines[new_start:new_end]
+            best = get_close_matches(old.lines[line - 1], own, 1, 0)
+            return new_start + 1 + (own.index(best[0]) if best else 0)
+    return line
+
+
+@lru_cache(512)
+def _find_versions(_file: Path) -> list[SourceFile]:
+    return []
 
 
 def read_change_time(status: os.stat_result) -> int:
@@ -58,4 +99,6 @@ def read_change_time(status: os.stat_result) -> int:
 @lru_cache(64)
 def _read_lines(project: Path, path: str, changed_ns: int, _size: int) -> SourceFile:
     text = (project / path).read_bytes().decode("utf-8-sig", "replace")
-    return SourceFile(path, tuple(re.split(r"\r\n?|\n", text.rstrip())), changed_ns)
+    return SourceFile(
+        path, tuple(map(sys.intern, re.split(r"\r\n?|\n", text.rstrip()))), changed_ns
+    )

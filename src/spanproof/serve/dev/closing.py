@@ -21,7 +21,6 @@ from spanproof.report.model import Report
 from spanproof.report.paragraphs import Line
 from spanproof.report.text import list_body
 from spanproof.serve.dev.terminal import restore_finding, summarise_card
-from spanproof.serve.edits.comparing import FOLLOWED
 from spanproof.serve.edits.remarks import name_kind_briefly
 from spanproof.serve.faults.reading import StoredFaults
 
@@ -42,6 +41,8 @@ def list_lines(
     inputs = tuple(replace(one, path="this run") for one in report.inputs)
     yield _write_head(current, settled, versions.total())
     yield from list_body(replace(current, inputs=inputs), every=every, verbose=verbose)
+    if not every and (n := len(current.faults) - len(_list_serious(current))):
+        yield Line(0, (f"not listed: {plural(n, 'minor finding')}; next time, add --all", "dim"))
     yield from map(summarise_card, settled)
     if reason := _explain_verdict(report, current):
         yield Line(
@@ -57,14 +58,12 @@ def _follow_edits(
     shown: set[str] = set()
     successors: dict[int, list[NamedFinding]] = {}  # by the id of a finding
     for fault in report.faults:
-        cards = []
-        with suppress(UsageError):  # they cannot be read, so nothing is left out
-            cards = faults.find_cards(fault.example) if faults else []
+        cards = _find_cards(faults, fault.example)
         settled |= {card.id: card for card in cards if _is_settled(card)}
         active = [card for card in cards if card.id not in settled]
         # Without an edit the report is current, and it knows all windows.
         is_newer = is_edited or any(c.change or c.harm != fault.example.harm.label for c in active)
-        if cards and (not active or (is_newer and fault.example.code in FOLLOWED)):
+        if cards and (not active or (is_newer and fault.example.about.measure)):
             successors |= {id(one): [] for one in (*fault.own, *fault.explained * (not active))}
             successors[id(fault.example)] = [
                 replace(restore_finding(card, fault.example), key=card.id)
@@ -72,6 +71,11 @@ def _follow_edits(
                 if card.id not in shown
             ]
             shown.update(card.id for card in active)
+        for effect in fault.explained * is_edited:  # it may have outlived its cause
+            for card in _find_cards(faults, effect):
+                if not (active or _is_settled(card) or card.id in shown):
+                    shown.add(card.id)
+                    successors[id(effect)] = [replace(restore_finding(card), key=card.id)]
     findings: list[NamedFinding] = []
     counts = Counter(report.counts)
     explained = {code: Counter(causes) for code, causes in report.explained.items()}
@@ -80,7 +84,7 @@ def _follow_edits(
         findings += (replace(each, cause=None) for each in own)
         counts[one.code] += len(own) - 1
         if one.explained_by and one.code in explained:
-            explained[one.code][one.explained_by] += len(own) - 1
+            explained[one.code][one.explained_by] -= id(one) in successors
     current = replace(
         report,
         findings=tuple(findings),
@@ -90,6 +94,12 @@ def _follow_edits(
     )
     cards = [c for c in settled.values() if c.change != "replaced" and c.harm != Harm.MINOR.label]
     return current, sorted(cards, key=lambda card: card.state == "muted")
+
+
+def _find_cards(faults: StoredFaults | None, finding: NamedFinding) -> list[Card]:
+    with suppress(UsageError):  # they cannot be read, so nothing is left out
+        return faults.find_cards(finding) if faults else []
+    return []
 
 
 def _is_settled(card: Card) -> bool:
@@ -112,9 +122,11 @@ def _write_head(current: Report, settled: list[Card], n_requests: int) -> Line:
         "nothing left to fix" if states else f"{amount} findings in {plural(n_requests, 'request')}"
     )
     if kinds:
-        named = ", ".join(kind + f" ({n:,})" * (n > 1) for kind, n in kinds.items())
+        named = ", ".join(f"{n:,} × " * (n > 1) + kind for kind, n in kinds.items())
+        named = named if len(kinds) > 1 else next(iter(kinds))
         text = f"{plural(kinds.total(), 'finding')} to fix: {named}"
-    text += "".join(f"; {n:,} {state}" for state, n in states.items())
+    for state, n in states.items():
+        text += f"; {plural(n, 'other') if kinds else n} {state}"
     if kinds and current.verdict is Verdict.HOLDS:  # "passed" would read as "all is well"
         return Line(0, (text, "bold yellow"))
     return Line(0, verdict, f": {text}")
@@ -124,10 +136,10 @@ def _explain_verdict(report: Report, current: Report) -> str:
     gate, serious = report.gate, _list_serious(current)
     if report.verdict is Verdict.HOLDS:
         is_strict = gate.spares_minor or gate.counts_minor
-        hint = "; with --fail-on bug, they would" * (not is_strict)
-        return f"these findings do not change the exit status{hint}" * bool(serious)
+        hint = "; add --fail-on bug to make them fail the run" * (not is_strict)
+        return f"these findings are only reported{hint}" * bool(serious)
     if report.verdict is Verdict.UNKNOWN:
         return ""
     if n := sum(gate.stops(f.example.code, f.severity, f.example.harm) for f in serious):
         return f"{plural(n, 'finding')} above {'fail' if n > 1 else 'fails'} the run"
-    return "the exit status counts every finding of this run, even if it is fixed or muted now"
+    return "the exit status counts every finding of this run, also those not listed in full"

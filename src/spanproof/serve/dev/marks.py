@@ -38,12 +38,13 @@ class Marker:
         self._versions = versions
         self._seen: set[tuple[str, str]] = set()  # each process, alone and with its routes
 
-    def mark(self, writer: str, root: bytes, spans: Iterable[bytes]) -> bytes:
+    def mark(self, writer: str, root: bytes, spans: list[bytes]) -> bytes:
         """Return the root with its marks. All spans are OTLP/JSON."""
         fields: dict[str, Any] = msgspec.json.decode(root)
         if fields["kind"] not in (SpanKind.SERVER, SpanKind.CONSUMER):
             return root
         version = self._versions.find_version(writer, int(fields["startTimeUnixNano"]))
+        self._versions.keep_sources(version, spans)
         marks = {
             CODE_VERSION[0]: {"stringValue": f"{version:019}"},
             N_QUERIES[0]: {"intValue": str(_count_queries(spans))},

@@ -85,7 +85,7 @@ class RunningRequests:
         if state == "stopped":
             request.spans[root_id] = self._mark_unfinished(request.spans[root_id], 0)
         elif self._marker:
-            root, every = request.spans[root_id], (span.text for span in request.spans.values())
+            root, every = request.spans[root_id], [span.text for span in request.spans.values()]
             request.spans[root_id] = root._replace(text=self._marker.mark(writer, root.text, every))
         return _take_ended(self._requests.pop(root_id))
 

@@ -21,6 +21,7 @@ from spanproof.report.paragraphs import Line, Part, write_finding
 from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.faults.states import WORDS
 from spanproof.serve.judge.messages import Served
+from spanproof.topics.registry import BUILT_IN
 
 _STATIC: Final = re.compile(
     r"(?i)(?:GET|HEAD) [^?]*\.(?:css|m?js|map|ico|png|jpe?g|gif|svg|webp|avif|woff2?|[ot]tf|eot)"
@@ -81,10 +82,11 @@ class Terminal:
     def show_state(self, finding: StoredFinding) -> None:
         """The line of a request has said what an edit changed."""
         is_said = finding.change in ("fixed", "replaced", "back") and finding.state != "muted"
+        is_said &= not 0 < finding.clean_requests_needed <= finding.clean_requests
         if finding.harm == Harm.MINOR.label or is_said:
             return
         if card := self._find_card(finding.fingerprint):
-            self._write([summarise_card(card, is_of_edit=False)])
+            self._write([summarise_card(card, is_of_edit=card.change == "fixed")])
 
     def flush(self) -> None:
         """Print what is folded."""
@@ -156,12 +158,12 @@ def summarise_card(card: Card, *, is_of_edit: bool = True) -> Line:
     word, _colon, reason = card.state_reason.removesuffix(".").partition(": ")
     is_decided = card.state in ("muted", "resolved") and card.change != "ignored"
     if is_decided or not (card.change and is_of_edit) or word.lower() != WORDS[card.change]:
-        names = {"not_seen": "probably fixed", "regressed": "back", "open": "open again"}
+        names = {"not_seen": "not seen lately", "regressed": "back", "open": "open again"}
         word, reason = names.get(card.state, card.state), card.title
         reason += f"; {plural(card.clean_requests, 'request')} without it" * (
             card.state == "not_seen"
         )
-    elif card.operation not in reason:
+    elif card.operation not in reason and card.change != "fixed":
         reason = f"{card.title}; {reason}"
     places = [
         *filter(None, (parse_place(card.fix.removeprefix("fix at ").partition(", where ")[0]),))
@@ -183,6 +185,7 @@ def restore_finding(card: Card, finding: NamedFinding | None = None) -> NamedFin
         trace_id="",
         spans=(),
         evidence={},
+        about=BUILT_IN.about(card.code),
     )
     return replace(
         finding,

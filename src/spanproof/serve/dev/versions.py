@@ -7,15 +7,16 @@ runs. A restart without an edit keeps the version, and so does an edit without a
 from __future__ import annotations
 
 import os
+import re
 import time
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import islice
 from pathlib import Path
 from typing import Final
 
-from spanproof.report.project.files import CODE, is_source, read_change_time
+from spanproof.report.project.files import CODE, is_source, read_change_time, read_source
 
 _ENTRIES_MAX: Final = 50_000
 _WRITERS_MAX: Final = 10_000
@@ -23,11 +24,22 @@ _SKIPPED: Final = ("__pycache__", "node_modules", "site-packages", "dist-package
 _RELOAD_NS: Final = 2 * 10**9  # Django looks for changed templates once a second
 
 
+def is_certain(version: int) -> bool:
+    """Just after its edit, a template may still be the old one. Such a version is even."""
+    return version % 2 == 1
+
+
+def _make_version(edited_ns: int, *, is_sure: bool) -> int:
+    return edited_ns + edited_ns % 2 + is_sure
+
+
 class CodeVersions:
     """It looks at the disk at most once between two calls of `expire`."""
 
     def __init__(self, project: Path) -> None:
         self._project = project
+        self._paths = re.compile(re.escape(os.fsencode(project)) + rb'/[^"\\:]++')
+        self._kept: tuple[int, set[bytes]] = 0, set()
         self._writers: dict[str, int] = {}
         self._templates: list[str] = []
         self._code_ns: int | None = None
@@ -46,13 +58,22 @@ class CodeVersions:
                 del self._writers[next(iter(self._writers))]
 
     def find_version(self, writer: str, start_ns: int) -> int:
-        """Just after its edit, a template may still be the old one. Later requests get 1 more."""
         if self._template_times is None:
             self._template_times = [*_read_times(self._templates)]
         known = self._writers.get(writer, 0)
         edited = max((at for at in self._template_times if at <= start_ns), default=0)
-        self._writers[writer] = max(known, edited + (start_ns > edited + _RELOAD_NS))
+        self._writers[writer] = max(
+            known, _make_version(edited, is_sure=start_ns > edited + _RELOAD_NS)
+        )
         return self._writers[writer]
+
+    def keep_sources(self, version: int, spans: Iterable[bytes]) -> None:
+        """Read the files that these spans name, so that their lines can be found after an edit."""
+        if version > self._kept[0]:
+            self._kept = version, set()
+        for path in {path for span in spans for path in self._paths.findall(span)} - self._kept[1]:
+            self._kept[1].add(path)
+            read_source(self._project, os.fsdecode(path))
 
     def _scan(self) -> int:
         """In a folder that is too large to search, each new process counts as an edit."""
@@ -61,7 +82,7 @@ class CodeVersions:
         sources = [one for one in paths if is_source(one.removeprefix(prefix).replace(os.sep, "/"))]
         self._templates = [path for path in sources if not path.endswith(CODE)]
         latest = time.time_ns() if len(paths) == _ENTRIES_MAX else 0
-        return max([latest, *_read_times(sources)]) + 1
+        return _make_version(max([latest, *_read_times(sources)]), is_sure=True)
 
     def _list_entries(self) -> Iterator[str]:
         """Level by level, without hidden folders, links to folders and installed packages."""

@@ -6,38 +6,33 @@ login. So a fix needs a sign of its own, and without one it stays unconfirmed.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection
 from pathlib import Path
 from typing import Final, Literal
 
 from spanproof.findings.durations import plural, roughly
+from spanproof.findings.verdicts import Code, Measure
 from spanproof.report.project.files import read_source
 from spanproof.serve.edits.measuring import hash_line
-from spanproof.serve.edits.records import N_PLUS_ONE, Call, Case, CodeLine, Outcome, Request
-
-ERROR: Final = "status.origin"
-_DUPLICATE: Final = "pattern.duplicate_query"
-_OF_TIME: Final = ("pattern.gap", "pattern.slow_query", "pattern.serial_calls")
-FOLLOWED: Final = (
-    N_PLUS_ONE, ERROR, _DUPLICATE, *_OF_TIME, "pattern.blocked_server",
-    "pattern.call_in_transaction",
-)  # fmt: skip
-"""The codes that one request shows. The others need load, or a callee that fails."""
+from spanproof.serve.edits.records import Call, Case, CodeLine, Outcome, Request
 
 _REFUSED: Final = (401, 403, 405, 429)  # usually before the view runs
 _NOISE: Final = 1.5  # the factor by which two durations must differ
 _FEWER_ROWS: Final = Outcome(
     "unconfirmed", "this request has too few rows to show it", lacks_rows=True
 )
-_STILL_LOOPS: Final = _FEWER_ROWS._replace(text="the loop still runs, but over fewer rows")
-_NO_SIGN: Final = Outcome("unconfirmed", "the loop did not run, but its list may just be empty")
+_STILL_LOOPS: Final = Outcome(
+    "same", "the loop still runs; only its list is shorter", lacks_rows=True
+)
+NO_SIGN: Final = _FEWER_ROWS._replace(text="the loop did not run, but its list may just be empty")
 
 
-def compare_cases(code: str, old: Case, new: Case, project: Path) -> Outcome:
+def compare_cases(measure: Measure, old: Case, new: Case, project: Path) -> Outcome:
     """The request has the fault again."""
     before, now = old.request, new.request
     queries = count_queries(before.n_queries, now.n_queries)
-    if code == N_PLUS_ONE:
+    if measure == "loops":
         gone = (call for call in old.loops if call not in new.loops)
         is_better = any(_doubt_loop(call, old, now, project) is None for call in gone)
         known = {call.statement for call in before.calls}
@@ -46,14 +41,17 @@ def compare_cases(code: str, old: Case, new: Case, project: Path) -> Outcome:
         n_before, n_now = (sum(map(c.request.calls.__getitem__, c.loops)) for c in (old, new))
         if has_more or (is_same_data and n_now >= _NOISE * n_before > 0):
             return Outcome("worse", queries)
-        if is_better or (is_same_data and _NOISE * n_now < n_before):
+        has_saved = _NOISE * n_now < n_before or (
+            n_now == n_before and now.n_queries < before.n_queries
+        )
+        if is_better or (is_same_data and has_saved):
             return Outcome("better", queries)
     elif before.name == now.name and not _has_fewer_rows(before, now):
-        if code == _DUPLICATE and new.n_repeats != old.n_repeats:
+        if measure == "repeats" and new.n_repeats != old.n_repeats:
             return Outcome("better" if new.n_repeats < old.n_repeats else "worse", queries)
-        if code in _OF_TIME and _NOISE * new.cost_ns < old.cost_ns:
+        if measure == "time" and _NOISE * new.cost_ns < old.cost_ns:
             return Outcome("better", _write_times(before, now))
-        if code in _OF_TIME and new.cost_ns > _NOISE * old.cost_ns:
+        if measure == "time" and new.cost_ns > _NOISE * old.cost_ns:
             return Outcome("worse", _write_times(before, now))
     return Outcome("same", "the edit did not remove it")
 
@@ -65,20 +63,21 @@ def judge_loops(old: Case, now: Request, project: Path, taken: Collection[Call])
     """
     doubts = (_doubt_loop(call, old, now, project, taken) for call in old.loops)
     return _doubt_status(old.request, now) or next(
-        filter(None, doubts), None if old.loops else _NO_SIGN
+        filter(None, doubts), None if old.loops else NO_SIGN
     )
 
 
-def judge_absence(code: str, old: Case, now: Request) -> Outcome:
+def judge_absence(about: Code, old: Case, now: Request, project: Path) -> Outcome:
     """The request lacks this fault, which is no N+1."""
-    before = old.request
+    before, measure = old.request, about.measure
     statements = {call.statement for call in now.calls}
     does_the_same = bool(before.calls) and all(one.statement in statements for one in before.calls)
-    if now.name != before.name and (code in (ERROR, *_OF_TIME) or not does_the_same):
+    if now.name != before.name and (measure in ("error", "time") or not does_the_same):
         return Outcome("unconfirmed", f"repeat {before.name}, which had it")
-    if doubt := _doubt_status(before, now):
+    got_as_far = (does_the_same or not before.calls) and _is_edited(old, project)
+    if doubt := _doubt_status(before, now, may_redirect=got_as_far):
         return doubt
-    if code == ERROR:
+    if measure == "error":
         if any(max(now.rows.get(name, [1])) == 0 < max(own) for name, own in before.rows.items()):
             return _FEWER_ROWS
         is_other = before.status != now.status
@@ -88,11 +87,10 @@ def judge_absence(code: str, old: Case, now: Request) -> Outcome:
     # Reading fewer rows is a way to fix a slow query, but then its statement is another.
     if _has_fewer_rows(before, now) and statements <= {call.statement for call in before.calls}:
         return _FEWER_ROWS
-    if code == _DUPLICATE:
+    if measure == "repeats":
         return Outcome("fixed", count_queries(before.n_queries, now.n_queries))
-    if code not in _OF_TIME:
-        is_blocking = code == "pattern.blocked_server"
-        return Outcome("fixed", "nothing blocks" if is_blocking else "no call in a transaction")
+    if measure != "time":
+        return Outcome("fixed", f"no {about.noun} any more")
     if 2 * (before.duration_ns - now.duration_ns) < old.cost_ns:
         return Outcome("unconfirmed", f"it is hardly faster, {_write_times(before, now)}")
     return Outcome("fixed", _write_times(before, now))
@@ -112,11 +110,11 @@ def _write_times(before: Request, now: Request) -> str:
     return f"{roughly(before.duration_ns)} → {roughly(now.duration_ns)}"
 
 
-def _doubt_status(before: Request, now: Request) -> Outcome | None:
+def _doubt_status(before: Request, now: Request, *, may_redirect: bool = False) -> Outcome | None:
     """A crash may rightly become a 404, or the redirect after a form."""
     if before.has_failed:
         is_redirected = now.status // 100 == 3 and now.name.startswith("GET ")
-        ended_early = now.status in _REFUSED or is_redirected
+        ended_early = now.status in _REFUSED or (is_redirected and not may_redirect)
     else:
         ended_early = now.status // 100 != before.status // 100
     if now.has_failed or ended_early:
@@ -128,45 +126,57 @@ def _doubt_loop(
     loop: Call, old: Case, now: Request, project: Path, taken: Collection[Call] = ()
 ) -> Outcome | None:
     """Return None if the loop is gone for good: replaced by one query, cached, or removed."""
-    before = old.request
+    before, is_same_url = old.request, old.request.name == now.name
+    data, is_edited = _compare_list(before, now, before.calls[loop]), _is_edited(old, project)
     new = {call: n for call, n in now.calls.items() if call not in before.calls}
-    # The loop itself may have moved to another function, or select other columns.
-    moved = [c for c in new if is_alike(loop, c) and (new[c] > 1 or c.relation or c[0] == loop[0])]
+
+    def is_moved(call: Call) -> bool:
+        """The loop itself may now be in another function, or select other columns."""
+        is_equal = call.statement == loop.statement and call.is_batch == loop.is_batch
+        repeats = bool(call.relation) or (new[call] > 1 and data != "kept")
+        return is_equal or (is_alike(loop, call) and repeats)
+
+    moved = [*filter(is_moved, new)]
     n_left = sum(now.calls.get(call, 0) for call in (loop, *moved) if call not in taken)
-    is_replaced = any({*loop.tables[:1]} <= {*call.tables} for call in new if call not in moved)
-    data, is_same_url = _compare_list(before, now, before.calls[loop]), before.name == now.name
-    if n_left:
+    is_replaced = any({*loop.tables[:1]} & {*call.tables} for call in new if call not in moved)
+    is_rewritten = any(_is_gone(line, project) for line in (old.loops[loop], *old.lines))
+    if n_left:  # as when a login makes the same query
         is_cached = n_left <= old.n_distinct < before.calls[loop] and not loop.relation
-        is_cached &= data == "kept" or (data == "unknown" and _is_edited(old, project))
-        is_shared = n_left == 1 and is_replaced and data in ("kept", "unknown")  # as by a login
-        return None if is_same_url and (is_cached or is_shared) else _STILL_LOOPS
-    if data == "empty":
+        if data == "kept":
+            is_fixed = is_replaced or is_cached or (n_left == 1 and is_rewritten)
+        else:
+            is_single = n_left == 1 and (is_replaced or (is_rewritten and not loop.tables))
+            is_fixed = data == "unknown" and (is_single or (is_cached and is_edited))
+        return None if is_fixed and is_same_url else _STILL_LOOPS
+    if data == "empty" or (data == "shorter" and not is_replaced):
         return _FEWER_ROWS
-    if is_replaced and (is_same_url or data != "unknown"):
-        return None
-    if data == "shorter":
-        return _FEWER_ROWS
-    is_removed = _is_gone(old.loops[loop], project) or (data == "kept" and _is_edited(old, project))
-    if is_removed and is_same_url:
-        return None
-    return (
-        _NO_SIGN if is_same_url else Outcome("unconfirmed", f"repeat {before.name}, which had it")
-    )
+    if not is_same_url:  # another parameter may take another branch
+        is_like = _list_parameters(before) == _list_parameters(now) and is_edited
+        if is_replaced and is_like and (data in ("kept", "shorter") or is_rewritten):
+            return None
+        return Outcome("unconfirmed", f"repeat {before.name}, which had it")
+    is_fixed = is_rewritten or (is_replaced and data != "absent") or (data == "kept" and is_edited)
+    return None if is_fixed else NO_SIGN
+
+
+def _list_parameters(request: Request) -> set[str]:
+    return set(re.findall(r"[?&]([^&=]++)", request.name))
 
 
 def _compare_list(
     before: Request, now: Request, n_calls: int
-) -> Literal["kept", "shorter", "empty", "unknown"]:
+) -> Literal["kept", "shorter", "empty", "absent", "unknown"]:
     """Of the list that most likely drove a loop: the nearest in size. Ties count together."""
     sizes = [(n, name) for name, own in before.rows.items() for n in own]
     fitting = [n for n, _name in sizes if n >= n_calls or (n > 1 and n_calls % n == 0)]
+    fitting = fitting or [max(own) for own in before.rows.values() if sum(own) >= n_calls]
     size = min(fitting, key=lambda n: abs(n - n_calls), default=-1)
     lists = [(before.rows[k], now.rows[k]) for n, k in sizes if n == size and k in now.rows]
     if any(max(new) == 0 or min(new) == 0 < min(old) for old, new in lists):
         return "empty"
     if any(max(new) < size for _old, new in lists):
         return "shorter"
-    return "kept" if lists else "unknown"
+    return "kept" if lists else "absent" if fitting else "unknown"
 
 
 def _has_fewer_rows(before: Request, now: Request) -> bool:

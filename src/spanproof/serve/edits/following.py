@@ -11,13 +11,16 @@ from msgspec.structs import replace
 
 from spanproof.findings.faults import NamedFinding
 from spanproof.findings.printable import printable
+from spanproof.findings.verdicts import Code
 from spanproof.recording import Recording
+from spanproof.serve.dev.versions import is_certain
 from spanproof.serve.edits import comparing
 from spanproof.serve.edits.measuring import AFTER_START, Measurements
-from spanproof.serve.edits.records import N_PLUS_ONE, Case, Outcome, Request, RouteState
+from spanproof.serve.edits.records import Case, Outcome, Request, RouteState
 from spanproof.serve.faults.database import Database
 from spanproof.serve.faults.exposure import Affected
 from spanproof.serve.judge.checking import Answer
+from spanproof.topics.registry import BUILT_IN
 
 _ROUTES_MAX: Final = 40  # of a fault
 _URLS_MAX: Final = 5  # of a route
@@ -48,13 +51,14 @@ class Follower:
     def follow(
         self,
         recording: Recording,
+        version: int,
         positions: Mapping[str, int],
         answer: Answer,
         affected: Mapping[str, Affected],
         was_checked: Callable[[str], bool],
     ) -> None:
         """`positions` has the traces that are new. The database has their faults already."""
-        database, measurements = self._database, Measurements(recording, self._project)
+        database, measurements = self._database, Measurements(recording, self._project, version)
         causes = {fault.id: fault.example for fault in answer.faults}
         accepted = {name: f for f in answer.accepted for name in database.identities.find_faults(f)}
         by_request = defaultdict(set)
@@ -70,12 +74,13 @@ class Follower:
             if len(self._last) > _REMEMBERED_MAX:
                 del self._last[next(iter(self._last))]
             for name, finding in findings.items():
-                if finding.code in comparing.FOLLOWED and len(set(finding.trace_ids)) == 1:
+                if finding.about.measure and len(set(finding.trace_ids)) == 1:
                     visit.cases[name] = measurements.describe_case(finding, request)
             states = database.list_route_states(request.route)
             for name in sorted(states.keys() - by_request[row] - unlisted):
                 if was_checked(code := database.find_fault(name).summary.description.code):
-                    self._note_absence(name, code, states, visit, position, accepted.get(name))
+                    about = BUILT_IN.about(code)
+                    self._note_absence(name, about, states, visit, position, accepted.get(name))
             for name in visit.cases:
                 self._note_case(name, states.get(name), visit, position)
             self.visits.append(visit)
@@ -90,14 +95,15 @@ class Follower:
             if AFTER_START in finding.details:
                 return  # the next request decides
             old = state.choose_case(request)
-            outcome = comparing.compare_cases(finding.code, old, case, self._project)
+            outcome = comparing.compare_cases(finding.about.measure, old, case, self._project)
             if state.is_settled:
                 outcome = Outcome("back", "it has occurred again")
-            # Versions that differ by one are the same edit of a template (`dev/versions.py`).
-            if outcome.change != "same" or request.version > state.version + 1:
+            if outcome.change == "same" and not is_certain(request.version):
+                return
+            if outcome.change != "same" or request.version > state.version + 1:  # else no new edit
                 state = replace(state, outcome=outcome, position=position)
                 visit.outcomes[name] = outcome
-        elif state.outcome.change == "unconfirmed":
+        elif state.outcome.change == "unconfirmed" or state.outcome.lacks_rows:
             state = replace(state, outcome=Outcome())
         others = [item for item in state.cases.items() if item[0] != request.name]
         cases = dict([*others[1 - _URLS_MAX :], (request.name, case)])
@@ -108,41 +114,57 @@ class Follower:
     def _note_absence(
         self,
         name: str,
-        code: str,
+        about: Code,
         states: dict[str, RouteState],
         visit: Visit,
         position: int,
         accepted: NamedFinding | None,
     ) -> None:
         state, request = states[name], visit.request
+        if request.name in state.unrepeated and not request.has_failed:
+            state = replace(state, unrepeated=[u for u in state.unrepeated if u != request.name])
+            self._store(name, request, state)
         if state.is_settled or request.version < state.version:
             return
         if accepted:
             outcome = Outcome("ignored", f"by the comment at {printable(str(accepted.source))}")
         elif request.version == state.newest.request.version:
-            self._note_same_code(name, code, state, visit)
+            self._note_same_code(name, about, state, visit)
             return
-        elif code == N_PLUS_ONE:
+        elif about.measure == "loops":
             outcome = self._judge_loops(name, states, visit)
         elif state.is_intermittent:
-            outcome = Outcome("unconfirmed", "only some requests had it, so it takes more")
+            outcome = Outcome(
+                "unconfirmed", "it came and went before; repeat this request ten times"
+            )
         else:
-            outcome = comparing.judge_absence(code, state.choose_case(request), request)
+            outcome = comparing.judge_absence(
+                about, state.choose_case(request), request, self._project
+            )
+            others = [
+                url for url in state.cases if url != request.name and about.measure == "error"
+            ]
+            state = replace(state, unrepeated=others)
         if (outcome, request.version) != (state.outcome, state.version):
             visit.outcomes[name] = outcome
             state = replace(state, outcome=outcome, version=request.version, position=position)
             self._store(name, request, state)
 
-    def _note_same_code(self, name: str, code: str, state: RouteState, visit: Visit) -> None:
+    def _note_same_code(self, name: str, about: Code, state: RouteState, visit: Visit) -> None:
         """The data or chance made the difference."""
         request, old = visit.request, state.choose_case(visit.request)
-        if code == N_PLUS_ONE:
+        if about.measure == "loops":
             doubt = comparing.judge_loops(old, request, self._project, ())
-            outcome = state.outcome._replace(lacks_rows=bool(doubt and doubt.lacks_rows))
+            outcome = state.outcome._replace(
+                lacks_rows=bool(doubt and doubt.lacks_rows and doubt != comparing.NO_SIGN)
+            )
             self._store(name, request, replace(state, outcome=outcome))
             return
         is_same = (old.request.name, old.request.version) == (request.name, request.version)
-        if is_same and comparing.judge_absence(code, old, request).change == "fixed":
+        if (
+            is_same
+            and comparing.judge_absence(about, old, request, self._project).change == "fixed"
+        ):
             self._store(name, request, replace(state, is_intermittent=True))
 
     def _judge_loops(self, name: str, states: dict[str, RouteState], visit: Visit) -> Outcome:

@@ -18,35 +18,34 @@ from spanproof.calls.routes import name_requests
 from spanproof.calls.tables import read_query
 from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.faults import NamedFinding
-from spanproof.findings.frames import CodeFrame
 from spanproof.findings.printable import printable
 from spanproof.findings.spans import SourceLine
 from spanproof.recording import Recording
 from spanproof.report.project.excerpts import shorten_names
 from spanproof.report.project.files import read_source
-from spanproof.serve.edits.records import N_PLUS_ONE, Call, Case, CodeLine, Request
+from spanproof.serve.edits.records import Call, Case, CodeLine, Request
 from spanproof.serve.faults.cases import spell_ids
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.hashes import id_words
+from spanproof.topics.registry import BUILT_IN
 from spanproof.vocabulary import calls as names
 
 AFTER_START: Final = "Only the first request after a start has it. Send the request again."
-# A first request imports code, fills caches and connects. By code: which first requests do.
-_SLOW_AT_FIRST: Final = {
-    "pattern.gap": ("process", "route"),
-    "pattern.slow_query": ("process",),
-    "pattern.blocked_server": ("process",),
-}
 _CALLS_MAX: Final = 300  # kinds in one request
 _REPEATS_MIN: Final = 3
 
 
 def excuse_first_requests(judgement: Judgement, recording: Recording) -> Judgement:
-    """Make the slowness minor that only first requests have, even if no other has come yet."""
+    """Make the slowness minor that only first requests have, even if no other has come yet.
+
+    A first request imports code, fills caches and connects.
+    """
 
     def excuse(finding: Finding) -> Finding:
-        if not (finding.cases and (kinds := _SLOW_AT_FIRST.get(finding.code))):
+        if not (finding.cases and (seconds := BUILT_IN.about(finding.code).warm_up_s)):
             return finding
+        is_brief = finding.impact.cost_ns < seconds * 1e9 * finding.cases.n
+        kinds = ("process", "route") if is_brief else ("process",)
         requests = recording.requests
         spans = np.concatenate([finding.rows[:1], *(one.span for one in finding.cases.columns)])
         first_of = requests.attributes.texts(names.FIRST_REQUEST)
@@ -66,7 +65,8 @@ def hash_line(text: str) -> int:
 class Measurements:
     """A request is known by the row of its entry."""
 
-    def __init__(self, recording: Recording, project: Path) -> None:
+    def __init__(self, recording: Recording, project: Path, version: int) -> None:
+        self._version = version
         self._recording, self._project, self._requests = recording, project, recording.requests
         self._attributes = self._requests.attributes
         self._calls = rows_where(self._requests.is_call & (self._requests.local_parent >= 0))
@@ -107,11 +107,16 @@ class Measurements:
         every = finding.series or (finding,)
         in_route = [s for s in every if request.route.endswith(s.clues.get("operation", ""))]
         own = (in_route or every)[0]
-        if finding.code != N_PLUS_ONE:
+        places = [frame.place for frame in finding.excerpts]
+        files = sorted(
+            {place.path for place in (*places, *([finding.fix.place] if finding.fix else ()))}
+        )
+        if finding.about.measure != "loops":
             return Case(
                 request,
                 n_repeats=own.clues.get("queries", 0),
                 cost_ns=own.impact.cost_ns // own.n_cases,
+                files=files,
                 signature=frozenset({self._read_line(own.source).text}),
             )
         loops = {
@@ -119,13 +124,13 @@ class Measurements:
             for call, line in self._find_loops(finding).items()
             if request.calls.get(call, 0) >= _REPEATS_MIN
         }
-        frames = *finding.excerpts, *([CodeFrame(*finding.fix.place)] if finding.fix else ())
         return Case(
             request,
             loops,
             n_loops=max(len(loops), 1) if finding.fix else 1,
             n_distinct=own.clues.get("distinct_calls", 0),
-            files=sorted({frame.path for frame in frames}),
+            lines=[] if finding.fix else [*map(self._read_line, places)],
+            files=files,
             signature=frozenset(call.statement for call in loops),
         )
 
@@ -156,12 +161,17 @@ class Measurements:
         keys = names.SOURCE_FILE, names.SOURCE_FUNCTION, names.RELATION
         file, function, relation = (self._attributes.texts(k).at(self._calls[place]) for k in keys)
         return Call(
-            *_read_key(self._keys.spell(place)), f"{PurePath(file).name} {function}", relation
+            *_read_key(self._keys.spell(place)),
+            f"{PurePath(file).name} {function}",
+            relation,
+            bool(self._attributes.is_batch[self._calls[place]]),
         )
 
     def _read_line(self, source: SourceLine | None) -> CodeLine:
         path, line = source or ("", 0)
-        if (file := read_source(self._project, path)) and 0 < line <= len(file.lines):
+        if (file := read_source(self._project, path, self._version)) and 0 < line <= len(
+            file.lines
+        ):
             return CodeLine(file.path, line, hash_line(file.lines[line - 1]))
         return CodeLine(path, line, 0)
 

@@ -9,7 +9,6 @@ from msgspec import Struct
 
 from spanproof.page.documents.findings import Change
 
-N_PLUS_ONE: Final = "pattern.n_plus_one"
 _NAMED_MAX: Final = 3
 
 
@@ -20,6 +19,7 @@ class Call(NamedTuple):
     tables: tuple[str, ...]
     function: str  # with the name of its file
     relation: str  # that an ORM loads lazily
+    is_batch: bool = False
 
 
 class Request(Struct, frozen=True):
@@ -50,7 +50,7 @@ class Case(Struct, frozen=True):
     loops       of an N+1: the repeated calls, each with its line; `n_loops` counts them for people
     n_distinct  how many different values those calls have, or 0
     n_repeats   of a duplicate query
-    files       those of its frames
+    lines       those of its frames, and `files` has that of its fix too
     signature   what the routes share that one edit fixes
     """
 
@@ -60,6 +60,7 @@ class Case(Struct, frozen=True):
     n_distinct: int = 0
     n_repeats: int = 0
     cost_ns: int = 0
+    lines: list[CodeLine] = []
     files: list[str] = []
     signature: frozenset[int] = frozenset()
 
@@ -79,6 +80,7 @@ class RouteState(Struct, frozen=True):
     first_queries    by URL, those of its first case
     outcome          what a request of this `version` showed, at this `position` in the store
     is_intermittent  one URL has been with and without it in the same code
+    unrepeated       the other URLs that had it, if it can depend on their values
     """
 
     cases: dict[str, Case]
@@ -87,6 +89,7 @@ class RouteState(Struct, frozen=True):
     version: int = 0
     position: int = 0
     is_intermittent: bool = False
+    unrepeated: list[str] = []
 
     @property
     def newest(self) -> Case:
@@ -128,7 +131,10 @@ def join_routes(routes: Mapping[str, RouteState], last_case: int) -> Outcome:
         return state.outcome
     if other := [name for name, case in rest.items() if not case.signature <= cured]:
         return Outcome("better", f"{text}; request {_name_some(other)} too", lacks_rows)
-    return Outcome(change, text + f"; not confirmed in {_name_some([*rest])}" * bool(rest))
+    fixed = [f"{s.outcome.text} in {n}" for n, s in routes.items() if s.outcome.change == "fixed"]
+    unsure = [*rest, *(url for one in routes.values() for url in one.unrepeated)]
+    text = _name_some(fixed) + f"; not requested again: {_name_some(unsure)}" * bool(unsure)
+    return Outcome(change, text)
 
 
 def _name_some(routes: list[str]) -> str:

@@ -11,16 +11,15 @@ from spanproof.findings.faults import NamedFinding, name_flag
 from spanproof.findings.printable import printable
 from spanproof.page.documents.findings import Change
 from spanproof.report.source_lines import name_source
-from spanproof.serve.edits.comparing import ERROR, count_queries
+from spanproof.serve.edits.comparing import count_queries
 from spanproof.serve.edits.following import Visit
 from spanproof.serve.edits.measuring import AFTER_START
-from spanproof.serve.edits.records import N_PLUS_ONE, Outcome
+from spanproof.serve.edits.records import Outcome
 from spanproof.serve.judge.messages import Served
 
 _ORDER: Final[tuple[Change, ...]] = (
     "back", "worse", "fixed", "better", "ignored", "unconfirmed", "same",
 )  # fmt: skip
-_FLAGS: Final = {"pattern.gap": "slow code", "pattern.duplicate_query": "duplicate query"}
 
 
 def describe_visit(visit: Visit, matters: Callable[[str], bool]) -> Served:
@@ -33,7 +32,9 @@ def describe_visit(visit: Visit, matters: Callable[[str], bool]) -> Served:
     change, text = _choose_outcome(visit, findings, outcomes)
     rest = _name_findings([*findings.values()])
     loops = [
-        visit.cases[n] for n, f in findings.items() if f.code == N_PLUS_ONE and n in visit.cases
+        visit.cases[n]
+        for n, f in findings.items()
+        if f.about.measure == "loops" and n in visit.cases
     ]
     if change == "better" and loops:
         n, lines = sum(case.n_loops for case in loops), [*loops[0].loops.values()]
@@ -41,7 +42,9 @@ def describe_visit(visit: Visit, matters: Callable[[str], bool]) -> Served:
         if lines and lines[0].path:
             rest += f", {'one ' * (n > 1)}at {PurePath(lines[0].path).name}:{lines[0].line}"
     elif not rest and any(AFTER_START in one.details for one in visit.findings.values()):
-        rest = "the first request after a start"
+        rest = "slow, but the first request after a start"
+    elif change == "same" and rest:
+        rest = f"still {rest.replace(': ', ', ', 1)}"
     return Served(
         name=request.name,
         status=request.status,
@@ -64,7 +67,7 @@ def _choose_outcome(
     change, text, _ = min(
         outcomes.values(), key=lambda o: _ORDER.index(o.change), default=Outcome()
     )
-    loops = {name for name, one in findings.items() if one.code == N_PLUS_ONE}
+    loops = {name for name, one in findings.items() if one.about.measure == "loops"}
     if earlier and earlier.version < request.version and earlier.status == request.status:
         queries = count_queries(earlier.n_queries, request.n_queries)
         new = (visit.cases[name] for name in (loops - outcomes.keys()) & visit.cases.keys())
@@ -78,7 +81,7 @@ def _choose_outcome(
             return "better", queries
     if change == "unconfirmed" and request.has_failed:
         return "", ""  # the crash says enough
-    return change, "" if change in ("same", "back") else text
+    return change, "" if change in ("same", "back") and findings else text
 
 
 def _name_findings(findings: list[NamedFinding]) -> str:
@@ -87,7 +90,7 @@ def _name_findings(findings: list[NamedFinding]) -> str:
         return ""
     worst, *others = findings
     text = name_kind_briefly(worst)
-    if worst.code == ERROR and worst.frames and worst.frames[0].label:
+    if worst.about.measure == "error" and worst.frames and worst.frames[0].label:
         text += f": {worst.frames[0].label.removeprefix('raises ')}"
     if worst.fix:
         text += f": fix at {worst.fix.place}"
@@ -98,6 +101,5 @@ def _name_findings(findings: list[NamedFinding]) -> str:
 
 def name_kind_briefly(finding: NamedFinding) -> str:
     """For people who have never seen a span."""
-    if finding.code == ERROR:
-        return "crash" if finding.headline else "error"
-    return _FLAGS.get(finding.code) or name_flag(finding.code, finding.about)
+    about = finding.about
+    return "crash" if finding.headline else about.noun or name_flag(finding.code, about)

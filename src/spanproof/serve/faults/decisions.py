@@ -38,6 +38,7 @@ class Decided:
     def __init__(self, faults: dict[str, Decision]) -> None:
         self.faults = faults
         self._names: dict[str, str] = {}  # by identity; not by that of a fault's effects
+        self._origins = {one.origin: name for name, one in faults.items() if one.origin}
         for name, decision in faults.items():
             entries = decision.entries
             own = [one for one in entries if name in (one.fingerprint, one.identity)] or entries
@@ -49,7 +50,10 @@ class Decided:
         """A fault that is found anew may get its id from another of its routes."""
         own = (one for one in fault.summary.entries if one.code == fault.summary.description.code)
         earlier = (self._names[one.identity] for one in own if one.identity in self._names)
-        return fault.id if fault.id in self.faults else next(earlier, fault.id)
+        name = fault.id if fault.id in self.faults else next(earlier, fault.id)
+        origin = fault.summary.description.origin
+        is_taken = origin and name in self.faults and self.faults[name].origin
+        return self._origins.get(origin, origin if is_taken else name)
 
     def find(self, fault: StoredFault) -> Decision | None:
         """An origin may join loops that were muted one by one, so their mutes count together."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sqlite3
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from pathlib import Path
 from typing import Final
 
 import msgspec
@@ -22,6 +23,7 @@ from spanproof.serve.faults import tables
 from spanproof.serve.faults.cases import CASE, spell_ids
 from spanproof.serve.faults.decisions import Decided
 from spanproof.serve.faults.findings import StoredFinding
+from spanproof.serve.faults.moving import move_lines
 from spanproof.serve.faults.occurrences import FOLDED, NO_CASES, NO_EVIDENCE
 from spanproof.serve.faults.outcome import ACTIVE, Listing
 from spanproof.serve.faults.states import find_state
@@ -44,10 +46,11 @@ class Snapshot:
         since: int,
         decisions: Decided,
         *,
-        shows_source: bool = False,
+        project: Path | None = None,
     ) -> None:
         self.database, self.since, self._decisions = database, since, decisions
-        self.overview, self.shows_source = tables.read_overview(database), shows_source
+        self.overview, self.project = tables.read_overview(database), project
+        self.shows_source = project is not None
 
     def list_faults(self, ids: Iterable[str] | None = None) -> list[StoredFault]:
         """Worst first."""
@@ -113,7 +116,7 @@ def list_cards(snapshot: Snapshot, *, is_dev: bool = False) -> Listing:
         n_ignored=len(causes) - len(shown),
         n_explained=sum(not fault.summary.n_unexplained for fault in every),
         n_minor=sum(standings[name].harm is Harm.MINOR for name in active),
-        hides_minor=snapshot.overview.has_many_requests,
+        hides_minor=snapshot.overview.has_many_requests or snapshot.shows_source,
         settled=Counter(state for state in states.values() if state not in ACTIVE),
     )
 
@@ -168,6 +171,8 @@ def _update_card(card: Card, fault: StoredFault, snapshot: Snapshot, *, is_refut
         about, service = BUILT_IN.about(card.code), next(iter(card.services), "")
         flag = name_flag(card.code, about)
         card = replace(card, title=name_kind(about), gist=card.message, flag=flag, service=service)
+    if snapshot.project and (routes := fault.watch.routes.values()):
+        card = move_lines(card, snapshot.project, max(one.newest.request.version for one in routes))
     notes = _describe_gaps(fault, 0, snapshot)
     return add_timeline(card, summary.times, snapshot.overview.period, notes)
 

@@ -45,7 +45,7 @@ class StoredFaults:
 
     Periods are in the spans' own time, with both ends, and None leaves one open. If the file cannot
     be read, `describe` says so in its answer, and the others raise UsageError. If it is damaged,
-    `on_damage` is called first. Only if it `shows_source` does it give the code that `dev` stored.
+    `on_damage` is called first. Only with a `project` does it give the code that `dev` stored.
     """
 
     def __init__(
@@ -53,10 +53,10 @@ class StoredFaults:
         directory: Path,
         on_damage: Callable[[], None] = lambda: None,
         *,
-        shows_source: bool = False,
+        project: Path | None = None,
     ) -> None:
         self._directory, self._on_damage = directory.absolute(), on_damage
-        self._take_snapshot = partial(Snapshot, shows_source=shows_source)
+        self._take_snapshot = partial(Snapshot, project=project)
         self._path = tables.locate_database(self._directory)
         self.decisions = Decisions(directory)
         self._lock = threading.RLock()

@@ -72,7 +72,8 @@ class DecisionRoutes:
             fault, before = stored
             decision = None
             if chosen := _CHOICES[state]:
-                decision = Decision(chosen, self._reader.usage().end, fault.summary.entries)
+                entries, origin = fault.summary.entries, fault.summary.description.origin
+                decision = Decision(chosen, self._reader.usage().end, entries, origin)
             self._faults.decisions.record(self._faults.decisions.read().find_name(fault), decision)
             _fault, after = self._faults.find_fault(name) or stored
         except UsageError as error:

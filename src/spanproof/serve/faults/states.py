@@ -86,12 +86,16 @@ class Watch(msgspec.Struct, frozen=True):
         return bool(self.exposures) and all(one.n_clean >= one.n_needed for one in self.exposures)
 
 
-class Decision(msgspec.Struct, frozen=True):
-    """`position` is the end of the store when it was made. `entries` are what it covers."""
+class Decision(msgspec.Struct, frozen=True, omit_defaults=True):
+    """`position` is the end of the store when it was made. `entries` are what it covers.
+
+    `origin` is the identity of its fault if that has a fix, since two of those can share entries.
+    """
 
     state: Choice
     position: int
     entries: list[BaselineEntry]
+    origin: str = ""
 
     def covers(self, summary: Summary) -> bool:
         """As with a baseline, a fault is new if any of its series is.
@@ -135,7 +139,13 @@ def find_state(summary: Summary, watch: Watch, decision: Decision | None) -> Fau
     if change in _STATES and not (is_clean and change == "back"):
         state = _STATES[change]
     elif is_clean and not lacks_rows:
-        change = ""
+        is_awaited = change == "unconfirmed" and any(
+            s.is_intermittent for s in watch.routes.values()
+        )
+        change, text = (
+            "fixed" if is_awaited else "",
+            f"the last {n_clean:,} requests did not have it",
+        )
     elif watch.routes:
         state = "open"
         reason = f"Not fixed yet. Edit the code, and request {next(reversed(watch.routes))} again."

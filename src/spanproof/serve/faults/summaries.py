@@ -48,6 +48,11 @@ class Description(msgspec.Struct, frozen=True):
     fix: str = ""
     diff: str = ""
 
+    @property
+    def origin(self) -> str:
+        """Its identity, if that names the query to fix."""
+        return self.identity if self.fix else ""
+
 
 class Summary(msgspec.Struct, frozen=True, kw_only=True):
     """`description` and `message` are the newest.

@@ -143,7 +143,9 @@ class Inspection:
             harmless = describe_unfinished(count_unfinished(recording.requests))
             unknown = {check for check, reason in answer.unknown if reason != harmless}
             was_checked = self._test_checked(None, unknown)
-            self.follower.follow(recording, positions, answer, collected.affected, was_checked)
+            self.follower.follow(
+                recording, window.version, positions, answer, collected.affected, was_checked
+            )
 
     def check_histories(self) -> None:
         """Run the checks that need all operations, so that a cut accuses nobody.

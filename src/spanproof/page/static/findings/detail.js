@@ -142,18 +142,17 @@ function drawCard(context, card) {
     h(
       "div",
       "halves",
+      card.change !== "fixed" &&
+        h(
+          "section",
+          "card pad",
+          drawAdvice(card),
+          card.frames.length > 0 && [h("h2", "further", "Your code"), drawFrames(card.frames)],
+        ),
       h(
         "section",
         "card pad",
-        card.change !== "fixed" && drawAdvice(card),
-        card.change !== "fixed" &&
-          card.frames.length > 0 &&
-          h("div", "progress", h("h2", "", "Your code"), drawFrames(card.frames)),
         isLive && !source.fileId && drawProgress(card),
-      ),
-      h(
-        "section",
-        "card pad",
         h("h2", "", card.change === "fixed" ? "What happened before the edit" : "What happens"),
         h("p", "", roundDurations(card.message)),
         card.details.map((detail) => h("p", "soft", roundDurations(detail))),

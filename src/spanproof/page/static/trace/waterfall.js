@@ -93,7 +93,7 @@ export function createWaterfall(state) {
 
 /** Moves the border between the names and the bars. */
 function createDivider() {
-  let percent = 46;
+  let percent = document.body.matches(".one-application") ? 64 : 46; // its rows are statements
   const properties = {
     class: "divider",
     role: "separator",

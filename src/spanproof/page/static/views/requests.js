@@ -105,7 +105,7 @@ export async function showRequests(context) {
     const wanted = every.some((hit) => !hit.outside) ? "" : "job"; // a script has only jobs
     const hits = hidesCalls ? every.filter((hit) => hit.outside === wanted) : every;
     const nCalls = every.length - hits.length;
-    fill(calls, `Show ${formatCount(nCalls)} more from outside requests`).hidden = !nCalls;
+    fill(calls, `Show start-up and background work (${formatCount(nCalls)})`).hidden = !nCalls;
     const [start, end] = stretch ?? [0, Infinity];
     const inside = hits.filter((hit) => (hit.start_us ?? 0) >= start && (hit.start_us ?? 0) < end);
     const stretches = stretch ? [stretch, chooseBaseline(stretch, hits)] : [];

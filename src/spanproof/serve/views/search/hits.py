@@ -81,14 +81,16 @@ def _name_outsiders(
     for number in np.unique(matches["file"]).tolist():
         rows = np.flatnonzero(matches["file"] == number)
         kinds[rows] = files[number].operations["kind"][matches["operation"][rows]]
-    is_outside = matches["is_root"] & np.isin(kinds, (SpanKind.CLIENT, SpanKind.INTERNAL))
+    is_outside = np.isin(kinds, (SpanKind.CLIENT, SpanKind.INTERNAL))
     if is_outside.any():
         traces, parts = stored.read_traces(matches["trace_id"][is_outside])
         is_served = np.zeros(len(traces), np.bool_)
         for file, places, trace in parts:
-            is_served[trace[file.read_field("kind", places) == SpanKind.SERVER]] = True
+            own = file.read_field("kind", places)
+            is_served[trace[np.isin(own, (SpanKind.SERVER, SpanKind.CONSUMER))]] = True
         is_outside[is_outside] = ~is_served[traces.number]
-    return np.where(is_outside, np.where(kinds == SpanKind.CLIENT, "call", "job"), "")
+    is_call = matches["is_root"] & (kinds == SpanKind.CLIENT)  # the root of a job comes late
+    return np.where(is_outside, np.where(is_call, "call", "job"), "")
 
 
 def _read_texts(files: Mapping[int, SpanColumns], matches: np.ndarray, field: str) -> np.ndarray:

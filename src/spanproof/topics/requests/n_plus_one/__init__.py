@@ -37,6 +37,7 @@ from spanproof.topics.requests.n_plus_one.advice import advise_loop, has_few_val
 from spanproof.topics.requests.n_plus_one.series import THRESHOLDS
 from spanproof.topics.requests.n_plus_one.tallying import Loops, tally_loops
 from spanproof.topics.requests.wording import describe_cost, name_place
+from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import Thresholds
 
 
@@ -163,14 +164,17 @@ def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Fin
     is_query = facts["shape"] in ("statement", "operation")
     few = f", only {facts['distinct_calls']:,} distinct" if has_few_values(total) else ""
     few, noun = few * (len(alike) == 1), "query" if is_query else "call"
+    # Outside requests, as in a test, the probe makes a trace of one run of a function.
+    is_job = total.source and all(kind == SpanKind.INTERNAL for (_, kind, _), _ in total.requests)
+    unit = "run" if is_job else "request"
     message = (
-        f"{plural(n_calls, noun)} in one request{few}: "
+        f"{plural(n_calls, noun)} in one {unit}{few}: "
         f"{name_place(total)} repeats {facts['call']}{more and f' (and {more})'}"
-        f"{describe_cost(total, 'request') * (total.n_cases > 1)}"
+        f"{describe_cost(total, unit) * (total.n_cases > 1)}"
     )
     detail = (
         f"They take {roughly(min(wait_ns, facts['request_ns']))} of the "
-        f"{'worst ' * (total.n_cases > 1)}request's {roughly(facts['request_ns'])}."
+        f"{'worst ' * (total.n_cases > 1)}{unit}'s {roughly(facts['request_ns'])}."
     )
     evidence = {"requests": total.n_cases, "all_calls": total.n_spans}
     details: tuple[str, ...] = (detail,) if facts["worst_cost_ns"] else ()

@@ -29,6 +29,8 @@ def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use]) -> Findin
     case, eager = usage.worst, plan_eager_load(usage)
     others = sorted(demand for demand in usage.demands if demand.kind != "plain")
     rewrites = {demand: advise_rewrite(demand, usage, eager.joined) for demand in others}
+    if _is_superseded(usage):
+        eager = eager._replace(calls=())
     fix = _make_fix(usage, eager, rewrites)
     steps = [_advise_eager_load(usage, eager)] * bool(eager.calls)
     advice = "; then ".join(dict.fromkeys([*steps, *(one.advice for one in rewrites.values())]))
@@ -53,6 +55,13 @@ def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use]) -> Findin
         },
         series=tuple(replace(s, advice=advice, evidence=s.evidence | facts) for s in loop.series),
     )  # fmt: skip
+
+
+def _is_superseded(usage: Usage) -> bool:
+    """Whether the `Prefetch` of a later step would take the place of the whole eager load."""
+    plain = {name_path(demand.path) for demand in usage.demands if demand.kind == "plain"}
+    annotated = (one for one in usage.demands if one.kind in ("count", "exists", "aggregate"))
+    return plain <= {name_path(demand.path[:-1]) for demand in annotated}
 
 
 def _list_frames(case: Case) -> tuple[CodeFrame, ...]:
@@ -96,7 +105,7 @@ def _make_fix(usage: Usage, eager: EagerLoad, rewrites: dict[Demand, Rewrite]) -
         f"where the {case.origin.model} objects are selected; expect {_count_queries(n_expected)}"
     )
     if n_all < n_expected:
-        summary += f" after the eager load, and {n_all:,} after all of the advice"
+        summary += f" after the first step below, and {n_all:,} after the last"
     return Fix(SourceLine(site.path, site.line), summary, n_expected, _make_edit(usage, eager))
 
 

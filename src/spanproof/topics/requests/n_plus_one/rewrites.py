@@ -46,25 +46,26 @@ def advise_rewrite(demand: Demand, usage: Usage, joined: frozenset[Names]) -> Re
         code, method = f'prefetch_related("{lookup}")', demand.methods[-1]
         instead = "a second all()" if method == "all" else f"{method}()"
         advice = (
-            f"add .{code}, and read {step.name}.all() {there}, since {instead} ignores a prefetch"
+            f"add .{code}; then use {step.name}.all() {there}, since {instead} ignores a prefetch"
         )
         return Rewrite(code, advice, 1)
     if demand.kind == "filtered":
         return _advise_prefetch(demand, lookup, _name_result("chosen", demand, usage), there)
     name, annotation = _write_annotation(demand, usage)
+    use = f"; then replace the {demand.kind}() {there} with {name}"
     if above := name_path(demand.path[:-1]):
         query = f"{step.owner}.objects.{annotation}"
         code = f'prefetch_related(Prefetch("{"__".join(above)}", {query}))'
-        advice = f"add .{code} in place of any other eager load of {above[-1]}"
-        advice += ", keep its order with order_by()" * (
+        advice = f"add .{code}, as the only eager load of {above[-1]}"
+        advice += f"; then give that query an order_by(), if {step.owner} has a default order" * (
             _joins_to_count(demand, usage) and demand.path[-2].kind == "many"
         )
-        return Rewrite(code, f"{advice}, and read {name} {there}", int(above in joined))
+        return Rewrite(code, f"{advice}{use}", int(above in joined))
     ordering = usage.worst.origin.ordering if _joins_to_count(demand, usage) else ()
     order = ", ".join(f'"{column}"' if column else "…" for column in ordering)
     code = annotation + f".order_by({order})" * bool(order)
     why = " (Count drops the model's own order)" * bool(order)
-    return Rewrite(code, f"add .{code}{why}, and read {name} {there}")
+    return Rewrite(code, f"add .{code}{why}{use}")
 
 
 def _joins_to_count(demand: Demand, usage: Usage) -> bool:
@@ -88,7 +89,7 @@ def _advise_prefetch(demand: Demand, lookup: str, name: str, there: str) -> Rewr
     query = "".join(f".{method}(…)" for method in methods if method in kept) or ".all()"
     prefetch = f'Prefetch("{lookup}", {demand.path[-1].target}.objects{query}, to_attr="{name}")'
     code = f"prefetch_related({prefetch})"
-    return Rewrite(code, f"add .{code}, and read the list {name} {there}", 1)
+    return Rewrite(code, f"add .{code}; then replace the query {there} with the list {name}", 1)
 
 
 def _write_annotation(demand: Demand, usage: Usage) -> tuple[str, str]:

@@ -276,8 +276,12 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
         name = _tail(re.split(r"[/\\]", path)[-1])
         advice = f"fix the error at {name}:{line}, or handle it"
     elif worst.stack_trace:
-        details.append("A library raised the error.")
-        advice = "check the call that failed" if callee else "read the error's stack trace"
+        details += ["No line of your code was found in its stack trace."] * (not callee)
+        advice = (
+            "check the call that failed"
+            if callee
+            else "read that stack trace, and check what your code gave to the library"
+        )
     if (first := find_cause(worst.stack_trace)) and first.partition(": ")[2] not in summary:
         details.append(f"Caused by {abridge(first, _SUMMARY_MAX)}")
     if callee and unreached:
