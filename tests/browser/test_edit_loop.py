@@ -74,7 +74,7 @@ def test_three_loops_are_fixed_one_at_a_time(stack, page, tmp_path):
         report = dev.finish()
     assert "passed: nothing left to fix; 1 fixed\n" in report
     assert report.count("pattern.n_plus_one") == 1
-    assert ": 76 → 2 queries in GET /tickets\n" in report
+    assert ": 76 → 2 queries in GET /tickets" in report
 
 
 def test_the_page_serves_one_application(page, tmp_path):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import traceback
 
 import pytest
@@ -10,6 +11,7 @@ from tests.support.field_worlds import CLIENT, MS, SERVER, T0, World, host
 
 import spanproof
 from spanproof.calls.stack_traces import find_application_frame
+from spanproof.probe.exceptions import describe_error
 from spanproof.report.known import fingerprint
 
 PYTHON = """Traceback (most recent call last):
@@ -152,6 +154,15 @@ def test_the_finding_names_the_frame_of_its_example_and_keeps_its_fingerprint():
     assert (plain.details, plain.advice) == ((), "")
     assert fingerprint(finding) == fingerprint(plain)
     assert failure(attributes={"exception.stacktrace": PYTHON}).details == finding.details
+
+
+def test_an_error_keeps_its_cause():
+    long = f"ConnectionError: {'pool ' * 300}(Caused by: refused)"
+    assert re.search(r"ConnectionError: pool .*….*refused\)$", failure(error=long).message)
+    with pytest.raises(KeyError) as caught:
+        raise KeyError(1) from ValueError("no number")
+    stack = describe_error(caught.value)[1]["exception.stacktrace"]
+    assert failure(stack).details[-1] == "Caused by ValueError: no number"
 
 
 def test_a_stack_trace_without_a_readable_frame_is_mentioned():

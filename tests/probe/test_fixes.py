@@ -180,6 +180,7 @@ def test_each_loop_has_one_finding_at_the_place_of_its_fix(project):
 def test_each_diff_saves_the_expected_queries_and_keeps_the_answer(project):
     patched = [one for one in project.loops if "diff" in one.get("fix", ())]
     others = {name_route(one) for one in project.loops if one not in patched}
+    others -= {"count_below"}  # which has a test of its own
     assert others == {*REWRITES[project.file.name], *WITHOUT_FIX.intersection(project.before)}
     saved, changes = Counter(), project.list_sarif_changes()
     for finding, change in zip(patched, changes, strict=True):

@@ -22,7 +22,7 @@ def dev(tmp_path):
 @pytest.mark.parametrize("url", ["/board", "/names"])
 def test_fewer_rows_are_no_fix(dev, url):
     assert dev.visit(url).startswith("200 26 queries N+1")
-    for n_rows, remark in ((8, "unchanged"), (1, "list is shorter"), (0, "fix not confirmed")):
+    for n_rows, remark in ((8, "still N+1"), (1, "list is shorter"), (0, "fix not confirmed")):
         dev.keep_tickets(n_rows)
         dev.edit(*UNRELATED)
         assert remark in dev.visit(url)
@@ -62,6 +62,15 @@ def test_a_loop_of_plain_sql_is_fixed_by_one_statement(dev):
     dev.visit("/names")
     dev.edit("manage.py", ' WHERE id = %s", one).fetchone() for one in ids', '").fetchall()')
     assert dev.visit("/names") == "200 2 queries fixed: 26 → 2 queries"
+
+
+def test_each_line_of_a_loop_has_its_count_and_one_less_is_better(dev):
+    more = "[\n        Note.objects.filter(id=one[0]).count()\n        and cursor"
+    dev.edit("manage.py", "[cursor", more)
+    dev.visit("/names")
+    dev.read_until("GET /names: a loop makes 50 queries in one request\n(.*: 25 queries\n.*\n){2}")
+    dev.edit("manage.py", more, "[cursor")
+    assert "better: 51 → 26 queries; one loop is left, at manage.py:" in dev.visit("/names")
 
 
 def test_a_batch_of_the_same_statement_is_a_fix(dev):
@@ -112,7 +121,7 @@ def test_a_fix_names_the_routes_that_were_not_requested_again(dev):
     dev.visit("/tickets")
     dev.edit(*LOAD_ALL)
     assert "fixed: 76 → 2 queries" in dev.visit("/tickets")
-    assert "in GET /tickets; not requested again: GET /archive\n" in dev.finish()
+    assert "in GET /tickets; not requested again: GET /archive [" in dev.finish()
 
 
 def test_a_crash_is_fixed_only_by_the_request_that_crashed(dev):
@@ -132,7 +141,10 @@ def test_a_crash_before_a_loop_does_not_fix_it(dev):
 
 
 def test_a_slow_first_request_is_reported_only_if_the_second_is_slow_too(dev):
-    assert dev.visit("/warm") == "200 0 queries slow, but the first request after a start"
+    assert (
+        dev.visit("/warm")
+        == "200 0 queries slow, probably because the application has just started"
+    )
     assert [card["harm"] for card in dev.list_cards()] == ["minor"]
     dev.edit("manage.py", "warmed or ", "")
     dev.send("/warm", "/warm")
@@ -185,7 +197,7 @@ def test_without_request_lines_a_change_has_its_own_and_all_fit_the_terminal(tmp
         dev.read_until("help:")
         dev.edit(*JOIN)
         dev.send("/board")
-        dev.read_until("^fixed: pattern.n_plus_one at manage.py")
+        dev.read_until("^fixed: N\\+1 at manage.py")
         dev.finish()
     assert "/board 200" not in dev.text
     assert max(map(len, dev.text.splitlines())) <= 60

@@ -97,7 +97,11 @@ def _read_comments(
     def read(finding: Finding) -> Finding:
         if place := find_comment(named := name(finding), plan):
             accepted[_key(finding)] = replace(named, source=place)
-        elif not finding.fix and find_comment(replace(named, series=()), plan):
+        elif (
+            not finding.fix
+            and named.series
+            and find_comment(replace(named, series=(), frames=()), plan)
+        ):
             rest = tuple(one for one in finding.series if not find_comment(name(one), plan))
             return replace(rest[0], series=rest)
         return finding

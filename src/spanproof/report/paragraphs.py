@@ -74,7 +74,9 @@ def _help(todo: str, indent: int = 2) -> Iterator[Line]:
 def write_finding(finding: NamedFinding) -> Iterator[Line]:
     """The paragraph of one finding, without its spans."""
     yield _head(finding, finding.message)
-    yield from describe_code(finding, 2, finding.details[:_SERIES_MAX])
+    yield from describe_code(
+        finding, 2, drop_shown(finding.details, finding.excerpts)[:_SERIES_MAX]
+    )
     yield from _help(finding.advice)
 
 
@@ -132,6 +134,7 @@ def _explain(
 ) -> Iterator[Line]:
     """Its place, its details, and an example."""
     details = finding.details or _meaning(group, finding)
+    details = tuple(drop_shown(details, finding.excerpts))
     if finding.series and not finding.fix and len(details) > _SERIES_MAX:
         n_more = len(details) - _SERIES_MAX + 1
         details = (*details[: _SERIES_MAX - 1], f"… and {n_more:,} more: --all lists them")

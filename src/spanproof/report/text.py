@@ -7,6 +7,7 @@ honoured. Text from the trace is data: no markup, no escape and no line break in
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -86,7 +87,12 @@ def _fit_line(text: Text, line: Line, console: Console) -> list[Text]:
     room = console.width - line.indent
     if text.cell_len <= room:
         return [text]
-    first, *rest = text[line.hanging :].wrap(console, room - line.hanging)
+    body, room = text[line.hanging :], room - line.hanging
+    # A chain of calls that is longer than a line breaks before a dot, and not within a name.
+    chains = re.finditer(rf"\S{{{room + 1},}}", body.plain)
+    dots = [body.plain.rfind(").", one.start(), one.start() + room) + 1 for one in chains]
+    pieces = body.divide([*filter(None, dots)])
+    first, *rest = (part for piece in pieces for part in piece.wrap(console, room))
     for part in rest:
         part.pad_left(line.hanging)
     return [text[: line.hanging + len(first)], *rest]
@@ -108,10 +114,12 @@ def _lines(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
         yield Line(0, "; ".join(filter(None, parts)))
 
 
-def list_body(report: Report, *, every: bool, verbose: bool) -> Iterator[Line]:
+def list_body(
+    report: Report, *, every: bool, verbose: bool, n_shown: int = _SHOWN_MAX
+) -> Iterator[Line]:
     """The findings, and what they do not cover."""
     yield from _list_leadership(report)
-    shown = groups(report) if every else choose_shown(report, _SHOWN_MAX)
+    shown = groups(report) if every else choose_shown(report, n_shown)
     read = (_input(one) if verbose else _unread(one) for one in report.inputs)
     blocks = [
         [line for lines in read for line in lines],

@@ -43,6 +43,7 @@ class Example(NamedTuple):
     that was released with other names (calls/released.py). `source` is the line to fix. A rule
     gives its spans as rows. In a tally they are positions. `culprit`, `roles` and `operations` are
     those of `Finding`. `part` tells groups apart that have one identity, but different fixes.
+    `n_by_line` counts its calls at each of its lines.
     """
 
     key: tuple[str, ...]
@@ -55,6 +56,7 @@ class Example(NamedTuple):
     roles: Sequence[str] = ()
     operations: frozenset[tuple[str, ...]] = frozenset()
     part: str = ""
+    n_by_line: tuple[tuple[SourceLine, int], ...] = ()
 
     @property
     def name(self) -> tuple[str, ...]:

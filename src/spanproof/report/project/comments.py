@@ -53,9 +53,10 @@ def find_comment(finding: NamedFinding, plan: Plan) -> SourceLine | None:
         return places[0] if all(places) else None
     known = (plan.places.get(span.span_id) for span in finding.spans[finding.culprit :][:1])
     frames = (frame.place for frame in finding.frames if not frame.is_caller)
-    if not all(test(parse_place(other)) for other in finding.clues.get("other_sources", ())):
-        return None  # another loop repeats the same statement
-    return next(filter(None, map(test, (finding.source, *frames, *known))), None)
+    # Other lines that repeat the same statement need comments of their own.
+    others = {parse_place(other) for other in finding.clues.get("other_sources", ())}
+    own = (line for line in (finding.source, *frames, *known) if line not in others)
+    return next(filter(None, map(test, own)), None) if all(map(test, others)) else None
 
 
 @lru_cache(64)

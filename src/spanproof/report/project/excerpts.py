@@ -18,7 +18,8 @@ from spanproof.report.diffs import add_diff
 from spanproof.report.project.files import read_source
 
 _CONTEXT: Final = 2  # lines before and after
-_FRAMES_MAX: Final = 5  # of those at fault, and of their callers
+_FRAMES_MAX: Final = 8  # of those at fault
+_CALLERS_MAX: Final = 4
 _READ_MAX: Final = 2000  # characters of a line
 _SENSITIVE_NAME: Final = (
     r"(?i)(?:passw(?:or)?d|(?<![a-z])pass(?:phrase)?|pwd|secret|token|credentials?|salt|dsn"
@@ -38,7 +39,7 @@ def add_code(finding: NamedFinding, project: Path, version: int = 0) -> NamedFin
         frames = [*map(_explain_definition, frames)]
     outer = {(frame.path, frame.function): frame for frame in reversed(frames) if frame.is_caller}
     callers = [frame for frame in frames if frame in outer.values()]
-    callers[_FRAMES_MAX - 1 : -1] = []  # the outermost is the view, or the test
+    callers[_CALLERS_MAX - 1 : -1] = []  # the outermost is the view, or the test
     shorten, template = partial(shorten_names, project), finding.template
     return replace(
         finding,

@@ -9,20 +9,24 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
+from typing import Final
 
 from spanproof.drawing.styles import VERDICT_STYLE
 from spanproof.errors import UsageError
 from spanproof.findings import Harm, Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.faults import Fault, NamedFinding
+from spanproof.findings.printable import printable
 from spanproof.page.documents.findings import Card
 from spanproof.report.groups import first_line
 from spanproof.report.model import Report
-from spanproof.report.paragraphs import Line
+from spanproof.report.paragraphs import MESSAGE_MAX, Line
 from spanproof.report.text import list_body
 from spanproof.serve.dev.terminal import restore_finding, summarise_card
 from spanproof.serve.edits.remarks import name_kind_briefly
 from spanproof.serve.faults.reading import StoredFaults
+
+_SHOWN_MAX: Final = 10  # findings of one code that have their lines and their edit
 
 
 def list_lines(
@@ -38,9 +42,16 @@ def list_lines(
     `versions` counts the requests of each version of the code.
     """
     current, settled = _follow_edits(report, faults, is_edited=len(versions) > 1)
-    inputs = tuple(replace(one, path="this run") for one in report.inputs)
     yield _write_head(current, settled, versions.total())
-    yield from list_body(replace(current, inputs=inputs), every=every, verbose=verbose)
+    # What `dev` did not see concerns every check, and is said once.
+    losses = [loss for one in report.inputs for loss in one.left_out]
+    inputs = tuple(replace(one, path="this run", left_out=()) for one in report.inputs)
+    said = {*losses, "; ".join(losses)}
+    checks = tuple(one for one in report.checks if verbose or one.reason not in said)
+    body = replace(current, inputs=inputs, checks=checks)
+    yield from list_body(body, every=every, verbose=verbose, n_shown=_SHOWN_MAX)
+    for loss in losses:
+        yield Line(0, ("not checked", "yellow"), f": {printable(loss, MESSAGE_MAX)}", hanging=2)
     if not every and (n := len(current.faults) - len(_list_serious(current))):
         yield Line(0, (f"not listed: {plural(n, 'minor finding')}; next time, add --all", "dim"))
     yield from map(summarise_card, settled)
@@ -115,7 +126,7 @@ def _write_head(current: Report, settled: list[Card], n_requests: int) -> Line:
     verdict = current.verdict.word, VERDICT_STYLE[current.verdict]
     kinds = Counter(name_kind_briefly(fault.example) for fault in _list_serious(current))
     states = Counter("fixed" if card.state == "not_seen" else card.state for card in settled)
-    if not (kinds or states) and (current.verdict is not Verdict.HOLDS or not n_requests):
+    if not (kinds or states or n_requests):
         return Line(0, verdict, first_line(current)[1])
     amount = "only minor" if current.faults else "no new" if current.known else "no"
     text = (
@@ -129,6 +140,8 @@ def _write_head(current: Report, settled: list[Card], n_requests: int) -> Line:
         text += f"; {plural(n, 'other') if kinds else n} {state}"
     if kinds and current.verdict is Verdict.HOLDS:  # "passed" would read as "all is well"
         return Line(0, (text, "bold yellow"))
+    if current.verdict is Verdict.UNKNOWN:
+        text = f"part of this run could not be checked; the rest has {text}"
     return Line(0, verdict, f": {text}")
 
 
@@ -136,8 +149,8 @@ def _explain_verdict(report: Report, current: Report) -> str:
     gate, serious = report.gate, _list_serious(current)
     if report.verdict is Verdict.HOLDS:
         is_strict = gate.spares_minor or gate.counts_minor
-        hint = "; add --fail-on bug to make them fail the run" * (not is_strict)
-        return f"these findings are only reported{hint}" * bool(serious)
+        hint = " unless you add --fail-on bug" * (not is_strict)
+        return f"these findings do not fail a run{hint}" * bool(serious)
     if report.verdict is Verdict.UNKNOWN:
         return ""
     if n := sum(gate.stops(f.example.code, f.severity, f.example.harm) for f in serious):

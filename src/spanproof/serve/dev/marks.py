@@ -21,6 +21,7 @@ _SEEN_MAX: Final = 100_000
 # A version is text of a fixed length, so that it is found in JSON and protobuf without decoding.
 _VERSION: Final = re.compile(re.escape(CODE_VERSION[0].encode()) + rb"\D{1,30}(\d{19})")
 _STATEMENT: Final = re.compile(rb'"key":"db\.(?:query\.text|statement)"')
+_SET_UP: Final = re.compile(rb'"name":"PRAGMA"')  # of a connection, in only some requests
 
 
 class _Ids(msgspec.Struct, rename="camel"):
@@ -59,5 +60,6 @@ class Marker:
 
 def _count_queries(spans: Iterable[bytes]) -> int:
     """In Node, a query builder and its driver have a span each."""
-    queries = [msgspec.json.decode(span, type=_Ids) for span in spans if _STATEMENT.search(span)]
+    own = (span for span in spans if _STATEMENT.search(span) and not _SET_UP.search(span))
+    queries = [msgspec.json.decode(span, type=_Ids) for span in own]
     return len({one.span_id for one in queries} - {one.parent_span_id for one in queries})

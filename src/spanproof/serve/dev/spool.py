@@ -45,6 +45,7 @@ _BATCH_BYTES: Final = 1 << 20
 _CLOSED_MAX: Final = 100_000
 _NOTICES_MAX: Final = 20
 _UNWRITTEN: Final = "the application could not write some of its spans"
+_TOO_OLD: Final = ", so findings can be missed; that library may be too old or too new for `dev`"
 _KEYS: Final = {"traces": "resourceSpans", "logs": "resourceLogs"}
 
 
@@ -212,7 +213,7 @@ class Spool:
         if sentence not in self._unseen and len(self._unseen) < _NOTICES_MAX:
             self._unseen[sentence] = library
             if library not in self._seen:
-                self._warn(sentence)
+                self._warn(sentence + _TOO_OLD * sentence.startswith("the hook for"))
 
 
 def _read_pid(writer: str) -> str:

@@ -71,8 +71,10 @@ class Terminal:
                 if is_news and (card := self._find_card(fault)):
                     self._write([summarise_card(card)])
             for fault in served.faults:
-                if fault not in self._advice or fault in served.changes:
-                    self._show_card(fault, is_wanted=served.changes.get(fault, "same") != "same")
+                if fault in served.changes:
+                    self._show_card(fault, is_wanted=served.changes[fault] != "same")
+                elif fault not in self._advice:
+                    self._show_card(fault, is_wanted=True, route=served.route)
 
     def show_finding(self, finding: StoredFinding) -> None:
         with self._lock:
@@ -119,9 +121,14 @@ class Terminal:
             self._timer.daemon, self._fold_s = True, min(2 * self._fold_s, _FOLD_S_MAX)
             self._timer.start()
 
-    def _show_card(self, fault: str, *, is_wanted: bool) -> None:
-        """It is printed again if it is wanted, or if its advice is another."""
-        if card := self._find_card(fault):
+    def _show_card(self, fault: str, *, is_wanted: bool, route: str = "") -> None:
+        """It is printed again if it is wanted, or if its advice is another.
+
+        If it is about another than this `route`, it waits for the line of that request.
+        """
+        if (card := self._find_card(fault)) and (
+            not route or route.endswith(card.operation.rpartition("…")[2])
+        ):
             advice = re.sub(r":\d+", "", card.advice)
             if is_wanted or self._advice.get(fault) != advice:
                 self._advice[fault] = advice
@@ -171,7 +178,9 @@ def summarise_card(card: Card, *, is_of_edit: bool = True) -> Line:
     places += (frame.place for frame in card.frames)
     place = f" at {places[0]}" if places and card.change != "ignored" else ""
     head = word.lower(), _STYLES.get(word.lower(), "bold")
-    return Line(0, head, f": {card.code}{place}: {reason}", hanging=2)
+    kind = card.flag if card.flag == "crash" else BUILT_IN.about(card.code).noun or card.flag
+    plain = head, f": {kind}{place}: {reason}", (f" [{card.code}]", "dim")
+    return Line(0, head, f": {card.code}{place}: {reason}", hanging=2, for_terminal=plain)
 
 
 def restore_finding(card: Card, finding: NamedFinding | None = None) -> NamedFinding:

@@ -19,6 +19,7 @@ from spanproof.serve.edits.records import Call, Case, CodeLine, Outcome, Request
 
 _REFUSED: Final = (401, 403, 405, 429)  # usually before the view runs
 _NOISE: Final = 1.5  # the factor by which two durations must differ
+_FEWER: Final = 0.9  # of the calls of a loop
 _FEWER_ROWS: Final = Outcome(
     "unconfirmed", "this request has too few rows to show it", lacks_rows=True
 )
@@ -37,14 +38,14 @@ def compare_cases(measure: Measure, old: Case, new: Case, project: Path) -> Outc
         is_better = any(_doubt_loop(call, old, now, project) is None for call in gone)
         known = {call.statement for call in before.calls}
         has_more = len(new.loops) > len(old.loops) and not new.signature <= known
-        is_same_data = before.name == now.name and bool(before.rows) and before.rows == now.rows
+        # If one of its loops is as long as before, so is the list.
+        is_as_long = any(now.calls.get(call) == before.calls[call] for call in old.loops)
+        is_as_long |= bool(before.rows) and before.rows.items() <= now.rows.items()
+        is_same_data = before.name == now.name and is_as_long
         n_before, n_now = (sum(map(c.request.calls.__getitem__, c.loops)) for c in (old, new))
         if has_more or (is_same_data and n_now >= _NOISE * n_before > 0):
             return Outcome("worse", queries)
-        has_saved = _NOISE * n_now < n_before or (
-            n_now == n_before and now.n_queries < before.n_queries
-        )
-        if is_better or (is_same_data and has_saved):
+        if is_better or (is_same_data and n_now < _FEWER * n_before and was_edited(old, project)):
             return Outcome("better", queries)
     elif before.name == now.name and not _has_fewer_rows(before, now):
         if measure == "repeats" and new.n_repeats != old.n_repeats:
@@ -74,7 +75,7 @@ def judge_absence(about: Code, old: Case, now: Request, project: Path) -> Outcom
     does_the_same = bool(before.calls) and all(one.statement in statements for one in before.calls)
     if now.name != before.name and (measure in ("error", "time") or not does_the_same):
         return Outcome("unconfirmed", f"repeat {before.name}, which had it")
-    got_as_far = (does_the_same or not before.calls) and _is_edited(old, project)
+    got_as_far = (does_the_same or not before.calls) and was_edited(old, project)
     if doubt := _doubt_status(before, now, may_redirect=got_as_far):
         return doubt
     if measure == "error":
@@ -127,7 +128,7 @@ def _doubt_loop(
 ) -> Outcome | None:
     """Return None if the loop is gone for good: replaced by one query, cached, or removed."""
     before, is_same_url = old.request, old.request.name == now.name
-    data, is_edited = _compare_list(before, now, before.calls[loop]), _is_edited(old, project)
+    data, is_edited = _compare_list(before, now, before.calls[loop]), was_edited(old, project)
     new = {call: n for call, n in now.calls.items() if call not in before.calls}
 
     def is_moved(call: Call) -> bool:
@@ -190,6 +191,7 @@ def _is_gone(line: CodeLine, project: Path) -> bool:
     return file is not None and line.text not in map(hash_line, file.lines)
 
 
-def _is_edited(old: Case, project: Path) -> bool:
+def was_edited(old: Case, project: Path) -> bool:
+    """Whether one of its own files has changed since."""
     files = (read_source(project, path) for path in old.files)
     return any(file.changed_ns > old.request.version for file in files if file)

@@ -146,7 +146,8 @@ class Follower:
             ]
             state = replace(state, unrepeated=others)
         if (outcome, request.version) != (state.outcome, state.version):
-            visit.outcomes[name] = outcome
+            if outcome.change != "unconfirmed" or comparing.was_edited(state.newest, self._project):
+                visit.outcomes[name] = outcome  # otherwise nobody has tried to fix it
             state = replace(state, outcome=outcome, version=request.version, position=position)
             self._store(name, request, state)
 
@@ -174,7 +175,8 @@ class Follower:
         known = {other for other, own in states.items() if not own.is_settled}
         taken = [call for other in known & visit.cases.keys() for call in visit.cases[other].loops]
         if not (doubt := comparing.judge_loops(old, request, self._project, taken)):
-            n_first = state.first_queries[old.request.name]
+            # The last fix of a request gives the whole gain.
+            n_first = old.request.n_queries if taken else state.first_queries[old.request.name]
             return Outcome("fixed", comparing.count_queries(n_first, request.n_queries))
         for other in sorted(visit.cases.keys() - known):
             if any(comparing.is_alike(a, b) for a in old.loops for b in visit.cases[other].loops):

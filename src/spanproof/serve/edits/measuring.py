@@ -127,9 +127,8 @@ class Measurements:
         return Case(
             request,
             loops,
-            n_loops=max(len(loops), 1) if finding.fix else 1,
             n_distinct=own.clues.get("distinct_calls", 0),
-            lines=[] if finding.fix else [*map(self._read_line, places)],
+            lines=[] if finding.fix or len(loops) > 1 else [*map(self._read_line, places)],
             files=files,
             signature=frozenset(call.statement for call in loops),
         )

@@ -47,7 +47,7 @@ class CodeLine(NamedTuple):
 class Case(Struct, frozen=True):
     """A request with a fault.
 
-    loops       of an N+1: the repeated calls, each with its line; `n_loops` counts them for people
+    loops       of an N+1: the repeated calls, each with its line
     n_distinct  how many different values those calls have, or 0
     n_repeats   of a duplicate query
     lines       those of its frames, and `files` has that of its fix too
@@ -56,7 +56,6 @@ class Case(Struct, frozen=True):
 
     request: Request
     loops: dict[Call, CodeLine] = {}
-    n_loops: int = 0
     n_distinct: int = 0
     n_repeats: int = 0
     cost_ns: int = 0

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from pathlib import PurePath
 from typing import Final
 
 from spanproof.findings.durations import plural
@@ -37,16 +36,21 @@ def describe_visit(visit: Visit, matters: Callable[[str], bool]) -> Served:
         if f.about.measure == "loops" and n in visit.cases
     ]
     if change == "better" and loops:
-        n, lines = sum(case.n_loops for case in loops), [*loops[0].loops.values()]
-        rest = f"{n:,} loops are left" if n > 1 else "one loop is left"
-        if lines and lines[0].path:
-            rest += f", {'one ' * (n > 1)}at {PurePath(lines[0].path).name}:{lines[0].line}"
-    elif not rest and any(AFTER_START in one.details for one in visit.findings.values()):
-        rest = "slow, but the first request after a start"
+        lines = sorted((request.calls[c], at) for case in loops for c, at in case.loops.items())
+        rest = f"{n:,} loops are left" if (n := len(lines)) > 1 else "one loop is left"
+        if lines and (largest := lines[-1][1]).path:
+            rest += f", {'the largest ' * (n > 1)}at {largest.path}:{largest.line}"
+    elif not (rest or change) and any(
+        AFTER_START in one.details for one in visit.findings.values()
+    ):
+        rest = "slow, probably because the application has just started"
     elif change == "same" and rest:
         rest = f"still {rest.replace(': ', ', ', 1)}"
+        if visit.earlier and visit.earlier.n_queries != request.n_queries:
+            change = ""  # the finding is unchanged, but the request is not
     return Served(
         name=request.name,
+        route=request.route,
         status=request.status,
         has_failed=request.has_failed,
         n_queries=request.n_queries,

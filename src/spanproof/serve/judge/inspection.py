@@ -69,7 +69,7 @@ class Inspection:
         self._reader, self._database = reader, database
         self._options, self._state = options, state
         self._final: tuple[tuple[int, int], _History] | None = None  # by window and size
-        self.follower = options.plan.project and Follower(database, options.plan.project)
+        self.follower = Follower(database, project) if (project := options.plan.project) else None
 
     def check_window(self, *, is_full: bool) -> None:
         """Run the checks for which whole traces suffice."""

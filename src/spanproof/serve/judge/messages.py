@@ -47,6 +47,7 @@ class Served(msgspec.Struct, frozen=True, tag=True):
     """A checked request under `dev`. It has the `faults`, and has decided the `changes`."""
 
     name: str
+    route: str
     status: int
     has_failed: bool
     n_queries: int

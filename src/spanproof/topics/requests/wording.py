@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from spanproof.findings.durations import plural, roughly
 from spanproof.rules.tallies import Total
@@ -12,6 +12,11 @@ def name_place(total: Total) -> str:
     """ "service · operation" of the worst case."""
     facts = total.worst.facts
     return " · ".join(filter(None, (facts["service"], facts["operation"]))) or "a span"
+
+
+def join_route_names(routes: Sequence[str], n_max: int = 5) -> str:
+    n_more = len(routes) - n_max
+    return ", ".join(routes[:n_max]) + f" and {n_more:,} more" * (n_more > 0)
 
 
 def name_timeout(caller: str, name: str, callee: str) -> tuple[str, ...]:

@@ -17,7 +17,7 @@ A finding is one fix, with all routes that need it. Each series keeps its own id
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
@@ -36,7 +36,7 @@ from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.n_plus_one.advice import advise_loop, has_few_values
 from spanproof.topics.requests.n_plus_one.series import THRESHOLDS
 from spanproof.topics.requests.n_plus_one.tallying import Loops, tally_loops
-from spanproof.topics.requests.wording import describe_cost, name_place
+from spanproof.topics.requests.wording import describe_cost, join_route_names, name_place
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import Thresholds
 
@@ -138,7 +138,18 @@ def _describe_loop(series: list[Total], names: tuple[str, ...]) -> Finding:
     finding = describe_with_template(partial(_describe, more=also, others=others), whole, names)
     finding = replace(finding, advice=advise_loop(*series))
     each = map(_describe, sorted(series, key=lambda one: one.rank, reverse=True))
-    return join_series(finding, [*each], *(_describe_other(one, lead) for one in others))
+    # A route that makes the same calls at the same lines needs no sentence of its own.
+    known = {
+        (s.worst.key, s.source) for s in series if s.source and s.worst.route == lead.worst.route
+    }
+    same = [
+        s for s in others if s.worst.route != lead.worst.route and (s.worst.key, s.source) in known
+    ]
+    joined = {one.worst.name for one in same}
+    details = [_describe_other(one, lead) for one in others if one.worst.name not in joined]
+    if routes := [*dict.fromkeys(one.worst.route for one in same)]:
+        details.append(f"The same calls repeat in {join_route_names(routes)}.")
+    return join_series(finding, [*each], *details)
 
 
 def _shares_request(series: Total, lead: Total) -> bool:
@@ -159,8 +170,10 @@ def _describe_other(series: Total, lead: Total) -> str:
 def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Finding:
     """Its sentences count the calls of the `others` too, if they are in the same request."""
     facts = total.worst.facts
-    alike = [facts, *(one.worst.facts for one in others if _shares_request(one, total))]
+    examples = [total.worst, *(one.worst for one in others if _shares_request(one, total))]
+    alike = [example.facts for example in examples]
     n_calls, wait_ns = (sum(own[key] for own in alike) for key in ("calls", "worst_cost_ns"))
+    wait_ns = min(wait_ns, facts["request_ns"])
     is_query = facts["shape"] in ("statement", "operation")
     few = f", only {facts['distinct_calls']:,} distinct" if has_few_values(total) else ""
     few, noun = few * (len(alike) == 1), "query" if is_query else "call"
@@ -173,11 +186,16 @@ def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Fin
         f"{describe_cost(total, unit) * (total.n_cases > 1)}"
     )
     detail = (
-        f"They take {roughly(min(wait_ns, facts['request_ns']))} of the "
-        f"{'worst ' * (total.n_cases > 1)}{unit}'s {roughly(facts['request_ns'])}."
+        f"These {'queries' if is_query else 'calls'} take {roughly(wait_ns)}"
+        f" in a {unit} of {roughly(facts['request_ns'])}."
     )
     evidence = {"requests": total.n_cases, "all_calls": total.n_spans}
     details: tuple[str, ...] = (detail,) if facts["worst_cost_ns"] else ()
+    n_by_line = sum((Counter(dict(one.n_by_line)) for one in examples), Counter[SourceLine]())
+    if more and total.source and facts.keys() & {"orm", "loop"}:  # the lines say more than SQL
+        message = f"{name_place(total)}: a loop makes {plural(n_calls, noun)} in one {unit}"
+        repeated = f"It repeats {facts['call']} ({facts['calls']:,} times at {total.worst.source})"
+        details = *details, repeated
     if sources := facts.get("other_sources"):
         details += (f"Some of them are made at {', '.join(sources)}.",)
     if outer := _find_caller(total):
@@ -195,7 +213,7 @@ def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Fin
         details=details,
         advice=advise_loop(total),
         frames=(
-            *label_place(total.source, plural(facts["calls"], noun)),
+            *(f for line, n in n_by_line.items() for f in label_place(line, plural(n, noun))),
             *label_place(loop, "the loop"),
         ),
         is_of_worst_case=True,

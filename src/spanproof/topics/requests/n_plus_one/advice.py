@@ -8,6 +8,7 @@ from typing import Final
 
 from spanproof.rules.tallies import Total
 from spanproof.topics.requests.n_plus_one.rewrites import EXPIRED
+from spanproof.topics.requests.n_plus_one.series import CALLS
 
 _FIXES_MAX: Final = 3
 _READ_PREFETCHED: Final = (
@@ -50,7 +51,7 @@ _BY_LANGUAGE: Final = {
     "select": _EAGER_LOADING,
     "count": {"python": "annotate(Count(…)) (Django), func.count() with group_by() (SQLAlchemy)"},
 }
-_NO_RELATION: Final = "this query loads no known relation, so there is no sure fix"
+_NO_RELATION: Final = "if you can, fetch the rows of all items with one query before the loop"
 _SKIPS: Final = "; this skips save() and its signals"
 # Where the probe has seen that the query loads no relation.
 _BY_ORM: Final = {
@@ -113,6 +114,8 @@ def _advise_series(lead: Total) -> str:
         return advice
     if facts["distinct_calls"] == 1:
         return "run it once and pass the result on, or cache it for the rest of the request"
+    if advice == _NO_RELATION and facts["distinct_calls"] >= CALLS.default:
+        return advice  # a cache would leave a loop
     return "cache each result for the rest of the request" + f", or {advice}" * (
         advice != _NO_RELATION and not facts.get("has_origin")
     )

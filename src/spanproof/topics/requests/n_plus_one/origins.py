@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
@@ -16,9 +16,9 @@ from spanproof.findings.templates import Sums, Template
 from spanproof.topics.requests.n_plus_one.demands import Case, Demand, Usage, Use, name_path
 from spanproof.topics.requests.n_plus_one.eager import EagerLoad, plan_eager_load
 from spanproof.topics.requests.n_plus_one.rewrites import Rewrite, advise_rewrite, shorten_path
+from spanproof.topics.requests.wording import join_route_names
 
 _RANK: Final = (2**62,)  # of equal ranks, a server shows the newest message, which fits its diff
-_ROUTES_MAX: Final = 5
 _UNUSED_MIN: Final = 10  # rows for each one that the loop uses
 
 
@@ -178,9 +178,9 @@ def _list_details(usage: Usage, routes: list[str], sharing: list[str]) -> Iterat
         by_line.setdefault(shorten_path(demand.line), []).append(f"{_name_demand(demand)} ×{n:,}")
     yield "; ".join(", ".join(own) + f" at {line}" * bool(line) for line, own in by_line.items())
     if routes[1:]:
-        yield f"The same fix serves {_join_routes(routes[1:])}."
+        yield f"The same fix serves {join_route_names(routes[1:])}."
     if sharing:
-        yield f"Other routes use that line, and would load more too: {_join_routes(sharing)}."
+        yield f"Other routes use that line, and would load more too: {join_route_names(sharing)}."
     if sharing and case.origin.orm == "sqlalchemy":
         yield "Check their responses: without a response model, FastAPI sends all that is loaded."
 
@@ -202,8 +202,3 @@ def _describe_cost(loop: Finding) -> Iterator[str]:
 def _name_demand(demand: Demand) -> str:
     calls = ("[…]" if method == "__getitem__" else f".{method}()" for method in demand.methods)
     return ".".join(name_path(demand.path)) + "".join(calls)
-
-
-def _join_routes(routes: Sequence[str]) -> str:
-    n_more = len(routes) - _ROUTES_MAX
-    return ", ".join(routes[:_ROUTES_MAX]) + f" and {n_more:,} more" * (n_more > 0)

@@ -99,7 +99,8 @@ def _tally_series(part: Recording, whole: Groups, keys: Keys, origins: dict[int,
     def describe(case: int) -> Example:
         calls, basis = series.members(case), Basis(keys.basis[case])
         request = Operation(requests, entries[case])
-        call, *others = _choose_calls(requests, calls)
+        counted = _choose_calls(requests, calls)
+        call, *others = counted
         facts = {
             "service": request.service,
             "operation": route.at(case),
@@ -124,7 +125,11 @@ def _tally_series(part: Recording, whole: Groups, keys: Keys, origins: dict[int,
         rows = [entry if requests.entry[entry] == request.row else request.row, *calls[:ROWS_MAX]]
         key = request.service, keys.spell(case)
         example = Example(key, rows, facts, subject, route.at(case), call.source, culprit=1)
-        return example._replace(operations=frozenset({call.in_route}), part=parts[case])
+        return example._replace(
+            operations=frozenset({call.in_route}),
+            part=parts[case],
+            n_by_line=tuple((one.source, n) for one, n in counted.items() if one.source),
+        )
 
     route, origin = name_requests(requests, entries), np.unique(parts, return_inverse=True)[1]
     number = number_keys(requests.service.codes[entries], keys.number, route.codes, origin)
@@ -214,17 +219,20 @@ def _pair_series(requests: Requests, series: Groups, number: Int32) -> Iterator[
     return zip(later[examples].tolist(), earlier[examples].tolist(), strict=True)
 
 
-def _choose_calls(requests: Requests, calls: Int32) -> list[Operation]:
-    """The first one from the source line that made most of them, then from others that repeat."""
+def _choose_calls(requests: Requests, calls: Int32) -> dict[Operation, int]:
+    """The first one from the source line that made most of them, then from others that repeat.
+
+    Each has the number of calls at its line.
+    """
     attributes = requests.attributes
     located = calls[attributes.source_file.codes[calls] >= 0]
     if not located.size:
-        return [Operation(requests, calls[0])]
+        return {Operation(requests, calls[0]): calls.size}
     line = number_keys(attributes.source_file.codes[located], attributes.source_line[located])
     _, first, counts = np.unique(line, return_index=True, return_counts=True)
     most, *others = np.lexsort((first, -counts))[:_SOURCES_MAX]
     chosen = [most, *(nth for nth in others if counts[nth] >= CALLS.default)]
-    return [Operation(requests, row) for row in located[first[chosen]]]
+    return {Operation(requests, located[first[nth]]): int(counts[nth]) for nth in chosen}
 
 
 def _name_call(call: Operation, basis: Basis, text: str) -> str:
