@@ -150,7 +150,7 @@ def test_the_finding_names_the_frame_of_its_example_and_keeps_its_fingerprint():
     finding, plain = failure(DOTNET, PYTHON), failure()
     assert finding.details == ("Raised at /srv/app.py:13 in price",)
     assert finding.evidence["frame"] == {"file": "/srv/app.py", "line": 13, "function": "price"}
-    assert finding.advice.startswith("fix the error at app.py:13")
+    assert finding.advice.endswith("handle it at app.py:13")
     assert (plain.details, plain.advice) == ((), "")
     assert fingerprint(finding) == fingerprint(plain)
     assert failure(attributes={"exception.stacktrace": PYTHON}).details == finding.details

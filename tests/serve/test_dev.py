@@ -123,7 +123,7 @@ def test_the_recipe_for_pytest_fails_on_a_loop_until_it_is_in_the_baseline(capfd
     recipe = [*read_recipe("pytest"), "-q", "-W", "ignore"]
     assert cli.main(["dev", *recipe]) == 1
     assert re.search(
-        r"1 passed.*run: report repeats.*shop\.py:5.*in test_report",
+        r"1 passed.*report: one line makes 5.*shop\.py:5.*in test_report",
         capfd.readouterr().out,
         re.DOTALL,
     )

@@ -15,7 +15,9 @@ def test_the_hooks_find_loops_in_requests_and_functions(tmp_path):
     preloaded = "-c", "import flask, pytest, sqlite3, sys; sys.exit(pytest.main())"
     run = run_pytest(tmp_path, "--spanproof-instrument", "instrumented.py", python=preloaded)
     loop = ["spanproof: pattern.n_plus_one", "5 queries in one r", "untraced.py:8"]
-    run.expect({"test_request": [*loop, "GET /<int:n>"], "test_function": [*loop, "read repeats"]})
+    run.expect(
+        {"test_request": [*loop, "GET /<int:n>"], "test_function": [*loop, "read: one line"]}
+    )
     assert "warning" not in run.output
 
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
+from itertools import pairwise
 from typing import Final, Literal, NamedTuple
 
 from spanproof.findings.spans import SourceLine
@@ -65,9 +67,16 @@ class Fix(NamedTuple):
 
 
 def list_changes(diff: str) -> Iterator[str]:
-    """List the removed and added lines of a diff, without the indentation that a hunk shares."""
+    """List the removed and added lines of a diff, without the indentation that a hunk shares.
+
+    A call that gets a line of its own follows the unchanged line above it.
+    """
     for hunk in diff.split("\n@@")[1:]:
-        lines = [line.rstrip() for line in hunk.split("\n")[1:] if line.startswith(("-", "+"))]
+        lines = [
+            line.rstrip()
+            for line, below in pairwise([*hunk.split("\n")[1:], ""])
+            if line.startswith(("-", "+")) or (line.strip() and re.match(r"\+\s*\.", below))
+        ]
         codes = [line[1:].expandtabs(4) for line in lines]
         indent = min((len(code) - len(code.lstrip()) for code in codes if code), default=0)
         for line, code in zip(lines, codes, strict=True):

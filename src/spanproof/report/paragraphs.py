@@ -154,7 +154,9 @@ def describe_code(finding: NamedFinding, indent: int, details: Sequence[str]) ->
         place = printable(str(fix.place), MESSAGE_MAX), "bold"
         yield Line(indent, "fix at ", place, f", {printable(fix.summary, MESSAGE_MAX)}")
         for change in list_changes(fix.diff):
-            yield Line(indent, (change, "green" if change[0] == "+" else "red"), hanging=2)
+            yield Line(
+                indent, (change, {"+": "green", "-": "red"}.get(change[0], "dim")), hanging=2
+            )
     elif location := describe_location(
         finding, [finding.message, *details, *(str(frame.place) for frame in frames)]
     ):

@@ -36,10 +36,17 @@ def describe_visit(visit: Visit, matters: Callable[[str], bool]) -> Served:
         if f.about.measure == "loops" and n in visit.cases
     ]
     if change == "better" and loops:
-        lines = sorted((request.calls[c], at) for case in loops for c, at in case.loops.items())
-        rest = f"{n:,} loops are left" if (n := len(lines)) > 1 else "one loop is left"
-        if lines and (largest := lines[-1][1]).path:
-            rest += f", {'the largest ' * (n > 1)}at {largest.path}:{largest.line}"
+        lines = [line for case in loops for line in case.loops.values()]
+        if len(lines) > 1:
+            rest = (
+                f"{len(lines):,} kinds of {'query' if request.n_queries else 'call'} still repeat"
+            )
+        else:
+            rest = "one loop is left" + "".join(
+                f", at {at.path}:{at.line}" for at in lines if at.path
+            )
+    elif change in ("fixed", "ignored") and rest:
+        rest = f"still open: {rest.replace(': fix at', ' at', 1)}"
     elif not (rest or change) and any(
         AFTER_START in one.details for one in visit.findings.values()
     ):

@@ -192,10 +192,15 @@ def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Fin
     evidence = {"requests": total.n_cases, "all_calls": total.n_spans}
     details: tuple[str, ...] = (detail,) if facts["worst_cost_ns"] else ()
     n_by_line = sum((Counter(dict(one.n_by_line)) for one in examples), Counter[SourceLine]())
-    if more and total.source and facts.keys() & {"orm", "loop"}:  # the lines say more than SQL
-        message = f"{name_place(total)}: a loop makes {plural(n_calls, noun)} in one {unit}"
-        repeated = f"It repeats {facts['call']} ({facts['calls']:,} times at {total.worst.source})"
-        details = *details, repeated
+    if n_by_line and facts.keys() & {"orm", "loop"}:  # the probe's lines say more than SQL
+        n = n_by_line.total() if all(one.n_by_line for one in examples) else n_calls
+        maker = "a loop" if len(examples) * len(n_by_line) > 1 else "one line"
+        message = f"{name_place(total)}: {maker} makes {plural(n, noun)} in one {unit}"
+        there = f" ({facts['calls']:,} times at {total.worst.source})" * (len(examples) > 1)
+        details = f"It repeats {facts['call']}{there}", *details
+        if few:
+            n_equal = facts["calls"] - facts["distinct_calls"]
+            details += (f"{n_equal:,} of them ask for the same values as an earlier one.",)
     if sources := facts.get("other_sources"):
         details += (f"Some of them are made at {', '.join(sources)}.",)
     if outer := _find_caller(total):

@@ -274,13 +274,11 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
             f"Raised at {_tail(path)}:{line}" + f" in {_tail(function)}" * bool(function)
         )
         name = _tail(re.split(r"[/\\]", path)[-1])
-        advice = f"fix the error at {name}:{line}, or handle it"
+        advice = f"fix what causes this error, or handle it at {name}:{line}"
     elif worst.stack_trace:
         details += ["No line of your code was found in its stack trace."] * (not callee)
         advice = (
-            "check the call that failed"
-            if callee
-            else "read that stack trace, and check what your code gave to the library"
+            "" if callee else "read that stack trace, and check what your code gave to the library"
         )
     if (first := find_cause(worst.stack_trace)) and first.partition(": ")[2] not in summary:
         details.append(f"Caused by {abridge(first, _SUMMARY_MAX)}")
