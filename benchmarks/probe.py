@@ -19,6 +19,7 @@ from contextlib import ExitStack
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
+from dev_delay import time_first_finding
 from measuring import ENVIRONMENT, PYTHON, Ratio, missing_peer, row
 
 from spanproof.serve.dev.environment import add_probe
@@ -146,6 +147,7 @@ def probe(_n_spans: int, repeats: int) -> None:
                 "≤ 1.2",
             )
         _time_large_requests(folder, {name: kinds[name] for name in ("alone", "probe")}, repeats)
+        time_first_finding(folder, repeats)
 
 
 def _time_large_requests(

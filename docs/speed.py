@@ -273,6 +273,8 @@ SECTIONS: Final = (
                 "{0}, or {2} more"),
             Row("probe", 2, "Start Python and set up Django", "without the probe: {1}", LONGER,
                 "{0}, or {2} more"),
+            Row("probe", 5, "From a request to its finding, with two busy processes for each core",
+                "on an idle machine: {1}", LONGER),
         ),
         "The request is that of `examples/dev`, on SQLite. The figures are those of the "
         "application's process; `dev` receives and checks the spans in others. The compared "

@@ -54,7 +54,7 @@ def test_three_loops_are_fixed_one_at_a_time(stack, page, tmp_path):
         expect(page.locator(".at-fault")).to_have_count(3)
 
         add(calls[0])
-        assert visit().startswith("200 51 queries better: 76 → 51 queries; 2 kinds of query")
+        assert visit().startswith("200 51 queries better: 76 → 51 queries; still open: N+1")
         expect(progress).to_contain_text("Better: 76 → 51 queries")
         assert "author" not in advice.inner_text() + dev.read_until("help: .*\n")[0]
 

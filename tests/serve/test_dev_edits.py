@@ -68,7 +68,9 @@ def test_each_line_of_a_loop_has_its_count_and_one_less_is_better(dev):
     more = "[\n        Note.objects.filter(id=one[0]).count()\n        and cursor"
     dev.edit("manage.py", "[cursor", more)
     dev.visit("/names")
-    dev.read_until("GET /names: a loop makes 50 queries in one request\n(.*: 25 queries\n.*\n){2}")
+    dev.read_until(
+        "GET /names: a loop makes 50 queries in one request.*\n(.*: 25 queries\n(    .*\n)+){2}"
+    )
     dev.edit("manage.py", more, "[cursor")
     assert "better: 51 → 26 queries; one loop is left, at manage.py:" in dev.visit("/names")
 
@@ -127,7 +129,7 @@ def test_a_fix_names_the_routes_that_were_not_requested_again(dev):
 def test_a_crash_is_fixed_only_by_the_request_that_crashed(dev):
     assert re.fullmatch(r"500 0 queries crash: KeyError at manage.py:\d+", dev.visit("/export"))
     dev.read_until("^failure: GET /export crashed with status 500: KeyError: 'pdf'")
-    dev.read_until(r"in choose_writer: raises KeyError\n.*\[name\]\n  called from .* in export")
+    dev.read_until(r"in choose_writer: raises KeyError\n.*\[name\]\n    called from .* in export")
     dev.edit("manage.py", "}[name]", "}.get(name)")
     assert "not confirmed: repeat GET /export" in dev.visit("/export?format=csv")
     assert dev.visit("/export") == "200 0 queries fixed: status 500 → 200"
@@ -140,6 +142,15 @@ def test_a_crash_before_a_loop_does_not_fix_it(dev):
     assert "2 findings to fix" in dev.finish()
 
 
+def test_one_edit_can_repair_a_crash_and_a_loop(dev):
+    dev.visit("/board")
+    dev.edit("templates/board.html", "{% endfor %}", "{{ ticket.queue }}{% endfor %}{% url 'x' %}")
+    assert dev.visit("/board").startswith("500 51 queries crash")
+    dev.edit("templates/board.html", "{{ ticket.queue }}{% endfor %}{% url 'x' %}", "{% endfor %}")
+    dev.edit(*JOIN)
+    assert dev.visit("/board") == "200 1 query fixed: 26 → 1 query and status 500 → 200"
+
+
 def test_a_slow_first_request_is_reported_only_if_the_second_is_slow_too(dev):
     assert (
         dev.visit("/warm")
@@ -148,7 +159,7 @@ def test_a_slow_first_request_is_reported_only_if_the_second_is_slow_too(dev):
     assert [card["harm"] for card in dev.list_cards()] == ["minor"]
     dev.edit("manage.py", "warmed or ", "")
     dev.send("/warm", "/warm")
-    dev.read_until("^note pattern.gap: GET /warm spends .* mostly in warm_up")
+    dev.read_until("^slow code: GET /warm spends .* mostly in warm_up")
 
 
 def test_the_report_has_the_newest_code_but_the_status_and_json_the_whole_run(tmp_path):

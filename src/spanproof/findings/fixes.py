@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from itertools import pairwise
 from typing import Final, Literal, NamedTuple
 
 from spanproof.findings.spans import SourceLine
@@ -69,13 +68,14 @@ class Fix(NamedTuple):
 def list_changes(diff: str) -> Iterator[str]:
     """List the removed and added lines of a diff, without the indentation that a hunk shares.
 
-    A call that gets a line of its own follows the unchanged line above it.
+    A line that begins with a dot or a bracket says little alone, so the lines above it come too.
     """
     for hunk in diff.split("\n@@")[1:]:
+        rows = [line.rstrip() for line in hunk.split("\n")[1:] if line.strip()]
         lines = [
-            line.rstrip()
-            for line, below in pairwise([*hunk.split("\n")[1:], ""])
-            if line.startswith(("-", "+")) or (line.strip() and re.match(r"\+\s*\.", below))
+            line
+            for at, line in enumerate(rows)
+            if line[0] in "-+" or any(re.match(r"[-+]\s*[.)]", one) for one in rows[at : at + 3])
         ]
         codes = [line[1:].expandtabs(4) for line in lines]
         indent = min((len(code) - len(code.lstrip()) for code in codes if code), default=0)

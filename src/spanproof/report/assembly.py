@@ -183,7 +183,7 @@ def _name(
         identity=finding.identity,
         fix=finding.fix,
         headline=finding.headline,
-        frames=(*finding.frames, *_find_callers(finding, own[culprit:])),
+        frames=_add_callers(finding.frames, own[culprit:]),
         series=tuple(_name(spans, judged, registry, one) for one in series),
         key=finding.identity or finding.subject,
         about=registry.about(finding.code),
@@ -209,11 +209,14 @@ def _name(
     return named if named.key else replace(named, key=subject(named))
 
 
-def _find_callers(finding: Finding, spans: list[NamedSpan]) -> list[CodeFrame]:
-    """Those of a span at one of its lines. Other code may have sent the same statement."""
-    places = {frame.place for frame in finding.frames}
-    own = (span for span in spans if span.callers and (not places or span.source in places))
-    return parse_callers(next((span.callers for span in own), ""))
+def _add_callers(frames: tuple[CodeFrame, ...], spans: list[NamedSpan]) -> tuple[CodeFrame, ...]:
+    """They follow the line of their span. Other code may have sent the same statement."""
+    places = [frame.place for frame in frames]
+    for span in spans:
+        if span.callers and (not places or span.source in places):
+            at = places.index(span.source) + 1 if places and span.source else 0
+            return *frames[:at], *parse_callers(span.callers), *frames[at:]
+    return frames
 
 
 def _leave_out_known(

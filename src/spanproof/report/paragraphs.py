@@ -9,7 +9,7 @@ from typing import Final
 from spanproof.drawing.styles import SEVERITY_STYLE
 from spanproof.findings import Harm, Severity
 from spanproof.findings.durations import duration, plural
-from spanproof.findings.faults import Fault, NamedFinding, write_help
+from spanproof.findings.faults import Fault, NamedFinding, name_flag, write_help
 from spanproof.findings.fixes import list_changes
 from spanproof.findings.frames import CodeFrame, drop_shown
 from spanproof.findings.printable import printable
@@ -52,17 +52,17 @@ class Line:
 
 
 def _head(group: Group | NamedFinding, said: str) -> Line:
-    """A failing request is only a note to `--fail-on`, but not to a person."""
-    rest = (f" {printable(group.code)}", "bold"), f": {printable(said, MESSAGE_MAX)}"
+    """On a terminal, a failure or a finding in the user's code begins with what it is."""
+    code, text = printable(group.code), f": {printable(said, MESSAGE_MAX)}"
+    colour, kind = group.severity, ""
+    findings = group.findings if isinstance(group, Group) else (group,)
     if group.harm is Harm.FAILURE:
-        style = "bold " + SEVERITY_STYLE[Severity.ERROR]
-        return Line(
-            0,
-            (group.severity.label, style),
-            *rest,
-            for_terminal=(("failure", style), rest[1], (f" [{printable(group.code)}]", "dim")),
-        )
-    return Line(0, (group.severity.label, "bold " + SEVERITY_STYLE[group.severity]), *rest)
+        colour, kind = Severity.ERROR, "failure"
+    elif group.about.measure and any(one.excerpts for one in findings):
+        kind = group.about.noun or name_flag(code, group.about)
+    style = "bold " + SEVERITY_STYLE[colour]
+    plain = ((kind, style), text, (f" [{code}]", "dim")) if kind else ()
+    return Line(0, (group.severity.label, style), (f" {code}", "bold"), text, for_terminal=plain)
 
 
 def _help(todo: str, indent: int = 2) -> Iterator[Line]:
@@ -167,7 +167,7 @@ def describe_code(finding: NamedFinding, indent: int, details: Sequence[str]) ->
 def _quote_frame(frame: CodeFrame, indent: int, width: int) -> Iterator[Line]:
     function = f" in {frame.function}" * bool(frame.function)
     if frame.is_caller:
-        yield Line(indent, (f"called from {frame.place}{function}", "dim"))
+        yield Line(indent + 2, (f"called from {frame.place}{function}", "dim"))
         return
     label = f": {frame.label}" * bool(frame.label)
     yield Line(indent, ("--> ", "blue"), (str(frame.place), "bold"), function, (label, "yellow"))

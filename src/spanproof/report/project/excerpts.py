@@ -40,6 +40,7 @@ def add_code(finding: NamedFinding, project: Path, version: int = 0) -> NamedFin
     outer = {(frame.path, frame.function): frame for frame in reversed(frames) if frame.is_caller}
     callers = [frame for frame in frames if frame in outer.values()]
     callers[_CALLERS_MAX - 1 : -1] = []  # the outermost is the view, or the test
+    kept = [*[frame for frame in frames if not frame.is_caller][:_FRAMES_MAX], *callers]
     shorten, template = partial(shorten_names, project), finding.template
     return replace(
         finding,
@@ -47,7 +48,7 @@ def add_code(finding: NamedFinding, project: Path, version: int = 0) -> NamedFin
         details=tuple(map(shorten, finding.details)),
         template=template and template._replace(text=shorten(template.text)),
         fix=finding.fix and add_diff(finding.fix, project),
-        excerpts=(*[frame for frame in frames if not frame.is_caller][:_FRAMES_MAX], *callers),
+        excerpts=tuple(frame for frame in frames if frame in kept),
     )
 
 
@@ -67,9 +68,11 @@ def shorten_names(project: Path, text: str) -> str:
 def _list_frames(finding: NamedFinding) -> Iterator[CodeFrame]:
     """Each line once. The finding's own line counts too, unless the fix names it."""
     own = [CodeFrame(*finding.source)] if finding.source and not finding.fix else []
-    seen = set()
-    for frame in sorted((*finding.frames, *own), key=lambda frame: frame.is_caller):
-        if frame.place not in seen:
+    has_lines = not all(frame.is_caller for frame in finding.frames)
+    frames = (*finding.frames, *own) if has_lines else (*own, *finding.frames)
+    seen, at_fault = set(), {frame.place for frame in frames if not frame.is_caller}
+    for frame in frames:
+        if frame.place not in seen and not (frame.is_caller and frame.place in at_fault):
             seen.add(frame.place)
             yield frame
 

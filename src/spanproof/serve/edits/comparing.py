@@ -47,7 +47,7 @@ def compare_cases(measure: Measure, old: Case, new: Case, project: Path) -> Outc
             return Outcome("worse", queries)
         if is_better or (is_same_data and n_now < _FEWER * n_before and was_edited(old, project)):
             return Outcome("better", queries)
-    elif before.name == now.name and not _has_fewer_rows(before, now):
+    elif before.name == now.name and not has_fewer_rows(before, now):
         if measure == "repeats" and new.n_repeats != old.n_repeats:
             return Outcome("better" if new.n_repeats < old.n_repeats else "worse", queries)
         if measure == "time" and _NOISE * new.cost_ns < old.cost_ns:
@@ -86,7 +86,7 @@ def judge_absence(about: Code, old: Case, now: Request, project: Path) -> Outcom
             "fixed", f"status {before.status} → {now.status}" if is_other else "no error"
         )
     # Reading fewer rows is a way to fix a slow query, but then its statement is another.
-    if _has_fewer_rows(before, now) and statements <= {call.statement for call in before.calls}:
+    if has_fewer_rows(before, now) and statements <= {call.statement for call in before.calls}:
         return _FEWER_ROWS
     if measure == "repeats":
         return Outcome("fixed", count_queries(before.n_queries, now.n_queries))
@@ -180,7 +180,7 @@ def _compare_list(
     return "kept" if lists else "absent" if fitting else "unknown"
 
 
-def _has_fewer_rows(before: Request, now: Request) -> bool:
+def has_fewer_rows(before: Request, now: Request) -> bool:
     return any(
         _NOISE * max(now.rows.get(name, own)) < max(own) for name, own in before.rows.items()
     )

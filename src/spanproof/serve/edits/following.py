@@ -69,6 +69,11 @@ class Follower:
         unlisted = {name for name, cases in affected.items() if not cases.is_complete}
         for row, position, request in measurements.list_requests(positions):
             findings = {name: one for name, one in causes.items() if name in by_request[row]}
+            states = database.list_route_states(request.route)
+            # An error page may make queries of its own, so a crash tells nothing of a known loop.
+            for name in findings.keys() & states.keys() if request.has_failed else ():
+                if not states[name].newest.request.has_failed:
+                    del findings[name]
             visit = Visit(request, self._last.pop(request.name, None), findings, {}, {})
             self._last[request.name] = request
             if len(self._last) > _REMEMBERED_MAX:
@@ -76,7 +81,6 @@ class Follower:
             for name, finding in findings.items():
                 if finding.about.measure and len(set(finding.trace_ids)) == 1:
                     visit.cases[name] = measurements.describe_case(finding, request)
-            states = database.list_route_states(request.route)
             for name in sorted(states.keys() - by_request[row] - unlisted):
                 if was_checked(code := database.find_fault(name).summary.description.code):
                     about = BUILT_IN.about(code)
@@ -175,6 +179,8 @@ class Follower:
         known = {other for other, own in states.items() if not own.is_settled}
         taken = [call for other in known & visit.cases.keys() for call in visit.cases[other].loops]
         if not (doubt := comparing.judge_loops(old, request, self._project, taken)):
+            if comparing.has_fewer_rows(old.request, request):
+                return Outcome("fixed", "the loop is gone")  # the figures would claim too much
             # The last fix of a request gives the whole gain.
             n_first = old.request.n_queries if taken else state.first_queries[old.request.name]
             return Outcome("fixed", comparing.count_queries(n_first, request.n_queries))

@@ -35,18 +35,13 @@ def describe_visit(visit: Visit, matters: Callable[[str], bool]) -> Served:
         for n, f in findings.items()
         if f.about.measure == "loops" and n in visit.cases
     ]
-    if change == "better" and loops:
-        lines = [line for case in loops for line in case.loops.values()]
-        if len(lines) > 1:
-            rest = (
-                f"{len(lines):,} kinds of {'query' if request.n_queries else 'call'} still repeat"
-            )
-        else:
-            rest = "one loop is left" + "".join(
-                f", at {at.path}:{at.line}" for at in lines if at.path
-            )
-    elif change in ("fixed", "ignored") and rest:
+    lines = [line for case in loops for line in case.loops.values()]
+    if change == "better" and len(lines) == 1:
+        rest = "one loop is left" + "".join(f", at {at.path}:{at.line}" for at in lines if at.path)
+    elif change in ("fixed", "better", "ignored") and rest:
         rest = f"still open: {rest.replace(': fix at', ' at', 1)}"
+    elif change == "fixed" and any(one.change == "same" for one in outcomes.values()):
+        rest = "still open: another N+1, which a longer list would show"
     elif not (rest or change) and any(
         AFTER_START in one.details for one in visit.findings.values()
     ):
@@ -78,6 +73,8 @@ def _choose_outcome(
     change, text, _ = min(
         outcomes.values(), key=lambda o: _ORDER.index(o.change), default=Outcome()
     )
+    if change == "fixed":
+        text = " and ".join(sorted({one.text for one in outcomes.values() if one.change == change}))
     loops = {name for name, one in findings.items() if one.about.measure == "loops"}
     if earlier and earlier.version < request.version and earlier.status == request.status:
         queries = count_queries(earlier.n_queries, request.n_queries)

@@ -51,7 +51,7 @@ _BY_LANGUAGE: Final = {
     "select": _EAGER_LOADING,
     "count": {"python": "annotate(Count(…)) (Django), func.count() with group_by() (SQLAlchemy)"},
 }
-_NO_RELATION: Final = "if you can, fetch the rows of all items with one query before the loop"
+_NO_RELATION: Final = "move the query out of the loop: fetch the rows for the whole list at once"
 _SKIPS: Final = "; this skips save() and its signals"
 # Where the probe has seen that the query loads no relation.
 _BY_ORM: Final = {
