@@ -28,6 +28,7 @@ sys.stdin.read()
 
 def time_first_finding(folder: Path, repeats: int) -> None:
     """`folder` is a copy of examples/dev."""
+    (folder / "books.db").unlink(missing_ok=True)  # another row has added 10,000 books
     n_busy = 2 * len(os.sched_getaffinity(0))
     r = Ratio(partial(_wait, folder, n_busy), partial(_wait, folder, 0), repeats)
     row(

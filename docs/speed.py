@@ -276,7 +276,7 @@ SECTIONS: Final = (
             Row("probe", 5, "From a request to its finding, with two busy processes for each core",
                 "on an idle machine: {1}", LONGER),
         ),
-        "The request is that of `examples/dev`, on SQLite. The figures are those of the "
+        "The request is that of `examples/dev`, on SQLite. Processor time is that of the "
         "application's process; `dev` receives and checks the spans in others. The compared "
         "processes take turns of five requests. The times of a start are the best of 101.",
     ),
