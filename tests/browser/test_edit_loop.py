@@ -46,7 +46,9 @@ def test_three_loops_are_fixed_one_at_a_time(stack, page, tmp_path):
 
         dev.read_until(ready)
         assert visit().startswith(f"200 76 queries N+1: fix at {file}:")
-        dev.read_until(r'--> serializers.py:7: 25 queries for author\n +7 \| "author": ticket')
+        dev.read_until(
+            r'--> serializers.py:7: 25 queries for Ticket.author\n +7 \| "author": ticket'
+        )
         page.goto(f"http://127.0.0.1:{dev.port}")
         follow(page, "N+1 query in GET /tickets")
         advice, progress = page.locator(".advice"), page.locator("#progress")

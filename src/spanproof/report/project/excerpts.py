@@ -55,7 +55,9 @@ def add_code(finding: NamedFinding, project: Path, version: int = 0) -> NamedFin
 def _explain_definition(frame: CodeFrame) -> CodeFrame:
     """A query without a line of its own has that of its view or serializer."""
     if frame.label and frame.text.startswith(("@", "class ", "def ", "async def ")):
-        return replace(frame, label=f"{frame.label}, while the framework builds the response")
+        return replace(
+            frame, label=f"{frame.label}, to serialize or render the result of this code"
+        )
     return frame
 
 

@@ -24,7 +24,7 @@ _FEWER_ROWS: Final = Outcome(
     "unconfirmed", "this request has too few rows to show it", lacks_rows=True
 )
 _STILL_LOOPS: Final = Outcome(
-    "same", "the loop still runs; only its list is shorter", lacks_rows=True
+    "same", "the N+1 is still there, but this list is shorter", lacks_rows=True
 )
 NO_SIGN: Final = _FEWER_ROWS._replace(text="the loop did not run, but its list may just be empty")
 

@@ -200,7 +200,7 @@ def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Fin
         details = f"It repeats {facts['call']}{there}", *details
         if few:
             n_equal = facts["calls"] - facts["distinct_calls"]
-            details += (f"{n_equal:,} of them ask for the same values as an earlier one.",)
+            details += (f"{n_equal:,} of them are exact duplicates.",)
     if sources := facts.get("other_sources"):
         details += (f"Some of them are made at {', '.join(sources)}.",)
     if outer := _find_caller(total):

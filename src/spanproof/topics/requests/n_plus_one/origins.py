@@ -67,7 +67,8 @@ def _is_superseded(usage: Usage) -> bool:
 def _list_frames(case: Case) -> tuple[CodeFrame, ...]:
     labels: dict[str, list[str]] = {}
     for demand, n in case.loads.items():
-        labels.setdefault(demand.line, []).append(f"{_count_queries(n)} for {_name_demand(demand)}")
+        name = f"{case.origin.model}.{_name_demand(demand)}"
+        labels.setdefault(demand.line, []).append(f"{_count_queries(n)} for {name}")
     frames = (f for line, own in labels.items() for f in label_place(line, ", ".join(own)))
     return tuple(sorted(frames, key=lambda frame: frame.place))
 
