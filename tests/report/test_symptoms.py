@@ -31,7 +31,7 @@ def test_failed_calls_lead_and_the_verdict_stays():
     report = spanproof.check(refused().table)
     assert (
         first_line(refused())
-        == f"1 request fails in calls to cart; these findings do not fail the check ({AMOUNTS})"
+        == f"1 request fails in calls to cart; this does not fail the check ({AMOUNTS})"
     )
     assert report.verdict is Verdict.HOLDS
     assert read_documents(report.html()).findings.tone == "warning"
@@ -40,12 +40,12 @@ def test_failed_calls_lead_and_the_verdict_stays():
 def test_warnings_of_other_checks_are_counted():
     assert (
         first_line(refused(), only="status")
-        == f"1 request fails in calls to cart; these findings do not fail the check ({AMOUNTS})"
+        == f"1 request fails in calls to cart; this does not fail the check ({AMOUNTS})"
     )
     world = refused()
     del world.spans[0]
     assert first_line(world).startswith("2 of 2 requests fail in calls to cart; 1 warning (")
-    assert "these findings do not fail the check" in first_line(world, ignore="structure")
+    assert "this does not fail the check" in first_line(world, ignore="structure")
 
 
 def test_a_warning_about_requests_comes_before_a_note_on_rounding():

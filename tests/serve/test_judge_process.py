@@ -95,7 +95,7 @@ def test_the_third_death_in_a_window_has_it_skipped(tmp_path, monkeypatch):
     monkeypatch.setattr(process, "_COMMAND", (sys.executable, "-c", DYING))
     monkeypatch.setattr(process, "_PAUSE_S_MIN", 0.001)
     lines = Queue()
-    judge = process.JudgeProcess(tmp_path, None, print, lines.put)
+    judge = process.JudgeProcess(tmp_path, OPTIONS, print, lines.put)
     judge.start()
     try:
         received = [lines.get(timeout=PATIENCE_S) for _ in range(4)]

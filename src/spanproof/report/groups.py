@@ -254,9 +254,7 @@ def beside_symptoms(report: Report) -> str:
     n = sum(g.n for g in found if g.severity > Severity.NOTE and not g.is_symptom)
     other = any(g.severity > Severity.NOTE and g.is_symptom for g in found)
     rest = (
-        plural(n, "more warning" if other else "warning")
-        if n
-        else "these findings do not fail the check"
+        plural(n, "more warning" if other else "warning") if n else "this does not fail the check"
     )
     return f"{rest} ({_amounts(report)})"
 

@@ -239,7 +239,7 @@ def test_a_gap_goes_under_the_loop_that_follows_it_but_not_into_its_baseline(tmp
         world.findings("pattern"), key=lambda f: (bool(f.explained_by), f.code)
     )
     assert (alone.code, gap.code, gap.explained_by) == ("pattern.gap", "pattern.gap", loop.code)
-    assert loop.details[0] == f"At the same spans, {gap.message}."
+    assert loop.details[0] == f"Also, {gap.message}."
     for entries, left in (([alone, loop], {gap.code: 1}), ([alone, loop, gap], {})):
         known.write_text(baseline_of(entries)[0])
         assert spanproof.check(world.table, only="pattern", baseline=known).counts == left

@@ -82,7 +82,8 @@ def test_an_origin_is_muted_if_each_of_its_loops_was():
     loops = [("/a", [send()] * 12), ("/b", [send(line=6)] * 12)]
     mutes = {one.key: Decision("muted", 0, list_entries(one)) for one in check(*loops).findings}
     [origin] = check(("/a", [load()] * 12), ("/b", [load()] * 12)).findings
-    summary = SimpleNamespace(entries=list_entries(origin), description=origin)
+    description = SimpleNamespace(code=origin.code, origin=origin.key)
+    summary = SimpleNamespace(entries=list_entries(origin), description=description)
     fault = SimpleNamespace(id="", summary=summary)
     assert Decided(mutes).find(fault).covers(summary)
     mutes.popitem()
