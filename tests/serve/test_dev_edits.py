@@ -69,7 +69,7 @@ def test_each_line_of_a_loop_has_its_count_and_one_less_is_better(dev):
     dev.edit("manage.py", "[cursor", more)
     dev.visit("/names")
     dev.read_until(
-        "GET /names: a loop makes 50 queries in one request.*\n(.*: 25 queries\n(    .*\n)+){2}"
+        "a loop makes 50 queries in one request(?s:.*?)\n(.*: 25 queries\n(    .*\n)+){2}"
     )
     dev.edit("manage.py", more, "[cursor")
     assert "better: 51 → 26 queries; one loop is left, at manage.py:" in dev.visit("/names")

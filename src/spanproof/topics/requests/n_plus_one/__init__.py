@@ -192,12 +192,11 @@ def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Fin
     evidence = {"requests": total.n_cases, "all_calls": total.n_spans}
     details: tuple[str, ...] = (detail,) if facts["worst_cost_ns"] else ()
     n_by_line = sum((Counter(dict(one.n_by_line)) for one in examples), Counter[SourceLine]())
-    if n_by_line and facts.keys() & {"orm", "loop"}:  # the probe's lines say more than SQL
+    if n_by_line and facts.keys() & {"orm", "loop"}:  # its frames give each line's count
         n = n_by_line.total() if all(one.n_by_line for one in examples) else n_calls
         maker = "a loop" if len(examples) * len(n_by_line) > 1 else "one line"
         message = f"{name_place(total)}: {maker} makes {plural(n, noun)} in one {unit}"
-        there = f" ({facts['calls']:,} times at {total.worst.source})" * (len(examples) > 1)
-        details = f"It repeats {facts['call']}{there}", *details
+        message += f"{', such as' if len(examples) > 1 else ':'} {facts['call']}"
         if few:
             n_equal = facts["calls"] - facts["distinct_calls"]
             details += (f"{n_equal:,} of them are exact duplicates.",)
