@@ -46,8 +46,8 @@ def list_lines(
     # What `dev` did not see concerns every check, and is said once.
     losses = [loss for one in report.inputs for loss in one.left_out]
     inputs = tuple(replace(one, path="this run", left_out=()) for one in report.inputs)
-    said = {*losses, "; ".join(losses)}
-    checks = tuple(one for one in report.checks if verbose or one.reason not in said)
+    listed_reasons = {*losses, "; ".join(losses)}
+    checks = tuple(one for one in report.checks if verbose or one.reason not in listed_reasons)
     body = replace(current, inputs=inputs, checks=checks)
     yield from list_body(body, every=every, verbose=verbose, n_shown=_SHOWN_MAX)
     for loss in losses:
