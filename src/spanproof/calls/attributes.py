@@ -225,6 +225,15 @@ class CallAttributes(AttributeColumns):
         is_hidden = self.texts(keys[:1]).take(rows).matches(HIDDEN_VALUE.fullmatch)
         return np.where(is_hidden, -1, self.hash_values(keys, rows))
 
+    @property
+    def values_hash(self) -> Texts:
+        """The probe's hash of a query's values, which is the same in any part of the input."""
+        return self.texts(names.VALUES_HASH)
+
+    @property
+    def database(self) -> Texts:
+        return self.texts(names.DATABASE)
+
     def identify_databases(self, rows: Integers) -> tuple[Int32, Int32, Int32]:
         """For these rows: the codes of the host, the port and the database's name, or −1."""
         port, name = (self.identifiers(keys, rows) for keys in (names.PEER_PORT, names.DATABASE))
@@ -261,6 +270,14 @@ class CallAttributes(AttributeColumns):
         return self.has_prefix(names.DATABASES)
 
     @cached_property
+    def is_cache(self) -> Mask:
+        return self.db_system.matches(names.CACHES.__contains__)
+
+    @cached_property
+    def is_mysql(self) -> Mask:
+        return self.db_system.matches(names.MYSQL.__contains__)
+
+    @cached_property
     def batch_size(self) -> Int64:
         return self.counts(names.BATCH_SIZE)
 
@@ -277,6 +294,10 @@ class CallAttributes(AttributeColumns):
         """The queue or topic of a message."""
         return self.texts(names.DESTINATION)
 
+    @property
+    def sends_message(self) -> Mask:
+        return self.texts(names.MESSAGING_STEP).matches(("send", "publish").__contains__)
+
     def read_message_names(self, rows: Integers) -> MessageNames:
         keys = names.MESSAGE_ID, names.PARTITION, names.OFFSET
         return MessageNames(*(self.identifiers(each, rows) for each in keys))
@@ -286,6 +307,10 @@ class CallAttributes(AttributeColumns):
     @property
     def source_file(self) -> Texts:
         return self.texts(names.SOURCE_FILE)
+
+    @property
+    def source_function(self) -> Texts:
+        return self.texts(names.SOURCE_FUNCTION)
 
     @cached_property
     def source_line(self) -> Int64:

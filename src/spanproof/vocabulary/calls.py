@@ -32,6 +32,7 @@ PARAMETERS: Final = (
     "db.postgresql.values",
 )
 DATABASE: Final = ("db.namespace", "db.name")
+DB_STATUS: Final = ("db.response.status_code",)
 SUMMARY: Final = ("db.query.summary", "db.stored_procedure.name")
 DB_OPERATION: Final = ("db.operation.name", "db.operation")
 COLLECTION: Final = (
@@ -128,6 +129,10 @@ TOOL_RESULT: Final = (
 OPENINFERENCE_KIND: Final = ("openinference.span.kind",)  # "LLM" for a call of a model
 INPUT_TOKENS: Final = ("gen_ai.usage.input_tokens", "gen_ai.usage.prompt_tokens")
 OUTPUT_TOKENS: Final = ("gen_ai.usage.output_tokens", "gen_ai.usage.completion_tokens")
+
+# Values of DB_SYSTEM.
+CACHES: Final = ("redis", "valkey", "memcached")
+MYSQL: Final = ("mysql", "mariadb")
 
 # Where a URL or a part of one may stand.
 ADDRESSES: Final = (

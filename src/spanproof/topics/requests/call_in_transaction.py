@@ -26,6 +26,7 @@ from spanproof.calls.keys import Keys
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import find_calls
 from spanproof.calls.requests import Requests
+from spanproof.calls.transactions import START_MAX, Role, find_control
 from spanproof.findings import Finding
 from spanproof.findings.durations import roughly
 from spanproof.recording import Recording
@@ -47,13 +48,7 @@ from spanproof.vocabulary.thresholds import MS, Threshold
 
 TIME: Final = Threshold("transaction-call-ms", 100.0, "median duration of a call in a transaction")
 
-# The names that begin with "sql." are those of otelsql, for Go.
-_BEGIN: Final = (
-    r"(?i)\W*(?:(?:BEGIN|START TRANSACTION)\b(?!.*\b(?:END|BATCH)\b)|sql\.conn\.begin_tx$)"
-)
-_END: Final = r"(?i)\W*(?:sql\.tx\.)?(?:(?:COMMIT|ROLLBACK)\b(?!.*\bTO\b)|END;?$)"
 _LOCKING: Final = r"(?i)\W*BEGIN\s+(?:IMMEDIATE|EXCLUSIVE)\b"
-_START_MAX: Final = 400  # characters at the start of a statement that are looked at
 
 
 class _Enclosed(NamedTuple):
@@ -102,16 +97,8 @@ def _are_remote(requests: Requests, rows: Int32) -> Mask:
 
 def _find_control(requests: Requests, rows: Int32) -> tuple[Mask, Mask]:
     """Of these calls: (those that begin a transaction, those that end one)."""
-    attributes = requests.attributes
-    text = attributes.statement.take(rows).otherwise(attributes.db_operation.take(rows))
-    name = attributes.name.take(rows).only(~text.present & ~attributes.method.present[rows])
-    role = text.evaluate(_read_role) + name.evaluate(_read_role)
-    return (role == 1) & ~attributes.failed[rows], role == 2
-
-
-def _read_role(text: str) -> int:
-    words = statements.drop_comments(text[:_START_MAX])
-    return 1 if re.match(_BEGIN, words) else 2 * bool(re.match(_END, words))
+    role = find_control(requests, rows)
+    return role == Role.BEGIN, (role == Role.COMMIT) | (role == Role.ROLLBACK)
 
 
 def _find_enclosed(requests: Requests, near: Int32) -> _Enclosed | None:
@@ -163,7 +150,7 @@ def _list_transactions(requests: Requests, calls: Groups) -> tuple[Int32, Int32,
 
 
 def _takes_lock(text: str) -> bool:
-    words = statements.drop_comments(text[:_START_MAX])
+    words = statements.drop_comments(text[:START_MAX])
     return bool(statements.is_write(text) or re.match(_LOCKING, words))
 
 
