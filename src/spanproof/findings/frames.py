@@ -53,8 +53,15 @@ def parse_callers(text: str) -> list[CodeFrame]:
     return [CodeFrame(path, int(line), name, is_caller=True) for path, line, name in frames]
 
 
+def is_step(detail: str) -> bool:
+    """Whether it is a numbered step of a sequence, which makes sense only as a whole."""
+    return bool(re.match(r"[0-9]+\. ", detail))
+
+
 def drop_shown(details: Iterable[str], frames: Iterable[CodeFrame]) -> list[str]:
-    """Without the sentences about lines whose labels say the same."""
+    """Without the sentences about lines whose labels say the same. Numbered steps stay."""
     shown = {str(frame.place).rpartition("/")[2] for frame in frames if frame.label}
     named = ((text, re.findall(r"(?<![^\s/\\])[^\s/\\:]++:[0-9]++", text)) for text in details)
-    return [text for text, places in named if not (places and shown.issuperset(places))]
+    return [
+        text for text, places in named if not (places and shown.issuperset(places)) or is_step(text)
+    ]

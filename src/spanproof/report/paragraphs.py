@@ -11,7 +11,7 @@ from spanproof.findings import Harm, Severity
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.faults import Fault, NamedFinding, name_flag, write_help
 from spanproof.findings.fixes import list_changes
-from spanproof.findings.frames import CodeFrame, drop_shown
+from spanproof.findings.frames import CodeFrame, drop_shown, is_step
 from spanproof.findings.printable import printable
 from spanproof.findings.spans import SpanLine
 from spanproof.report.groups import (
@@ -74,9 +74,9 @@ def _help(todo: str, indent: int = 2) -> Iterator[Line]:
 def write_finding(finding: NamedFinding) -> Iterator[Line]:
     """The paragraph of one finding, without its spans."""
     yield _head(finding, finding.message)
-    yield from describe_code(
-        finding, 2, drop_shown(finding.details, finding.excerpts)[:_SERIES_MAX]
-    )
+    details = drop_shown(finding.details, finding.excerpts)
+    n_shown = len(details) if any(map(is_step, details)) else _SERIES_MAX
+    yield from describe_code(finding, 2, details[:n_shown])
     yield from _help(finding.advice)
 
 
@@ -135,7 +135,8 @@ def _explain(
     """Its place, its details, and an example."""
     details = finding.details or _meaning(group, finding)
     details = tuple(drop_shown(details, finding.excerpts))
-    if finding.series and not finding.fix and len(details) > _SERIES_MAX:
+    is_long = len(details) > _SERIES_MAX and not any(map(is_step, details))
+    if finding.series and not finding.fix and is_long:
         n_more = len(details) - _SERIES_MAX + 1
         details = (*details[: _SERIES_MAX - 1], f"… and {n_more:,} more: --all lists them")
     yield from describe_code(finding, indent, details)
