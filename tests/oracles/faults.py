@@ -110,6 +110,33 @@ class Faults(Spans):
                 cases.append((own[0][0], sum(map(len, own)), cost))
         return sums(cases)
 
+    def sent_before_commit(self):
+        cases = []
+        for calls in self._requests():
+            sends = [s for s in self.spans if s.kind == PRODUCER and entry(s) is entry(calls[0])]
+            writes, saved = None, 0
+            for call in calls if sends else ():
+                text = statement(call)
+                if text == "BEGIN":
+                    writes = []
+                elif writes is None:
+                    continue
+                elif is_write(call):
+                    writes.append(call)
+                elif text == "SAVEPOINT s":
+                    saved = len(writes)
+                elif text == "ROLLBACK TO s":
+                    del writes[saved:]
+                elif text in {"COMMIT", "ROLLBACK"}:
+                    if text == "COMMIT" and writes:
+                        cases += [s for s in sends if writes[0].start < s.start < call.start]
+                    writes = None
+        return sums([(send, 1, 0) for send in cases])
+
+    def database_deadlock(self):
+        calls = (call for calls in self._requests() for call in calls)
+        return sums([(one, 1, length(one)) for one in calls if one.error == "deadlock detected"])
+
     def call_in_transaction(self):
         enclosed = []
         for calls in self._requests():

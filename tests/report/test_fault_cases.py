@@ -20,7 +20,7 @@ from spanproof.report.judging import apply_plan, judge
 
 COUNTS = (  # keys of evidence
     *("messages", "runs", "holds", "waiting", "roots", "storms", "requests", "gaps", "calls"),
-    *("spans", "queries"),
+    *("spans", "queries", "sends", "deadlocks"),
 )
 
 

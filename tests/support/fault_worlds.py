@@ -21,6 +21,11 @@ def make_world(seed, *services):
 
 
 class FaultWorld(RequestWorld):
+    def __init__(self, seed, *services):
+        super().__init__(seed, *services)
+        self.sends(20_000)
+        self.deadlock(21_000)
+
     def list_scenes(self):
         return (
             *(self.database, self.database, self.transaction, self.redirects, self.connections),
@@ -72,6 +77,29 @@ class FaultWorld(RequestWorld):
             length = 1 if step else self.pick((2, 5, 9, 9))
             self.query(entry, step, at, 1, system) if step else self.get(entry, "/bank", at, length)
             at += max(length + self.pick((0, 0, 1, -1, -2)), 1)
+
+    def sends(self, at):
+        entry = self.serve(self.pick(self.hosts), "/invoice", at, 60)
+
+        def draw(n):
+            return self.chance.choices(("UPDATE t SET a = 1", "SELECT 1", "", ""), k=n)
+
+        inner = "SAVEPOINT s", *draw(2), self.pick(("RELEASE s", "ROLLBACK TO s"))
+        end = self.pick(("COMMIT", "COMMIT", "ROLLBACK"))
+        for nth, step in enumerate((*draw(1), "BEGIN", *draw(2), *inner, *draw(2), end, *draw(1))):
+            if step:
+                self.query(entry, step, at + 4 * nth, 3)
+            else:
+                self.add(entry.on, "send mail", PRODUCER, at + 4 * nth, 3, entry)
+
+    def deadlock(self, at):
+        on, error = self.pick(self.hosts), self.pick(("deadlock detected", "lock timeout"))
+        where = {"db.namespace": f"shop{self.chance.getrandbits(32)}"}
+        for nth, tables in enumerate(("ab", self.pick(("ba", "ba", "cd")))):
+            entry = self.serve(on, f"/{tables}", at + nth, 20)
+            self.query(entry, f"UPDATE {tables[0]} SET n = 1", at + nth + 1, 1, where)
+            wait = self.query(entry, f"UPDATE {tables[1]} SET n = 1", at + nth + 4, 12, where)
+            wait.error = None if nth else error
 
     def redirects(self, at):
         entry, path = self.serve(self.pick(self.hosts), "/menu", at, 60), self.pick(("/m", "/n"))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 from typing import Any, Final, NamedTuple
 
@@ -20,6 +20,7 @@ from spanproof.topics.registry import BUILT_IN, Registry
 
 _ORIGIN: Final = "status.origin"
 _POISON: Final = "pattern.poison_message"
+_DEADLOCK: Final = "pattern.database_deadlock"
 _RESET: Final = "metric.silent_reset"
 _CYCLE: Final = "causality.cycle"
 _STALLS: Final = {
@@ -28,12 +29,18 @@ _STALLS: Final = {
 }
 _EFFECTS: Final = {  # each with its possible causes, the best first
     "pattern.gap": ("pattern.n_plus_one", "pattern.blocked_server", "pattern.queue"),
-    "pattern.slow_query": ("pattern.n_plus_one", "pattern.queue", "pattern.abandoned_work"),
+    "pattern.call_in_transaction": ("pattern.sent_before_commit",),
+    "pattern.slow_query": (
+        _DEADLOCK,
+        "pattern.n_plus_one",
+        "pattern.queue",
+        "pattern.abandoned_work",
+    ),
     "pattern.duplicate_query": ("pattern.n_plus_one",),
     "pattern.queue": ("pattern.n_plus_one", "pattern.blocked_server", "pattern.backlog"),
     "pattern.many_attempts": ("pattern.retry_storm",),
     "status.mismatch": ("pattern.abandoned_work",),
-    _ORIGIN: ("pattern.abandoned_work",),  # only timeouts that fail no request
+    _ORIGIN: (_DEADLOCK, "pattern.abandoned_work"),  # of timeouts, only those that fail no request
 }
 _AFTER_NS: Final = 60 * 10**9  # calls that begin to fail later have another cause
 
@@ -50,11 +57,16 @@ class Folded(NamedTuple):
 
 
 def fold_causes(
-    judgements: Sequence[Judgement], registry: Registry = BUILT_IN, *, only_proved: bool = False
+    judgements: Sequence[Judgement],
+    registry: Registry = BUILT_IN,
+    *,
+    only_proved: bool = False,
+    spared: Container[str] = (),
 ) -> Folded:
     """The findings of all, each with what it explains or is explained by. O(n log n).
 
     With `only_proved`, findings about requests explain none of their kind: each may need a fix.
+    Those of `spared` codes fail no build, so they hide no finding about requests that may fail it.
     """
     counts = {code: n for each in judgements for code, n in each.counts.items()}
     findings = [finding for each in judgements for finding in each.findings]
@@ -75,6 +87,8 @@ def fold_causes(
         if not free:
             continue
         code, why = findings[free[0]].code, findings[place]
+        if code in _EFFECTS and why.code in spared and code not in spared:
+            continue
         if code == _RESET:
             why = _went_away(why, [findings[at].evidence for at in free])
         elif why.code == _POISON:

@@ -39,7 +39,7 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         judgements = [mark_later(each, plan.known.outdated) for each in judgements]
         plan = replace(plan, gate=spare_later(plan.gate, judgements, plan.registry))
         judgements = [_limit_findings(each, plan.limit) for each in judgements]
-    findings, explained = fold_causes(judgements, plan.registry)
+    findings, explained = fold_causes(judgements, plan.registry, spared=plan.gate.later_codes)
     counts = {code: n for each in judgements for code, n in each.counts.items()}
     failing = find_failing(judgements, explained, plan.gate, plan.registry)
     results = tuple(

@@ -334,6 +334,37 @@ LATER_CODES: Final[dict[str, Code]] = {
         picture="lanes",
         headings=("{operation} is instrumented twice",),
     ),
+    "pattern.sent_before_commit": Code(
+        Severity.NOTE,
+        "a task, a message or a cache change is sent before its transaction commits",
+        "Others act on it while they still see the old rows, and a rollback does not take it back.",
+        "Send it after the commit, for example in an on_commit hook.",
+        symptom="a task, message or cache change before the commit in {}",
+        noun="send before the commit",
+        measure="presence",
+        harm=Harm.DAMAGE,
+        flag="before the commit",
+        picture="lanes",
+        headings=(
+            "Task sent before the commit in {operation}{sent=task}",
+            "Message sent before the commit in {operation}{sent=message}",
+            "Cache changed before the commit in {operation}",
+        ),
+    ),
+    "pattern.database_deadlock": Code(
+        Severity.NOTE,
+        "transactions deadlock in the database",
+        "They wait for each other's locks, until the database aborts one and undoes its work.",
+        "Lock tables and rows in the same order in every transaction, and retry one that is "
+        "aborted.",
+        symptom="a database deadlock in {}",
+        noun="database deadlock",
+        harm=Harm.DAMAGE,
+        flag="deadlock",
+        picture="lanes",
+        headings=("Database deadlock in {operation}",),
+        gist="aborted after {wait_ns}",
+    ),
 }
 CODES: Final = _RELEASED | LATER_CODES
 

@@ -13,6 +13,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Mask
+from spanproof.calls.database_errors import INTEGRITY, are_errors_of
 from spanproof.calls.keys import may_be_probes
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import LONG_POLL_NS, find_attempts
@@ -49,6 +50,8 @@ def tally_attempts(part: Recording) -> Tally:
         return {}
     # Waiting for a server to start, and polling for news, repeat by design.
     runs = runs.keep(~may_be_probes(requests, runs.first) & ~_are_polls(requests, runs))
+    # Inserts that skip duplicates look alike, but each has another row.
+    runs = runs.keep(~are_errors_of(INTEGRITY, requests, runs.first))
     first, last = runs.first, runs.last
 
     def describe(case: int) -> Example:

@@ -29,6 +29,11 @@ def name_errors(service: str, name: str) -> tuple[str, ...]:
     return "errors", service, name
 
 
+def name_deadlocks(service: str) -> tuple[str, ...]:
+    """The operation of queries that a deadlock aborted, which two rules know."""
+    return "deadlocks", service
+
+
 def describe_cost(total: Total, noun: str) -> str:
     """The time on critical paths, and how many cases there are."""
     cases = f" over {plural(total.n_cases, noun)}" if total.n_cases > 1 else ""

@@ -55,7 +55,7 @@ from spanproof.topics.requests.origin.search import (
     find_services_at,
     list_origins,
 )
-from spanproof.topics.requests.wording import name_errors, name_timeout
+from spanproof.topics.requests.wording import name_deadlocks, name_errors, name_timeout
 from spanproof.vocabulary.thresholds import Thresholds
 
 _MESSAGE_MAX: Final = 120
@@ -305,7 +305,8 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
             for one in cause
             if impact.harm is Harm.HYGIENE and TIMEOUT.search(one.failure.message[:1000])
         )
-        | {name_errors(*one.failure[:2]) for one in cause},
+        | {name_errors(*one.failure[:2]) for one in cause}
+        | {name_deadlocks(one.failure.service) for one in cause if one.is_deadlock},
         place=f"calls to {callee}" if callee else callers[0],
         calls=tuple((caller, callee) for caller in callers if callee),
     )

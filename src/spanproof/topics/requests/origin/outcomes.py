@@ -17,8 +17,10 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask, is_among
 from spanproof.calls.costs import are_long_polls
+from spanproof.calls.database_errors import INTEGRITY, are_errors_of
 from spanproof.calls.reasons import reason_of
 from spanproof.calls.requests import Requests, find_tops
+from spanproof.calls.transactions import Role, find_control
 from spanproof.findings import Harm
 from spanproof.table.facts import parent_cycles
 from spanproof.table.grouping import Groups, rows_where
@@ -94,6 +96,28 @@ def find_outcomes(requests: Requests, failed: Mask, rows: Int32, message: Texts)
     return Outcomes(
         outcome, harm, (root == rows) & (requests.kind[rows] == SpanKind.CLIENT), failed_root
     )
+
+
+def are_handled_violations(requests: Requests, failed: Mask, rows: Int32) -> Mask:
+    """Which of these origins violate a constraint, in a request that goes on or answers with 4xx.
+
+    To insert a row and catch that error is the right way to avoid a duplicate.
+    """
+    if not (is_violation := are_errors_of(INTEGRITY, requests, rows)).any():
+        return is_violation
+    waiting, entry = _find_waiting(requests), requests.entry[rows]
+    top = find_tops(waiting)[0][rows]
+    has_failed = _fail_servers(requests, waiting, failed, _are_refusals)[rows]
+    has_failed |= failed[top] & ~_are_refusals(requests, top)
+    is_answered = is_among(requests.kind[entry], _SERVING)
+    is_answered &= requests.start[rows] <= requests.end[entry]
+    # The span of a script need not show its crash, so there it takes a later query.
+    queries = rows_where(requests.attributes.is_database & requests.is_call & ~failed)
+    queries = queries[is_among(find_control(requests, queries), (Role.NONE, Role.COMMIT))]
+    last_start = np.zeros(len(requests), np.int64)
+    np.maximum.at(last_start, requests.entry[queries], requests.start[queries])
+    goes_on = last_start[entry] > requests.start[rows]
+    return np.asarray(is_violation & ~has_failed & (is_answered | goes_on))
 
 
 def _find_waiting(requests: Requests) -> Int32:

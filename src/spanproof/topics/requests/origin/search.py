@@ -10,6 +10,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Integers, Mask
 from spanproof.calls.attributes import SERVER_ERROR
+from spanproof.calls.database_errors import DEADLOCK, are_errors_of
 from spanproof.calls.errors import Logged, read_callees, read_errors, select_logged
 from spanproof.calls.operation import Operation
 from spanproof.calls.rates import RequestCounter
@@ -22,7 +23,11 @@ from spanproof.table.facts import has_start
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.identity import Identity
 from spanproof.table.texts import Texts, combine_texts
-from spanproof.topics.requests.origin.outcomes import CANCELLED, find_outcomes
+from spanproof.topics.requests.origin.outcomes import (
+    CANCELLED,
+    are_handled_violations,
+    find_outcomes,
+)
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
 
 _FEW: Final = 64  # spans that are followed upwards one by one
@@ -47,7 +52,8 @@ class Origin(NamedTuple):
     worst harm, whose `stack_trace` it has. `n_by_harm` counts the spans, and `requests` the
     requests that fail or handle the error. With `is_lone`, each span that fails its root is a call
     that is that root. `crash` is the route and status of the worst span's request, if an exception
-    in the application made that answer with 500 or more.
+    in the application made that answer with 500 or more. With `is_deadlock`, all are queries that
+    a deadlock aborted.
     """
 
     failure: Failure
@@ -64,6 +70,7 @@ class Origin(NamedTuple):
     requests: Counter[tuple[int, tuple[Receiver, str]]]
     is_lone: bool
     crash: tuple[str, int] | None = None
+    is_deadlock: bool = False
 
     @property
     def key(self) -> tuple[str, ...]:
@@ -82,6 +89,7 @@ class Origin(NamedTuple):
             worst=min(self.worst, other.worst),
             n_by_harm=self.n_by_harm + other.n_by_harm,
             requests=self.requests + other.requests,
+            is_deadlock=self.is_deadlock and other.is_deadlock,
             is_lone=self.is_lone and other.is_lone,
             cases=add_cases((self.cases, other.cases)),
         )
@@ -160,7 +168,7 @@ def find_callers(identity: Identity) -> Int32:
 
 def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) -> Iterator[Origin]:
     """Those rows by service, operation, callee and message; messages lose their numbers and ids."""
-    if not rows.size:
+    if not (rows := rows[~are_handled_violations(requests, failed, rows)]).size:
         return
     table, timed = (
         requests.identity.table.keep(mask_of(rows, len(requests))),
@@ -180,6 +188,7 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
     service = requests.service.codes[rows]
     alike = Groups.by(np.arange(rows.size), service, name.codes, errors.callee.codes, *kinds)
     outcomes = find_outcomes(requests, failed, rows, errors.message)
+    is_deadlock = are_errors_of(DEADLOCK, requests, rows)
     is_first = outcomes.failed_root >= 0
     counter = RequestCounter(requests, np.where(is_first, outcomes.failed_root, rows))
     for own in map(alike.members, range(len(alike))):
@@ -227,6 +236,7 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
                 }
             ),
             is_lone=bool(outcomes.is_lone_call[own[harm == Harm.FAILURE]].all()),
+            is_deadlock=bool(is_deadlock[own].all()),
             crash=_find_crash(requests, rows[worst]) if errors.stack_trace.at(worst) else None,
         )
 
