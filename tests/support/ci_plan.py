@@ -39,6 +39,7 @@ TESTED_ELSEWHERE = {
     r"cli/(interpreters|program|record)|topics/threads/": "runtime",
     r"cli/mcp": "mcp",
     r"diagnosis/\w+\.py|findings/|vocabulary/": "report",
+    r"(diagnosis|testing)/races": "probe/races",
     r"execution/": "topics/threads",
     r"formats/store/": "serve",
     r"history/": "topics/stores",

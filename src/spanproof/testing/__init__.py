@@ -1,4 +1,4 @@
-"""The pytest plugin: checks the spans of tests, and explains tests that hang."""
+"""For tests: `assert_no_race`, and the pytest plugin, which checks spans and explains hangs."""
 
 from __future__ import annotations
 
@@ -7,11 +7,17 @@ from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
     from spanproof.testing.fixture import SpanFixture
+    from spanproof.testing.races import ReplayError, assert_no_race
     from spanproof.testing.spans import CapturedSpan
 
-__all__ = ["CapturedSpan", "SpanFixture"]
+__all__ = ["CapturedSpan", "ReplayError", "SpanFixture", "assert_no_race"]
 
-_MODULES: Final = {"CapturedSpan": "spans", "SpanFixture": "fixture"}
+_MODULES: Final = {
+    "CapturedSpan": "spans",
+    "ReplayError": "races",
+    "SpanFixture": "fixture",
+    "assert_no_race": "races",
+}
 
 
 def __getattr__(name: str) -> Any:

@@ -1,0 +1,203 @@
+"""The kind of a race, and the read and the write that make it.
+
+Source of "lost update" and "write skew": Berenson et al., "A Critique of ANSI SQL Isolation
+Levels", 1995.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable
+from enum import Enum
+from typing import Final, NamedTuple
+
+from spanproof.probe.races import model
+from spanproof.probe.races.comparing import VARIES, list_differences
+from spanproof.probe.races.model import Outcome, Race, Run, Step, Value, name_other
+
+_AGGREGATE: Final = r"(?i)\b(?:count|sum|max|min)\(|\bDESC\b.*\bLIMIT\b"
+
+Cell = tuple[str, tuple[tuple[str, Value], ...], str]  # a table, the key of a row, and a column
+
+
+class Kind(Enum):
+    """Its name for people."""
+
+    DEADLOCK = "deadlock"
+    UNHANDLED_CONFLICT = "unhandled conflict"
+    FULL_ROW_SAVE = "full-row save"
+    LOST_UPDATE = "lost update"
+    CHECK_THEN_UPDATE = "check, then update"
+    CHECK_THEN_INSERT = "check, then insert"
+    WRITE_SKEW = "write skew"
+    STALE_READ = "stale read"
+    MIXED_WRITES = "interleaved writes"
+
+
+class Cause(NamedTuple):
+    """`write` acts on what `read` saw. `columns` are those of `table` that the fix names."""
+
+    kind: Kind
+    write: Step
+    read: Step | None = None
+    table: str = ""
+    columns: tuple[str, ...] = ()
+    is_counter: bool = False
+
+
+def add_loading(race: Race) -> Race:
+    """A pause before the first step means that an object of the test is the stale read."""
+    run = race.run
+    if run.schedule.pause != 0:
+        return race
+    cells = list_cells(race.serial[name_other(run.schedule.first)].alone)
+    tables = tuple(dict.fromkeys(table for table, _, _ in cells))
+    system = next(step.system for step in run.steps if step.system != model.CACHE)
+    what = system, model.DJANGO, model.READ, "has the test's object of", tables, ""
+    loading = Step(run.schedule.first, *what, "", 0, is_in_transaction=False)
+    return race._replace(run=run._replace(steps=(loading, *run.steps)))
+
+
+def find_cause(race: Race) -> Cause:
+    run, paused = race.run, race.run.schedule.first
+    if cause := _explain_error(race):
+        return cause
+    for name in (paused, name_other(paused)):
+        if cause := _find_overwrite(race, name):
+            return cause
+    # A guard shows where the second of a serial order writes less, or something else.
+    first, second = (race.serial[name] for name in (paused, name_other(paused)))
+    skipped = _count_writes(first, paused) - _count_writes(second, paused)
+    if not skipped and (cause := _find_lost_update(race)):
+        return cause
+    steps = run.list_steps(paused)
+    writes = [step for step in steps if _is_write(step)]
+    writes = [step for step in writes if (step.verb, step.tables[0]) in skipped] or writes
+    differing = {change.table for change in list_differences(run.outcome, second.outcome)}
+    for write in sorted(writes, key=lambda step: step.tables[0] not in differing):
+        if read := _find_stale_read(run, write, write.tables[0]):
+            kind = _name_check(race, read, write, is_guard=bool(skipped))
+            return Cause(kind, write, read, write.tables[0])
+    resumed = steps[min(run.schedule.pause or 0, len(steps) - 1)]
+    for step in (*writes, resumed):
+        if read := _find_stale_read(run, step):
+            return Cause(Kind.STALE_READ, step, read, read.tables[0])
+    return Cause(Kind.MIXED_WRITES, resumed)
+
+
+def list_cells(outcome: Outcome | None) -> dict[Cell, Value]:
+    """Return the new values in updated rows."""
+    changes = [change for change in outcome.changes if change.old] if outcome else []
+    return {(one.table, one.key, name): value for one in changes for name, value in one.new.items()}
+
+
+def _explain_error(race: Race) -> Cause | None:
+    run = race.run
+    if victim := next((step for step in run.steps if step.error == model.DEADLOCK), None):
+        return Cause(Kind.DEADLOCK, victim)
+    for name, answer in sorted(run.outcome.answers.items()):
+        usual = {serial.outcome.answers[name].text for serial in race.serial.values()}
+        if not answer.is_failure or answer.text in usual:
+            continue
+        steps = run.list_steps(name)
+        step = next((own for own in reversed(steps) if own.error), steps[-1] if steps else None)
+        if step and step.error == model.DUPLICATE:
+            table = "".join(step.tables[:1])
+            read = _find_stale_read(run, step, table)
+            is_guard = _count_writes(race.serial[name], name) - _count_writes(
+                race.serial[name_other(name)], name
+            )
+            is_computed = read and not is_guard and re.search(_AGGREGATE, read.text)
+            kind = Kind.WRITE_SKEW if is_computed else Kind.CHECK_THEN_INSERT
+            return Cause(kind, step, read, table)
+        is_stale = "StaleDataError" in answer.details
+        if step and (step.error in (model.BUSY, model.NOT_SERIALIZABLE) or is_stale):
+            return Cause(Kind.UNHANDLED_CONFLICT, step, _find_stale_read(run, step))
+    return None
+
+
+def _find_overwrite(race: Race, name: str) -> Cause | None:
+    """It writes back the old value of a column that only the other one changes."""
+    own, raced = list_cells(race.serial[name].alone), list_cells(race.run.outcome)
+    kept = list_cells(race.serial[name_other(name)].outcome)
+    for cell in list_cells(race.serial[name_other(name)].alone):
+        is_undone = cell not in own and cell not in raced and cell in kept
+        if is_undone and (write := _find_assignment(race.run.list_steps(name), cell)):
+            columns = tuple(column for *row, column in own if tuple(row) == cell[:2])
+            read = _find_stale_read(race.run, write, cell[0])
+            return Cause(Kind.FULL_ROW_SAVE, write, read, cell[0], columns)
+    return None
+
+
+def _find_lost_update(race: Race) -> Cause | None:
+    raced = list_cells(race.run.outcome)
+    alone = [list_cells(run.alone) for run in race.serial.values()]
+    serial = [list_cells(run.outcome) for run in race.serial.values()]
+    for cell in alone[0]:
+        if cell in alone[1] and all(own.get(cell, VARIES * 2) != raced.get(cell) for own in serial):
+            write = _find_assignment(race.run.steps, cell)
+            if write and (read := _find_stale_read(race.run, write, cell[0])):
+                return Cause(Kind.LOST_UPDATE, write, read, cell[0], cell[2:], _adds_up(race, cell))
+    return None
+
+
+def _adds_up(race: Race, cell: Cell) -> bool:
+    """Whether a serial order changes the number by the sum of what each does alone."""
+    first, second = race.serial.values()
+    assert first.alone
+    old = next(one.old[cell[2]] for one in first.alone.changes if one[:2] == cell[:2])
+    values = [list_cells(own).get(cell, old) for own in (first.alone, second.alone, first.outcome)]
+    try:
+        one, other, both = (float(value or "") - float(old or "") for value in values)
+    except ValueError:
+        return False
+    return abs(one + other - both) < 1e-6
+
+
+def _name_check(race: Race, read: Step, write: Step, *, is_guard: bool) -> Kind:
+    if write.verb == "INSERT":
+        is_lookup = is_guard and not re.search(_AGGREGATE, read.text)
+        return Kind.CHECK_THEN_INSERT if is_lookup else Kind.WRITE_SKEW
+    one, other = (
+        {own.key for own in run.alone.changes if own.old and own.table == write.tables[0]}
+        for run in race.serial.values()
+        if run.alone
+    )
+    if one.isdisjoint(other):
+        return Kind.WRITE_SKEW
+    return Kind.CHECK_THEN_UPDATE if is_guard else Kind.STALE_READ
+
+
+def _find_assignment(steps: Iterable[Step], cell: Cell) -> Step | None:
+    """Return the last update that sets the column to a value from the application."""
+    pattern = rf'(?i)(?:SET|,) "?{re.escape(cell[2])}"? ?= ?(?:[%?$:]|NULL|CASE|\(CASE)'
+    updates = (step for step in steps if step.verb == "UPDATE" and step.tables[:1] == cell[:1])
+    return next((step for step in reversed([*updates]) if re.search(pattern, step.text)), None)
+
+
+def _find_stale_read(run: Run, write: Step, table: str = "") -> Step | None:
+    """Return the last read before the write that missed a write of the other worker."""
+    end = next(number for number, step in enumerate(run.steps) if step is write)
+    for number in reversed(range(end)):
+        read = run.steps[number]
+        if read.worker == write.worker and read.action in (model.READ, model.LOCK):
+            missed: set[str] = set()
+            for own_number, step in enumerate(run.steps):
+                if step.worker == write.worker:
+                    continue
+                if own_number < number and step.action == model.COMMIT:
+                    missed.clear()
+                elif step.action == model.WRITE and (own_number > number or step.is_in_transaction):
+                    missed.update(step.tables[:1])
+            if missed.intersection(read.tables, [table] if table else read.tables):
+                return read
+    return None
+
+
+def _is_write(step: Step) -> bool:
+    return step.action == model.WRITE and step.system != model.CACHE and bool(step.tables)
+
+
+def _count_writes(run: Run, name: str) -> Counter[tuple[str, str]]:
+    return Counter((step.verb, step.tables[0]) for step in run.list_steps(name) if _is_write(step))

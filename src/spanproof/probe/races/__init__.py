@@ -1,0 +1,17 @@
+"""Proves a race between two functions by running them on copies of their data.
+
+Two requests are serializable if every interleaving ends as one of the two serial orders does. So
+the serial runs are the oracle, and a schedule that ends otherwise is the proof.
+
+    the program               waits, and reads its uncommitted rows on request      `replaying`
+    └─ the supervisor         owns the copies, and decides who runs next            `searching`
+       ├─ worker A            calls one function, and asks before each statement    `worker`
+       └─ worker B            the same; each run has two new workers
+
+All are forks, so the functions keep their mocks and settings. Each function has a process of its
+own, as under a server with two workers: two threads would share the test's client and session.
+
+Begin with `model`, then read `searching`, `scheduling` and `comparing`. The `hooks` lead a worker
+to the `copies`, and the `sandbox` stops whatever goes elsewhere. The probe's rules for hooks do not
+bind these, since they are installed only in a worker.
+"""

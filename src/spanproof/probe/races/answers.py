@@ -1,0 +1,60 @@
+"""Reduces what a function returns or raises to an answer that two runs can have in common.
+
+Bodies, ids and other values are left out, since they differ harmlessly between interleavings.
+"""
+
+from __future__ import annotations
+
+import linecache
+import re
+from http import HTTPStatus
+from traceback import walk_tb
+from typing import Any, Final
+
+from ..files import APPLICATION, DISPATCHER, find_installed
+from ..masks import mask_message
+from ..places import rank_path
+from .model import Answer
+
+_FRAMES_MAX: Final = 4
+_FROM_DATABASES: Final = ("django.db", "sqlalchemy", "psycopg", "asyncpg", "sqlite3")
+
+
+def read_result(result: Any) -> Answer:
+    if isinstance(result, bool):
+        return Answer(f"returns {result}")
+    if type(result) in (tuple, list):  # several responses, or the result of `get_or_create`
+        parts = [part for part in map(read_result, result[:8]) if part.text != "returns"]
+        if parts:
+            worst = max(parts, key=lambda part: (part.is_failure, part.is_refusal))
+            return worst._replace(text=", ".join(part.text for part in parts))
+    status, headers = result, getattr(result, "headers", None)
+    if headers is not None:
+        status = getattr(result, "status_code", None) or getattr(result, "status", None)
+    elif type(result) is int and result not in list(HTTPStatus):
+        status = None
+    if not isinstance(status, int) or not 200 <= status < 600:
+        return Answer("returns")
+    target = str(headers.get("Location") or "") if headers and 300 <= status < 400 else ""
+    location = re.sub(r"[^/]*\d[^/]*", "…", re.split("[?#]", target)[0])
+    return Answer(f"answers {int(status)}", location, status >= 500, 400 <= status < 500)
+
+
+def read_error(error: BaseException) -> Answer:
+    """An exception that leaves a request is a 500. A plain function may raise one to refuse."""
+    while len(inner := getattr(error, "exceptions", [])) == 1:  # a group
+        error = inner[0]
+    kind = type(error)
+    places = [(frame.f_code.co_filename, line) for frame, line in walk_tb(error.__traceback__)]
+    is_request = any(rank_path(path) == DISPATCHER and find_installed(path) for path, _ in places)
+    is_deliberate = kind.__name__ in ("StaleDataError", "ValidationError", "Http404") or (
+        rank_path(places[-1][0]) <= APPLICATION
+        and linecache.getline(*places[-1]).lstrip().startswith("raise ")
+        and not kind.__module__.startswith(_FROM_DATABASES)
+    )
+    is_refusal = is_deliberate and not is_request
+    own = [place for place in places if rank_path(place[0]) <= APPLICATION][-_FRAMES_MAX:]
+    lines = [f"{path}:{line}: {linecache.getline(path, line).strip()}" for path, line in own]
+    message = mask_message(str(error)).partition("\n")[0]
+    details = "\n".join((*lines, f"{kind.__name__}: {message}"))
+    return Answer(f"raises {kind.__name__}", "", not is_refusal, is_refusal, details)

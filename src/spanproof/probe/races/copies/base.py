@@ -1,0 +1,100 @@
+"""What all copies have in common: their interface, their limits, and the difference of rows."""
+
+from __future__ import annotations
+
+import _socket
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import Any, Final, NamedTuple
+
+from ..model import Change, NotReplayedError, Row, Value
+from ..sandbox.supervising import Address
+
+ROWS_MAX: Final = 100_000
+BYTES_MAX: Final = 100 * 10**6
+
+
+class Route(NamedTuple):
+    """How a worker reaches a copy. `name` is that of a database, or the path of a file."""
+
+    system: str
+    name: str
+    address: Address | None = None
+    tables: frozenset[str] = frozenset()
+    routines: frozenset[str] = frozenset()  # views and functions, which may use any table
+
+
+class Copy:
+    """The defaults are those of a store whose content is not compared, and that has no locks."""
+
+    route: Route
+
+    def restore(self, key_offset: int, /) -> None:
+        """Undo the last run. Generated keys then begin so much later than the original's would."""
+        raise NotImplementedError
+
+    def read_changes(self) -> Iterator[Change]:
+        return iter(())
+
+    def is_blocking(self, _worker: str, /) -> bool:
+        """Whether the worker waits for a lock that the other one holds."""
+        return False
+
+    def is_connected(self, _worker: str, /) -> bool:
+        return False
+
+
+class Table(NamedTuple):
+    """`key` has the columns of the primary key, if there is one."""
+
+    name: str
+    columns: Sequence[str]
+    key: Sequence[str]
+
+    def pair_rows(
+        self, removed: Sequence[Sequence[Value]], added: Sequence[Sequence[Value]]
+    ) -> Iterator[Change]:
+        """A removed and an added row with the same key are one update."""
+        old: dict[tuple[tuple[str, Value], ...], list[Row]] = {}
+        for row in (dict(zip(self.columns, values)) for values in removed):
+            old.setdefault(self._read_key(row), []).append(row)
+        for row in (dict(zip(self.columns, values)) for values in added):
+            key = self._read_key(row)
+            yield Change(self.name, key, old[key].pop() if old.get(key) else {}, row)
+        yield from (Change(self.name, key, row, {}) for key in old for row in old[key])
+
+    def _read_key(self, row: Row) -> tuple[tuple[str, Value], ...]:
+        return tuple((column, row[column]) for column in self.key or self.columns)
+
+
+def subtract(rows: Counter[Any], others: Counter[Any]) -> list[Any]:
+    return list((rows - others).elements())
+
+
+def check_size(name: str, n_rows: int = 0, n_bytes: int = 0) -> None:
+    if n_rows > ROWS_MAX or n_bytes > BYTES_MAX:
+        limit = f"{ROWS_MAX:,} rows" if n_rows > ROWS_MAX else f"{BYTES_MAX // 10**6} MB"
+        raise NotReplayedError(
+            f"the database {name} is too large to copy: it has more than {limit}",
+            "use a test database with only the rows that the requests need",
+        )
+
+
+def check_local(system: str, host: str) -> None:
+    """Refuse a host unless its addresses are this machine's. It does not contact that host."""
+    if not host or host.startswith(("/", "@")):
+        return
+    try:
+        found = _socket.getaddrinfo(host, 0, 0, _socket.SOCK_STREAM)
+        for family, kind, _, _, address in found:
+            if address[0] != "::1":  # localhost has it even where IPv6 is off
+                socket = _socket.socket(family, kind)
+                try:
+                    socket.bind(address)
+                finally:
+                    socket.close()
+    except OSError:
+        raise NotReplayedError(
+            f"{system} at {host} is on another machine",
+            "use a server on this machine; for one in a container, publish its port on localhost",
+        ) from None

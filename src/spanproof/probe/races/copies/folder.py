@@ -1,0 +1,58 @@
+"""The private folder of a replay. A lock on it shows that its owner still runs."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import re
+import shutil
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import Final
+
+from ...system import make_id
+
+_PREFIX: Final = "spanproof-race-"
+_PARENT_BYTES_MAX: Final = 60  # the path of a socket in the folder may have 107
+
+
+@contextmanager
+def make_folder() -> Iterator[str]:
+    """It first removes the folders that killed runs have left."""
+    parent = os.path.realpath(tempfile.gettempdir())
+    if len(os.fsencode(parent)) > _PARENT_BYTES_MAX:
+        parent = os.path.realpath("/tmp")  # noqa: S108 - the folder in it is private
+    for name in os.listdir(parent):
+        if re.fullmatch(_PREFIX + "[0-9a-f]{16}", name) and (lock := _lock(f"{parent}/{name}")):
+            remove_tree(f"{parent}/{name}")
+            os.close(lock)
+    for _ in range(3):  # another start can take it for a killed run's, until it is locked
+        os.mkdir(folder := f"{parent}/{_PREFIX}{make_id(8)}", 0o700)
+        if _lock(folder):  # until this process ends
+            break
+    try:
+        yield folder
+    finally:
+        remove_tree(folder)
+
+
+def remove_tree(folder: str) -> None:
+    """Also if the application has made a part of it read-only."""
+    for parent, names, _files in os.walk(folder):
+        for path in (f"{parent}/{name}" for name in names):
+            if not os.path.islink(path):
+                os.chmod(path, 0o700)
+    shutil.rmtree(folder, ignore_errors=True)
+
+
+def _lock(folder: str) -> int | None:
+    """Return a descriptor, or None if the folder is in use, gone or another user's."""
+    with suppress(OSError):
+        lock = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+        with suppress(OSError):
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            if os.stat(folder).st_uid == os.geteuid():
+                return lock
+        os.close(lock)
+    return None

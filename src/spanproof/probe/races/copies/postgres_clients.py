@@ -1,0 +1,174 @@
+"""One small interface to psycopg, psycopg2 and asyncpg: a replay uses the application's driver."""
+
+from __future__ import annotations
+
+import _socket
+import asyncio
+import json
+import os
+from collections.abc import Coroutine
+from importlib import import_module
+from typing import Any
+from urllib.parse import urlsplit
+
+from ..model import POSTGRESQL, NotReplayedError
+from ..processes import wait_for_input
+from ..sandbox.supervising import Address
+from .base import check_local
+
+
+class ServerError(Exception):
+    """The first line of a driver's error; the others can quote rows."""
+
+    def __init__(self, cause: object) -> None:
+        super().__init__(str(cause).removeprefix("ERROR:").strip().partition("\n")[0])
+
+
+class Client:
+    """A connection that we have opened, or one of the program's."""
+
+    def __init__(self, connection: Any) -> None:
+        self._connection = connection
+
+    def execute(self, *statements: str) -> None:
+        if statements:
+            self._try(";\n".join(statements), has_value=False)
+
+    def fetch(self, query: str) -> list[Any]:
+        """Return the values of the column `v`. As JSON, they need none of a driver's adapters."""
+        whole = f"SELECT coalesce(json_agg(q.v), '[]')::text FROM ({query}) q"
+        return json.loads(self._try(whole, has_value=True))
+
+    def find_address(self) -> Address:
+        socket = _socket.socket(fileno=os.dup(self._find_descriptor()))
+        try:
+            peer = socket.getpeername()
+        finally:
+            socket.close()
+        return peer if isinstance(peer, str) else peer[:2]
+
+    def find_backend(self) -> int | None:
+        """Return the id of its process in the server, or None if it is closed."""
+        raise NotImplementedError
+
+    def _try(self, sql: str, *, has_value: bool) -> str:
+        try:
+            return self._send(sql, has_value=has_value)
+        except NotReplayedError:
+            raise
+        except Exception as error:  # noqa: BLE001 - each driver has its own classes
+            raise ServerError(error) from None
+
+    def _send(self, sql: str, *, has_value: bool) -> str:
+        raise NotImplementedError
+
+    def _find_descriptor(self) -> int:
+        return self._connection.fileno()
+
+
+class Psycopg(Client):
+    """It calls libpq, which is the same below a synchronous and an asynchronous connection."""
+
+    def find_backend(self) -> int | None:
+        return None if self._connection.closed else self._connection.pgconn.backend_pid
+
+    def _send(self, sql: str, *, has_value: bool) -> str:
+        encoding = self._connection.info.encoding
+        result = self._connection.pgconn.exec_(sql.encode(encoding))
+        if result.error_message:
+            raise ServerError(result.error_message.decode(errors="replace"))
+        return result.get_value(0, 0).decode(encoding) if has_value else ""
+
+
+class Psycopg2(Client):
+    """A plain cursor passes by the program's own cursor class."""
+
+    def find_backend(self) -> int | None:
+        return None if self._connection.closed else self._connection.get_backend_pid()
+
+    def _send(self, sql: str, *, has_value: bool) -> str:
+        connection = getattr(self._connection, "__wrapped__", self._connection)
+        with import_module("psycopg2.extensions").cursor(connection) as cursor:
+            cursor.execute(sql)
+            return cursor.fetchone()[0] if has_value else ""
+
+
+class Asyncpg(Client):
+    """A connection belongs to one event loop, which may be the one that is calling us."""
+
+    def find_backend(self) -> int | None:
+        return None if self._connection.is_closed() else self._connection.get_server_pid()
+
+    def _find_descriptor(self) -> int:
+        return self._connection._transport.get_extra_info("socket").fileno()
+
+    def _send(self, sql: str, *, has_value: bool) -> str:
+        loop = self._connection._loop
+        work = self._connection.fetchval(sql) if has_value else self._connection.execute(sql)
+        if loop.is_running() and asyncio._get_running_loop() is not loop:
+            return asyncio.run_coroutine_threadsafe(work, loop).result()
+        if isinstance(loop, asyncio.SelectorEventLoop):
+            return self._drive(work, loop)
+        work.close()
+        raise NotReplayedError(
+            "the test's uncommitted rows cannot be read through asyncpg on this event loop",
+            "commit them, or run the test on asyncio's own loop",
+        )
+
+    def _drive(self, work: Coroutine[Any, Any, str], loop: Any) -> str:
+        """Serve only this connection's socket, so that no task of the program runs meanwhile."""
+        descriptor = self._find_descriptor()
+        try:
+            while True:
+                future = work.send(None)
+                while future is not None and not future.done():
+                    reader, writer = loop._selector.get_key(descriptor).data
+                    if writer:
+                        writer._run()
+                    if wait_for_input([descriptor], 0.001 if writer else 1):
+                        reader._run()
+        except StopIteration as end:
+            return end.value
+
+
+def connect(driver: str, parameters: dict[str, Any], label: str, database: str = "") -> Client:
+    """Connect as the application does, but to this database, and only on this machine."""
+    named = parameters.get("hostaddr") or parameters.get("host")
+    named = named or urlsplit(parameters.get("dsn") or "").hostname or os.environ.get("PGHOST", "")
+    for host in named.split(",") if isinstance(named, str) else named:
+        check_local(POSTGRESQL, host)
+    module, parameters = import_module(driver), amend(driver, parameters, label, database)
+    client: Client
+    try:
+        if driver == "asyncpg":
+            loop = asyncio.SelectorEventLoop()
+            client = Asyncpg(loop.run_until_complete(module.connect(**parameters, timeout=10)))
+        else:
+            connection = module.connect(**{**parameters, "connect_timeout": 10})
+            connection.autocommit = True
+            client = Psycopg(connection) if driver == "psycopg" else Psycopg2(connection)
+    except Exception as error:  # noqa: BLE001 - each driver has its own classes
+        raise ServerError(error) from None
+    if not isinstance(address := client.find_address(), str):
+        check_local(POSTGRESQL, address[0])  # a service file can name the host too
+    client.execute(
+        "SET statement_timeout = '60s'",
+        "SET lock_timeout = 0",
+        "SET idle_in_transaction_session_timeout = 0",
+        "SET default_transaction_read_only = off",
+        "SET jit = off",
+    )
+    return client
+
+
+def amend(driver: str, parameters: dict[str, Any], label: str, database: str) -> dict[str, Any]:
+    """Return the parameters with another `application_name` and, if given, another database."""
+    if driver == "asyncpg":
+        settings = {**(parameters.get("server_settings") or {}), "application_name": label}
+        amended, key = {**parameters, "server_settings": settings}, "database"
+    else:
+        amended, key = {**parameters, "application_name": label}, "dbname"
+    if database:
+        amended.pop("database", None)
+        amended[key] = database
+    return amended

@@ -1,0 +1,122 @@
+"""The statements that make a database's schema anew.
+
+The catalogue is read through a connection, so it shows uncommitted tables too, and needs no client
+programs. For what it does not cover there is `pg_dump`.
+Source: PostgreSQL 13 to 18, "System Catalogs" and "System Information Functions".
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+from typing import Final
+
+from ..model import NotReplayedError
+from .postgres_clients import Client, ServerError
+
+SCHEMAS: Final = "SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$)'"
+_OF_EXTENSIONS: Final = "SELECT objid FROM pg_depend WHERE deptype = 'e'"
+_OWN: Final = f"(SELECT * FROM {{}} WHERE {{}} IN ({SCHEMAS}) AND oid NOT IN ({_OF_EXTENSIONS}))"
+RELATIONS: Final = _OWN.format("pg_class", "relnamespace")
+FUNCTIONS: Final = _OWN.format("pg_proc", "pronamespace")
+_TYPES: Final = _OWN.format("pg_type", "typnamespace")
+
+_SEQUENCE_OPTIONS: Final = """format('INCREMENT %s MINVALUE %s MAXVALUE %s START %s %s',
+    seqincrement, seqmin, seqmax, seqstart, CASE WHEN seqcycle THEN 'CYCLE' END)"""
+_COLUMN: Final = f"""concat_ws(' ', quote_ident(attname), format_type(atttypid, atttypmod),
+    CASE WHEN attcollation <> 0 THEN 'COLLATE ' || attcollation::regcollation END,
+    CASE WHEN attnotnull THEN 'NOT NULL' END,
+    (SELECT format(CASE attgenerated WHEN '' THEN 'DEFAULT (%s)'
+            ELSE 'GENERATED ALWAYS AS (%s) STORED' END, pg_get_expr(adbin, adrelid))
+        FROM pg_attrdef WHERE adrelid = attrelid AND adnum = attnum),
+    (SELECT format('GENERATED %s AS IDENTITY (SEQUENCE NAME %s %s)',
+            CASE attidentity WHEN 'a' THEN 'ALWAYS' ELSE 'BY DEFAULT' END,
+            seqrelid::regclass, {_SEQUENCE_OPTIONS})
+        FROM pg_depend JOIN pg_sequence ON seqrelid = objid
+        WHERE attidentity <> '' AND refclassid = 'pg_class'::regclass AND refobjid = attrelid
+            AND refobjsubid = attnum AND deptype = 'i'))"""
+_CONSTRAINTS: Final = f"""SELECT format('ALTER TABLE %s ADD CONSTRAINT %I %s',
+        conrelid::regclass, conname, pg_get_constraintdef(k.oid)) v
+    FROM pg_constraint k JOIN {RELATIONS} c ON c.oid = conrelid"""
+_DEFINITIONS: Final = (  # in the order in which they depend on each other
+    f"SELECT 'CREATE SCHEMA IF NOT EXISTS ' || oid::regnamespace v FROM ({SCHEMAS}) s",
+    """SELECT format('CREATE EXTENSION IF NOT EXISTS %I SCHEMA %s CASCADE',
+        extname, extnamespace::regnamespace) v FROM pg_extension
+        WHERE extname <> 'pg_stat_statements' ORDER BY oid""",
+    f"""SELECT format('CREATE TYPE %s AS ENUM (%s)', t.oid::regtype,
+        (SELECT string_agg(quote_literal(enumlabel), ', ' ORDER BY enumsortorder)
+            FROM pg_enum WHERE enumtypid = t.oid)) v FROM {_TYPES} t WHERE typtype = 'e'""",
+    f"""SELECT format('CREATE SEQUENCE %s AS %s %s',
+            seqrelid::regclass, seqtypid::regtype, {_SEQUENCE_OPTIONS}) v
+        FROM pg_sequence JOIN {RELATIONS} c ON c.oid = seqrelid
+        WHERE seqrelid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'i')""",
+    f"SELECT pg_get_functiondef(oid) v FROM {FUNCTIONS} f ORDER BY oid",
+    f"""SELECT format('CREATE TABLE %s (%s)', c.oid::regclass,
+        (SELECT string_agg({_COLUMN}, ', ' ORDER BY attnum) FROM pg_attribute
+            WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)) v
+        FROM {RELATIONS} c WHERE relkind = 'r' ORDER BY oid""",
+    f"""SELECT format('ALTER SEQUENCE %s OWNED BY %s.%I',
+            objid::regclass, attrelid::regclass, attname) v
+        FROM pg_depend JOIN {RELATIONS} c ON c.oid = objid AND relkind = 'S' AND deptype = 'a'
+        JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid""",
+    f"{_CONSTRAINTS} WHERE contype IN ('p', 'u', 'x', 'c') ORDER BY k.oid",
+    f"""SELECT pg_get_indexdef(indexrelid) v FROM pg_index JOIN {RELATIONS} c ON c.oid = indrelid
+        WHERE indisready AND indexrelid NOT IN
+            (SELECT conindid FROM pg_constraint WHERE contype <> 'f') ORDER BY indexrelid""",
+    f"{_CONSTRAINTS} WHERE contype = 'f' ORDER BY k.oid",
+    f"""SELECT format('CREATE VIEW %s %s AS %s', oid::regclass,
+            'WITH (' || array_to_string(reloptions, ', ') || ')', pg_get_viewdef(oid)) v
+        FROM {RELATIONS} c WHERE relkind = 'v' ORDER BY oid""",
+    f"""SELECT pg_get_triggerdef(t.oid) v FROM pg_trigger t JOIN {RELATIONS} c ON c.oid = tgrelid
+        WHERE NOT tgisinternal AND tgenabled IN ('O', 'A')""",
+)
+_NOT_COVERED: Final = f"""
+    SELECT pg_describe_object('pg_class'::regclass, oid, 0) v FROM {RELATIONS} c
+        WHERE relkind NOT IN ('r', 'v', 'i', 'S') OR relhassubclass OR relrowsecurity
+    UNION ALL SELECT 'rule ' || rulename FROM pg_rewrite JOIN {RELATIONS} c ON c.oid = ev_class
+        WHERE rulename <> '_RETURN'
+    UNION ALL SELECT 'type ' || typname FROM {_TYPES} t WHERE typtype IN ('d', 'r')
+    UNION ALL SELECT 'aggregate ' || proname FROM {FUNCTIONS} f WHERE prokind = 'a'
+    UNION ALL SELECT pg_describe_object(classid, objid, 0) FROM pg_depend
+        WHERE refclassid = 'pg_namespace'::regclass AND refobjid IN ({SCHEMAS})
+        AND objid NOT IN ({_OF_EXTENSIONS})
+        AND classid::regclass::text ~ '^pg_(collation|conversion|op|ts_)'"""
+# Through these, a statement on the copy could act outside it.
+_REACHING_OUT: Final = f"""
+    SELECT 'the foreign server ' || srvname v FROM pg_foreign_server
+    UNION ALL SELECT 'the extension ' || extname FROM pg_extension
+        WHERE extname IN ('dblink', 'http', 'pg_net', 'pg_cron')
+    UNION ALL SELECT format('the function %s in the language %s', proname, lanname)
+        FROM {FUNCTIONS} f JOIN pg_language l ON l.oid = prolang
+        WHERE NOT lanpltrusted AND lanname <> 'internal'"""
+
+
+def read_schema(client: Client) -> tuple[list[str], str]:
+    """Return the statements, or else none and the reason. The search path must be empty."""
+    if found := client.fetch(_REACHING_OUT):
+        raise NotReplayedError(
+            f"the database has {found[0]}, through which a copy could reach other systems",
+            "leave that out of the test database",
+        )
+    if found := client.fetch(_NOT_COVERED):
+        return [], f"it has the {found[0]}"
+    return [statement for query in _DEFINITIONS for statement in client.fetch(query)], ""
+
+
+def dump_schema(environment: dict[str, str]) -> str:
+    """`environment` has libpq's variables, so that no password is in a command line."""
+    if not (program := shutil.which("pg_dump")):
+        raise ServerError("pg_dump is not on the path")
+    left_out = "owner privileges comments tablespaces publications subscriptions password"
+    command = [program, "--schema-only", "--encoding=UTF8", "--lock-wait-timeout=5000"]
+    command += [f"--no-{part}" for part in left_out.split()]
+    result = subprocess.run(  # noqa: S603 - no text of the user's
+        command, env={**os.environ, **environment}, capture_output=True, timeout=60, check=False
+    )
+    if result.returncode:
+        raise ServerError(result.stderr.decode(errors="replace"))
+    # Commands of psql, and settings that would lift our limits or that an older server lacks.
+    unwanted = r"(?m)^(\\(un)?restrict \w+|SET \w+_timeout = 0;)$"
+    return re.sub(unwanted, "", result.stdout.decode())

@@ -1,0 +1,91 @@
+"""A copy of a Redis database, in a server of its own.
+
+A spare database in the user's server would not do: PUBLISH would reach the real subscribers.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from contextlib import ExitStack
+from importlib import import_module
+from typing import Any, Final
+
+from ..model import CACHE, NotReplayedError
+from ..processes import fork, kill, read_seconds, wait_for_input
+from ..sandbox.system_calls import end_with_parent
+from .base import BYTES_MAX, Copy, Route, check_local
+
+KEYS_MAX: Final = 10_000
+_START_SECONDS_MAX: Final = 10
+_REACHING_OUT: Final = ("MIGRATE", "REPLICAOF", "SLAVEOF", "CONFIG", "MODULE", "DEBUG")
+
+
+class RedisCopy(Copy):
+    """`library` is redis or valkey, and `parameters` are those of its client."""
+
+    def __init__(
+        self, library: str, parameters: dict[str, Any], path: str, cleanup: ExitStack
+    ) -> None:
+        self._library = import_module(library)
+        check_local("Redis", parameters.get("host", ""))
+        if not (program := shutil.which("redis-server") or shutil.which("valkey-server")):
+            raise NotReplayedError(
+                "the requests use Redis, and no redis-server for a private copy is on the path",
+                "install redis-server, in the version of your server or a later one",
+            )
+        try:
+            self._keys = _read_keys(self._library.Redis(**parameters, socket_timeout=10))
+        except self._library.RedisError as error:
+            raise NotReplayedError(f"Redis cannot be copied: {error}") from None
+        cleanup.callback(kill, fork(lambda: _run_server(program, path, parameters["db"])))
+        deadline = read_seconds() + _START_SECONDS_MAX
+        self._client = self._library.Redis(unix_socket_path=path, db=parameters["db"])
+        while not self._is_ready(path):
+            if read_seconds() > deadline:
+                raise NotReplayedError(f"{program} did not start")
+            wait_for_input([], 0.005)
+        self.route = Route(CACHE, path, path)
+
+    def restore(self, _key_offset: int) -> None:
+        batch = self._client.pipeline(transaction=False).flushall().script_flush()
+        for key, milliseconds, dump in self._keys:
+            batch.restore(key, milliseconds, dump)
+        try:
+            batch.execute()
+        except self._library.ResponseError:
+            version = self._client.info("server")["redis_version"]
+            raise NotReplayedError(
+                f"redis-server {version} on the path cannot read the data of your Redis",
+                "install redis-server in the version of your server or a later one",
+            ) from None
+
+    def _is_ready(self, path: str) -> bool:
+        try:
+            return os.path.exists(path) and self._client.ping()
+        except self._library.ConnectionError:
+            return False
+
+
+def _read_keys(client: Any) -> list[tuple[bytes, int, bytes]]:
+    if client.dbsize() > KEYS_MAX or client.info("memory")["used_memory_dataset"] > BYTES_MAX:
+        raise NotReplayedError(
+            f"Redis is too large to copy: the limits are {KEYS_MAX:,} keys and "
+            f"{BYTES_MAX // 10**6} MB",
+            "give the tests a Redis of their own",
+        )
+    keys, batch = sorted(set(client.scan_iter(count=1000))), client.pipeline(transaction=False)
+    for key in keys:
+        batch.pttl(key).dump(key)
+    replies = batch.execute()
+    found = zip(keys, replies[::2], replies[1::2])
+    # A key may have expired meanwhile. -1 means that it never does, which RESTORE calls 0.
+    return [(key, max(left, 0), dump) for key, left, dump in found if dump and left not in (0, -2)]
+
+
+def _run_server(program: str, path: str, database: int) -> None:
+    end_with_parent()
+    command = [program, "--port", "0", "--unixsocket", path, "--dir", os.path.dirname(path)]
+    command += ["--save", "", "--databases", str(database + 1)]
+    command += [word for name in _REACHING_OUT for word in ("--rename-command", name, "")]
+    os.execv(program, command)  # noqa: S606 - no shell is wanted

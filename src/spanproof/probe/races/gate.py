@@ -1,0 +1,107 @@
+"""A worker's side of the conversation with its supervisor. All hooks go through it."""
+
+from __future__ import annotations
+
+import linecache
+import os
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
+from functools import wraps
+from typing import Any, Final, NoReturn
+
+from .copies.base import Route
+from .model import CACHE, POSTGRESQL, READ, WRITE, NotReplayedError, Step
+from .processes import Channel
+from .steps import Frame, choose_place, is_beyond_rows, name_error, read_sql, read_stack
+
+MOCK_IT: Final = "replace that call by a mock in this test; nothing may leave a replay"
+
+
+class Gate:
+    """`locks` are the program's locks in memory. Each step says which of them are held."""
+
+    def __init__(self, name: str, channel: Channel, scratch: str, locks: list[Any]) -> None:
+        self.name, self.scratch = name, scratch
+        self.effects: list[str] = []
+        self.crash: BaseException | None = None  # behind a 500
+        self._channel, self._locks, self._talking = channel, locks, threading.RLock()
+
+    def send(self, *message: object) -> None:
+        with self._talking:
+            self._channel.send(message)
+
+    def ask(self, *message: object) -> Any:
+        with self._talking:
+            return self._channel.ask(*message)
+
+    def refuse(self, deed: str, hint: str = MOCK_IT) -> NoReturn:
+        """End the replay. An exception would not do, since the application could catch it."""
+        self.ask("refusal", make_refusal(self.name, deed, hint, read_stack()))
+        os._exit(1)
+
+    @contextmanager
+    def connect(self, system: str, driver: str, parameters: object) -> Iterator[Route]:
+        """Only within it does the kernel allow a connection to the copy's server."""
+        route = self.ask("connect", system, driver, parameters)
+        try:
+            yield route
+        finally:
+            self.send("connected", route.address)
+
+    def run_statement(
+        self, route: Route | None, orm: str, statement: str, *, is_in_transaction: bool
+    ) -> AbstractContextManager[None]:
+        """Wait for this worker's turn. Without a route, the connection is not to a copy."""
+        if route is None:
+            self.refuse(
+                f"uses a connection that {orm} has not opened itself",
+                "give the database by its settings or its URL, without a `creator`",
+            )
+        action, verb, tables, text = read_sql(statement, route)
+        if route.system == POSTGRESQL and is_beyond_rows(text):
+            self.refuse(f"sends a statement ({verb}) that can change more than rows")
+        what = route.system, orm, action, verb, tables, text
+        return self._run(Step(self.name, *what, *choose_place(read_stack()), is_in_transaction))
+
+    def run_command(self, verb: str, key: str, *, is_read: bool) -> AbstractContextManager[None]:
+        """The same for a cache, whose keys count as tables."""
+        what = CACHE, "", READ if is_read else WRITE, verb, (key,) if key else (), verb
+        return self._run(Step(self.name, *what, *choose_place(read_stack()), False))
+
+    @contextmanager
+    def _run(self, step: Step) -> Iterator[None]:
+        held = {number for number, lock in enumerate(self._locks) if is_locked(lock)}
+        number, error = self.ask("step", step, held), ""
+        try:
+            yield
+        except Exception as raised:
+            error = name_error(raised)
+            raise
+        finally:
+            self.send("done", number, error)
+
+
+def is_locked(lock: Any) -> bool:
+    """An RLock has `locked` only since Python 3.14."""
+    return lock.locked() if hasattr(lock, "locked") else repr(lock).startswith("<locked")
+
+
+def make_refusal(worker: str, deed: str, hint: str, stack: tuple[Frame, ...]) -> NotReplayedError:
+    place = choose_place(stack)
+    details = f"{place.path}:{place.line}: {linecache.getline(*place).strip()}"
+    return NotReplayedError(f"{worker} {deed}", hint, details if place.path else "")
+
+
+def replace(owner: Any, *names: str) -> Callable[[Callable[..., Any]], None]:
+    """Return a decorator for a function that gets the original, and then the arguments."""
+
+    def wrap(original: Callable[..., Any], hook: Callable[..., Any]) -> Callable[..., Any]:
+        return wraps(original)(lambda *args, **kwargs: hook(original, *args, **kwargs))
+
+    def install(hook: Callable[..., Any]) -> None:
+        for name in names:
+            if hasattr(owner, name):
+                setattr(owner, name, wrap(getattr(owner, name), hook))
+
+    return install

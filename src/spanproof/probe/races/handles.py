@@ -1,0 +1,161 @@
+"""The supervisor's side of a worker: it starts it, answers it, and knows what it is doing."""
+
+from __future__ import annotations
+
+import _socket
+import os
+import re
+import signal
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, Final
+
+from .copies.collection import Copies
+from .gate import MOCK_IT, make_refusal
+from .model import POSTGRESQL, SQLITE, Answer, Change, NotReplayedError, Step
+from .processes import Channel, fork, kill, read_file, read_seconds, wait_for_input
+from .sandbox.supervising import ForbiddenError, Guard, HeldCall
+from .sandbox.system_calls import call_kernel
+from .steps import Frame, cut_stack
+from .worker import STACK_SIGNAL, Setting, work
+
+_FRAME: Final = r'File "(.*)", line (\d+) in '  # as faulthandler writes it
+_DRIVERS: Final = r"/(psycopg2?|asyncpg|pg8000|aiosqlite)/"
+_USE_THE_ORM: Final = "only connections that Django or SQLAlchemy open themselves reach the copy"
+
+
+class Handle:
+    """`steps` is the log of the run, which both workers share."""
+
+    def __init__(self, name: str, setting: Setting, copies: Copies, steps: list[Step]) -> None:
+        self.name, self._setting, self._copies, self._steps = name, setting, copies, steps
+        self.is_at_gate = self.has_begun = False
+        self.next_step: Step | None = None
+        self.locks: set[int] = set()  # in memory, as of `next_step`
+        self.running: set[int] = set()  # its steps that have not ended, by their place in the log
+        self.sleeps: list[HeldCall] = []  # SQLite's, while it waits for a lock
+        self.idle_seconds = self.copying_seconds = 0.0
+        self.answer: Answer | None = None
+        self.effects: list[str] = []
+        self.news: tuple[tuple[Change, ...], bool] = (), False  # for `reload_outdated`
+        self.process = 0
+        self._guard: Guard | None = None
+        self._systems: set[str] = set()
+
+    def start(self, function: Callable[[], object], seed: int) -> None:
+        self._channel, theirs = Channel.make_pair()
+        self.process = fork(lambda: work(self.name, function, seed, theirs, self._setting))
+        theirs.close()
+
+    def stop(self) -> int:
+        """End it, if it still runs. Return its exit status."""
+        if not self.process:
+            return 0
+        process, self.process = self.process, 0
+        status = kill(process)
+        self._channel.close()
+        if self._guard:
+            self._guard.close()
+        return status
+
+    def list_readers(self) -> dict[int, Callable[[], None]]:
+        """By descriptor, what to call when it has input."""
+        if not self.process:
+            return {}
+        if not self._guard:
+            return {self._channel.descriptor: self._take_listener}
+        return {self._guard.listener: self._decide, self._channel.descriptor: self._read}
+
+    def release(self) -> None:
+        """Let it pass the gate."""
+        self._reply(len(self._steps) if self.has_begun else self.news)
+        if self.next_step:
+            self.running.add(len(self._steps))
+            self._steps.append(self.next_step)
+        self.is_at_gate, self.has_begun, self.next_step = False, True, None
+
+    def wake(self) -> None:
+        while self._guard and self.sleeps:
+            self._guard.answer(self.sleeps.pop())
+
+    def may_wait_in_postgres(self) -> bool:
+        """A cursor in the server takes its locks while it is read, which is outside any step."""
+        return POSTGRESQL in self._systems and bool(self.running or self.idle_seconds)
+
+    def interrupt(self, deed: str, hint: str, thread: int = 0) -> NotReplayedError:
+        """End it, and return an error that names the line at which the thread stood."""
+        stack: tuple[Frame, ...] = ()
+        with suppress(OSError):
+            call_kernel("tgkill", self.process, thread or self.process, STACK_SIGNAL)
+            wait_for_input([self._channel.descriptor], 2)
+            text = read_file(self._setting.name_stack_file(self.name)).decode("unicode_escape")
+            stack = cut_stack(Frame(path, int(line)) for path, line in re.findall(_FRAME, text))
+        if hint == MOCK_IT and any(re.search(_DRIVERS, frame.path) for frame in stack):
+            hint = _USE_THE_ORM
+        return make_refusal(self.name, deed, hint, stack)
+
+    def _take_listener(self) -> None:
+        passed = self._channel.socket.recvmsg(1, _socket.CMSG_SPACE(4))[1]
+        if not passed:
+            self._read()  # it raises the reason
+        listener = int.from_bytes(passed[0][2], "little")
+        os.set_inheritable(listener, False)
+        try:
+            self._guard = Guard(listener, self.process, self._setting.folder)
+        except PermissionError:
+            raise NotReplayedError(
+                "this system does not let a process read its child's memory, as the sandbox must",
+                "set kernel.yama.ptrace_scope to 1",
+            ) from None
+
+    def _decide(self) -> None:
+        assert self._guard
+        if not (held := self._guard.receive()):
+            return
+        if held.call.kind == "sleep" and SQLITE in self._systems:
+            self.sleeps.append(held)  # so its time limit does not run while the other one works
+            return
+        try:
+            self._guard.answer(held)
+        except ForbiddenError as error:
+            raise self.interrupt(str(error), MOCK_IT, held.thread) from None
+
+    def _read(self) -> None:
+        try:
+            kind, *values = self._channel.receive()
+        except EOFError:
+            status = self.stop()
+            cause = signal.strsignal(-status) if status < 0 else f"exit status {status}"
+            raise NotReplayedError(f"the process of {self.name} ended ({cause})") from None
+        self.idle_seconds = 0
+        if kind == "refusal":
+            raise values[0]
+        if kind == "ready":
+            self.is_at_gate = True
+        elif kind == "step":
+            self.is_at_gate, (self.next_step, self.locks) = True, values
+        elif kind == "done":
+            number, error = values
+            self.running.discard(number)
+            self._steps[number] = self._steps[number]._replace(error=error)
+        elif kind == "connect":
+            self._connect(*values)
+        elif kind == "connected" and self._guard and values[0]:
+            self._guard.permits.remove(values[0])
+        elif kind == "answer":
+            (self.answer, self.effects), self.locks = values, set()
+            self.sleeps.clear()
+            self.stop()
+
+    def _connect(self, system: str, driver: str, parameters: Any) -> None:
+        start = read_seconds()
+        route = self._copies.find_route(system, driver, parameters)
+        self.copying_seconds += read_seconds() - start
+        self._systems.add(system)
+        if self._guard and route.address:
+            self._guard.permits.append(route.address)
+        self._reply(route)
+
+    def _reply(self, value: object) -> None:
+        with suppress(EOFError):  # the next read says why it has ended
+            self._channel.send(value)

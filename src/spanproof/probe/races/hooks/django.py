@@ -1,0 +1,75 @@
+"""Django's connections and statements. Source: Django 4.2 to 6.1, `db/backends/`."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from contextlib import AbstractContextManager, suppress
+from importlib import import_module
+from typing import Any, Final
+
+from ..copies.base import Route
+from ..gate import Gate, replace
+from ..heap import Heap
+from ..model import DJANGO
+from .drivers import connect_to_copy
+
+_BASE: Final = "django.db.backends.base.base"
+
+
+def warm_up() -> None:
+    """Import what the first request would, so that not every worker has to."""
+    if _BASE in sys.modules:
+        with suppress(Exception):  # the request will raise it again, if it matters
+            _ = import_module("django.urls").get_resolver().reverse_dict
+            for middleware in import_module("django.conf").settings.MIDDLEWARE:
+                import_module(middleware.rpartition(".")[0])
+            import_module("django.template").engines.all()
+
+
+def detach(heap: Heap) -> None:
+    """It also leaves the transactions of a `TestCase`, so that a request really commits."""
+    for wrapper in heap.find(_BASE, "BaseDatabaseWrapper"):
+        wrapper.connection = None
+        wrapper.in_atomic_block = wrapper.needs_rollback = wrapper.closed_in_transaction = False
+        wrapper.savepoint_ids, wrapper.atomic_blocks, wrapper.run_on_commit = [], [], []
+
+
+def _hook_databases(module: Any, gate: Gate) -> None:
+    routes: dict[Any, Route] = {}  # by Django's connection
+
+    def run(wrapper: Any, statement: Any, *, is_atomic: bool) -> AbstractContextManager[None]:
+        if hasattr(statement, "as_string"):  # composed with psycopg's `sql`
+            statement = statement.as_string(wrapper.connection)
+        route = routes.get(wrapper)
+        return gate.run_statement(route, DJANGO, str(statement), is_in_transaction=is_atomic)
+
+    @replace(module.BaseDatabaseWrapper, "connect")
+    def connect(original: Callable[..., Any], wrapper: Any) -> None:
+        settings, driver = wrapper.settings_dict, wrapper.Database.__name__.partition(".")[0]
+        settings["OPTIONS"].pop("pool", None)
+
+        def open_plainly(**parameters: Any) -> Any:
+            return type(wrapper).get_new_connection(wrapper, parameters)
+
+        def open_copy(parameters: dict[str, Any]) -> Any:
+            opened = connect_to_copy(gate, driver, settings, open_plainly, (), parameters)
+            routes[wrapper], connection = opened
+            return connection
+
+        wrapper.get_new_connection = open_copy
+        original(wrapper)
+
+    @replace(module.utils.CursorWrapper, "_execute", "_executemany", "callproc")
+    def execute(original: Callable[..., Any], cursor: Any, sql: Any, *args: Any, **kw: Any) -> Any:
+        with run(cursor.db, sql, is_atomic=not cursor.db.autocommit):
+            return original(cursor, sql, *args, **kw)
+
+    @replace(module.BaseDatabaseWrapper, "_commit")
+    def commit(original: Callable[..., Any], wrapper: Any) -> None:
+        if wrapper.connection is not None:
+            with run(wrapper, "COMMIT", is_atomic=True):
+                original(wrapper)
+
+
+HOOKS: Final = {_BASE: _hook_databases}

@@ -1,0 +1,84 @@
+"""Counts mails, tasks and calls of mocks instead of sending them: two mails are an outcome too."""
+
+from __future__ import annotations
+
+import linecache
+import re
+import uuid
+from collections.abc import Callable
+from typing import Any, Final
+
+from ..gate import Gate, replace
+from ..steps import choose_place, read_stack
+
+_MAIL: Final = "mail"
+# A mock of a clock or of a look-up may be called any number of times, so only these count.
+ACTING_WORDS: Final = frozenset(
+    """apply capture charge create delay deliver dispatch email emit enqueue mail notify pay
+    payout post publish push refund send sendmail submit transfer trigger""".split()  # noqa: SIM905
+)
+_ASKING_WORDS: Final = ("get", "is", "has", "can", "check", "validate", "find", "fetch", "load")
+
+
+def _hook_smtp(module: Any, gate: Gate) -> None:
+    replace(module.SMTP, "connect", "starttls")(lambda *_, **__: (220, b""))
+    replace(module.SMTP, "login")(lambda *_, **__: (235, b""))
+    replace(module.SMTP, "ehlo", "helo", "noop", "rset")(lambda *_, **__: (250, b""))
+    replace(module.SMTP, "docmd")(lambda *_, **__: (221, b""))  # only QUIT is left
+
+    @replace(module.SMTP, "sendmail")
+    def send(*_: object, **__: object) -> dict[str, object]:
+        gate.effects.append(_MAIL)
+        return {}
+
+
+def _hook_mail_backend(module: Any, gate: Gate) -> None:
+    @replace(module.EmailBackend, "send_messages")
+    def send(original: Callable[..., Any], backend: Any, messages: Any) -> Any:
+        gate.effects += [_MAIL] * len(messages := list(messages))
+        return original(backend, messages)
+
+
+def _hook_celery(module: Any, gate: Gate) -> None:
+    """An eager task does not come here, and runs as a part of the request."""
+
+    @replace(module.Celery, "send_task")
+    def send(_original: object, app: Any, name: str, *_: object, **options: Any) -> Any:
+        gate.effects.append(f"task {name}")
+        return app.AsyncResult(options.get("task_id") or str(uuid.uuid4()))
+
+
+def _hook_mocks(module: Any, gate: Gate) -> None:
+    @replace(module.CallableMixin, "_increment_mock_call")
+    def count(original: Callable[..., Any], mock: Any, /, *args: Any, **kwargs: Any) -> None:
+        names = [mock._extract_mock_name()]
+        if names == ["mock"]:  # it was assigned, not patched in, so only its caller names it
+            names = re.findall(r"(\w+)\(", linecache.getline(*choose_place(read_stack())))[-1:]
+        for name in names:
+            words = re.findall("[a-z]+", re.sub("(?=[A-Z])", "_", name.split(".")[-1]).lower())
+            if ACTING_WORDS.intersection(words) and words[0] not in _ASKING_WORDS:
+                gate.effects.append(f"call of {name}")
+        original(mock, *args, **kwargs)
+
+
+def _hook_names(module: Any, gate: Gate) -> None:
+    """The kernel would stop a look-up too, but could not name the host."""
+    replace(module, "getfqdn")(lambda _, name="": name or "localhost.localdomain")  # for mail
+
+    @replace(module, "getaddrinfo")
+    def look_up(original: Callable[..., Any], host: Any, port: Any, *args: Any, **kw: Any) -> Any:
+        name = host.decode() if isinstance(host, bytes) else host
+        if name and not re.fullmatch(r"[\d.]+|.*:.*", name):
+            gate.refuse(f"connects to {name}:{port}" if port else f"looks up the host {name}")
+        return original(host, port, *args, **kw)
+
+
+HOOKS: Final = {
+    "celery.app.base": _hook_celery,
+    "django.core.mail.backends.console": _hook_mail_backend,
+    "django.core.mail.backends.dummy": _hook_mail_backend,
+    "django.core.mail.backends.locmem": _hook_mail_backend,
+    "smtplib": _hook_smtp,
+    "socket": _hook_names,
+    "unittest.mock": _hook_mocks,
+}

@@ -1,0 +1,80 @@
+"""A fork has only one thread. This repairs what counts on the others, and on event loops."""
+
+from __future__ import annotations
+
+import asyncio
+import queue
+import sys
+import threading
+from collections.abc import Callable
+from concurrent.futures import Future, wait
+from contextlib import ExitStack
+from typing import Any, Final
+
+from ..gate import Gate, is_locked, replace
+from ..heap import Heap
+from ..steps import read_stack, waiting
+
+_LOCKS: Final = (("_thread", "LockType"), ("_thread", "RLock"), ("asyncio", "Lock"))
+_IDLE_FOR_EVER: Final = ("aiosqlite", "anyio", "asgiref", "concurrent")  # by their libraries
+_portals: Final = ExitStack()
+_futures: Final[list[Future[Any]]] = []
+
+
+def list_free_locks(heap: Heap) -> list[Any]:
+    return [lock for kind in _LOCKS for lock in heap.find(*kind) if not is_locked(lock)]
+
+
+def detach(heap: Heap) -> None:
+    asyncio._set_running_loop(None)
+    for executor in heap.find("concurrent.futures.thread", "ThreadPoolExecutor"):
+        executor._threads, executor._work_queue = set(), queue.SimpleQueue()
+        executor._idle_semaphore = threading.Semaphore(0)
+    if asgiref := sys.modules.get("asgiref.sync"):
+        asgiref.AsyncToSync.executors.current = None
+        asgiref.SyncToAsync.threadlocal = threading.local()
+
+
+def restart(heap: Heap) -> None:
+    """Give loops new descriptors, and an entered `TestClient` a new thread."""
+    for loop in heap.find("asyncio", "SelectorEventLoop"):
+        if not loop.is_closed():
+            asyncio.SelectorEventLoop.__init__(loop)
+    for client in heap.find("starlette.testclient", "TestClient"):
+        if client.portal:
+            start = sys.modules["anyio.from_thread"].start_blocking_portal
+            client.portal = _portals.enter_context(start(**client.async_backend))
+
+
+def finish(started: set[threading.Thread]) -> None:
+    """Wait for the threads of the function, as Python would at its exit."""
+    for thread in started:
+        owner = getattr(getattr(thread, "_target", None) or thread, "__module__", None) or ""
+        if not thread.daemon and not owner.startswith(_IDLE_FOR_EVER):
+            thread.join()
+    wait(_futures)
+
+
+def _hook_asgiref(module: Any, _gate: Gate) -> None:
+    call = module.SyncToAsync.__call__
+
+    async def hand_over(*args: Any, **kwargs: Any) -> Any:
+        token = waiting.set(read_stack())
+        try:
+            return await call(*args, **kwargs)
+        finally:
+            waiting.reset(token)
+
+    module.SyncToAsync.__call__ = hand_over
+
+
+def _hook_executors(module: Any, _gate: Gate) -> None:
+    @replace(module.ThreadPoolExecutor, "submit")
+    def submit(original: Callable[..., Any], executor: Any, /, *args: Any, **kwargs: Any) -> Any:
+        future = original(executor, *args, **kwargs)
+        if not sys._getframe(2).f_globals["__name__"].startswith("anyio"):  # an event loop
+            _futures.append(future)
+        return future
+
+
+HOOKS: Final = {"asgiref.sync": _hook_asgiref, "concurrent.futures.thread": _hook_executors}

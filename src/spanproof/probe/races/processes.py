@@ -1,0 +1,133 @@
+"""Forks, and the messages between them. A test may have replaced `socket`, `open` or the clock."""
+
+from __future__ import annotations
+
+import _socket
+import os
+import pickle
+import select
+import signal
+import threading
+import warnings
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, Final
+
+from ..system import Held, read_clock
+
+_HEADER_BYTES: Final = 8
+
+
+class Channel:
+    """One end of a pair of sockets. It raises EOFError once the other end is closed."""
+
+    def __init__(self, socket: _socket.socket) -> None:
+        socket.settimeout(None)
+        self.socket, self.descriptor = socket, socket.fileno()
+
+    @classmethod
+    def make_pair(cls) -> tuple[Channel, Channel]:
+        one, other = _socket.socketpair()
+        return cls(one), cls(other)
+
+    def send(self, message: object) -> None:
+        data = pickle.dumps(message)
+        try:
+            self.socket.sendall(len(data).to_bytes(_HEADER_BYTES, "big") + data)
+        except ConnectionError:
+            raise EOFError from None
+
+    def receive(self) -> Any:
+        data = self._read(int.from_bytes(self._read(_HEADER_BYTES), "big"))
+        return pickle.loads(data)  # noqa: S301 - from a fork of this process
+
+    def ask(self, *message: object) -> Any:
+        """Send a message and return the reply, or raise it if it is an exception."""
+        self.send(message)
+        if isinstance(reply := self.receive(), Exception):
+            raise reply
+        return reply
+
+    def close(self) -> None:
+        self.socket.close()
+
+    def _read(self, n_bytes: int) -> bytearray:
+        data = bytearray()
+        with suppress(ConnectionError):
+            while len(data) < n_bytes and (part := self.socket.recv(n_bytes - len(data))):
+                data += part
+        if len(data) < n_bytes:
+            raise EOFError
+        return data
+
+
+def fork(main: Callable[[], object]) -> int:
+    """Run it in a child, which ends without the program's exit handlers. Return the child's id.
+
+    Exporters of telemetry restart their threads after a fork. Here those must stay dead.
+    """
+    parent, start = os.getpid(), threading.Thread.start
+
+    def start_in_parent(self: threading.Thread) -> None:
+        if os.getpid() == parent:
+            start(self)
+
+    try:
+        threading.Thread.start = start_in_parent  # type: ignore[method-assign]
+        try:
+            with warnings.catch_warnings():
+                warnings.simplefilter("ignore", DeprecationWarning)  # about forks with threads
+                child = os.fork()
+        finally:
+            threading.Thread.start = start  # type: ignore[method-assign]
+        if not child:
+            main()
+        return child
+    finally:
+        if os.getpid() != parent:  # whatever happened, it must not return into the program
+            os._exit(0)
+
+
+def kill(child: int) -> int:
+    """End a child, and return its exit status, which is negative for a signal."""
+    os.kill(child, signal.SIGKILL)
+    return os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+
+
+def wait_for_input(descriptors: list[int], seconds: float) -> list[int]:
+    """Return those that can be read. Without any descriptors, it sleeps."""
+    poll = select.poll()
+    for descriptor in descriptors:
+        poll.register(descriptor, select.POLLIN)
+    return [own for own, events in poll.poll(max(seconds, 0) * 1000) if events & select.POLLIN]
+
+
+def read_seconds() -> float:
+    return read_clock() / 1e9
+
+
+def read_file(path: str) -> bytes:
+    file = Held.open(path, os.O_RDONLY)
+    try:
+        return b"".join(iter(lambda: Held.read(file, 2**16), b""))
+    finally:
+        Held.close(file)
+
+
+def write_file(path: str, data: bytes, mode: int = os.O_TRUNC) -> None:
+    file, rest = Held.open(path, os.O_WRONLY | os.O_CREAT | mode, 0o600), memoryview(data)
+    try:
+        while rest:
+            rest = rest[Held.write(file, rest) :]
+    finally:
+        Held.close(file)
+
+
+def is_asleep(process: int) -> bool:
+    """Whether all its threads wait for something other than a processor or a disk."""
+    threads = f"/proc/{process}/task"
+    try:
+        states = [read_file(f"{threads}/{thread}/stat") for thread in os.listdir(threads)]
+    except OSError:  # a thread has just ended
+        return False
+    return all(state.rpartition(b") ")[2].startswith(b"S") for state in states)

@@ -1,0 +1,6 @@
+"""Keeps a worker from changing anything outside its private folder, also from C.
+
+`inheritance` takes away what a fork could still reach. `confining` makes the kernel hold each
+system call that could reach something new, and `supervising` decides on those calls.
+None of it needs a privilege. It guards against accidents, not against hostile code.
+"""

@@ -1,0 +1,125 @@
+"""Tries every schedule with one pause, until one ends twice as no serial order does.
+
+Sound, as far as the masks of `comparing` go: each schedule really ran. Complete for one pause,
+since a pause before a step that commutes with all of the other worker's equals a pause after it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from .comparing import Oracle
+from .model import (
+    CACHE,
+    NAMES,
+    NEUTRAL,
+    READ,
+    WRITE,
+    NotReplayedError,
+    Race,
+    Run,
+    Schedule,
+    name_other,
+)
+from .processes import read_seconds, wait_for_input
+
+SCHEDULES_MAX, SECONDS_MAX = 200, 300
+_TICK_SECONDS: Final = 1  # of the slowest clock that a row usually records
+
+Play = Callable[[Schedule, int, list[Run]], Run]  # as `Stage.play`
+
+
+def find_race(play: Play, *, is_symmetric: bool) -> Race | None:
+    """If a function races against itself, the second worker need not be paused."""
+    start = read_seconds()
+    serial = [play(Schedule(name), 0, []) for name in NAMES]
+    if len({run.outcome.answers[run.schedule.first].is_response() for run in serial}) > 1:
+        serial = [play(Schedule(name), 0, serial) for name in NAMES]  # see `_Scheduler.run`
+    first_end, oracle = read_seconds(), Oracle(serial)
+    _check_serial(serial)
+
+    def repeat_serial() -> Oracle:
+        serial.extend([play(Schedule(name), len(serial) // 2, serial) for name in NAMES])
+        if differing := (oracle := Oracle(serial)).find_disagreement():
+            raise NotReplayedError(
+                f"{differing} differ between two runs of the same serial order",
+                "make the functions repeatable, for example with a mock for their random choices",
+            )
+        return oracle
+
+    schedules = list_schedules(serial, NAMES[:1] if is_symmetric else NAMES)
+    unrepeated = False
+    for n_tried, schedule in enumerate(schedules):
+        if n_tried == SCHEDULES_MAX or read_seconds() - start > SECONDS_MAX:
+            raise NotReplayedError(
+                f"only {n_tried} of {len(schedules)} schedules were tried, without a race; the "
+                f"limits are {SCHEDULES_MAX} schedules and {SECONDS_MAX} s",
+                "use less data, or race the functions that the requests call",
+            )
+        if oracle.allows(run := play(schedule, 0, serial)):
+            continue
+        if len(serial) == len(NAMES) and (oracle := repeat_serial()).allows(run):
+            continue
+        again = play(schedule, 0, serial)
+        # With serial runs before and after, a clock that has ticked meanwhile shows in those.
+        wait_for_input([], first_end + _TICK_SECONDS - read_seconds())
+        if (oracle := repeat_serial()).allows(run):
+            continue
+        if not oracle.allows(again):
+            return Race(oracle.mask_run(run), oracle.serial)
+        unrepeated = True
+    if unrepeated:
+        raise NotReplayedError(
+            "a schedule ended as no serial order does, but not when it was repeated",
+            "make the functions repeatable; threads or random choices may decide what they do",
+        )
+    return None
+
+
+def list_schedules(serial: list[Run], names: tuple[str, ...]) -> list[Schedule]:
+    """Pauses before a write come first, since the most is stale there."""
+    ranked = []
+    changed = {change.table for run in serial for change in run.outcome.changes}  # by triggers too
+    for name in names:
+        steps = next(run for run in serial if run.schedule.first == name).list_steps(name)
+        others = [step for run in serial for step in run.list_steps(name_other(name))]
+        written = changed.union(*(step.tables for step in others if step.action == WRITE))
+        has_met = False
+        for number, step in enumerate(steps):
+            is_apart = step.action == READ and step.tables and written.isdisjoint(step.tables)
+            commutes = step.action == NEUTRAL or is_apart
+            if has_met and not commutes:
+                rank = step.system == CACHE, step.action != WRITE
+                ranked.append((rank, Schedule(name, number)))
+            # Any read can fix the snapshot of its transaction.
+            has_met |= not commutes or (step.action == READ and step.is_in_transaction)
+    # With a pause before its first step, a function has only read the test's objects.
+    outdated = [name_other(run.schedule.first) for run in serial if run.has_outdated]
+    at_start = [Schedule(name, 0) for name in names if name in outdated]
+    return at_start + [schedule for _, schedule in sorted(ranked)]
+
+
+def _check_serial(serial: list[Run]) -> None:
+    """A test whose requests never reach their code must not pass."""
+    hint = "call it once in the test, and check its URL, its login and its data"
+    do_both_fail = all(run.outcome.answers[run.schedule.first].is_failure for run in serial)
+    for name, first in zip(NAMES, serial):
+        answers = [run.outcome.answers[name] for run in serial]
+        answer = first.outcome.answers[name]
+        steps = [step for step in first.list_steps(name) if step.system != CACHE]
+        has_written = first.alone and first.alone.changes
+        in_vain = (own.is_failure or (own.is_refusal and not has_written) for own in answers)
+        if do_both_fail or all(in_vain):
+            reason = f"{name} {answer.describe()} even without a race"
+            raise NotReplayedError(reason, hint, answer.details)
+        if not steps:
+            reason = f"{name} {answer.describe()} without a query through Django or SQLAlchemy"
+            raise NotReplayedError(reason, hint)
+    if not any(
+        outcome and outcome.changes for run in serial for outcome in (run.alone, run.outcome)
+    ):
+        if any(step.action == WRITE and step.system != CACHE for step in serial[0].steps):
+            hint = "let each function commit, and write values that the rows do not have yet"
+        ends = (f"{name} {own.describe()}" for name, own in serial[0].outcome.answers.items())
+        raise NotReplayedError(f"neither function changes a row ({', '.join(ends)})", hint)

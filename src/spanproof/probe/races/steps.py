@@ -1,0 +1,113 @@
+"""Describes a statement as a step: what it does, to which tables, and from which line."""
+
+from __future__ import annotations
+
+import linecache
+import re
+import sys
+from collections.abc import Iterable
+from contextvars import ContextVar
+from typing import Final, NamedTuple
+
+from ..files import APPLICATION, USER, find_installed
+from ..places import rank_path, walk_frames
+from ..statements import read_statement
+from .copies.base import Route
+from .model import BUSY, COMMIT, DEADLOCK, DUPLICATE, LOCK, NEUTRAL, NOT_SERIALIZABLE, READ, WRITE
+
+_NEUTRAL_VERBS: Final = ("BEGIN", "START", "SAVEPOINT", "RELEASE", "ROLLBACK", "SET", "SHOW")
+_LOCKING: Final = (
+    r"(?i)\bFOR (?:NO KEY |KEY )?(?:UPDATE|SHARE)\b|\bpg_\w*advisory\w*"
+    r"|^LOCK\b|^BEGIN (?:IMMEDIATE|EXCLUSIVE)"
+)
+_WRITING: Final = r"(?i)\b(?:INSERT INTO|DELETE FROM|MERGE INTO|SET|nextval|setval)\b"
+# A copy's schema must stay as it is, and roles, databases and the server's files are not copied.
+_BEYOND_ROWS: Final = (
+    r"(?i)(?:^|;) ?(?:(?:ALTER|GRANT|REVOKE|REASSIGN|DO|PREPARE TRANSACTION)\b"
+    r"|CREATE (?!TEMP|TABLE IF NOT EXISTS)|DROP (?!TABLE)|COPY\b(?!.*\bSTD(?:IN|OUT)\b))"
+    r"|\b(?:lo_export|pg_terminate_backend|pg_cancel_backend)\b"
+)
+_STATES: Final = {"40P01": DEADLOCK, "40001": NOT_SERIALIZABLE, "23505": DUPLICATE}
+_MESSAGES: Final = {"database is locked": BUSY, "UNIQUE constraint failed": DUPLICATE}  # SQLite's
+_PLUMBING: Final = ("django/db/", "sqlalchemy/", "asgiref/", "redis/", "django/core/cache/")
+_WORKER_FILE: Final = __file__.replace("steps.py", "worker.py")
+
+
+class Frame(NamedTuple):
+    """A line of a stack."""
+
+    path: str = ""
+    line: int = 0
+
+
+waiting: Final[ContextVar[tuple[Frame, ...]]] = ContextVar("spanproof.waiting", default=())
+"""The stack of a coroutine that has handed its query to this thread."""
+
+
+def read_sql(statement: str, route: Route) -> tuple[str, str, tuple[str, ...], str]:
+    """Return its action, its verb, its tables and its text. No tables means that it may use any.
+
+    A table counts wherever its name appears, so there can be too many, but never too few.
+    """
+    verb, text, _ = read_statement(statement, "")
+    text = " ".join(re.sub(r"(?s)--[^\n]*|/\*.*?\*/", " ", text).split())
+    named = {table.rpartition(".")[2].lower(): table for table in sorted(route.tables)}
+    sources = re.findall(r'(?i)\b(?:FROM|INTO|UPDATE) (?:[\w"]+\.)?"?(\w+)', text)
+    words = [own.lower().strip('"') for own in sources + re.findall(r'"[^"]*"|\w+', statement)]
+    tables = tuple(dict.fromkeys(named[word] for word in words if word in named))
+    is_query = verb in ("SELECT", "WITH", "VALUES", "PRAGMA") and not re.search(_WRITING, text)
+    if verb in ("COMMIT", "END"):
+        action = COMMIT
+    elif not is_query and verb not in (*_NEUTRAL_VERBS, "LOCK"):
+        action = WRITE
+    elif re.search(_LOCKING, text):
+        action = LOCK
+    else:
+        action = READ if is_query else NEUTRAL
+    if action == READ and not {name.lower() for name in route.routines}.isdisjoint(words):
+        tables = ()
+    return action, verb, tables, text
+
+
+def is_beyond_rows(text: str) -> bool:
+    return bool(re.search(_BEYOND_ROWS, text))
+
+
+def name_error(error: BaseException) -> str:
+    """Return one of the model's names for a conflict, or else the name of its class."""
+    for own in (error, error.__cause__):
+        if (state := getattr(own, "sqlstate", None) or getattr(own, "pgcode", None)) in _STATES:
+            return _STATES[state]
+    known = (name for message, name in _MESSAGES.items() if message in str(error))
+    return next(known, type(error).__name__)
+
+
+def read_stack() -> tuple[Frame, ...]:
+    """Innermost first, up to the function that is raced."""
+    frames = walk_frames(sys._getframe(1))
+    return cut_stack(Frame(one.f_code.co_filename, one.f_lineno) for one in frames) + waiting.get()
+
+
+def cut_stack(frames: Iterable[Frame]) -> tuple[Frame, ...]:
+    stack = []
+    for frame in frames:
+        if frame.path == _WORKER_FILE:
+            break
+        stack.append(frame)
+    return tuple(stack)
+
+
+def choose_place(stack: tuple[Frame, ...]) -> Frame:
+    """Prefer the user's code, then an installed application's, and the test's own line last."""
+    ranked: list[tuple[int, Frame]] = []
+    for frame in stack:
+        rank, installed = rank_path(frame.path), find_installed(frame.path)
+        if installed.startswith(("django/core/handlers/", "flask/app.py")) and ranked:
+            break  # beyond the view is only middleware
+        if rank <= APPLICATION:
+            if not re.search(r"super\(.*\)\.\w+\(.*\*\*", linecache.getline(*frame)):
+                is_test = rank == USER and frame == stack[-1]
+                ranked.append((APPLICATION + 1 if is_test else rank, frame))
+        elif installed and not installed.startswith((*_PLUMBING, "spanproof/")):
+            ranked.append((APPLICATION + 2, frame))  # such as a generic view
+    return min(ranked, key=lambda pair: pair[0], default=(0, Frame()))[1]

@@ -1,0 +1,57 @@
+"""`assert_no_race`, which needs neither pytest nor spans."""
+
+from __future__ import annotations
+
+import inspect
+import re
+import sys
+from collections.abc import Callable
+
+from spanproof.diagnosis.races.text import describe_race, shorten_path
+from spanproof.errors import SpanproofError
+from spanproof.findings.printable import printable
+from spanproof.probe.races.model import NotReplayedError
+
+__unittest = __tracebackhide__ = True  # a failure's traceback ends in the test
+
+
+class ReplayError(SpanproofError):
+    """`assert_no_race` could not decide whether there is a race. The message says why."""
+
+
+def assert_no_race(first: Callable[[], object], second: Callable[[], object] | None = None) -> None:
+    """Fail if the two functions can interleave so that they end as neither serial order does.
+
+    Each takes no arguments, may be asynchronous, and usually returns the response of a test
+    client. Without `second`, the first one races against itself. They run only in confined forks,
+    on copies of the data, so the test sees none of their effects. Do not await this function.
+
+    A race raises `AssertionError`, with the schedule and the fix. If they could not be run, it
+    raises `ReplayError`. A pass covers these functions, this data, and schedules with one pause.
+    """
+    second = first if second is None else second
+    given: tuple[object, ...] = first, second
+    for function in given:
+        if not callable(function) or hasattr(type(function), "status_code"):
+            if inspect.iscoroutine(function):
+                function.close()
+            raise TypeError(
+                f"assert_no_race needs functions, but got an object of {type(function).__name__}; "
+                "write `lambda: client.post(…)` instead of `client.post(…)`"
+            )
+    if not sys.platform.startswith("linux"):
+        raise ReplayError(
+            "not replayed: only Linux can confine a replay\n"
+            "  help: run this test on Linux, for example in a container"
+        )
+    from spanproof.probe.races.replaying import replay
+
+    try:
+        race = replay(first, second)
+    except NotReplayedError as error:
+        details = re.sub(r"(?m)^/.*?(?=:\d+: )", lambda path: shorten_path(path[0]), error.details)
+        lines = [f"not replayed: {error.reason}", *details.splitlines()]
+        lines += [f"help: {error.hint}"] * bool(error.hint)
+        raise ReplayError("\n  ".join(printable(line, 400) for line in lines)) from None
+    if race:
+        raise AssertionError(describe_race(race))

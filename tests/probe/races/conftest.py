@@ -1,0 +1,51 @@
+import os
+import shutil
+import subprocess
+import sys
+import uuid
+from pathlib import Path
+
+import pytest
+from tests.support.paths import ROOT
+
+PROGRAMS = Path(__file__).parent / "programs"
+collect_ignore_glob = ["*"] if sys.platform != "linux" else ["programs/*"]
+
+
+@pytest.fixture
+def postgres(postgres_folder):
+    """libpq's variables for a new database, whose owner has only the right CREATEDB."""
+    import psycopg
+
+    name = f"app_{uuid.uuid4().hex[:8]}"
+    Path(postgres_folder).chmod(0o755)
+    login = {"host": postgres_folder, "user": "test", "dbname": "postgres"}
+    with psycopg.connect(**login, autocommit=True) as admin:
+        admin.execute(f"CREATE ROLE {name} LOGIN CREATEDB")
+        admin.execute(f"CREATE DATABASE {name} OWNER {name} TEMPLATE template0 ENCODING UTF8")
+        yield {"PGHOST": postgres_folder, "PGUSER": name, "PGDATABASE": name}
+        owned = "SELECT datname::bytea FROM pg_database WHERE datdba = %s::regrole"
+        assert admin.execute(owned, [name]).fetchall() == [(name.encode(),)]
+        admin.execute(f"DROP DATABASE {name} WITH (FORCE)")
+
+
+@pytest.fixture
+def run_suite(tmp_path, request):
+    """Runs the tests of a program in a process of their own, as a user's would be."""
+
+    def run(program, driver, *arguments, **variables):
+        shutil.copytree(PROGRAMS, tmp_path, dirs_exist_ok=True)
+        variables |= {"DRIVER": driver, "PYTHONPATH": str(ROOT / "src")}
+        variables |= {} if "sqlite" in driver else request.getfixturevalue("postgres")
+        result = subprocess.run(
+            [sys.executable, "-m", "pytest", "-q", "--tb=short", program, *arguments],
+            cwd=tmp_path,
+            env=os.environ | variables | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
+            capture_output=True,
+            text=True,
+            timeout=1800,
+            check=False,
+        )
+        assert result.returncode == 0, result.stdout + result.stderr
+
+    return run

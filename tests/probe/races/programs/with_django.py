@@ -1,0 +1,352 @@
+"""A gym in Django. Each bug is raced, and then the fix that its message gives."""
+
+import os
+import random
+import threading
+import time
+import uuid
+from contextlib import nullcontext
+from datetime import UTC, datetime, timedelta
+from unittest import mock
+
+import django
+from common import IS_SQLITE, on_postgres, on_sqlite, race, refusal
+from django.conf import settings
+
+from spanproof.testing import assert_no_race
+
+SQLITE = {"ENGINE": "django.db.backends.sqlite3", "NAME": "file:gym?mode=memory&cache=shared"}
+POSTGRES = {"ENGINE": "django.db.backends.postgresql", "NAME": os.environ.get("PGDATABASE")}
+settings.configure(
+    DATABASES={"default": SQLITE if IS_SQLITE else POSTGRES | {"OPTIONS": {"pool": True}}},
+    ROOT_URLCONF=__name__,
+    ALLOWED_HOSTS=["*"],
+    SECRET_KEY="none",
+    MEDIA_ROOT="media",
+    TIME_ZONE="UTC",
+    EMAIL_BACKEND="django.core.mail.backends.locmem.EmailBackend",
+)
+django.setup()
+
+from django.core.cache import cache
+from django.core.files.base import ContentFile
+from django.core.files.storage import default_storage
+from django.core.mail import send_mail
+from django.db import connection, models, transaction
+from django.db.models import F
+from django.http import HttpResponse
+from django.test import TestCase
+from django.urls import path
+
+
+class Model(models.Model):
+    class Meta:
+        abstract, app_label = True, "gym"
+
+
+class Member(Model):
+    name = models.TextField(default="first")
+    visits = models.IntegerField(default=3)
+    is_welcomed = models.BooleanField(default=False)
+    password = models.TextField(default="old secret")
+    paid_until = models.DateTimeField(default=datetime(2040, 1, 1, tzinfo=UTC))
+    history = models.JSONField(default=list)
+
+    def save(self, **options):
+        super().save(**options)
+
+
+class Locker(Model):
+    member = models.ForeignKey(Member, models.CASCADE)
+    note = models.TextField(default="")
+    made = models.DateTimeField(auto_now_add=True)
+
+
+class Badge(Model):
+    member = models.OneToOneField(Member, models.CASCADE)
+
+
+with connection.schema_editor() as editor:
+    for model in (Member, Locker, Badge):
+        editor.create_model(model)
+
+
+def visit(members=Member.objects):
+    member = members.get(pk=1)
+    member.visits += 1
+    member.save(update_fields=["visits"])
+
+
+def visit_safely(pk=1):
+    member = Member.objects.get(pk=pk)
+    member.visits = F("visits") + 1
+    member.save(update_fields=["visits"])
+
+
+def check_in(request):
+    visit()
+    return HttpResponse()
+
+
+async def check_in_later(request):
+    member = await Member.objects.aget(pk=1)
+    await Member.objects.filter(pk=1).aupdate(visits=member.visits + 1)
+    return HttpResponse()
+
+
+def welcome(greet):
+    if not Member.objects.get(pk=1).is_welcomed:
+        Member.objects.filter(pk=1).update(is_welcomed=True)
+        greet()
+
+
+def greet_by_mail():
+    send_mail("Welcome", "", "gym@example.org", ["member@example.org"])
+
+
+def charge_card(): ...
+
+
+def locking():
+    """The setting that the advice for SQLite needs."""
+    options = connection.settings_dict["OPTIONS"]
+    return mock.patch.dict(options, transaction_mode="IMMEDIATE") if IS_SQLITE else nullcontext()
+
+
+def set_visits(request):
+    Member.objects.filter(pk=1).update(visits=request.POST["visits"])
+    return HttpResponse()
+
+
+urlpatterns = [path("set", set_visits), path("in", check_in), path("later", check_in_later)]
+
+
+class Case(TestCase):
+    @classmethod
+    def setUpTestData(cls):
+        Member.objects.bulk_create([Member(pk=1), Member(pk=2)])
+
+    def tearDown(self):
+        assert [*Member.objects.values_list("visits", "is_welcomed")] == [(3, False)] * 2
+        assert not Locker.objects.exists()
+
+
+class Kinds(Case):
+    def test_lost_update(self):
+        message = race(lambda: self.client.post("/in"), kind="lost update")
+        line = visit.__code__.co_firstlineno
+        assert f"A SELECT gym_member (stale) with_django.py:{line + 1} member = members" in message
+        assert f"A UPDATE gym_member with_django.py:{line + 3} member.save" in message
+        assert "gym_member.visits (id 1) 3 5 5 4" in message
+        assert 'F("visits")' in message
+        assert "transaction.atomic() alone does not cure" in message
+        assert_no_race(visit_safely)
+
+    @on_postgres
+    def test_atomic_needs_a_lock(self):
+        race(transaction.atomic(visit), kind="lost update")
+        assert_no_race(transaction.atomic(lambda: visit(Member.objects.select_for_update())))
+
+    @on_sqlite
+    def test_for_update_does_nothing(self):
+        locked = transaction.atomic(lambda: visit(Member.objects.select_for_update()))
+        message = race(locked, kind="unhandled conflict")
+        assert "does nothing on SQLite" in message
+        assert '"transaction_mode": "IMMEDIATE"' in message
+        with locking():
+            assert_no_race(locked)
+
+    def test_full_row_save(self):
+        def rename(**options):
+            member = Member.objects.get(pk=1)
+            member.name = "second"
+            member.save(**options)
+
+        def reset():
+            Member.objects.filter(pk=1).update(password="new " + "secret")
+
+        message = race(reset, rename, kind="full-row save")
+        assert 'B changes: save(update_fields=["name"])' in message
+        assert "REDACTED 1 REDACTED 2 REDACTED 2 REDACTED 1" in message
+        assert "old secret" not in message
+        assert_no_race(reset, lambda: rename(update_fields=["name"]))
+
+    def test_check_then_update(self):
+        message = race(lambda: welcome(greet_by_mail), kind="check, then update")
+        assert "mail 1 1 2" in message
+        waiting = Member.objects.filter(pk=1, is_welcomed=False)
+        assert_no_race(lambda: waiting.update(is_welcomed=True) and greet_by_mail())
+
+    def test_check_then_insert(self):
+        message = race(lambda: Locker.objects.get_or_create(member_id=1), kind="check, then insert")
+        assert "add a unique constraint" in message
+        assert_no_race(lambda: Badge.objects.get_or_create(member_id=1))
+
+    def test_write_skew(self):
+        def rent():
+            if Locker.objects.filter(member_id=1).count() < 1:
+                Locker.objects.create(member_id=1)
+
+        race(rent, kind="write skew")
+        with locking():
+            assert_no_race(
+                transaction.atomic(lambda: Member.objects.select_for_update().get(pk=1) and rent())
+            )
+
+    def test_stale_read(self):
+        def read(members=Member.objects):
+            if members.filter(pk=2).exists():
+                Member.objects.get(pk=2)
+
+        def leave():
+            Member.objects.filter(pk=2).delete()
+
+        assert "A raises DoesNotExist: Member matching" in race(read, leave, kind="stale read")
+        with locking():
+            assert_no_race(
+                transaction.atomic(lambda: read(Member.objects.select_for_update())), leave
+            )
+
+    def test_interleaved_writes(self):
+        def rename(name):
+            return lambda: [Member.objects.filter(pk=pk).update(name=name) for pk in (1, 2)]
+
+        assert "into one transaction" in race(rename("a"), rename("b"), kind="interleaved writes")
+        assert_no_race(transaction.atomic(rename("a")), transaction.atomic(rename("b")))
+
+    @on_postgres
+    def test_deadlock(self):
+        def bring(*members):
+            return transaction.atomic(lambda: [*map(visit_safely, members)])
+
+        message = race(bring(1, 2), bring(2, 1), kind="deadlock")
+        assert "waits for A" in message
+        assert "waits for B" in message
+        assert_no_race(bring(1, 2))
+
+    def test_guard_in_the_cache(self):
+        race(lambda: cache.get("in") or cache.set("in", 1) or visit_safely(), kind="stale read")
+        assert_no_race(lambda: visit() if cache.add("in", 1) else None)
+
+
+class Masks(Case):
+    def test_keys_clocks_and_random_values_are_no_race(self):
+        def rent():
+            locker = Locker.objects.create(member_id=1, note=uuid.uuid4())
+            Member.objects.filter(pk=1).update(
+                name=f"in locker {locker.pk}", password=int(time.time())
+            )
+            Locker.objects.create(member_id=2, note=f"beside {locker.pk} {random.random()}")
+
+        assert_no_race(rent)
+
+    def test_a_computed_date_is_compared(self):
+        def extend():
+            member = Member.objects.get(pk=1)
+            member.paid_until += timedelta(minutes=1)
+            member.save()
+
+        assert "2040-01-01 00:02" in race(extend, kind="lost update")
+
+    def test_an_entry_with_a_random_id_is_missed(self):
+        def record():
+            member = Member.objects.get(pk=1)
+            member.history.append({"id": uuid.uuid4().hex})
+            member.save()
+
+        race(record, kind="lost update")
+
+
+class Surroundings(Case):
+    async def test_asynchronous_view(self):
+        assert "await Member.objects.aget" in race(
+            lambda: self.async_client.post("/later"), kind="lost update"
+        )
+
+    def test_an_object_that_the_test_has_loaded(self):
+        member = Member.objects.get(pk=1)
+
+        def add(old):
+            member.visits = old + 1
+            member.save()
+
+        assert "A has the test's object of gym_member" in race(
+            lambda: add(member.visits), kind="lost update"
+        )
+        assert_no_race(lambda: add(F("visits")))
+        assert_no_race(lambda: self.client.post("/set", {"visits": member.visits + 1}))
+
+    def test_tasks_and_mocks_are_counted(self):
+        from celery import Celery
+
+        task = Celery(broker="memory://").task(name="greet")(greet_by_mail)
+        with mock.patch(f"{__name__}.charge_card") as charge:
+            message = race(
+                lambda: welcome(lambda: (transaction.on_commit(task.delay), charge_card())),
+                kind="check, then update",
+            )
+        assert "call of charge_card 1 1 2 task greet 1 1 2" in message, message
+        assert not charge.called
+
+    def test_mail_from_a_thread_by_smtp(self):
+        with self.settings(
+            EMAIL_BACKEND="django.core.mail.backends.smtp.EmailBackend", EMAIL_PORT=1
+        ):
+            assert "mail 1 1 2" in race(
+                lambda: welcome(threading.Thread(target=greet_by_mail).start),
+                kind="check, then update",
+            )
+
+    def test_lock_in_memory(self):
+        lock = threading.Lock()
+        assert_no_race(lambda: lock.acquire() and (visit() or lock.release()))
+
+    def test_lock_that_is_polled(self):
+        def visit_alone():
+            while not cache.add("lock", 1):
+                pass
+            visit()
+            cache.delete("lock")
+
+        assert_no_race(visit_alone)
+
+    def test_lock_on_a_file(self):
+        from filelock import FileLock
+
+        assert_no_race(lambda: FileLock("visits.lock")(visit)())
+
+    def test_upload(self):
+        def upload():
+            name = default_storage.save("photos/a.txt", ContentFile(b"photo"))
+            assert default_storage.open(name).read() == b"photo"
+            Locker.objects.create(member_id=1, note=name)
+            visit_safely()
+
+        assert_no_race(upload)
+        assert not default_storage.exists("photos")
+
+    def test_nothing_was_tested(self):
+        assert "A answers 404 even without a race" in refusal(lambda: self.client.post("/out"))
+        assert "B returns without a query" in refusal(visit, lambda: None)
+        assert "neither function changes a row" in refusal(Member.objects.count)
+        assert "ZeroDivisionError: division by zero" in refusal(lambda: visit() or 1 / 0)
+        assert "the process of A ended (exit status 3)" in refusal(lambda: os._exit(3))
+
+    def test_limits(self):
+        with mock.patch("spanproof.probe.races.scheduling.RUN_SECONDS_MAX", 2):
+            assert "did not end within 2 s" in refusal(lambda: threading.Event().wait())
+        with mock.patch("spanproof.probe.races.searching.SCHEDULES_MAX", 1):
+            assert "schedules were tried, without a race" in refusal(
+                lambda: visit_safely() or visit_safely()
+            )
+
+
+class Repetitions(Case):
+    def test_one_hundred(self):
+        locked = transaction.atomic(lambda: visit(Member.objects.select_for_update()))
+        # On SQLite, one waits for the other in this race; the twin does so on both databases.
+        kind = "unhandled conflict" if IS_SQLITE else "lost update"
+        assert len({race(transaction.atomic(visit), kind=kind) for _ in range(100)}) == 1
+        with locking():
+            for _ in range(100):
+                assert_no_race(locked)
