@@ -18,7 +18,10 @@ from cells import code, table
 PURPOSES: Final = {
     "": "Read, check, convert and draw traces. Each name is imported when it is first used. See "
     "[the Python page](../python.md) for examples.",
-    "testing": "The types of the `spanproof` fixture. See [the pytest plugin](../pytest.md).",
+    "testing": (
+        "The types of [the pytest plugin](../pytest.md)'s fixture, and the assertion that "
+        "[tests a race](../test-a-race.md)."
+    ),
     "runtime.locks": "Traced replacements for the locks, conditions and other primitives of "
     "`threading`. Each operation records a span. See [races and deadlocks](../races.md).",
     "runtime.aio": "Traced replacements for the synchronisation primitives of `asyncio`.",

@@ -49,6 +49,7 @@ GROUPS: Final = {
         "docs/ci": "Fail a build in CI",
         "docs/rules": "Rules of your own",
         "docs/pytest": "Check tests with pytest",
+        "docs/test-a-race": "Test a race",
         "docs/python": "Python",
     },
     "Python programs": {
@@ -80,6 +81,7 @@ GROUPS: Final = {
         "docs/reference/python": "Python API",
         "docs/reference/speed": "Speed",
         "docs/reference/probe": "The probe of dev",
+        "docs/reference/replay": "Replays of races",
         "docs/reference/record": "What record sees",
         "docs/reference/why": "The evidence of why",
         "docs/reference/requests": "Requests and calls",

@@ -22,6 +22,10 @@ _LOCK_SQLITE: Final = {
     ),
     SQLALCHEMY: 'run session.execute(text("BEGIN IMMEDIATE")) before the first read',
 }
+_INSERT_ONCE: Final = {
+    DJANGO: "use get_or_create()",
+    SQLALCHEMY: "insert in session.begin_nested(), and treat IntegrityError as a row that exists",
+}
 _FOR_UPDATE: Final = {DJANGO: "select_for_update()", SQLALCHEMY: "with_for_update()"}
 
 
@@ -60,7 +64,7 @@ def _choose_fix(cause: Cause) -> str:
         how = f"save(update_fields=[{names}])" if is_django else names
         return f"write only the columns that {write.worker} changes: {how}"
     if kind is Kind.CHECK_THEN_INSERT:
-        how = "use get_or_create()" if is_django else "catch IntegrityError and roll back"
+        how = _INSERT_ONCE[write.orm]
         if write.error != DUPLICATE:
             return f"add a unique constraint on the columns of {table} that are checked, and {how}"
         return how + ", or catch IntegrityError outside a transaction.atomic()" * is_django
@@ -81,6 +85,9 @@ def _choose_fix(cause: Cause) -> str:
         lock = f"read the row of {table} using {_LOCK_ROWS[write.orm]}"
     if kind is Kind.CHECK_THEN_UPDATE:
         how = "filter(…)" if is_django else "where(…)"
-        check = f"repeat the check in the {how} of the {write.verb}, and stop if it changes no row"
+        check = (
+            f"make the {write.verb} the first write, repeat the check in its {how}, "
+            "and stop if it changes no row"
+        )
         return f"{check}; or {lock}"
     return lock

@@ -13,7 +13,7 @@ from enum import Enum
 from typing import Final, NamedTuple
 
 from spanproof.probe.races import model
-from spanproof.probe.races.comparing import VARIES, list_differences
+from spanproof.probe.races.comparing import list_differences
 from spanproof.probe.races.model import Outcome, Race, Run, Step, Value, name_other
 
 _AGGREGATE: Final = r"(?i)\b(?:count|sum|max|min)\(|\bDESC\b.*\bLIMIT\b"
@@ -69,8 +69,8 @@ def find_cause(race: Race) -> Cause:
     # A guard shows where the second of a serial order writes less, or something else.
     first, second = (race.serial[name] for name in (paused, name_other(paused)))
     skipped = _count_writes(first, paused) - _count_writes(second, paused)
-    if not skipped and (cause := _find_lost_update(race)):
-        return cause
+    if cause := _find_lost_update(race):
+        return cause._replace(is_counter=cause.is_counter and not skipped)
     steps = run.list_steps(paused)
     writes = [step for step in steps if _is_write(step)]
     writes = [step for step in writes if (step.verb, step.tables[0]) in skipped] or writes
@@ -111,8 +111,11 @@ def _explain_error(race: Race) -> Cause | None:
             is_computed = read and not is_guard and re.search(_AGGREGATE, read.text)
             kind = Kind.WRITE_SKEW if is_computed else Kind.CHECK_THEN_INSERT
             return Cause(kind, step, read, table)
-        is_stale = "StaleDataError" in answer.details
-        if step and (step.error in (model.BUSY, model.NOT_SERIALIZABLE) or is_stale):
+        # The application has noticed the conflict itself, if its last line is a `raise`.
+        is_noticed = "StaleDataError" in answer.details or re.search(
+            r": raise .*\n.*$", answer.details
+        )
+        if step and (step.error in (model.BUSY, model.NOT_SERIALIZABLE) or is_noticed):
             return Cause(Kind.UNHANDLED_CONFLICT, step, _find_stale_read(run, step))
     return None
 
@@ -135,7 +138,8 @@ def _find_lost_update(race: Race) -> Cause | None:
     alone = [list_cells(run.alone) for run in race.serial.values()]
     serial = [list_cells(run.outcome) for run in race.serial.values()]
     for cell in alone[0]:
-        if cell in alone[1] and all(own.get(cell, VARIES * 2) != raced.get(cell) for own in serial):
+        builds_on_first = cell in alone[1] and serial[0].get(cell) != alone[0][cell]
+        if builds_on_first and all(own.get(cell) != raced.get(cell) for own in serial):
             write = _find_assignment(race.run.steps, cell)
             if write and (read := _find_stale_read(race.run, write, cell[0])):
                 return Cause(Kind.LOST_UPDATE, write, read, cell[0], cell[2:], _adds_up(race, cell))

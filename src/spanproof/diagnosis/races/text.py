@@ -7,6 +7,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator
 from itertools import groupby, zip_longest
+from operator import attrgetter
 from pathlib import Path
 from typing import Final
 
@@ -17,7 +18,16 @@ from spanproof.findings.printable import printable
 from spanproof.probe.files import find_installed
 from spanproof.probe.races import model
 from spanproof.probe.races.comparing import VARIES, list_differences
-from spanproof.probe.races.model import NAMES, Change, Outcome, Race, Step, Value, name_other
+from spanproof.probe.races.model import (
+    NAMES,
+    Answer,
+    Change,
+    Outcome,
+    Race,
+    Step,
+    Value,
+    name_other,
+)
 
 _SUMMARIES: Final = {
     Kind.DEADLOCK: "A and B each wait for a lock that the other holds",
@@ -78,7 +88,7 @@ def _list_steps(race: Race, cause: Cause) -> list[str]:
     def rank(step: Step) -> int:
         if step.error or step.has_waited or (step.path, step.line, step.verb) in blamed:
             return 0
-        if step.action == model.READ and step.tables and written.isdisjoint(step.tables):
+        if step.action == model.READ and step.tables and step.tables[0] not in written:
             return 4
         if cause.table in step.tables[:1] or step.action in (model.COMMIT, model.LOCK):
             return 1
@@ -117,7 +127,10 @@ def _compare(race: Race) -> list[str]:
     outcomes = [*(race.serial[name].outcome for name in NAMES), race.run.outcome]
     facts = [row for row in _list_facts(outcomes) if len(set(row[2:])) > 1]
     facts.sort(key=lambda row: row[-1] in row[2:-1])  # first what no serial order has
-    answers = [[name, "", *(own.answers[name].describe() for own in outcomes)] for name in NAMES]
+    facts = [row for row in facts if VARIES not in "".join(row)] or facts  # such as `updated_at`
+    locations = {answer.location for own in outcomes for answer in own.answers.values()} - {""}
+    show = Answer.describe if len(locations) > 1 else attrgetter("text")
+    answers = [[name, "", *(show(own.answers[name]) for own in outcomes)] for name in NAMES]
     rows = [["", "before", "A, then B", "B, then A", "this schedule"]]
     rows += [[row[0], *_shorten(row[1:])] for row in facts[:_FACTS_MAX]]
     rows += [row for row in answers if set(row[2:]) != {"returns"}]
@@ -154,10 +167,16 @@ def _list_new_rows(table: str, new: list[list[Change]]) -> Iterator[list[str]]:
     yield [f"new rows of {table}", "", *(str(len(rows)) for rows in new)]
     if new[-1] and len(new[-1]) in map(len, new[:-1]):
         ordered = [sorted((change.new for change in rows), key=str) for rows in new]
+        columns = {}
         for column in ordered[-1][0]:
             shown = iter(_show(column, [row[column] for rows in ordered for row in rows]))
-            values = (", ".join(next(shown) for _ in rows) for rows in ordered)
-            yield [f"{table}.{column} (new rows)", "", *values]
+            columns[column] = [[next(shown) for _ in rows] for rows in ordered]
+        # If no column has new values, the rows may still combine the usual ones in a new way.
+        odd = [
+            name for name, own in columns.items() if sorted(own[-1]) not in map(sorted, own[:-1])
+        ]
+        for column in odd or (() if ordered[-1] in ordered[:-1] else columns):
+            yield [f"{table}.{column} (new rows)", "", *map(", ".join, columns[column])]
 
 
 def _show(column: str, values: list[Value]) -> list[str]:

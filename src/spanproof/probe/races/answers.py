@@ -17,7 +17,8 @@ from ..places import rank_path
 from .model import Answer
 
 _FRAMES_MAX: Final = 4
-_FROM_DATABASES: Final = ("django.db", "sqlalchemy", "psycopg", "asyncpg", "sqlite3")
+_REFUSALS: Final = ("StaleDataError", "ValidationError", "Http404")  # wherever they are raised
+_OF_CRASHES: Final = ("builtins", "django.db", "sqlalchemy", "psycopg", "asyncpg", "sqlite3")
 
 
 def read_result(result: Any) -> Answer:
@@ -47,10 +48,10 @@ def read_error(error: BaseException) -> Answer:
     kind = type(error)
     places = [(frame.f_code.co_filename, line) for frame, line in walk_tb(error.__traceback__)]
     is_request = any(rank_path(path) == DISPATCHER and find_installed(path) for path, _ in places)
-    is_deliberate = kind.__name__ in ("StaleDataError", "ValidationError", "Http404") or (
+    is_deliberate = kind.__name__ in _REFUSALS or (
         rank_path(places[-1][0]) <= APPLICATION
         and linecache.getline(*places[-1]).lstrip().startswith("raise ")
-        and not kind.__module__.startswith(_FROM_DATABASES)
+        and (kind is ValueError or not kind.__module__.startswith(_OF_CRASHES))
     )
     is_refusal = is_deliberate and not is_request
     own = [place for place in places if rank_path(place[0]) <= APPLICATION][-_FRAMES_MAX:]

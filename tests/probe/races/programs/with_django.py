@@ -224,6 +224,15 @@ class Kinds(Case):
         assert "waits for B" in message
         assert_no_race(bring(1, 2))
 
+    def test_only_some_exceptions_are_refusals(self):
+        def visit_unless_changed(error):
+            visits = Member.objects.get(pk=1).visits
+            if not Member.objects.filter(pk=1, visits=visits).update(visits=visits + 1):
+                raise error
+
+        assert_no_race(lambda: visit_unless_changed(type("ConflictError", (Exception,), {})))
+        race(lambda: visit_unless_changed(RuntimeError), kind="unhandled conflict")
+
     def test_guard_in_the_cache(self):
         race(lambda: cache.get("in") or cache.set("in", 1) or visit_safely(), kind="stale read")
         assert_no_race(lambda: visit() if cache.add("in", 1) else None)

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+from contextlib import suppress
 
 import pytest
 from common import DRIVER, IS_SQLITE, on_postgres, on_sqlite, race, refusal
@@ -95,13 +96,11 @@ def test_next_number(session):
 def test_duplicate_key(session):
     def add(caught):
         if not session.scalar(select(Ride)):
-            try:
+            with suppress(caught), session.begin_nested():
                 session.add(Ride(bicycle_id=1, number=1))
-                session.commit()
-            except caught:
-                session.rollback()
+        ride(session, is_fixed=True)
 
-    assert "catch IntegrityError" in race(lambda: add(()), kind="check, then insert")
+    assert "begin_nested()" in race(lambda: add(()), kind="check, then insert")
     assert_no_race(lambda: add(IntegrityError))
 
 
