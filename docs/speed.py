@@ -280,6 +280,16 @@ SECTIONS: Final = (
         "application's process; `dev` receives and checks the spans in others. The compared "
         "processes take turns of five requests. The times of a start are the best of 101.",
     ),
+    Section(
+        "Tests of races",
+        (
+            Row("replays", 0, "`assert_no_race` on two Django requests of 10 statements each, in "
+                "5 tables of 100 rows", "sending both once: {1}", LONGER),
+            Row("replays", 1, "The same in a database of 100 tables", "likewise: {1}", LONGER),
+        ),
+        "The times include creating and dropping the copy, on a PostgreSQL with default settings. "
+        "The requests have no race, and all their statements conflict, so every pause is tried.",
+    ),
 )  # fmt: skip
 
 INTRODUCTION: Final = """\

@@ -22,6 +22,10 @@ def test_sqlalchemy(run_suite, driver):
     run_suite("with_sqlalchemy.py", driver)
 
 
+def test_against_a_simple_twin(run_suite):
+    run_suite("with_a_twin.py", "sqlite")
+
+
 def test_schemas(run_suite):
     run_suite("with_schemas.py", "psycopg")
 
