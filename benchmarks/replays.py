@@ -2,8 +2,8 @@
 
 python benchmarks/run.py replays
 
-The requests have no race, and all their statements conflict, so every pause is tried. The server
-has its default settings, and asks for a password.
+The requests have no race and no transaction, and all their statements conflict, so every pause is
+tried. The server has its default settings, and asks for a password.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from django.conf import settings
 database = {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres", "USER": "bench"}
 settings.configure(DATABASES={"default": database}, ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"])
 django.setup()
-from django.db import connection, models, transaction
+from django.db import connection, models
 from django.http import HttpResponse
 from django.test import Client
 from django.urls import path
@@ -48,7 +48,7 @@ def add(request, amount):
         row.save()
     return HttpResponse()
 
-urlpatterns, client = [path("<int:amount>", transaction.atomic(add))], Client()
+urlpatterns, client = [path("<int:amount>", add)], Client()
 first, second = lambda: client.post("/1"), lambda: client.post("/2")
 tables = [make_table(number) for number in range(int(sys.argv[1]))]
 for line in sys.stdin:

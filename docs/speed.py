@@ -288,7 +288,8 @@ SECTIONS: Final = (
             Row("replays", 1, "The same in a database of 100 tables", "likewise: {1}", LONGER),
         ),
         "The times include creating and dropping the copy, on a PostgreSQL with default settings. "
-        "The requests have no race, and all their statements conflict, so every pause is tried.",
+        "It is the worst case: the requests have no race and no transaction, and all their "
+        "statements conflict, so every pause is tried.",
     ),
 )  # fmt: skip
 

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from spanproof.diagnosis.races.text import describe_race, shorten_path
 from spanproof.errors import SpanproofError
 from spanproof.findings.printable import printable
+from spanproof.probe.races import mocks  # noqa: F401 - it must load before the test's mocks
 from spanproof.probe.races.model import NotReplayedError
 
 __unittest = __tracebackhide__ = True  # a failure's traceback ends in the test
@@ -22,9 +23,10 @@ class ReplayError(SpanproofError):
 def assert_no_race(first: Callable[[], object], second: Callable[[], object] | None = None) -> None:
     """Fail if the two functions can interleave so that they end as neither serial order does.
 
-    Each takes no arguments, may be asynchronous, and usually returns the response of a test
-    client. Without `second`, the first one races against itself. They run only in confined forks,
-    on copies of the data, so the test sees none of their effects. Do not await this function.
+    In `assert_no_race(first, second)`, each function takes no arguments, may be asynchronous, and
+    usually returns the response of a test client. Without `second`, the first races against
+    itself. They run only in confined forks, on copies of the data, so the test sees none of their
+    effects. Do not await this function.
 
     A race raises `AssertionError`, with the schedule and the fix. If they could not be run, it
     raises `ReplayError`. A pass covers these functions, this data, and schedules with one pause.
@@ -32,6 +34,8 @@ def assert_no_race(first: Callable[[], object], second: Callable[[], object] | N
     second = first if second is None else second
     given: tuple[object, ...] = first, second
     for function in given:
+        if isinstance(function, (list, tuple)):
+            raise TypeError("assert_no_race takes one function or two, not a list of them")
         if not callable(function) or hasattr(type(function), "status_code"):
             if inspect.iscoroutine(function):
                 function.close()

@@ -36,15 +36,16 @@ def test_statements(statement, action, tables):
 @pytest.mark.parametrize(
     ("result", "text"),
     [
-        (17, "returns"),
+        (17, "returns a value"),
+        (0, "returns 0"),
         (409, "answers 409"),
         ((object(), False), "returns False"),
-        (SimpleNamespace(status=201), "returns"),
+        (SimpleNamespace(status=201), "returns a value"),
         (SimpleNamespace(status=302, headers={"Location": "/a/17?t=x"}), "answers 302 to /a/…"),
     ],
 )
 def test_answers(result, text):
-    assert read_result(result).describe() == text
+    assert read_result(result, has_request=True).describe() == text
 
 
 def test_a_result_instead_of_a_function():

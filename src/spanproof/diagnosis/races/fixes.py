@@ -6,6 +6,7 @@ Sources: PostgreSQL, "Transaction Isolation"; SQLite, "Transaction"; Django, "SQ
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 from spanproof.diagnosis.races.kinds import Cause, Kind
@@ -13,7 +14,7 @@ from spanproof.probe.races.model import BUSY, CACHE, DJANGO, DUPLICATE, SQLALCHE
 
 _LOCK_ROWS: Final = {
     DJANGO: "select_for_update(), in one transaction.atomic() with the write",
-    SQLALCHEMY: "with_for_update(), and commit only after the write",
+    SQLALCHEMY: "with_for_update(of={}), and commit only after the write",
 }
 _LOCK_SQLITE: Final = {
     DJANGO: (
@@ -29,12 +30,17 @@ _INSERT_ONCE: Final = {
 _FOR_UPDATE: Final = {DJANGO: "select_for_update()", SQLALCHEMY: "with_for_update()"}
 
 
-def advise(cause: Cause) -> list[str]:
+def advise(cause: Cause, attributes: dict[tuple[str, str], str]) -> list[str]:
     """Return lines that begin with "help:" or "note:"."""
     write, kind = cause.write, cause.kind
+    if kind is Kind.SKIPPED_WORK:
+        return ["help: wait for the other one, or say so: answer 409, or return False"]
     if CACHE in (write.system, cause.read and cause.read.system):
-        return ["help: test and set the key in one command, such as cache.add() or SET with NX"]
-    lines = [f"help: {_choose_fix(cause)}"]
+        return ["help: read and change the key in one command: add() or SET NX, or incr() to count"]
+    names = [attributes.get((cause.table, own), f"{cause.table}.c.{own}") for own in cause.columns]
+    models = (name.partition(".")[0] for key, name in attributes.items() if key[0] == cause.table)
+    fix = _choose_fix(cause, names, next(models, "Model"))
+    lines = [f"help: {line}" for line in fix.splitlines()]
     needs_lock = kind in (
         Kind.LOST_UPDATE,
         Kind.CHECK_THEN_UPDATE,
@@ -52,7 +58,8 @@ def advise(cause: Cause) -> list[str]:
     return lines
 
 
-def _choose_fix(cause: Cause) -> str:
+def _choose_fix(cause: Cause, attributes: list[str], model: str) -> str:
+    fields = [name.rpartition(".")[2] for name in attributes]
     kind, write, table = cause.kind, cause.write, cause.table
     is_django = write.orm == DJANGO
     if kind is Kind.DEADLOCK:
@@ -60,34 +67,53 @@ def _choose_fix(cause: Cause) -> str:
     if kind is Kind.UNHANDLED_CONFLICT and write.error != BUSY:
         return "catch the error, roll back, and then repeat the transaction or answer 409"
     if kind is Kind.FULL_ROW_SAVE:
-        names = ", ".join(f'"{column}"' for column in cause.columns) or "…"
+        names = ", ".join(f'"{field}"' for field in fields) or "…"
         how = f"save(update_fields=[{names}])" if is_django else names
-        return f"write only the columns that {write.worker} changes: {how}"
+        return (
+            f"write only the columns that {write.worker} changes: {how}\n"
+            "add every other field that the code can set, even if this test leaves it as it is"
+        )
     if kind is Kind.CHECK_THEN_INSERT:
         how = _INSERT_ONCE[write.orm]
         if write.error != DUPLICATE:
-            return f"add a unique constraint on the columns of {table} that are checked, and {how}"
+            return f"add a unique constraint on {_name_checked(cause)}, and {how}"
         return how + ", or catch IntegrityError outside a transaction.atomic()" * is_django
-    if cause.is_counter:
-        [column] = cause.columns
-        old = f'F("{column}")' if is_django else f"Model.{column}"
-        return f"let the database add: row.{column} = {old} + amount"
+    if kind is Kind.PARTIAL_WRITE:
+        return (
+            f"make all writes of {write.worker} in one transaction, and roll it back on a conflict"
+        )
     if kind is Kind.MIXED_WRITES and not write.is_in_transaction:
         return f"put the writes of {write.worker} into one transaction.atomic()"
     if write.system == SQLITE:
         lock = _LOCK_SQLITE[write.orm]
     elif kind in (Kind.WRITE_SKEW, Kind.MIXED_WRITES):
         lock = (
-            f"first lock a row that both share, such as the parent, using {_LOCK_ROWS[write.orm]}; "
+            f"first lock a row that both share, such as the parent, using "
+            f"{_LOCK_ROWS[write.orm].format('Parent')}\n"
             "without such a row, use pg_advisory_xact_lock()"
         )
     else:
-        lock = f"read the row of {table} using {_LOCK_ROWS[write.orm]}"
+        how = _LOCK_ROWS[write.orm].format(model)
+        lock = f"lock the row of {table} at the stale read, using {how}"
+    if cause.is_counter:
+        old = f'F("{fields[0]}")' if is_django else attributes[0]
+        add = f"let the database add: row.{fields[0]} = {old} + amount"
+        return f"{add}\nif the code checks the value first, {lock}"
+    if kind is Kind.CHECK_THEN_UPDATE and write.verb == "DELETE":
+        return f"stop if the DELETE removes no row, before any other write\nor {lock}"
     if kind is Kind.CHECK_THEN_UPDATE:
         how = "filter(…)" if is_django else "where(…)"
         check = (
             f"make the {write.verb} the first write, repeat the check in its {how}, "
             "and stop if it changes no row"
         )
-        return f"{check}; or {lock}"
+        return f"{check}\nor {lock}"
     return lock
+
+
+def _name_checked(cause: Cause) -> str:
+    condition = cause.read.text.partition(" WHERE ")[2] if cause.read else ""
+    columns = re.findall(rf'\b{re.escape(cause.table)}"?\."?(\w+)"? = ', condition)
+    if not columns or " OR " in condition:
+        return f"the columns of {cause.table} that the stale read checks"
+    return f"{cause.table} ({', '.join(dict.fromkeys(columns))})"

@@ -13,7 +13,7 @@ from enum import Enum
 from typing import Final, NamedTuple
 
 from spanproof.probe.races import model
-from spanproof.probe.races.comparing import list_differences
+from spanproof.probe.races.comparing import list_differences, list_traces
 from spanproof.probe.races.model import Outcome, Race, Run, Step, Value, name_other
 
 _AGGREGATE: Final = r"(?i)\b(?:count|sum|max|min)\(|\bDESC\b.*\bLIMIT\b"
@@ -32,6 +32,8 @@ class Kind(Enum):
     CHECK_THEN_INSERT = "check, then insert"
     WRITE_SKEW = "write skew"
     STALE_READ = "stale read"
+    PARTIAL_WRITE = "partial write"
+    SKIPPED_WORK = "skipped work"
     MIXED_WRITES = "interleaved writes"
 
 
@@ -53,15 +55,15 @@ def add_loading(race: Race) -> Race:
         return race
     cells = list_cells(race.serial[name_other(run.schedule.first)].alone)
     tables = tuple(dict.fromkeys(table for table, _, _ in cells))
-    system = next(step.system for step in run.steps if step.system != model.CACHE)
-    what = system, model.DJANGO, model.READ, "has the test's object of", tables, ""
+    system, orm = next(step[1:3] for step in run.steps if step.system != model.CACHE)
+    what = system, orm, model.READ, "has the test's object of", tables, ""
     loading = Step(run.schedule.first, *what, "", 0, is_in_transaction=False)
     return race._replace(run=run._replace(steps=(loading, *run.steps)))
 
 
 def find_cause(race: Race) -> Cause:
     run, paused = race.run, race.run.schedule.first
-    if cause := _explain_error(race):
+    if cause := _explain_error(race) or _explain_giving_up(race):
         return cause
     for name in (paused, name_other(paused)):
         if cause := _find_overwrite(race, name):
@@ -73,6 +75,13 @@ def find_cause(race: Race) -> Cause:
         return cause._replace(is_counter=cause.is_counter and not skipped)
     steps = run.list_steps(paused)
     writes = [step for step in steps if _is_write(step)]
+    theirs = _count_writes(run, name_other(paused))
+    # An insert that the other one has seen, and so left out, is not the fault.
+    seen = _count_writes(second, name_other(paused)) - theirs
+    writes = [
+        step for step in writes if step.verb != "INSERT" or ("INSERT", step.tables[0]) not in seen
+    ]
+    skipped -= seen
     writes = [step for step in writes if (step.verb, step.tables[0]) in skipped] or writes
     differing = {change.table for change in list_differences(run.outcome, second.outcome)}
     for write in sorted(writes, key=lambda step: step.tables[0] not in differing):
@@ -120,6 +129,22 @@ def _explain_error(race: Race) -> Cause | None:
     return None
 
 
+def _explain_giving_up(race: Race) -> Cause | None:
+    """One of them stops, and either leaves something behind or does not say that it has stopped."""
+    for name in model.NAMES:
+        steps = race.run.list_steps(name)
+        writes = [step for step in steps if _is_write(step)]
+        traces = list_traces(name, race.run.outcome, race.serial) or []
+        answer = race.run.outcome.answers[name]
+        left = [step for step in writes if step.tables[0] in traces]
+        if left and (answer.is_refusal or answer.text == "returns False"):
+            return Cause(Kind.PARTIAL_WRITE, left[0], None, left[0].tables[0])
+        always_writes = all(_count_writes(run, name) for run in race.serial.values())
+        if steps and always_writes and not (writes or answer.is_failure or answer.is_refusal):
+            return Cause(Kind.SKIPPED_WORK, steps[-1])
+    return None
+
+
 def _find_overwrite(race: Race, name: str) -> Cause | None:
     """It writes back the old value of a column that only the other one changes."""
     own, raced = list_cells(race.serial[name].alone), list_cells(race.run.outcome)
@@ -156,7 +181,7 @@ def _adds_up(race: Race, cell: Cell) -> bool:
         one, other, both = (float(value or "") - float(old or "") for value in values)
     except ValueError:
         return False
-    return abs(one + other - both) < 1e-6
+    return abs(one + other - both) < 1e-9
 
 
 def _name_check(race: Race, read: Step, write: Step, *, is_guard: bool) -> Kind:
@@ -168,7 +193,7 @@ def _name_check(race: Race, read: Step, write: Step, *, is_guard: bool) -> Kind:
         for run in race.serial.values()
         if run.alone
     )
-    if one.isdisjoint(other):
+    if (one or other) and one.isdisjoint(other):
         return Kind.WRITE_SKEW
     return Kind.CHECK_THEN_UPDATE if is_guard else Kind.STALE_READ
 

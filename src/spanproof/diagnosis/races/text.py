@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import ast
 import linecache
 import re
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import suppress
 from itertools import groupby, zip_longest
 from operator import attrgetter
 from pathlib import Path
@@ -17,7 +19,8 @@ from spanproof.findings.credentials import HIDDEN
 from spanproof.findings.printable import printable
 from spanproof.probe.files import find_installed
 from spanproof.probe.races import model
-from spanproof.probe.races.comparing import VARIES, list_differences
+from spanproof.probe.races.comparing import list_differences
+from spanproof.probe.races.masking import VARIES
 from spanproof.probe.races.model import (
     NAMES,
     Answer,
@@ -38,6 +41,8 @@ _SUMMARIES: Final = {
     Kind.CHECK_THEN_INSERT: "A and B both find no row in {table}, and both add one",
     Kind.WRITE_SKEW: "A and B both decide by the rows of {table}, and miss each other's write",
     Kind.STALE_READ: "{one} reads {table}, and {other} changes it before {one} is done",
+    Kind.PARTIAL_WRITE: "{one} is refused because of {other}, but has already changed {table}",
+    Kind.SKIPPED_WORK: "{one} does nothing while {other} runs, but answers as usual",
     Kind.MIXED_WRITES: "{other} runs while {one} has made only a part of its changes",
 }
 _HIDDEN_COLUMN: Final = (
@@ -66,11 +71,11 @@ def describe_race(race: Race) -> str:
     parts = (
         [f"race ({cause.kind.value}): {summary}"],
         [
-            f"This schedule ran twice on a copy of the {systems} database:",
+            f"This schedule shows it, on a copy of the {systems} database:",
             *_list_steps(race, cause),
         ],
         ["It ends as neither serial order does:", *_compare(race), *failures],
-        advise(cause),
+        advise(cause, race.attributes),
     )
     return "\n\n".join("\n".join(printable(line, 400) for line in part) for part in parts)
 
@@ -119,8 +124,19 @@ def _describe_step(step: Step, cause: Cause) -> list[str]:
     what += f" ({'; '.join(remarks)})" * bool(remarks)
     if not step.path or (step.action == model.COMMIT and step.orm == model.DJANGO):
         return [step.worker, what, "", ""]
-    source = printable(linecache.getline(step.path, step.line).strip(), 80)
+    source = printable(_read_source(step.path, step.line), 80)
     return [step.worker, what, f"{shorten_path(step.path)}:{step.line}", source]
+
+
+def _read_source(path: str, number: int) -> str:
+    """A query that ends in a line such as `).first()` is shown from its start."""
+    lines = [line.strip() for line in linecache.getlines(path)[:number]]
+    if lines and lines[-1].startswith((")", ".", "]")):
+        with suppress(SyntaxError, ValueError):
+            nodes = ast.walk(ast.parse("".join(linecache.getlines(path))))
+            starts = (node.lineno for node in nodes if isinstance(node, ast.stmt))
+            return "".join(lines[max(start for start in starts if start <= number) - 1 :])
+    return "".join(lines[-1:])
 
 
 def _compare(race: Race) -> list[str]:
@@ -133,11 +149,17 @@ def _compare(race: Race) -> list[str]:
     answers = [[name, "", *(show(own.answers[name]) for own in outcomes)] for name in NAMES]
     rows = [["", "before", "A, then B", "B, then A", "this schedule"]]
     rows += [[row[0], *_shorten(row[1:])] for row in facts[:_FACTS_MAX]]
-    rows += [row for row in answers if set(row[2:]) != {"returns"}]
+    rows += [row for row in answers if len(set(row[2:])) > 1 or "answers" in row[2]]
     if not any(row[1] for row in rows[1:]):
         rows = [[row[0], *row[2:]] for row in rows]
     n_more = len(facts) - _FACTS_MAX
-    return _align(rows) + [f"  (and {n_more} more)"] * (n_more > 0)
+    lines = _align(rows) + [f"  (and {n_more} more)"] * (n_more > 0)
+    if any(VARIES in "".join(row) for row in facts):
+        lines.append(f'"{VARIES}" stands for a part that differs in every run.')
+    *serial, raced = outcomes
+    if any(own.effects == raced.effects and not list_differences(own, raced) for own in serial):
+        lines.append("The rows are as after a serial order; only the answers are not.")
+    return lines
 
 
 def _list_facts(outcomes: list[Outcome]) -> Iterator[list[str]]:
@@ -186,9 +208,9 @@ def _show(column: str, values: list[Value]) -> list[str]:
     def show(value: Value) -> str:
         if value is None:
             return "NULL"
-        is_harmless = re.fullmatch(rf"-?\d{{0,3}}|true|false|{VARIES}", value)
+        is_harmless = re.fullmatch(rf"-?\d{{0,3}}|-?\d+\.\d+|true|false|{VARIES}", value)
         if re.search(_HIDDEN_COLUMN, column) and not is_harmless:
-            return HIDDEN + f" {distinct.index(value) + 1}" * (len(distinct) > 1)
+            return HIDDEN + f" (value {distinct.index(value) + 1})" * (len(distinct) > 1)
         return printable(value, len(value) + len(HIDDEN) * 8) or '""'
 
     return list(map(show, values))

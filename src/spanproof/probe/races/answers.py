@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import linecache
 import re
+from contextlib import suppress
 from http import HTTPStatus
 from traceback import walk_tb
 from typing import Any, Final
@@ -17,28 +18,36 @@ from ..places import rank_path
 from .model import Answer
 
 _FRAMES_MAX: Final = 4
+_STATUSES: Final = frozenset(status.value for status in HTTPStatus if status >= 200)
 _REFUSALS: Final = ("StaleDataError", "ValidationError", "Http404")  # wherever they are raised
 _OF_CRASHES: Final = ("builtins", "django.db", "sqlalchemy", "psycopg", "asyncpg", "sqlite3")
 
 
-def read_result(result: Any) -> Answer:
-    if isinstance(result, bool):
+def read_result(result: Any, *, has_request: bool) -> Answer:
+    """A bare number is a status only after a request."""
+    if result is None or isinstance(result, bool):
         return Answer(f"returns {result}")
     if type(result) in (tuple, list):  # several responses, or the result of `get_or_create`
-        parts = [part for part in map(read_result, result[:8]) if part.text != "returns"]
-        if parts:
+        parts = [read_result(part, has_request=has_request) for part in result[:8]]
+        if parts := [part for part in parts if re.match("answers|returns (True|False)", part.text)]:
             worst = max(parts, key=lambda part: (part.is_failure, part.is_refusal))
             return worst._replace(text=", ".join(part.text for part in parts))
-    status, headers = result, getattr(result, "headers", None)
+    headers = getattr(result, "headers", None)
     if headers is not None:
         status = getattr(result, "status_code", None) or getattr(result, "status", None)
-    elif type(result) is int and result not in list(HTTPStatus):
-        status = None
-    if not isinstance(status, int) or not 200 <= status < 600:
-        return Answer("returns")
+    else:
+        status = result if has_request and isinstance(result, int) else None
+    if not isinstance(status, int) or (headers is None and status not in _STATUSES):
+        is_empty = type(result) in (int, str, list, tuple, dict, set) and not result
+        return Answer(f"returns {result!r}" if is_empty else "returns a value")
     target = str(headers.get("Location") or "") if headers and 300 <= status < 400 else ""
     location = re.sub(r"[^/]*\d[^/]*", "…", re.split("[?#]", target)[0])
-    return Answer(f"answers {int(status)}", location, status >= 500, 400 <= status < 500)
+    is_refusal = 400 <= status < 500 or bool(re.search(r"(?i)(log|sign)[_-]?in\b", location))
+    method = ""
+    with suppress(Exception):  # clients differ, and httpx raises an error if it has none
+        request = result.request
+        method = str(request["REQUEST_METHOD"] if isinstance(request, dict) else request.method)
+    return Answer(f"answers {int(status)}", location, status >= 500, is_refusal, method=method)
 
 
 def read_error(error: BaseException) -> Answer:

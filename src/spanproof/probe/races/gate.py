@@ -11,9 +11,9 @@ from functools import wraps
 from typing import Any, Final, NoReturn
 
 from .copies.base import Route
-from .model import CACHE, POSTGRESQL, READ, WRITE, NotReplayedError, Step
+from .model import LOCK, WRITE, NotReplayedError
 from .processes import Channel
-from .steps import Frame, choose_place, is_beyond_rows, name_error, read_sql, read_stack
+from .steps import Frame, choose_place, name_error, read_stack
 
 MOCK_IT: Final = "replace that call by a mock in this test; nothing may leave a replay"
 
@@ -25,6 +25,10 @@ class Gate:
         self.name, self.scratch = name, scratch
         self.effects: list[str] = []
         self.crash: BaseException | None = None  # behind a 500
+        self.has_request = self.has_written = False
+        self.n_steps = 0
+        self.connections: set[int] = set()  # for `warming.connect_early`
+        self.before_request: list[Callable[[], None]] = []  # called once, if there is one
         self._channel, self._locks, self._talking = channel, locks, threading.RLock()
 
     def send(self, *message: object) -> None:
@@ -58,21 +62,19 @@ class Gate:
                 f"uses a connection that {orm} has not opened itself",
                 "give the database by its settings or its URL, without a `creator`",
             )
-        action, verb, tables, text = read_sql(statement, route)
-        if route.system == POSTGRESQL and is_beyond_rows(text):
-            self.refuse(f"sends a statement ({verb}) that can change more than rows")
-        what = route.system, orm, action, verb, tables, text
-        return self._run(Step(self.name, *what, *choose_place(read_stack()), is_in_transaction))
+        return self._run("statement", route.name, orm, statement, is_in_transaction)
 
     def run_command(self, verb: str, key: str, *, is_read: bool) -> AbstractContextManager[None]:
-        """The same for a cache, whose keys count as tables."""
-        what = CACHE, "", READ if is_read else WRITE, verb, (key,) if key else (), verb
-        return self._run(Step(self.name, *what, *choose_place(read_stack()), False))
+        """The same for a cache."""
+        return self._run("command", verb, key, is_read)
 
     @contextmanager
-    def _run(self, step: Step) -> Iterator[None]:
+    def _run(self, *what: object) -> Iterator[None]:
+        """The supervisor makes a step of it, since its caches outlast a run."""
         held = {number for number, lock in enumerate(self._locks) if is_locked(lock)}
-        number, error = self.ask("step", step, held), ""
+        (number, action), error = self.ask(*what, read_stack(), held), ""
+        self.n_steps += 1
+        self.has_written |= action in (WRITE, LOCK)
         try:
             yield
         except Exception as raised:
@@ -88,9 +90,9 @@ def is_locked(lock: Any) -> bool:
 
 
 def make_refusal(worker: str, deed: str, hint: str, stack: tuple[Frame, ...]) -> NotReplayedError:
-    place = choose_place(stack)
-    details = f"{place.path}:{place.line}: {linecache.getline(*place).strip()}"
-    return NotReplayedError(f"{worker} {deed}", hint, details if place.path else "")
+    path, line = choose_place(stack)
+    details = f"{path}:{line}: {linecache.getline(path, line).strip()}"
+    return NotReplayedError(f"function {worker} {deed}", hint, details if path else "")
 
 
 def replace(owner: Any, *names: str) -> Callable[[Callable[..., Any]], None]:

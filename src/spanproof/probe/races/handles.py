@@ -10,13 +10,14 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Final
 
+from .copies.base import Route
 from .copies.collection import Copies
 from .gate import MOCK_IT, make_refusal
-from .model import POSTGRESQL, SQLITE, Answer, Change, NotReplayedError, Step
+from .model import CACHE, POSTGRESQL, READ, SQLITE, WRITE, Answer, Change, NotReplayedError, Step
 from .processes import Channel, fork, kill, read_file, read_seconds, wait_for_input
 from .sandbox.supervising import ForbiddenError, Guard, HeldCall
 from .sandbox.system_calls import call_kernel
-from .steps import Frame, cut_stack
+from .steps import Frame, choose_place, cut_stack, is_beyond_rows, read_sql
 from .worker import STACK_SIGNAL, Setting, work
 
 _FRAME: Final = r'File "(.*)", line (\d+) in '  # as faulthandler writes it
@@ -37,10 +38,10 @@ class Handle:
         self.idle_seconds = self.copying_seconds = 0.0
         self.answer: Answer | None = None
         self.effects: list[str] = []
-        self.news: tuple[tuple[Change, ...], bool] = (), False  # for `reload_outdated`
+        self.news: tuple[tuple[Change, ...], bool] = (), False  # the reply to "ready"
         self.process = 0
         self._guard: Guard | None = None
-        self._systems: set[str] = set()
+        self._routes: dict[str, Route] = {}  # by name
 
     def start(self, function: Callable[[], object], seed: int) -> None:
         self._channel, theirs = Channel.make_pair()
@@ -68,7 +69,7 @@ class Handle:
 
     def release(self) -> None:
         """Let it pass the gate."""
-        self._reply(len(self._steps) if self.has_begun else self.news)
+        self._reply((len(self._steps), self.next_step.action) if self.next_step else self.news)
         if self.next_step:
             self.running.add(len(self._steps))
             self._steps.append(self.next_step)
@@ -80,7 +81,7 @@ class Handle:
 
     def may_wait_in_postgres(self) -> bool:
         """A cursor in the server takes its locks while it is read, which is outside any step."""
-        return POSTGRESQL in self._systems and bool(self.running or self.idle_seconds)
+        return self._uses(POSTGRESQL) and bool(self.running or self.idle_seconds)
 
     def interrupt(self, deed: str, hint: str, thread: int = 0) -> NotReplayedError:
         """End it, and return an error that names the line at which the thread stood."""
@@ -89,8 +90,8 @@ class Handle:
             call_kernel("tgkill", self.process, thread or self.process, STACK_SIGNAL)
             wait_for_input([self._channel.descriptor], 2)
             text = read_file(self._setting.name_stack_file(self.name)).decode("unicode_escape")
-            stack = cut_stack(Frame(path, int(line)) for path, line in re.findall(_FRAME, text))
-        if hint == MOCK_IT and any(re.search(_DRIVERS, frame.path) for frame in stack):
+            stack = cut_stack((path, int(line)) for path, line in re.findall(_FRAME, text))
+        if hint == MOCK_IT and any(re.search(_DRIVERS, path) for path, _ in stack):
             hint = _USE_THE_ORM
         return make_refusal(self.name, deed, hint, stack)
 
@@ -112,7 +113,7 @@ class Handle:
         assert self._guard
         if not (held := self._guard.receive()):
             return
-        if held.call.kind == "sleep" and SQLITE in self._systems:
+        if held.call.kind == "sleep" and self._uses(SQLITE):
             self.sleeps.append(held)  # so its time limit does not run while the other one works
             return
         try:
@@ -132,8 +133,13 @@ class Handle:
             raise values[0]
         if kind == "ready":
             self.is_at_gate = True
-        elif kind == "step":
-            self.is_at_gate, (self.next_step, self.locks) = True, values
+        elif kind in ("statement", "command"):
+            describe = self._describe_statement if kind == "statement" else self._describe_command
+            self.is_at_gate, self.locks = True, values.pop()
+            self.next_step = describe(*values)
+        elif kind == "loaded":
+            values[0].load()
+            self._setting.connections.update(values[1])
         elif kind == "done":
             number, error = values
             self.running.discard(number)
@@ -147,11 +153,38 @@ class Handle:
             self.sleeps.clear()
             self.stop()
 
+    def _describe_statement(
+        self, copy: str, orm: str, sql: str, is_in_transaction: bool, stack: tuple[Frame, ...]
+    ) -> Step:
+        route = self._routes[copy]
+        step = Step(
+            self.name,
+            route.system,
+            orm,
+            *read_sql(sql, route),
+            *choose_place(stack),
+            is_in_transaction,
+        )
+        if route.system == POSTGRESQL and is_beyond_rows(step.text):
+            deed = f"sends a statement ({step.verb}) that can change more than rows"
+            raise make_refusal(self.name, deed, MOCK_IT, stack)
+        return step
+
+    def _describe_command(
+        self, verb: str, key: str, is_read: bool, stack: tuple[Frame, ...]
+    ) -> Step:
+        """The keys of a cache count as its tables."""
+        what = CACHE, "", READ if is_read else WRITE, verb, (key,) if key else (), verb
+        return Step(self.name, *what, *choose_place(stack), is_in_transaction=False)
+
+    def _uses(self, system: str) -> bool:
+        return any(route.system == system for route in self._routes.values())
+
     def _connect(self, system: str, driver: str, parameters: Any) -> None:
         start = read_seconds()
         route = self._copies.find_route(system, driver, parameters)
         self.copying_seconds += read_seconds() - start
-        self._systems.add(system)
+        self._routes[route.name] = route
         if self._guard and route.address:
             self._guard.permits.append(route.address)
         self._reply(route)

@@ -50,9 +50,8 @@ class Answer(NamedTuple):
     is_failure: bool = False  # a crash, or a status from 500
     is_refusal: bool = False  # a status from 400, or an exception that is raised on purpose
     details: str = ""
-
-    def is_response(self) -> bool:
-        return self.text.startswith("answers")
+    has_request: bool = False  # whether the function has sent one
+    method: str = ""  # of that request, if its response says so
 
     def describe(self) -> str:
         return f"{self.text} to {self.location}" if self.location else self.text
@@ -104,6 +103,7 @@ class Race(NamedTuple):
 
     run: Run
     serial: dict[str, Run]  # by the worker that begins
+    attributes: dict[tuple[str, str], str]  # such as "Order.total", by table and column
 
 
 def name_other(worker: str) -> str:

@@ -21,7 +21,8 @@ from .copies.collection import Copies
 from .copies.postgres_clients import ServerError
 from .copies.uncommitted import read_postgres, read_sqlite
 from .heap import Heap
-from .hooks import caches, django, sqlalchemy, threads
+from .hooks import caches, django, files, instances, sqlalchemy, threads
+from .mocks import remove_mocks
 from .model import NAMES, POSTGRESQL, NotReplayedError, Race
 from .processes import Channel, fork
 from .sandbox.inheritance import SharedMemory, replace_descriptors
@@ -66,6 +67,7 @@ def _read_uncommitted(heap: Heap, system: str, *arguments: Any) -> object:
 def _supervise(first: Function, second: Function, heap: Heap, program: Channel) -> None:
     result: Race | NotReplayedError | None
     try:
+        mocks = remove_mocks()
         _leave_program()
         trap, trapped = Channel.make_pair()
         trapped.socket.shutdown(_socket.SHUT_WR)  # so an inherited connection seems to be closed
@@ -76,12 +78,16 @@ def _supervise(first: Function, second: Function, heap: Heap, program: Channel) 
             hooks.detach(heap)
         with ExitStack() as cleanup:
             copies, locks = Copies(cleanup, program.ask), threads.list_free_locks(heap)
-            setting = Setting(heap, locks, copies.folder, copies.scratch, trap.descriptor)
+            aliases, folders = files.find_aliases(heap), (copies.folder, copies.scratch)
+            setting = Setting(heap, locks, mocks, aliases, *folders, trap.descriptor, set())
             functions = dict(zip(NAMES, (first, second)))
             stage = Stage(
                 functions, setting, copies, memory, program.descriptor, trapped.descriptor
             )
             result = find_race(stage.play, is_symmetric=first is second)
+        if result:
+            tables = {table for step in result.run.steps for table in step.tables}
+            result.attributes.update(instances.name_columns(heap, tables))
     except NotReplayedError as error:
         result = error
     except ServerError as error:

@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 from .copies.collection import Copies
 from .gate import MOCK_IT
 from .handles import Handle
-from .hooks.instances import list_outdated
+from .hooks.instances import list_refreshes
 from .model import NAMES, NotReplayedError, Outcome, Run, Schedule, Step, name_other
 from .processes import is_asleep, read_seconds, wait_for_input
 from .sandbox.inheritance import SharedMemory
@@ -39,13 +39,14 @@ class Stage(NamedTuple):
 
     def play(self, schedule: Schedule, repetition: int, serial: list[Run]) -> Run:
         """Each repetition has other generated keys and random numbers."""
-        self.copies.restore(repetition * _KEY_OFFSET)
+        self.copies.empty_scratch()
         self.memory.restore()
         scheduler = _Scheduler(self, schedule, serial)
         with ExitStack() as cleanup:
             for worker in scheduler.workers:
                 cleanup.callback(worker.stop)
                 worker.start(self.functions[worker.name], repetition)
+            self.copies.restore(repetition * _KEY_OFFSET)  # while the workers start
             return scheduler.run()
 
 
@@ -54,7 +55,8 @@ class _Scheduler:
         self._stage, self._schedule, self._start = stage, schedule, read_seconds()
         self._steps: list[Step] = []
         names = schedule.first, name_other(schedule.first)
-        self.workers = [Handle(name, stage.setting, stage.copies, self._steps) for name in names]
+        setting = stage.setting._replace(is_warm=bool(serial))
+        self.workers = [Handle(name, setting, stage.copies, self._steps) for name in names]
         self._lock_owners: dict[int, Handle] = {}
         self._patience = 1 + 2 * max((run.seconds for run in serial), default=0)
         self._usual: Counter[object] = Counter()  # how often a serial run sends each step
@@ -67,11 +69,11 @@ class _Scheduler:
         first, second = self.workers
         self._advance(first, second, self._schedule.pause)
         alone = self._read_outcome() if self._schedule.pause is None else None
-        has_outdated = bool(alone and list_outdated(self._stage.setting.heap, alone.changes))
+        has_outdated = bool(alone and list_refreshes(self._stage.setting.heap, alone.changes))
         if alone and has_outdated:
             # Until the second has run, we assume that both send a request, or that neither does.
             answer = self._answers.get(second.name) or alone.answers[first.name]
-            second.news = alone.changes, answer.is_response()
+            second.news = alone.changes, answer.has_request
         while not (first.answer and second.answer):
             self._advance(second, first)
             self._advance(first, second)
@@ -138,7 +140,7 @@ class _Scheduler:
         if self._stage.program in ready:
             raise EOFError
         if self._stage.trapped in ready:
-            reason = f"{active.name} sends data on a connection that was open before the replay"
+            reason = f"function {active.name} uses a connection that was open before the replay"
             raise NotReplayedError(reason, MOCK_IT)
         if len(self._steps) > STEPS_MAX:
             raise NotReplayedError(f"the two functions send more than {STEPS_MAX:,} statements")

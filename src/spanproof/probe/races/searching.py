@@ -1,12 +1,12 @@
 """Tries every schedule with one pause, until one ends twice as no serial order does.
 
-Sound, as far as the masks of `comparing` go: each schedule really ran. Complete for one pause,
+Sound, as far as the masks of `masking` go: each schedule really ran. Complete for one pause,
 since a pause before a step that commutes with all of the other worker's equals a pause after it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from .comparing import Oracle
@@ -34,7 +34,7 @@ def find_race(play: Play, *, is_symmetric: bool) -> Race | None:
     """If a function races against itself, the second worker need not be paused."""
     start = read_seconds()
     serial = [play(Schedule(name), 0, []) for name in NAMES]
-    if len({run.outcome.answers[run.schedule.first].is_response() for run in serial}) > 1:
+    if len({run.outcome.answers[run.schedule.first].has_request for run in serial}) > 1:
         serial = [play(Schedule(name), 0, serial) for name in NAMES]  # see `_Scheduler.run`
     first_end, oracle = read_seconds(), Oracle(serial)
     _check_serial(serial)
@@ -49,15 +49,20 @@ def find_race(play: Play, *, is_symmetric: bool) -> Race | None:
         return oracle
 
     schedules = list_schedules(serial, NAMES[:1] if is_symmetric else NAMES)
-    unrepeated = False
-    for n_tried, schedule in enumerate(schedules):
+    unrepeated, covered = False, set[Schedule]()
+    n_tried = 0
+    for schedule in schedules:
+        if schedule in covered:
+            continue
         if n_tried == SCHEDULES_MAX or read_seconds() - start > SECONDS_MAX:
             raise NotReplayedError(
                 f"only {n_tried} of {len(schedules)} schedules were tried, without a race; the "
                 f"limits are {SCHEDULES_MAX} schedules and {SECONDS_MAX} s",
                 "use less data, or race the functions that the requests call",
             )
-        if oracle.allows(run := play(schedule, 0, serial)):
+        run, n_tried = play(schedule, 0, serial), n_tried + 1
+        covered.update(_list_equivalents(run))
+        if oracle.allows(run):
             continue
         if len(serial) == len(NAMES) and (oracle := repeat_serial()).allows(run):
             continue
@@ -67,8 +72,9 @@ def find_race(play: Play, *, is_symmetric: bool) -> Race | None:
         if (oracle := repeat_serial()).allows(run):
             continue
         if not oracle.allows(again):
-            return Race(oracle.mask_run(run), oracle.serial)
+            return Race(oracle.mask_run(run), oracle.serial, {})
         unrepeated = True
+    _check_writers(serial)
     if unrepeated:
         raise NotReplayedError(
             "a schedule ended as no serial order does, but not when it was repeated",
@@ -100,6 +106,33 @@ def list_schedules(serial: list[Run], names: tuple[str, ...]) -> list[Schedule]:
     return at_start + [schedule for _, schedule in sorted(ranked)]
 
 
+def _list_equivalents(run: Run) -> Iterator[Schedule]:
+    """If the second has only read when it waits for a lock, it would do so at a later pause too.
+
+    That holds until the first commits or releases something.
+    """
+    first, pause = run.schedule.first, run.schedule.pause or 0
+    others = (own for own in run.list_steps(name_other(first)) if own.action not in (READ, NEUTRAL))
+    if not (held_up := next(others, None)) or not held_up.has_waited:
+        return
+    for number, step in enumerate(run.list_steps(first)[pause:], pause):
+        is_hidden = step.is_in_transaction and step.system == held_up.system and not step.error
+        if not is_hidden or step.verb in ("COMMIT", "END", "ROLLBACK") or "unlock" in step.text:
+            return
+        yield Schedule(first, number + 1)
+
+
+def _check_writers(serial: list[Run]) -> None:
+    """An invalid form answers 200 or 302. This comes last, since a race would be real anyway."""
+    for name, answer in serial[0].outcome.answers.items():
+        has_written = any(step.action == WRITE for run in serial for step in run.list_steps(name))
+        if answer.method in ("POST", "PUT", "PATCH", "DELETE") and not has_written:
+            raise NotReplayedError(
+                f"the {answer.method} of function {name} {answer.describe()}, but writes nothing",
+                "check its data; if it is meant only to read, return just its `status_code`",
+            )
+
+
 def _check_serial(serial: list[Run]) -> None:
     """A test whose requests never reach their code must not pass."""
     hint = "call it once in the test, and check its URL, its login and its data"
@@ -111,10 +144,10 @@ def _check_serial(serial: list[Run]) -> None:
         has_written = first.alone and first.alone.changes
         in_vain = (own.is_failure or (own.is_refusal and not has_written) for own in answers)
         if do_both_fail or all(in_vain):
-            reason = f"{name} {answer.describe()} even without a race"
-            raise NotReplayedError(reason, hint, answer.details)
+            reason = f"function {name} {answer.describe()} even without a race"
+            raise NotReplayedError(reason, hint * (not answer.details), answer.details)
         if not steps:
-            reason = f"{name} {answer.describe()} without a query through Django or SQLAlchemy"
+            reason = f"function {name} {answer.describe()} without a query through an ORM"
             raise NotReplayedError(reason, hint)
     if not any(
         outcome and outcome.changes for run in serial for outcome in (run.alone, run.outcome)

@@ -7,7 +7,8 @@ import re
 import sys
 from collections.abc import Iterable
 from contextvars import ContextVar
-from typing import Final, NamedTuple
+from functools import lru_cache
+from typing import Final
 
 from ..files import APPLICATION, USER, find_installed
 from ..places import rank_path, walk_frames
@@ -33,17 +34,13 @@ _PLUMBING: Final = ("django/db/", "sqlalchemy/", "asgiref/", "redis/", "django/c
 _WORKER_FILE: Final = __file__.replace("steps.py", "worker.py")
 
 
-class Frame(NamedTuple):
-    """A line of a stack."""
-
-    path: str = ""
-    line: int = 0
-
+Frame = tuple[str, int]  # a path and a line
 
 waiting: Final[ContextVar[tuple[Frame, ...]]] = ContextVar("spanproof.waiting", default=())
 """The stack of a coroutine that has handed its query to this thread."""
 
 
+@lru_cache(1024)
 def read_sql(statement: str, route: Route) -> tuple[str, str, tuple[str, ...], str]:
     """Return its action, its verb, its tables and its text. No tables means that it may use any.
 
@@ -85,23 +82,24 @@ def name_error(error: BaseException) -> str:
 def read_stack() -> tuple[Frame, ...]:
     """Innermost first, up to the function that is raced."""
     frames = walk_frames(sys._getframe(1))
-    return cut_stack(Frame(one.f_code.co_filename, one.f_lineno) for one in frames) + waiting.get()
+    return cut_stack((one.f_code.co_filename, one.f_lineno) for one in frames) + waiting.get()
 
 
 def cut_stack(frames: Iterable[Frame]) -> tuple[Frame, ...]:
     stack = []
     for frame in frames:
-        if frame.path == _WORKER_FILE:
+        if frame[0] == _WORKER_FILE:
             break
         stack.append(frame)
     return tuple(stack)
 
 
+@lru_cache(1024)
 def choose_place(stack: tuple[Frame, ...]) -> Frame:
     """Prefer the user's code, then an installed application's, and the test's own line last."""
     ranked: list[tuple[int, Frame]] = []
     for frame in stack:
-        rank, installed = rank_path(frame.path), find_installed(frame.path)
+        rank, installed = rank_path(frame[0]), find_installed(frame[0])
         if installed.startswith(("django/core/handlers/", "flask/app.py")) and ranked:
             break  # beyond the view is only middleware
         if rank <= APPLICATION:
@@ -110,4 +108,4 @@ def choose_place(stack: tuple[Frame, ...]) -> Frame:
                 ranked.append((APPLICATION + 1 if is_test else rank, frame))
         elif installed and not installed.startswith((*_PLUMBING, "spanproof/")):
             ranked.append((APPLICATION + 2, frame))  # such as a generic view
-    return min(ranked, key=lambda pair: pair[0], default=(0, Frame()))[1]
+    return min(ranked, key=lambda pair: pair[0], default=(0, ("", 0)))[1]

@@ -22,17 +22,19 @@ from ..import_hooks import ImportWatcher
 from .answers import read_error, read_result
 from .gate import Gate
 from .heap import Heap
-from .hooks import caches, crashes, django, effects, files, instances, sqlalchemy, threads
+from .hooks import caches, django, effects, files, frameworks, instances, sqlalchemy, threads
+from .mocks import Attributes, set_attributes
 from .model import Answer, NotReplayedError
 from .processes import Channel
 from .sandbox.confining import confine
 from .sandbox.inheritance import replace_descriptors
 from .sandbox.system_calls import end_with_parent
+from .warming import connect_early, list_loaded
 
 STACK_SIGNAL: Final = signal.SIGUSR2  # the thread that gets it writes its stack, and all end
 _HOOKS: Final = {
     library: hook
-    for module in (caches, crashes, django, effects, sqlalchemy, threads)
+    for module in (caches, django, effects, frameworks, sqlalchemy, threads)
     for library, hook in module.HOOKS.items()
 }
 
@@ -42,9 +44,13 @@ class Setting(NamedTuple):
 
     heap: Heap
     locks: list[Any]
+    mocks: Attributes
+    aliases: list[tuple[dict[str, Any], str]]  # of functions for files
     folder: str
     scratch: str
     trap: int  # takes the place of every inherited socket
+    connections: set[int]  # for `connect_early`; the first workers fill it
+    is_warm: bool = False
 
     def name_stack_file(self, worker: str) -> str:
         return f"{self.scratch}/stack-{worker}"
@@ -55,6 +61,7 @@ def work(
 ) -> None:
     """The first message says that it is confined. The function begins with the reply."""
     gate = Gate(name, channel, setting.scratch, setting.locks)
+    last_module = next(reversed(sys.modules))
     try:
         _enter_sandbox(channel, setting)
         stack_file = os.open(setting.name_stack_file(name), os.O_WRONLY | os.O_CREAT, 0o600)
@@ -64,15 +71,23 @@ def work(
         if numpy := sys.modules.get("numpy.random"):
             numpy.seed(random.getrandbits(32))
         ImportWatcher(_HOOKS, lambda module, loaded: _HOOKS[module](loaded, gate)).start()
-        files.redirect_files(gate, setting.folder)
+        files.redirect_files(gate, setting.folder, setting.aliases)
         threads.restart(setting.heap)
+        connect_early(setting.heap, setting.connections)
+        set_attributes(setting.mocks)
         changes, is_request = gate.ask("ready")
-        instances.reload_outdated(setting.heap, changes, is_request=is_request)
+        gate.before_request += [partial(sqlalchemy.end_reading, setting.heap, gate)]
+        if is_request:  # not yet, so that its URL and its data stay the same
+            gate.before_request += [partial(instances.refresh, setting.heap, changes)]
+        else:
+            instances.refresh(setting.heap, changes)
         before = set(threading.enumerate())
-        answer = _call(function)
+        answer = _call(function, gate)._replace(has_request=gate.has_request)
         if gate.crash and answer.is_failure:
             answer = answer._replace(details=read_error(gate.crash).details)
         threads.finish(set(threading.enumerate()) - before)
+        if not setting.is_warm:
+            gate.send("loaded", list_loaded(last_module), gate.connections)
         gate.ask("answer", answer, gate.effects)
     except NotReplayedError as error:
         gate.send("refusal", error)
@@ -100,9 +115,11 @@ def _enter_sandbox(channel: Channel, setting: Setting) -> None:
     os.close(listener)
 
 
-def _call(function: Callable[[], object]) -> Answer:
+def _call(function: Callable[[], object], gate: Gate) -> Answer:
     async def wait(work: Awaitable[object]) -> object:
-        return await work
+        result = await work
+        await threads.finish_tasks()
+        return result
 
     try:
         result = function()
@@ -111,4 +128,4 @@ def _call(function: Callable[[], object]) -> Answer:
             result = loop.run_until_complete(wait(result))
     except BaseException as error:  # noqa: BLE001 - it is the function's answer
         return read_error(error)
-    return read_result(result)
+    return read_result(result, has_request=gate.has_request)

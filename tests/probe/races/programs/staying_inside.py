@@ -1,6 +1,7 @@
 """Nothing leaves a replay. These tests run as an ordinary user, on listeners and files of their own."""
 
 import ctypes
+import logging
 import mmap
 import os
 import select
@@ -208,6 +209,21 @@ def test_python_changes_copies_of_files():
         count()
 
     assert_no_race(change, read)
+
+
+def test_mocks_of_the_test_do_not_open_the_sandbox(monkeypatch):
+    handler = logging.FileHandler("own/log", delay=True)
+    with Path("own/file").open("ab", 0) as file, monkeypatch.context() as patch:
+        for name in ("os.listdir", "os.unlink", "shutil.rmtree"):
+            patch.setattr(name, lambda *_, **__: [])
+
+        def write():
+            assert os.listdir("own") == []  # noqa: PTH208
+            file.write(b"after")
+            handler.emit(logging.makeLogRecord({}))
+            count()
+
+        assert_no_race(write)
 
 
 def test_no_confinement_no_replay(monkeypatch):

@@ -35,7 +35,7 @@ from django.core.mail import send_mail
 from django.db import connection, models, transaction
 from django.db.models import F
 from django.http import HttpResponse
-from django.test import TestCase
+from django.test import SimpleTestCase, TestCase
 from django.urls import path
 
 
@@ -118,7 +118,12 @@ def set_visits(request):
     return HttpResponse()
 
 
-urlpatterns = [path("set", set_visits), path("in", check_in), path("later", check_in_later)]
+urlpatterns = [
+    path("form", lambda _: HttpResponse(Member.objects.count())),
+    path("set", set_visits),
+    path("in", check_in),
+    path("later", check_in_later),
+]
 
 
 class Case(TestCase):
@@ -167,7 +172,7 @@ class Kinds(Case):
 
         message = race(reset, rename, kind="full-row save")
         assert 'B changes: save(update_fields=["name"])' in message
-        assert "REDACTED 1 REDACTED 2 REDACTED 2 REDACTED 1" in message
+        assert "REDACTED (value 2) REDACTED (value 1)" in message
         assert "old secret" not in message
         assert_no_race(reset, lambda: rename(update_fields=["name"]))
 
@@ -179,7 +184,7 @@ class Kinds(Case):
 
     def test_check_then_insert(self):
         message = race(lambda: Locker.objects.get_or_create(member_id=1), kind="check, then insert")
-        assert "add a unique constraint" in message
+        assert "add a unique constraint on gym_locker (member_id)" in message
         assert_no_race(lambda: Badge.objects.get_or_create(member_id=1))
 
     def test_write_skew(self):
@@ -233,6 +238,30 @@ class Kinds(Case):
         assert_no_race(lambda: visit_unless_changed(type("ConflictError", (Exception,), {})))
         race(lambda: visit_unless_changed(RuntimeError), kind="unhandled conflict")
 
+    def test_a_refusal_that_is_usual_excuses_nothing(self):
+        race(lambda: visit() or HttpResponse(status=401), kind="lost update")
+
+    @on_postgres
+    def test_partial_write(self):
+        def rent():
+            visits = Member.objects.get(pk=1).visits
+            Locker.objects.create(member_id=2)
+            if not Member.objects.filter(pk=1, visits=visits).update(visits=visits + 1):
+                raise ValueError
+
+        race(rent, kind="partial write")
+        assert_no_race(transaction.atomic(rent))
+
+    def test_skipped_work(self):
+        def visit_if_free(answer):
+            if not cache.add("busy", 1):
+                return answer
+            visit()
+            return cache.delete("busy")
+
+        race(lambda: visit_if_free(True), kind="skipped work")
+        assert_no_race(lambda: visit_if_free(False))
+
     def test_guard_in_the_cache(self):
         race(lambda: cache.get("in") or cache.set("in", 1) or visit_safely(), kind="stale read")
         assert_no_race(lambda: visit() if cache.add("in", 1) else None)
@@ -285,11 +314,16 @@ class Surroundings(Case):
         assert_no_race(lambda: add(F("visits")))
         assert_no_race(lambda: self.client.post("/set", {"visits": member.visits + 1}))
 
+    def test_after_a_test_without_databases(self):
+        SimpleTestCase.setUpClass()
+        SimpleTestCase.doClassCleanups()
+        assert_no_race(visit_safely)
+
     def test_tasks_and_mocks_are_counted(self):
         from celery import Celery
 
         task = Celery(broker="memory://").task(name="greet")(greet_by_mail)
-        with mock.patch(f"{__name__}.charge_card") as charge:
+        with mock.patch(f"{__name__}.charge_card", mock.Mock()) as charge:
             message = race(
                 lambda: welcome(lambda: (transaction.on_commit(task.delay), charge_card())),
                 kind="check, then update",
@@ -302,7 +336,7 @@ class Surroundings(Case):
             EMAIL_BACKEND="django.core.mail.backends.smtp.EmailBackend", EMAIL_PORT=1
         ):
             assert "mail 1 1 2" in race(
-                lambda: welcome(threading.Thread(target=greet_by_mail).start),
+                lambda: welcome(threading.Thread(target=greet_by_mail, daemon=True).start),
                 kind="check, then update",
             )
 
@@ -336,7 +370,8 @@ class Surroundings(Case):
 
     def test_nothing_was_tested(self):
         assert "A answers 404 even without a race" in refusal(lambda: self.client.post("/out"))
-        assert "B returns without a query" in refusal(visit, lambda: None)
+        assert "B returns None without a query" in refusal(visit, lambda: None)
+        assert "but writes nothing" in refusal(visit, lambda: self.client.post("/form"))
         assert "neither function changes a row" in refusal(Member.objects.count)
         assert "ZeroDivisionError: division by zero" in refusal(lambda: visit() or 1 / 0)
         assert "the process of A ended (exit status 3)" in refusal(lambda: os._exit(3))

@@ -73,11 +73,11 @@ def ride(session, is_fixed=False):
 def lock(session):
     if IS_SQLITE:
         session.execute(text("BEGIN IMMEDIATE"))
-    session.get(Bicycle, 1, with_for_update=True)
+    session.scalar(select(Bicycle).with_for_update(of=Bicycle))
 
 
 def test_lost_update(session):
-    assert "rides = Model.rides + " in race(lambda: ride(session), kind="lost update")
+    assert "rides = Bicycle.rides + " in race(lambda: ride(session), kind="lost update")
     assert_no_race(lambda: ride(session, is_fixed=True))
     assert_no_race(lambda: lock(session) or ride(session))
 
@@ -102,6 +102,24 @@ def test_duplicate_key(session):
 
     assert "begin_nested()" in race(lambda: add(()), kind="check, then insert")
     assert_no_race(lambda: add(IntegrityError))
+
+
+def test_a_generated_key_in_another_column(session):
+    def add():
+        session.add(tariff := Tariff())
+        session.commit()
+        session.execute(update(Bicycle).values(rides=tariff.id))
+        session.commit()
+
+    assert_no_race(add)
+
+
+def test_a_url_from_the_tests_object(session):
+    from flask import Flask
+
+    app, bicycle = Flask(__name__), session.get(Bicycle, 1)
+    app.post("/<path:rest>")(lambda rest: lock(session) or ride(session) or rest)
+    assert_no_race(lambda: app.test_client().post(f"/{bicycle.id}/{bicycle.rides}"))
 
 
 def test_version_column(session):
@@ -197,6 +215,13 @@ def test_inside_a_running_loop(engine, url):
             assert "await session.commit()" in race(lambda: ride(bicycle.id), kind="lost update")
             is_locked = True
             assert_no_race(lambda: ride(bicycle.id))
+
+            async def ride_the_tests_object():
+                bicycle.rides += 1
+                await session.commit()
+
+            if DRIVER == "sqlite":
+                race(ride_the_tests_object, kind="lost update")
             assert await session.scalar(select(Bicycle.rides)) == 0
         await engine.dispose()
 

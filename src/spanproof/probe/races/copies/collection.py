@@ -32,10 +32,12 @@ class Copies:
             self._routes[request] = self._open(system, driver, parameters).route
         return self._routes[request]
 
-    def restore(self, key_offset: int) -> None:
-        self._key_offset = key_offset
+    def empty_scratch(self) -> None:
         remove_tree(self.scratch)
         os.makedirs(f"{self.scratch}/temporary")
+
+    def restore(self, key_offset: int) -> None:
+        self._key_offset = key_offset
         for copy in self._copies.values():
             copy.restore(key_offset)
 

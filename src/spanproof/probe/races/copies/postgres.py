@@ -237,7 +237,10 @@ def split_address(address: str | tuple[str, int]) -> tuple[str, int]:
 
 
 def _select_sessions(worker: str) -> str:
-    return f"SELECT pid v FROM {_SESSIONS} AND application_name = '{label_session(worker)}'"
+    """The view pg_stat_activity takes several times as long to plan."""
+    return f"""SELECT pid v FROM pg_stat_get_activity(NULL)
+        WHERE datid = (SELECT oid FROM pg_database WHERE datname = current_database())
+        AND application_name = '{label_session(worker)}'"""
 
 
 def _write_insert(relation: Relation, rows: list[str]) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import sqlite3
 from collections import Counter
 from collections.abc import Iterator
@@ -10,9 +11,8 @@ from contextlib import closing, suppress
 from typing import Any, Final
 from urllib.parse import quote
 
-from ..comparing import VARIES
 from ..model import SQLITE, Change, NotReplayedError, Value
-from ..processes import write_file
+from ..processes import read_file, write_file
 from .base import Copy, Route, Table, check_size, subtract
 
 _SCHEMA: Final = "SELECT name, type, rootpage FROM sqlite_master WHERE type IN ('table', 'view')"
@@ -45,8 +45,6 @@ class SqliteCopy(Copy):
     def __init__(self, name: str, image: bytes, path: str) -> None:
         self._image, self._path = image, path
         self._rows: list[tuple[Table, Counter[Any]]] = []
-        self._row_ids: dict[str, str] = {}  # by table, the column whose values SQLite chooses
-        self._links: dict[tuple[str, str], str] = {}  # by table and column, the table referred to
         self.restore(0)
         with self._connect() as connection:
             schema = query(connection, _SCHEMA)
@@ -57,8 +55,10 @@ class SqliteCopy(Copy):
                 if page and own not in indexes and not own.startswith("sqlite_"):
                     n_rows += query(connection, f"SELECT count(*) FROM {_scan(own)}")[0][0]
                     check_size(name, n_rows)
-                    table = self._describe(connection, own)
+                    table = _describe(connection, own)
                     self._rows.append((table, _read_rows(connection, table)))
+            _add_autoincrement(connection, [table for table, _ in self._rows])
+        self._image = read_file(path)
         tables = frozenset(table.name for table, _ in self._rows)
         self.route = Route(SQLITE, path, None, tables, frozenset(virtual))
 
@@ -69,45 +69,52 @@ class SqliteCopy(Copy):
         write_file(self._path, self._image)
         if key_offset:
             with self._connect() as connection:
-                if query(connection, "SELECT 1 FROM sqlite_master WHERE name = 'sqlite_sequence'"):
-                    connection.executescript(
-                        f"""PRAGMA synchronous = OFF;
-                        INSERT INTO sqlite_sequence SELECT name, 0 FROM sqlite_master
-                        WHERE type = 'table' AND name NOT IN (SELECT name FROM sqlite_sequence);
-                        UPDATE sqlite_sequence SET seq = seq + {key_offset}"""
-                    )
+                query(connection, "UPDATE sqlite_sequence SET seq = seq + ?", key_offset)
 
     def read_changes(self) -> Iterator[Change]:
-        changes: list[Change] = []
         with self._connect() as connection:
             for table, old in self._rows:
                 new = _read_rows(connection, table)
                 if new.items() != old.items():
                     removed, added = _format(subtract(old, new)), _format(subtract(new, old))
-                    changes += table.pair_rows(removed, added)
-        # Without AUTOINCREMENT, keys cannot be offset. So new ones are masked by the schema.
-        inserted = [one for one in changes if not one.old and one.table in self._row_ids]
-        keys = {(one.table, one.new[self._row_ids[one.table]]) for one in inserted}
-        for change in changes:
-            for column, value in change.new.items():
-                if (self._links.get((change.table, column)), value) in keys:
-                    change.new[column] = VARIES
-        return iter(changes)
+                    yield from table.pair_rows(removed, added)
 
     def _connect(self) -> closing[sqlite3.Connection]:
         connection = sqlite3.Connection(self._path, isolation_level=None)
         connection.text_factory = lambda data: data.decode(errors="backslashreplace")
+        query(connection, "PRAGMA synchronous = OFF")
         return closing(connection)
 
-    def _describe(self, connection: sqlite3.Connection, name: str) -> Table:
-        columns = query(connection, "SELECT name, upper(type), pk FROM pragma_table_info(?)", name)
-        key = {column: kind for column, kind, is_key in columns if is_key}
-        links = query(connection, 'SELECT "from", "table" FROM pragma_foreign_key_list(?)', name)
-        self._links.update({(name, column): target for column, target in links})
-        if list(key.values()) == ["INTEGER"]:
-            [self._row_ids[name]] = key
-            self._links.setdefault((name, self._row_ids[name]), name)
-        return Table(name, [column for column, _, _ in columns], list(key))
+
+def _describe(connection: sqlite3.Connection, name: str) -> Table:
+    columns = query(connection, "SELECT name, pk FROM pragma_table_info(?)", name)
+    return Table(name, [own for own, _ in columns], [own for own, is_key in columns if is_key])
+
+
+def _add_autoincrement(connection: sqlite3.Connection, tables: list[Table]) -> None:
+    """Only with it can generated keys be offset. It changes nothing in how a table is stored.
+
+    Source: SQLite, "Autoincrement" and "ALTER TABLE", on other kinds of schema changes.
+    """
+    connection.executescript(  # the first such table makes `sqlite_sequence`
+        """CREATE TABLE spanproof_keys (id INTEGER PRIMARY KEY AUTOINCREMENT);
+        DROP TABLE spanproof_keys; PRAGMA writable_schema = ON; BEGIN"""
+    )
+    for name, _, key in tables:
+        # Only a key that is the rowid needs no index.
+        if not key or query(
+            connection, "SELECT 1 FROM pragma_index_list(?) WHERE origin = 'pk'", name
+        ):
+            continue
+        where = "WHERE type = 'table' AND name = ?"
+        [(sql,)] = query(connection, f"SELECT sql FROM sqlite_master {where}", name)
+        if not re.search(r"(?i)\bAUTOINCREMENT\b|\bKEY\s+(ASC|ON)\b", sql):
+            sql = re.sub(r"(?i)\bPRIMARY\s+KEY(\s*\([^()]*)?", r"\g<0> AUTOINCREMENT", sql)
+            query(connection, f"UPDATE sqlite_master SET sql = ? {where}", sql, name)
+        if not query(connection, "SELECT 1 FROM sqlite_sequence WHERE name = ?", name):
+            last = f"SELECT ?, coalesce(max(rowid), 0) FROM {_scan(name)}"
+            query(connection, f"INSERT INTO sqlite_sequence {last}", name)
+    query(connection, "COMMIT")
 
 
 def _read_rows(connection: sqlite3.Connection, table: Table) -> Counter[Any]:

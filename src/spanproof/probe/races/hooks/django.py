@@ -31,8 +31,12 @@ def detach(heap: Heap) -> None:
     """It also leaves the transactions of a `TestCase`, so that a request really commits."""
     for wrapper in heap.find(_BASE, "BaseDatabaseWrapper"):
         wrapper.connection = None
+        if hasattr(vars(wrapper).get("connect"), "__self__"):  # left by a `SimpleTestCase`
+            del wrapper.connect
         wrapper.in_atomic_block = wrapper.needs_rollback = wrapper.closed_in_transaction = False
         wrapper.savepoint_ids, wrapper.atomic_blocks, wrapper.run_on_commit = [], [], []
+    for instance in heap.find("django.db.models.base", "Model"):
+        vars(instance).pop("_prefetched_objects_cache", None)  # a request would read them itself
 
 
 def _hook_databases(module: Any, gate: Gate) -> None:
@@ -58,17 +62,20 @@ def _hook_databases(module: Any, gate: Gate) -> None:
             return connection
 
         wrapper.get_new_connection = open_copy
+        n_steps = gate.n_steps
         original(wrapper)
+        if wrapper.vendor == "postgresql" and gate.n_steps == n_steps:
+            gate.connections.add(id(wrapper))
 
     @replace(module.utils.CursorWrapper, "_execute", "_executemany", "callproc")
     def execute(original: Callable[..., Any], cursor: Any, sql: Any, *args: Any, **kw: Any) -> Any:
         with run(cursor.db, sql, is_atomic=not cursor.db.autocommit):
             return original(cursor, sql, *args, **kw)
 
-    @replace(module.BaseDatabaseWrapper, "_commit")
-    def commit(original: Callable[..., Any], wrapper: Any) -> None:
+    @replace(module.BaseDatabaseWrapper, "_commit", "_rollback")
+    def end(original: Callable[..., Any], wrapper: Any) -> None:
         if wrapper.connection is not None:
-            with run(wrapper, "COMMIT", is_atomic=True):
+            with run(wrapper, original.__name__.strip("_").upper(), is_atomic=True):
                 original(wrapper)
 
 

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import linecache
 import re
+import sys
 import uuid
 from collections.abc import Callable
+from itertools import islice
+from types import FrameType
 from typing import Any, Final
 
 from ..gate import Gate, replace
-from ..steps import choose_place, read_stack
 
 _MAIL: Final = "mail"
 # A mock of a clock or of a look-up may be called any number of times, so only these count.
@@ -51,14 +53,21 @@ def _hook_celery(module: Any, gate: Gate) -> None:
 def _hook_mocks(module: Any, gate: Gate) -> None:
     @replace(module.CallableMixin, "_increment_mock_call")
     def count(original: Callable[..., Any], mock: Any, /, *args: Any, **kwargs: Any) -> None:
-        names = [mock._extract_mock_name()]
-        if names == ["mock"]:  # it was assigned, not patched in, so only its caller names it
-            names = re.findall(r"(\w+)\(", linecache.getline(*choose_place(read_stack())))[-1:]
-        for name in names:
-            words = re.findall("[a-z]+", re.sub("(?=[A-Z])", "_", name.split(".")[-1]).lower())
-            if ACTING_WORDS.intersection(words) and words[0] not in _ASKING_WORDS:
-                gate.effects.append(f"call of {name}")
+        name = mock._extract_mock_name()
+        if name == "mock":  # it was assigned, not patched in
+            name = _name_callee(sys._getframe(3))
+        words = re.findall("[a-z]+", re.sub("(?=[A-Z])", "_", name.split(".")[-1]).lower())
+        if ACTING_WORDS.intersection(words) and words[0] not in _ASKING_WORDS:
+            gate.effects.append(f"call of {name}")
         original(mock, *args, **kwargs)
+
+
+def _name_callee(frame: FrameType) -> str:
+    """Return the source of the running call, up to its arguments. It needs Python 3.11."""
+    positions: Any = getattr(frame.f_code, "co_positions", tuple)()
+    line, _, column, _ = next(islice(positions, frame.f_lasti // 2, None), [0] * 4)
+    source = linecache.getline(frame.f_code.co_filename, line or 0).encode()
+    return source[column:].partition(b"(")[0].decode(errors="replace")
 
 
 def _hook_names(module: Any, gate: Gate) -> None:

@@ -11,11 +11,13 @@ import builtins
 import io
 import os
 import shutil
+import sys
 import threading
 from collections.abc import Callable
 from typing import Any, Final
 
 from ..gate import Gate, replace
+from ..heap import Heap
 from ..processes import read_file, write_file
 
 FILES_MAX, BYTES_MAX = 2000, 50 * 10**6
@@ -101,7 +103,19 @@ def _resolve(path: str, *, follows: bool) -> str:
     return os.path.normpath(os.path.join(os.path.realpath(parent), name))
 
 
-def redirect_files(gate: Gate, private: str) -> None:
+def find_aliases(heap: Heap) -> list[tuple[dict[str, Any], str]]:
+    """Return where the functions have other names, as after `from os import remove`."""
+    functions = [getattr(os, name) for names in _FUNCTIONS for name in names]
+    wanted = set(map(id, (*functions, os.open, io.open, shutil.rmtree)))
+    own = "posix", "os", "io", "_io", "builtins", "shutil"
+    modules = [
+        one for name, one in sys.modules.items() if name not in own and type(one) is type(os)
+    ]
+    scopes = map(vars, (*modules, *heap.find("logging", "FileHandler")))
+    return [(scope, name) for scope in scopes for name in scope if id(scope[name]) in wanted]
+
+
+def redirect_files(gate: Gate, private: str, aliases: list[tuple[dict[str, Any], str]]) -> None:
     mirror = _Mirror(gate, private)
 
     def open_file(original: Any, file: Any, mode: str = "r", *args: Any, **kwargs: Any) -> Any:
@@ -122,6 +136,9 @@ def redirect_files(gate: Gate, private: str) -> None:
     replace(shutil, "rmtree")(_make_hook(mirror, {"path": _WRITE}, follows=False))
     for names, (follows, uses) in _FUNCTIONS.items():
         replace(os, *names)(_make_hook(mirror, uses, follows=follows))
+    for scope, name in aliases:
+        home = {"posix": os, "shutil": shutil}.get(scope[name].__module__, io)
+        scope[name] = getattr(home, scope[name].__name__, scope[name])
     for known in (os.supports_dir_fd, os.supports_fd, os.supports_follow_symlinks):
         known.update([getattr(os, function.__name__) for function in known])
 

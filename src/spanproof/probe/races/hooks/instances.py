@@ -1,4 +1,4 @@
-"""Django objects that the test has loaded, and that a function uses: `lambda: order.pay()`.
+"""Objects that the test has loaded, and that a function uses: `lambda: order.pay()`.
 
 In production, each request would load its own. If they stayed as they are, the second function of
 a serial order would use old values too, and the race would pass for a serial outcome.
@@ -6,51 +6,91 @@ a serial order would use old values too, and the race would pass for a serial ou
 
 from __future__ import annotations
 
+import json
+import re
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from enum import Enum
+from functools import partial
 from typing import Any
 
-from ..gate import replace
 from ..heap import Heap
-from ..model import Change
+from ..model import Change, Row, Value
+from .sqlalchemy import loaded
+
+Refresh = Callable[[], None]
+_Updates = dict[tuple[str, str], Row]  # the changed columns, by table and key
 
 
-def list_outdated(heap: Heap, changes: tuple[Change, ...]) -> list[tuple[Any, list[str]]]:
-    """Return the objects whose rows were updated, each with the names of those fields."""
-    updates = {_identify(one.table, one.key[0][1]): one for one in changes if one.old and one.new}
-    outdated = []
-    for instance in heap.find("django.db.models.base", "Model") if updates else ():
-        values, fields = vars(instance), []
+def list_refreshes(heap: Heap, changes: tuple[Change, ...]) -> list[Refresh]:
+    """Return a function for each value in an object that these changes have outdated."""
+    updates = {
+        _identify(one.table, one.key[0][1]): dict(one.new.items() - one.old.items())
+        for one in changes
+        if one.old and one.new
+    }
+    return [*_find_in_django(heap, updates), *_find_in_sqlalchemy(heap, updates)] if updates else []
+
+
+def refresh(heap: Heap, changes: tuple[Change, ...]) -> None:
+    for one in list_refreshes(heap, changes):
+        with suppress(Exception):  # such as a model of a migration, or a type of the user's
+            one()
+
+
+def name_columns(heap: Heap, tables: set[str]) -> dict[tuple[str, str], str]:
+    """By table and column, return what the code calls it, as in "Order.total"."""
+    names = {}
+    if registry := sys.modules.get("django.apps"):
+        for model in (own for app in registry.apps.all_models.values() for own in app.values()):
+            for field in model._meta.local_fields:
+                names[model._meta.db_table, field.column] = f"{model.__name__}.{field.name}"
+    for mapper in heap.find("sqlalchemy.orm", "Mapper"):
+        for key, table, column in _list_columns(mapper):
+            names[table, column.name] = f"{mapper.class_.__name__}.{key}"
+    return {column: name for column, name in names.items() if column[0] in tables}
+
+
+def _find_in_django(heap: Heap, updates: _Updates) -> Iterator[Refresh]:
+    for instance in heap.find("django.db.models.base", "Model"):
+        reload = sys.modules["django.db.models"].Model.refresh_from_db
         for field in instance._meta.concrete_fields:
             meta = field.model._meta
-            change = updates.get(_identify(meta.db_table, values.get(meta.pk.attname)))
-            if change and change.old.get(field.column) != change.new.get(field.column):
-                fields.append(field.attname)
-        if fields:
-            outdated.append((instance, fields))
-    return outdated
+            row = _identify(meta.db_table, vars(instance).get(meta.pk.attname))
+            if field.column in updates.get(row, ()):
+                yield partial(reload, instance, fields=[field.attname])
 
 
-def reload_outdated(heap: Heap, changes: tuple[Change, ...], *, is_request: bool) -> None:
-    """For a request it waits until that is built, so that its URL and its data stay the same."""
-    outdated = list_outdated(heap, changes)
+def _find_in_sqlalchemy(heap: Heap, updates: _Updates) -> Iterator[Refresh]:
+    """These cannot query for themselves: they have no session, or an asynchronous one."""
+    for state in heap.find("sqlalchemy.orm.state", "InstanceState"):
+        values = loaded.get(id(state.obj()), {}) if state.session_id else state.dict
+        for key, table, column in _list_columns(state.mapper) if state.key and values else ():
+            changed = updates.get(_identify(table, state.identity[0]), {})
+            if key in values and column.name in changed:
+                yield partial(_set_value, values, key, column.type, changed[column.name])
 
-    def reload() -> None:
-        while outdated:
-            instance, fields = outdated.pop()
-            with suppress(Exception):  # such as a model of a migration
-                sys.modules["django.db.models"].Model.refresh_from_db(instance, fields=fields)
 
-    def build(original: Callable[..., None], *args: Any, **kwargs: Any) -> None:
-        reload()
-        original(*args, **kwargs)
+def _list_columns(mapper: Any) -> Iterator[tuple[str, str, Any]]:
+    for key, column in getattr(mapper, "columns", {}).items():
+        if table := getattr(getattr(column, "table", None), "fullname", ""):
+            yield key, table, column
 
-    if not is_request:
-        reload()
-    elif wsgi := sys.modules.get("django.core.handlers.wsgi"):
-        replace(wsgi.WSGIRequest, "__init__")(build)
+
+def _set_value(values: dict[str, Any], key: str, sql_type: Any, text: Value) -> None:
+    kind = sql_type.python_type if values[key] is None else type(values[key])
+    if text is None:
+        values[key] = None
+    elif kind is bool:
+        values[key] = text in ("1", "true")
+    elif issubclass(kind, (dict, list)):
+        values[key] = json.loads(text)
+    elif issubclass(kind, Enum) and text in kind.__members__:
+        values[key] = kind[text]
+    else:
+        values[key] = getattr(kind, "fromisoformat", kind)(text)
 
 
 def _identify(table: str, key: object) -> tuple[str, str]:
-    return table, str(key).replace("-", "")  # SQLite has a UUID without its hyphens
+    return table, re.sub(r"\b-", "", str(key))  # SQLite has a UUID without its hyphens

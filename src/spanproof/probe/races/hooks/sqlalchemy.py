@@ -16,7 +16,7 @@ from ..steps import read_stack
 from .drivers import connect_to_copy
 
 _unflushed: Final[list[Any]] = []  # the sessions whose changes no copy has
-_loaded: Final[dict[int, dict[str, Any]]] = {}  # by id, what objects of an AsyncSession had
+loaded: Final[dict[int, dict[str, Any]]] = {}  # by id, what objects of an AsyncSession had
 
 
 def detach(heap: Heap) -> None:
@@ -31,17 +31,35 @@ def detach(heap: Heap) -> None:
         connection._dbapi_connection = connection._trans_context_manager = None
         connection._transaction = connection._nested_transaction = None
     for session in heap.find("sqlalchemy.ext.asyncio", "AsyncSession"):
-        _loaded.update((id(one), dict(vars(one))) for one in getattr(session, "sync_session", ()))
+        loaded.update((id(one), dict(vars(one))) for one in getattr(session, "sync_session", ()))
     for session in heap.find("sqlalchemy.orm", "Session"):
         if hasattr(session, "_nested_transaction"):  # else its constructor has failed
             if session.new or session.deleted or any(map(session.is_modified, session.dirty)):
                 _unflushed.append(session)
             session._transaction = session._nested_transaction = None
             session._trans_context_manager = None
-            session.expire_all()
+            _expire(session)
     if orm := sys.modules.get("sqlalchemy.orm"):
         with suppress(Exception):  # only to save each worker the time
             orm.configure_mappers()
+
+
+def end_reading(heap: Heap, gate: Gate) -> None:
+    """To build its request, a function may have read the test's objects, as in `item.slug`."""
+    asynchronous = heap.find("sqlalchemy.ext.asyncio", "AsyncSession")
+    for session in heap.find("sqlalchemy.orm", "Session") if not gate.has_written else ():
+        is_reading = getattr(session, "_transaction", None) and not (session.new or session.dirty)
+        if is_reading and not any(own.sync_session is session for own in asynchronous):
+            session.rollback()
+            _expire(session)
+
+
+def _expire(session: Any) -> None:
+    """Primary keys stay, so that `item.id` needs no query."""
+    session.expire_all()
+    for state in session.identity_map.all_states():
+        for column, value in zip(state.mapper.primary_key, state.identity):
+            state.dict[state.mapper.get_property_by_column(column).key] = value
 
 
 def _hook_engines(module: Any, gate: Gate) -> None:
@@ -52,6 +70,9 @@ def _hook_engines(module: Any, gate: Gate) -> None:
         if engine.dialect not in hooked:
             hooked.add(engine.dialect)
             _hook_dialect(engine.dialect, gate)
+            is_pooled = type(engine.pool).__name__ == "QueuePool"  # so it is synchronous too
+            if engine.name == "postgresql" and is_pooled:
+                gate.connections.add(id(engine))
         return original(engine, *args, **kwargs)
 
 
@@ -59,10 +80,10 @@ def _hook_dialect(dialect: Any, gate: Gate) -> None:
     """Each engine has a dialect of its own."""
     route: Route | None = None
 
-    def run(statement: str) -> AbstractContextManager[None]:
-        if any("/sqlalchemy/pool/" in frame.path for frame in read_stack()):
-            return nullcontext()  # it prepares a connection
-        return gate.run_statement(route, SQLALCHEMY, statement, is_in_transaction=True)
+    def run(statement: str, *, is_atomic: bool = True) -> AbstractContextManager[None]:
+        if any("/sqlalchemy/pool/" in path for path, _ in read_stack()):
+            return nullcontext()  # the pool prepares or resets a connection
+        return gate.run_statement(route, SQLALCHEMY, statement, is_in_transaction=is_atomic)
 
     @replace(dialect, "connect")
     def connect(original: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
@@ -72,13 +93,21 @@ def _hook_dialect(dialect: Any, gate: Gate) -> None:
 
     @replace(dialect, "do_execute", "do_executemany", "do_execute_no_params")
     def execute(original: Callable[..., Any], cursor: Any, sql: str, *args: Any, **kw: Any) -> Any:
-        with run(sql):
+        with run(sql, is_atomic=not _is_autocommit(dialect, kw.get("context") or args[-1])):
             return original(cursor, sql, *args, **kw)
 
-    @replace(dialect, "do_commit")
-    def commit(original: Callable[..., Any], connection: Any) -> None:
-        with run("COMMIT"):
+    @replace(dialect, "do_commit", "do_rollback")
+    def end(original: Callable[..., Any], connection: Any) -> None:
+        with run(original.__name__.removeprefix("do_").upper()):
             original(connection)
+
+
+def _is_autocommit(dialect: Any, context: Any) -> bool:
+    level = getattr(context, "execution_options", {}).get("isolation_level")
+    usual = getattr(dialect, "_on_connect_isolation_level", None) or getattr(
+        dialect, "isolation_level", None
+    )
+    return (level or usual) == "AUTOCOMMIT"
 
 
 def _hook_pools(module: Any, gate: Gate) -> None:
@@ -102,7 +131,7 @@ def _hook_sessions(module: Any, gate: Gate) -> None:
             )
         return original(session, *args, **kwargs)
 
-    if _loaded:
+    if loaded:
         attribute = module.attributes.InstrumentedAttribute
         replace(attribute, "__get__")(partial(_read_attribute, sys.modules["greenlet"]))
 
@@ -110,8 +139,8 @@ def _hook_sessions(module: Any, gate: Gate) -> None:
 def _read_attribute(
     greenlet: Any, original: Callable[..., Any], attribute: Any, instance: Any, owner: Any = None
 ) -> Any:
-    """A coroutine cannot load what `detach` has expired, such as `user.id` in a test's URL."""
-    values, key = _loaded.get(id(instance), {}), attribute.key
+    """A coroutine cannot load what `detach` has expired, such as `user.name`."""
+    values, key = loaded.get(id(instance), {}), attribute.key
     if key in values and key not in vars(instance) and greenlet.getcurrent().parent is None:
         return values[key]
     return original(attribute, instance, owner)

@@ -11,12 +11,16 @@ from concurrent.futures import Future, wait
 from contextlib import ExitStack
 from typing import Any, Final
 
+from ...files import USER
+from ...places import rank_path
 from ..gate import Gate, is_locked, replace
 from ..heap import Heap
+from ..processes import read_seconds
 from ..steps import read_stack, waiting
 
 _LOCKS: Final = (("_thread", "LockType"), ("_thread", "RLock"), ("asyncio", "Lock"))
 _IDLE_FOR_EVER: Final = ("aiosqlite", "anyio", "asgiref", "concurrent")  # by their libraries
+_BACKGROUND_SECONDS_MAX: Final = 2
 _portals: Final = ExitStack()
 _futures: Final[list[Future[Any]]] = []
 
@@ -47,12 +51,30 @@ def restart(heap: Heap) -> None:
 
 
 def finish(started: set[threading.Thread]) -> None:
-    """Wait for the threads of the function, as Python would at its exit."""
+    """Wait for the threads of the function, and briefly for daemons that are at work."""
+    deadline = read_seconds() + _BACKGROUND_SECONDS_MAX
     for thread in started:
         owner = getattr(getattr(thread, "_target", None) or thread, "__module__", None) or ""
-        if not thread.daemon and not owner.startswith(_IDLE_FOR_EVER):
-            thread.join()
+        if owner.startswith(_IDLE_FOR_EVER):
+            continue
+        thread.join(0.002 if thread.daemon else None)
+        while thread.is_alive() and not _is_idle(thread) and read_seconds() < deadline:
+            thread.join(0.002)
     wait(_futures)
+
+
+async def finish_tasks() -> None:
+    """The same for the tasks that the user's code has created."""
+    codes = {task: getattr(task.get_coro(), "cr_code", None) for task in asyncio.all_tasks()}
+    if own := [
+        task for task, code in codes.items() if code and rank_path(code.co_filename) == USER
+    ]:
+        await asyncio.wait(own, timeout=_BACKGROUND_SECONDS_MAX)
+
+
+def _is_idle(thread: threading.Thread) -> bool:
+    frame = sys._current_frames().get(thread.ident or 0)
+    return frame is None or frame.f_code.co_name in ("wait", "select")
 
 
 def _hook_asgiref(module: Any, _gate: Gate) -> None:

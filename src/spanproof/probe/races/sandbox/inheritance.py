@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import errno
 import fcntl
 import mmap
 import os
@@ -23,8 +24,11 @@ def replace_descriptors(keep: Collection[int], trap: int) -> None:
 
     None is closed, since its owner would then use whatever gets its number next.
     """
-    for descriptor in map(int, os.listdir("/proc/self/fd")):
-        if descriptor not in keep and os.path.lexists(f"/proc/self/fd/{descriptor}"):
+    descriptors = set(map(int, os.listdir("/proc/self/fd")))
+    if not descriptors.issuperset(keep):  # as under a fake file system
+        raise OSError(errno.ENOENT, "the open descriptors cannot be listed")
+    for descriptor in sorted(descriptors.difference(keep)):
+        if os.access(f"/proc/self/fd/{descriptor}", os.F_OK, follow_symlinks=False):
             substitute = None
             with suppress(OSError):
                 substitute = _open_substitute(descriptor, trap) if descriptor > 2 else None
