@@ -33,12 +33,12 @@ def postgres(postgres_folder):
 def run_suite(tmp_path, request):
     """Runs the tests of a program in a process of their own, as a user's would be."""
 
-    def run(program, driver, *arguments, **variables):
+    def run(program, driver, *arguments, start=(sys.executable, "-m", "pytest")):
         shutil.copytree(PROGRAMS, tmp_path, dirs_exist_ok=True)
-        variables |= {"DRIVER": driver, "PYTHONPATH": str(ROOT / "src")}
+        variables = {"DRIVER": driver, "PYTHONPATH": str(ROOT / "src")}
         variables |= {} if "sqlite" in driver else request.getfixturevalue("postgres")
         result = subprocess.run(
-            [sys.executable, "-m", "pytest", "-q", "--tb=short", program, *arguments],
+            [*start, "-q", "--tb=short", program, *arguments],
             cwd=tmp_path,
             env=os.environ | variables | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
             capture_output=True,

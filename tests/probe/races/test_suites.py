@@ -1,7 +1,11 @@
 """`assert_no_race` in suites as its users write them. The assertions are in `programs/`."""
 
+import os
+import sysconfig
+
 import pytest
 
+NEWEST = os.environ.get("SPANPROOF_NEWEST_LIBRARIES")
 pytestmark = pytest.mark.thorough
 
 
@@ -10,7 +14,7 @@ pytestmark = pytest.mark.thorough
     [
         ("sqlite", "Kinds or Masks"),
         ("sqlite", "Surroundings"),
-        ("psycopg", "Kinds or random_values or asynchronous"),
+        ("psycopg", "Kinds or random_values or before_the_commit"),
     ],
 )
 def test_django(run_suite, driver, cases):
@@ -24,6 +28,16 @@ def test_sqlalchemy(run_suite, driver):
 
 def test_against_a_simple_twin(run_suite):
     run_suite("with_a_twin.py", "sqlite")
+
+
+@pytest.mark.skipif(not NEWEST, reason="`.ci/run` installs the newest Python and Django")
+def test_the_newest_python(run_suite):
+    """It has no pytest, and borrows ours."""
+    start = f"import sys; sys.path.append({sysconfig.get_path('purelib')!r}); import pytest"
+    python = [NEWEST, "-c", f"{start}; sys.exit(pytest.main())"]
+    run_suite(
+        "with_django.py", "sqlite", "-k", "asynchronous or upload or for_update", start=python
+    )
 
 
 def test_schemas(run_suite):

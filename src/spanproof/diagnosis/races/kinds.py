@@ -137,7 +137,8 @@ def _explain_giving_up(race: Race) -> Cause | None:
         traces = list_traces(name, race.run.outcome, race.serial) or []
         answer = race.run.outcome.answers[name]
         left = [step for step in writes if step.tables[0] in traces]
-        if left and (answer.is_refusal or answer.text == "returns False"):
+        is_usual = any(run.outcome.answers[name][:2] == answer[:2] for run in race.serial.values())
+        if left and not is_usual and (answer.is_refusal or answer.text == "returns False"):
             return Cause(Kind.PARTIAL_WRITE, left[0], None, left[0].tables[0])
         always_writes = all(_count_writes(run, name) for run in race.serial.values())
         if steps and always_writes and not (writes or answer.is_failure or answer.is_refusal):

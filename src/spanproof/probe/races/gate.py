@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import linecache
 import os
+import re
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
@@ -16,6 +17,8 @@ from .processes import Channel
 from .steps import Frame, choose_place, name_error, read_stack
 
 MOCK_IT: Final = "replace that call by a mock in this test; nothing may leave a replay"
+_USE_THE_ORM: Final = "only connections that Django or SQLAlchemy open themselves reach the copy"
+_DRIVERS: Final = r"/(psycopg2?|asyncpg|pg8000|aiosqlite)/"
 
 
 class Gate:
@@ -90,6 +93,8 @@ def is_locked(lock: Any) -> bool:
 
 
 def make_refusal(worker: str, deed: str, hint: str, stack: tuple[Frame, ...]) -> NotReplayedError:
+    if hint == MOCK_IT and any(re.search(_DRIVERS, path) for path, _ in stack):
+        hint = _USE_THE_ORM
     path, line = choose_place(stack)
     details = f"{path}:{line}: {linecache.getline(path, line).strip()}"
     return NotReplayedError(f"function {worker} {deed}", hint, details if path else "")

@@ -21,15 +21,13 @@ from .steps import Frame, choose_place, cut_stack, is_beyond_rows, read_sql
 from .worker import STACK_SIGNAL, Setting, work
 
 _FRAME: Final = r'File "(.*)", line (\d+) in '  # as faulthandler writes it
-_DRIVERS: Final = r"/(psycopg2?|asyncpg|pg8000|aiosqlite)/"
-_USE_THE_ORM: Final = "only connections that Django or SQLAlchemy open themselves reach the copy"
 
 
 class Handle:
     """`steps` is the log of the run, which both workers share."""
 
     def __init__(self, name: str, setting: Setting, copies: Copies, steps: list[Step]) -> None:
-        self.name, self._setting, self._copies, self._steps = name, setting, copies, steps
+        self.name, self._setting, self._copies, self.steps = name, setting, copies, steps
         self.is_at_gate = self.has_begun = False
         self.next_step: Step | None = None
         self.locks: set[int] = set()  # in memory, as of `next_step`
@@ -38,14 +36,15 @@ class Handle:
         self.idle_seconds = self.copying_seconds = 0.0
         self.answer: Answer | None = None
         self.effects: list[str] = []
-        self.news: tuple[tuple[Change, ...], bool] = (), False  # the reply to "ready"
+        self.seed = 0
+        self.news: tuple[tuple[Change, ...], bool] = (), False  # for `instances.refresh`
         self.process = 0
         self._guard: Guard | None = None
         self._routes: dict[str, Route] = {}  # by name
 
-    def start(self, function: Callable[[], object], seed: int) -> None:
+    def start(self, function: Callable[[], object]) -> None:
         self._channel, theirs = Channel.make_pair()
-        self.process = fork(lambda: work(self.name, function, seed, theirs, self._setting))
+        self.process = fork(lambda: work(self.name, function, theirs, self._setting))
         theirs.close()
 
     def stop(self) -> int:
@@ -61,7 +60,7 @@ class Handle:
 
     def list_readers(self) -> dict[int, Callable[[], None]]:
         """By descriptor, what to call when it has input."""
-        if not self.process:
+        if self.answer:
             return {}
         if not self._guard:
             return {self._channel.descriptor: self._take_listener}
@@ -69,10 +68,12 @@ class Handle:
 
     def release(self) -> None:
         """Let it pass the gate."""
-        self._reply((len(self._steps), self.next_step.action) if self.next_step else self.news)
-        if self.next_step:
-            self.running.add(len(self._steps))
-            self._steps.append(self.next_step)
+        if not self.next_step:
+            self._reply((self.seed, *self.news))
+        else:
+            self._reply((len(self.steps), self.next_step.action))
+            self.running.add(len(self.steps))
+            self.steps.append(self.next_step)
         self.is_at_gate, self.has_begun, self.next_step = False, True, None
 
     def wake(self) -> None:
@@ -89,10 +90,8 @@ class Handle:
         with suppress(OSError):
             call_kernel("tgkill", self.process, thread or self.process, STACK_SIGNAL)
             wait_for_input([self._channel.descriptor], 2)
-            text = read_file(self._setting.name_stack_file(self.name)).decode("unicode_escape")
+            text = read_file(self._setting.name_stack_file(self.process)).decode("unicode_escape")
             stack = cut_stack((path, int(line)) for path, line in re.findall(_FRAME, text))
-        if hint == MOCK_IT and any(re.search(_DRIVERS, path) for path, _ in stack):
-            hint = _USE_THE_ORM
         return make_refusal(self.name, deed, hint, stack)
 
     def _take_listener(self) -> None:
@@ -143,7 +142,7 @@ class Handle:
         elif kind == "done":
             number, error = values
             self.running.discard(number)
-            self._steps[number] = self._steps[number]._replace(error=error)
+            self.steps[number] = self.steps[number]._replace(error=error)
         elif kind == "connect":
             self._connect(*values)
         elif kind == "connected" and self._guard and values[0]:
@@ -151,7 +150,7 @@ class Handle:
         elif kind == "answer":
             (self.answer, self.effects), self.locks = values, set()
             self.sleeps.clear()
-            self.stop()
+            os.kill(self.process, signal.SIGKILL)
 
     def _describe_statement(
         self, copy: str, orm: str, sql: str, is_in_transaction: bool, stack: tuple[Frame, ...]

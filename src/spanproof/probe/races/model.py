@@ -39,6 +39,7 @@ class Step(NamedTuple):
     line: int
     is_in_transaction: bool
     has_waited: bool = False  # for the other worker
+    was_blocked: bool = False  # it has waited in the database
     error: str = ""
 
 

@@ -82,9 +82,12 @@ def _supervise(first: Function, second: Function, heap: Heap, program: Channel) 
             setting = Setting(heap, locks, mocks, aliases, *folders, trap.descriptor, set())
             functions = dict(zip(NAMES, (first, second)))
             stage = Stage(
-                functions, setting, copies, memory, program.descriptor, trapped.descriptor
+                functions, setting, copies, memory, program.descriptor, trapped.descriptor, []
             )
-            result = find_race(stage.play, is_symmetric=first is second)
+            try:
+                result = find_race(stage.play, is_symmetric=first is second)
+            finally:
+                stage.stop_spares()  # before their database is dropped
         if result:
             tables = {table for step in result.run.steps for table in step.tables}
             result.attributes.update(instances.name_columns(heap, tables))

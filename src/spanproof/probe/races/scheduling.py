@@ -16,7 +16,7 @@ from .copies.collection import Copies
 from .gate import MOCK_IT
 from .handles import Handle
 from .hooks.instances import list_refreshes
-from .model import NAMES, NotReplayedError, Outcome, Run, Schedule, Step, name_other
+from .model import NAMES, NotReplayedError, Outcome, Run, Schedule, Step
 from .processes import is_asleep, read_seconds, wait_for_input
 from .sandbox.inheritance import SharedMemory
 from .worker import Setting
@@ -36,27 +36,43 @@ class Stage(NamedTuple):
     memory: SharedMemory
     program: int
     trapped: int  # has what was sent on inherited sockets
+    spares: list[Handle]  # the workers of the next run, which start during this one
 
     def play(self, schedule: Schedule, repetition: int, serial: list[Run]) -> Run:
         """Each repetition has other generated keys and random numbers."""
-        self.copies.empty_scratch()
         self.memory.restore()
-        scheduler = _Scheduler(self, schedule, serial)
+        if not self.spares:
+            self._start_spares(is_warm=bool(serial))
+        workers = sorted(self.spares, key=lambda worker: worker.name != schedule.first)
         with ExitStack() as cleanup:
-            for worker in scheduler.workers:
+            for worker in workers:
                 cleanup.callback(worker.stop)
-                worker.start(self.functions[worker.name], repetition)
-            self.copies.restore(repetition * _KEY_OFFSET)  # while the workers start
-            return scheduler.run()
+                worker.seed = repetition
+            self.spares.clear()
+            if serial:
+                self._start_spares(is_warm=True)
+            self.copies.restore(repetition * _KEY_OFFSET)
+            return _Scheduler(self, workers, schedule, serial).run()
+
+    def stop_spares(self) -> None:
+        for worker in self.spares:
+            worker.stop()
+
+    def _start_spares(self, *, is_warm: bool) -> None:
+        steps: list[Step] = []
+        for name, function in self.functions.items():
+            self.spares.append(
+                Handle(name, self.setting._replace(is_warm=is_warm), self.copies, steps)
+            )
+            self.spares[-1].start(function)
 
 
 class _Scheduler:
-    def __init__(self, stage: Stage, schedule: Schedule, serial: list[Run]) -> None:
+    def __init__(
+        self, stage: Stage, workers: list[Handle], schedule: Schedule, serial: list[Run]
+    ) -> None:
         self._stage, self._schedule, self._start = stage, schedule, read_seconds()
-        self._steps: list[Step] = []
-        names = schedule.first, name_other(schedule.first)
-        setting = stage.setting._replace(is_warm=bool(serial))
-        self.workers = [Handle(name, setting, stage.copies, self._steps) for name in names]
+        self.workers, self._steps = workers, workers[0].steps
         self._lock_owners: dict[int, Handle] = {}
         self._patience = 1 + 2 * max((run.seconds for run in serial), default=0)
         self._usual: Counter[object] = Counter()  # how often a serial run sends each step
@@ -77,7 +93,8 @@ class _Scheduler:
         while not (first.answer and second.answer):
             self._advance(second, first)
             self._advance(first, second)
-            self._serve(first if first.process else second, 0 if first.answer else _TICK_SECONDS)
+            if not (first.answer or second.answer):
+                self._wait_for_either(first, second)
         outcome = self._read_outcome()
         return Run(
             self._schedule, tuple(self._steps), outcome, alone, has_outdated, self._measure()
@@ -103,6 +120,14 @@ class _Scheduler:
                 self._settle(other, worker)
             worker.release()
 
+    def _wait_for_either(self, first: Handle, second: Handle) -> None:
+        """Both have been waiting. Who goes on must not depend on whose reply comes sooner."""
+        self._serve(first, _TICK_SECONDS)
+        second.wake()
+        while not (self._settle(second, first) or self._settle(first, second)):
+            first.wake()
+            second.wake()
+
     def _settle(self, worker: Handle, other: Handle) -> bool:
         """Wait until it is at the gate or has ended. Return False if it waits for the other."""
         while not (worker.is_at_gate or worker.answer):
@@ -111,16 +136,17 @@ class _Scheduler:
                 self._serve(worker, 1)
             elif self._is_waiting(worker):
                 for number in worker.running:
-                    self._steps[number] = self._steps[number]._replace(has_waited=True)
+                    step = self._steps[number]
+                    self._steps[number] = step._replace(has_waited=True, was_blocked=True)
                 return False
-        while worker.answer and self._stage.copies.is_connected(worker.name):
+        while worker.answer and self._stage.copies.is_connected(worker.process):
             self._serve(worker, _TICK_SECONDS / 3)  # its locks last until the server notices
         return True
 
     def _is_waiting(self, worker: Handle) -> bool:
         if self._serve(worker, _TICK_SECONDS) or not worker.has_begun:
             return False
-        if worker.may_wait_in_postgres() and self._stage.copies.is_blocking(worker.name):
+        if worker.may_wait_in_postgres() and self._stage.copies.is_blocking(worker.process):
             return True
         # For a wait that nothing reports, such as for a file's lock, only time can tell.
         if not worker.running or self._steps[max(worker.running)].orm == "":
@@ -135,7 +161,8 @@ class _Scheduler:
 
     def _serve(self, active: Handle, seconds: float) -> bool:
         """Answer what the workers send within that time. Return whether there was anything."""
-        readers = {**self.workers[0].list_readers(), **self.workers[1].list_readers()}
+        everyone = *self.workers, *self._stage.spares
+        readers = {key: read for own in everyone for key, read in own.list_readers().items()}
         ready = wait_for_input([self._stage.program, self._stage.trapped, *readers], seconds)
         if self._stage.program in ready:
             raise EOFError

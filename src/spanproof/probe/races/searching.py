@@ -113,7 +113,7 @@ def _list_equivalents(run: Run) -> Iterator[Schedule]:
     """
     first, pause = run.schedule.first, run.schedule.pause or 0
     others = (own for own in run.list_steps(name_other(first)) if own.action not in (READ, NEUTRAL))
-    if not (held_up := next(others, None)) or not held_up.has_waited:
+    if not (held_up := next(others, None)) or not held_up.was_blocked:
         return
     for number, step in enumerate(run.list_steps(first)[pause:], pause):
         is_hidden = step.is_in_transaction and step.system == held_up.system and not step.error

@@ -7,6 +7,7 @@ import asyncio
 import faulthandler
 import inspect
 import os
+import posix
 import random
 import signal
 import struct
@@ -52,30 +53,28 @@ class Setting(NamedTuple):
     connections: set[int]  # for `connect_early`; the first workers fill it
     is_warm: bool = False
 
-    def name_stack_file(self, worker: str) -> str:
-        return f"{self.scratch}/stack-{worker}"
+    def name_stack_file(self, process: int) -> str:
+        return f"{self.folder}/stack-{process}"
 
 
-def work(
-    name: str, function: Callable[[], object], seed: int, channel: Channel, setting: Setting
-) -> None:
-    """The first message says that it is confined. The function begins with the reply."""
+def work(name: str, function: Callable[[], object], channel: Channel, setting: Setting) -> None:
+    """The function begins with the reply to "ready"."""
     gate = Gate(name, channel, setting.scratch, setting.locks)
     last_module = next(reversed(sys.modules))
     try:
         _enter_sandbox(channel, setting)
-        stack_file = os.open(setting.name_stack_file(name), os.O_WRONLY | os.O_CREAT, 0o600)
+        stack_file = os.open(setting.name_stack_file(os.getpid()), os.O_WRONLY | os.O_CREAT, 0o600)
         faulthandler.register(STACK_SIGNAL, stack_file, all_threads=False, chain=True)
         tempfile.tempdir = os.environ["TMPDIR"] = f"{setting.scratch}/temporary"
+        ImportWatcher(_HOOKS, lambda module, loaded: _HOOKS[module](loaded, gate)).start()
+        threads.restart(setting.heap)
+        connect_early(setting.heap, setting.connections)
+        seed, changes, is_request = gate.ask("ready")  # until now, another run may be going on
+        files.redirect_files(gate, setting.folder, setting.aliases)
+        set_attributes(setting.mocks)
         random.seed(f"{name} {seed}")
         if numpy := sys.modules.get("numpy.random"):
             numpy.seed(random.getrandbits(32))
-        ImportWatcher(_HOOKS, lambda module, loaded: _HOOKS[module](loaded, gate)).start()
-        files.redirect_files(gate, setting.folder, setting.aliases)
-        threads.restart(setting.heap)
-        connect_early(setting.heap, setting.connections)
-        set_attributes(setting.mocks)
-        changes, is_request = gate.ask("ready")
         gate.before_request += [partial(sqlalchemy.end_reading, setting.heap, gate)]
         if is_request:  # not yet, so that its URL and its data stay the same
             gate.before_request += [partial(instances.refresh, setting.heap, changes)]
@@ -88,6 +87,7 @@ def work(
         threads.finish(set(threading.enumerate()) - before)
         if not setting.is_warm:
             gate.send("loaded", list_loaded(last_module), gate.connections)
+        _release_locks(channel)
         gate.ask("answer", answer, gate.effects)
     except NotReplayedError as error:
         gate.send("refusal", error)
@@ -113,6 +113,13 @@ def _enter_sandbox(channel: Channel, setting: Setting) -> None:
         ) from None
     send([(_socket.SOL_SOCKET, _socket.SCM_RIGHTS, struct.pack("i", listener))])
     os.close(listener)
+
+
+def _release_locks(channel: Channel) -> None:
+    """Close all connections and files, so that the other worker need not wait for our end."""
+    for descriptor in map(int, posix.listdir("/proc/self/fd")):
+        if descriptor != channel.descriptor:
+            posix.closerange(descriptor, descriptor + 1)
 
 
 def _call(function: Callable[[], object], gate: Gate) -> Answer:

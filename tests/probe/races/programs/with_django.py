@@ -344,6 +344,18 @@ class Surroundings(Case):
         lock = threading.Lock()
         assert_no_race(lambda: lock.acquire() and (visit() or lock.release()))
 
+    @on_postgres
+    def test_lock_in_memory_that_ends_before_the_commit(self):
+        lock = threading.Lock()
+
+        @transaction.atomic
+        def enter():
+            with lock:
+                Locker.objects.create(member_id=2)
+                visit()
+
+        race(enter, kind="lost update")
+
     def test_lock_that_is_polled(self):
         def visit_alone():
             while not cache.add("lock", 1):
@@ -386,6 +398,14 @@ class Surroundings(Case):
 
 
 class Repetitions(Case):
+    @on_postgres
+    def test_one_hundred_deadlocks(self):
+        a, b = (
+            transaction.atomic(lambda pks=pks: [*map(visit_safely, pks)])
+            for pks in ((1, 2), (2, 1))
+        )
+        assert len({race(a, b, kind="deadlock") for _ in range(100)}) <= 2  # one for each victim
+
     def test_one_hundred(self):
         locked = transaction.atomic(lambda: visit(Member.objects.select_for_update()))
         # On SQLite, one waits for the other in this race; the twin does so on both databases.

@@ -36,11 +36,11 @@ class Copy:
     def read_changes(self) -> Iterator[Change]:
         return iter(())
 
-    def is_blocking(self, _worker: str, /) -> bool:
-        """Whether the worker waits for a lock that the other one holds."""
+    def is_blocking(self, _worker: int, /) -> bool:
+        """Whether the worker with this process id waits for a lock that the other one holds."""
         return False
 
-    def is_connected(self, _worker: str, /) -> bool:
+    def is_connected(self, _worker: int, /) -> bool:
         return False
 
 

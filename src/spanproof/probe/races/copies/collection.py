@@ -32,11 +32,9 @@ class Copies:
             self._routes[request] = self._open(system, driver, parameters).route
         return self._routes[request]
 
-    def empty_scratch(self) -> None:
+    def restore(self, key_offset: int) -> None:
         remove_tree(self.scratch)
         os.makedirs(f"{self.scratch}/temporary")
-
-    def restore(self, key_offset: int) -> None:
         self._key_offset = key_offset
         for copy in self._copies.values():
             copy.restore(key_offset)
@@ -44,10 +42,10 @@ class Copies:
     def read_changes(self) -> tuple[Change, ...]:
         return tuple(change for copy in self._copies.values() for change in copy.read_changes())
 
-    def is_blocking(self, worker: str) -> bool:
+    def is_blocking(self, worker: int) -> bool:
         return any(copy.is_blocking(worker) for copy in self._copies.values())
 
-    def is_connected(self, worker: str) -> bool:
+    def is_connected(self, worker: int) -> bool:
         return any(copy.is_connected(worker) for copy in self._copies.values())
 
     def _open(self, system: str, driver: str, parameters: Any) -> Copy:

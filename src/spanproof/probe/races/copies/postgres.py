@@ -13,7 +13,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from ...system import make_id
-from ..model import POSTGRESQL, Change, NotReplayedError, name_other
+from ..model import POSTGRESQL, Change, NotReplayedError
 from .base import Copy, Route, subtract
 from .postgres_clients import Client, ServerError, connect
 from .postgres_schema import RELATIONS, SCHEMAS, dump_schema
@@ -45,7 +45,7 @@ _REFRESHES: Final = f"""SELECT 'REFRESH MATERIALIZED VIEW ' || oid::regclass v
     FROM {RELATIONS} c WHERE relkind = 'm' ORDER BY oid"""
 
 
-def label_session(worker: str) -> str:
+def label_session(worker: int) -> str:
     return f"spanproof {worker}"
 
 
@@ -172,7 +172,7 @@ class PostgresCopy(Copy):
             referrers = dict.fromkeys(self._relations[name].referrers)
             names.extend(own for own in referrers if own not in names and own in self._rows)
         if names:
-            versions = self._read_versions(names)
+            versions = self._read_versions([name for name in names if not self._rows[name]])
             names = [name for name in names if self._rows[name] or versions[name]]
             self._load(names)
             self._versions.update(self._read_versions(names))
@@ -191,12 +191,13 @@ class PostgresCopy(Copy):
             added = list(map(json.loads, subtract(new, old)))
             yield from self._relations[name].table.pair_rows(removed, added)
 
-    def is_blocking(self, worker: str) -> bool:
-        holders = f"ARRAY({_select_sessions(name_other(worker))})"
+    def is_blocking(self, worker: int) -> bool:
+        others = f"application_name NOT IN ('', '{label_session(worker)}')"  # '' is autovacuum
+        holders = f"ARRAY(SELECT pid FROM pg_stat_get_activity(NULL) WHERE {others})"
         query = f"{_select_sessions(worker)} AND pg_blocking_pids(pid) && {holders}"
         return bool(self._client.fetch(query))
 
-    def is_connected(self, worker: str) -> bool:
+    def is_connected(self, worker: int) -> bool:
         return bool(self._client.fetch(_select_sessions(worker)))
 
     def _read_rows(self, names: list[str]) -> dict[str, list[str]]:
@@ -236,7 +237,7 @@ def split_address(address: str | tuple[str, int]) -> tuple[str, int]:
     return address
 
 
-def _select_sessions(worker: str) -> str:
+def _select_sessions(worker: int) -> str:
     """The view pg_stat_activity takes several times as long to plan."""
     return f"""SELECT pid v FROM pg_stat_get_activity(NULL)
         WHERE datid = (SELECT oid FROM pg_database WHERE datname = current_database())

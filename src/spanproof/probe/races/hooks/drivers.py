@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sqlite3
 from collections.abc import Callable, Sequence
 from importlib import import_module
@@ -50,7 +51,7 @@ def connect_to_copy(
     login = {key: parameters[key] for key in _FOR_LOGIN if _is_plain(parameters.get(key))}
     with gate.connect(POSTGRESQL, driver, login) as route:
         assert route.address
-        parameters = amend(driver, parameters, label_session(gate.name), route.name)
+        parameters = amend(driver, parameters, label_session(os.getpid()), route.name)
         host, parameters["port"] = split_address(route.address)
         parameters["host"] = host  # a name would have to be looked up
         if driver != "asyncpg":

@@ -126,7 +126,7 @@ def redirect_files(gate: Gate, private: str, aliases: list[tuple[dict[str, Any],
 
     @replace(os, "open")
     def open_descriptor(original: Any, path: Any, flags: int, *args: Any, **kwargs: Any) -> int:
-        if flags & os.O_TMPFILE == os.O_TMPFILE:
+        if flags & os.O_DIRECTORY and flags & _WRITING:  # O_TMPFILE
             return original(f"{gate.scratch}/temporary", flags, *args, **kwargs)
         found = mirror.find(path, _WRITE if flags & _WRITING else _READ, kwargs.get("dir_fd"))
         return original(found, flags, *args, **kwargs)

@@ -13,7 +13,7 @@ from contextlib import suppress
 from typing import Final
 
 from ..processes import read_file
-from .system_calls import LIBC
+from .system_calls import LIBC, call_kernel
 
 _BYTES_MAX: Final = 2**24  # of an open file or a mapping that is copied
 _MAP_FIXED: Final = 0x10
@@ -48,7 +48,7 @@ def _open_substitute(descriptor: int, trap: int) -> int | None:
     if not stat.S_ISREG(status.st_mode) or mode == os.O_WRONLY:
         return None
     if mode == os.O_RDWR and status.st_size <= _BYTES_MAX:  # such as a temporary file to upload
-        substitute = os.memfd_create("copy")
+        substitute = call_kernel("memfd_create", b"copy")  # conda's `os` lacks it
         os.write(substitute, os.pread(descriptor, status.st_size, 0))
     else:
         substitute = os.open(path, os.O_RDONLY)  # with a position of its own

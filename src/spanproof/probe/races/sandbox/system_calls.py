@@ -96,6 +96,7 @@ TABLE: Final = """
     openat2           437  437  missing
     fsync              74   82  skipped
     fdatasync          75   83  skipped
+    memfd_create      319  279  ours
     prctl             157  167  ours
     seccomp           317  277  ours
     landlock_create_ruleset 444 444 ours
