@@ -62,6 +62,7 @@ OUTSIDE_THE_PACKAGE = {
     r"\.ci/\w+-libraries\.lock": "tests/probe",
     r"package\.json": "tests/browser",
     r"examples/": "tests/whole",
+    r"tests/data/README\.md": "tests/whole/test_docs.py",
     r"README\.md": "tests/whole/test_readme.py",
     r"docs/architecture\.md": "tests/whole/test_add_a_check.py",
     r"benchmarks/|\.github/|\.[\w.-]+$|\w+\.json$|LICENSE": "tests/whole/test_tooling.py",

@@ -139,7 +139,7 @@ def test_generated_pages_are_fresh() -> None:
         *("formats.md", "configuration.md", "languages.md", "simulation.md", "probe.md"),
         *("consensus-events.md", "limits.md", "framework.md", "record.md", "why.md"),
         *("requests.md", "server.md", "live-checks.md", "page.md", "backends.md"),
-        *("lost-spans.md", "collector-model.md"),
+        *("lost-spans.md", "collector-model.md", "replay.md"),
     }
 
 

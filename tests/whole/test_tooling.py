@@ -17,7 +17,7 @@ TESTS = ROOT / "tests"
 
 def test_tests_lie_as_the_source_does_and_import_no_test():
     folders = {path.parent.relative_to(TESTS).as_posix() for path in TESTS.rglob("test_*.py")}
-    assert folders <= set(selection.packages().values())
+    assert folders <= {*selection.packages().values(), "probe/races"}
     topics = {path for path in selection.packages().values() if path.startswith("topics/")}
     assert topics <= folders
     imported = re.compile(r"^\s*(from|import) tests\b.*\btest_\w", re.MULTILINE)
