@@ -27,6 +27,12 @@ _INSERT_ONCE: Final = {
     DJANGO: "use get_or_create()",
     SQLALCHEMY: "insert in session.begin_nested(), and treat IntegrityError as a row that exists",
 }
+_FROM_STALE_READS: Final = (
+    Kind.LOST_UPDATE,
+    Kind.CHECK_THEN_UPDATE,
+    Kind.WRITE_SKEW,
+    Kind.STALE_READ,
+)
 _FOR_UPDATE: Final = {DJANGO: "select_for_update()", SQLALCHEMY: "with_for_update()"}
 
 
@@ -41,16 +47,11 @@ def advise(cause: Cause, attributes: dict[tuple[str, str], str]) -> list[str]:
     models = (name.partition(".")[0] for key, name in attributes.items() if key[0] == cause.table)
     fix = _choose_fix(cause, names, next(models, "Model"))
     lines = [f"help: {line}" for line in fix.splitlines()]
-    needs_lock = kind in (
-        Kind.LOST_UPDATE,
-        Kind.CHECK_THEN_UPDATE,
-        Kind.WRITE_SKEW,
-        Kind.STALE_READ,
-    )
+    needs_lock = kind in _FROM_STALE_READS or write.error == BUSY
     if needs_lock:
         name = "transaction.atomic()" if write.orm == DJANGO else "a transaction"
         lines.append(f"note: {name} alone does not cure this, since both can still read first")
-    if write.system == SQLITE and (needs_lock or write.error == BUSY):
+    if write.system == SQLITE and needs_lock:
         lines.append(
             f"note: FOR UPDATE ({_FOR_UPDATE[write.orm]}) does nothing on SQLite; "
             "if you deploy on PostgreSQL, run this test there"
@@ -82,8 +83,9 @@ def _choose_fix(cause: Cause, attributes: list[str], model: str) -> str:
         return (
             f"make all writes of {write.worker} in one transaction, and roll it back on a conflict"
         )
-    if kind is Kind.MIXED_WRITES and not write.is_in_transaction:
-        return f"put the writes of {write.worker} into one transaction.atomic()"
+    if cause.is_split:
+        how = "transaction.atomic()" if is_django else "transaction, with one commit at the end"
+        return f"put the writes of {write.worker} into one {how}"
     if write.system == SQLITE:
         lock = _LOCK_SQLITE[write.orm]
     elif kind in (Kind.WRITE_SKEW, Kind.MIXED_WRITES):

@@ -46,6 +46,7 @@ class Cause(NamedTuple):
     table: str = ""
     columns: tuple[str, ...] = ()
     is_counter: bool = False
+    is_split: bool = False  # the paused worker has committed a part of its writes
 
 
 def add_loading(race: Race) -> Race:
@@ -92,7 +93,11 @@ def find_cause(race: Race) -> Cause:
     for step in (*writes, resumed):
         if read := _find_stale_read(run, step):
             return Cause(Kind.STALE_READ, step, read, read.tables[0])
-    return Cause(Kind.MIXED_WRITES, resumed)
+    is_split = any(
+        step.action == model.COMMIT or (_is_write(step) and not step.is_in_transaction)
+        for step in steps[: run.schedule.pause]
+    )
+    return Cause(Kind.MIXED_WRITES, resumed, is_split=is_split)
 
 
 def list_cells(outcome: Outcome | None) -> dict[Cell, Value]:

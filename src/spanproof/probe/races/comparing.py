@@ -79,6 +79,8 @@ def list_traces(loser: str, outcome: Outcome, serial: dict[str, Run]) -> list[st
     usual, expected = serial[loser].alone, serial[winner].alone
     assert usual
     assert expected
+    if not usual.changes:  # a reader with another answer has seen half a change
+        return None
     answer = outcome.answers[loser]
     has_declined = not answer.is_failure and answer[:2] != usual.answers[loser][:2]
     if not has_declined or outcome.answers[winner][:2] != expected.answers[winner][:2]:

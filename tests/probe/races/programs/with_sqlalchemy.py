@@ -122,6 +122,23 @@ def test_a_url_from_the_tests_object(session):
     assert_no_race(lambda: app.test_client().post(f"/{bicycle.id}/{bicycle.rides}"))
 
 
+def test_a_reader_sees_half_a_change(session):
+    def start(save):
+        session.add(Ride(bicycle_id=1, number=1))
+        save()
+        ride(session, is_fixed=True)
+
+    def is_consistent():
+        return session.scalar(
+            select(Bicycle.rides == select(func.count(Ride.id)).scalar_subquery())
+        )
+
+    assert "one commit" in race(
+        lambda: start(session.commit), is_consistent, kind="interleaved writes"
+    )
+    assert_no_race(lambda: start(session.flush), is_consistent)
+
+
 def test_version_column(session):
     from flask import Flask
     from sqlalchemy.orm.exc import StaleDataError
