@@ -240,6 +240,36 @@ def twins() -> None:
         serve("web", "/", (start, start + 20), serve("web", "/", (start, start + 21)))
 
 
+def early() -> None:
+    """The worker can look for the order before it is committed."""
+    request = serve("web", "/order", (0, 20))
+    query("BEGIN", (1, 2), request)
+    query("INSERT INTO orders (total) VALUES (%s)", (3, 8), request)
+    span("web", "send confirm", SpanKind.PRODUCER, (9, 12), request, {"messaging.system": "celery"})
+    query("COMMIT", (13, 18), request)
+
+
+def deadlock() -> None:
+    """Two requests lock the same rows in opposite orders, and the database aborts one."""
+    stock, orders = (
+        "UPDATE stock SET n = %s WHERE id = %s",
+        "UPDATE orders SET n = %s WHERE id = %s",
+    )
+    buy, cancel = serve("web", "/buy", (0, 1020)), serve("web", "/cancel", (1, 1025))
+    for request, first, second in ((buy, stock, orders), (cancel, orders, stock)):
+        query(first, (3, 6), request)
+        wait = tracer_of("web").start_span(
+            "UPDATE",
+            trace.set_span_in_context(request),
+            SpanKind.CLIENT,
+            {"db.system.name": "postgresql", "db.query.text": second},
+            start_time=START_NS + 10 * 10**6,
+        )
+        if request is buy:
+            wait.set_status(trace.StatusCode.ERROR, "deadlock detected")
+        wait.end(START_NS + 1012 * 10**6)
+
+
 EXAMPLES = (
     *(loop, leak, gap, serial, mismatch, unnamed, ids, kinds, backlog, poison, rerun, scan),
     *(
@@ -253,6 +283,8 @@ EXAMPLES = (
         sibling,
         token,
         twins,
+        early,
+        deadlock,
     ),
 )
 MISTAKES = {one.__name__: one for one in EXAMPLES}
