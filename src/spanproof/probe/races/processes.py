@@ -73,13 +73,13 @@ def fork(main: Callable[[], object]) -> int:
             start(self)
 
     try:
-        threading.Thread.start = start_in_parent  # type: ignore[method-assign]
+        threading.Thread.start = start_in_parent  # type: ignore[method-assign] # undone below
         try:
             with warnings.catch_warnings():
                 warnings.simplefilter("ignore", DeprecationWarning)  # about forks with threads
                 child = os.fork()
         finally:
-            threading.Thread.start = start  # type: ignore[method-assign]
+            threading.Thread.start = start  # type: ignore[method-assign] # the original
         if not child:
             main()
         return child
