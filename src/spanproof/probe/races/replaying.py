@@ -11,6 +11,7 @@ import faulthandler
 import gc
 import os
 import signal
+import sqlite3
 import sys
 import threading
 from collections.abc import Callable
@@ -95,6 +96,8 @@ def _supervise(first: Function, second: Function, heap: Heap, program: Channel) 
         result = error
     except ServerError as error:
         result = NotReplayedError(f"the PostgreSQL database cannot be copied: {error}")
+    except sqlite3.DatabaseError as error:
+        result = NotReplayedError(f"the SQLite database cannot be copied: {error}")
     except Exception:  # noqa: BLE001 - the program shows it, if it still listens
         result = describe_own_failure()
     program.send(("result", result))

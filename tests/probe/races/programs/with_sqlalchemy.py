@@ -187,6 +187,16 @@ def test_what_cannot_be_replayed(engine, session):
     assert "not flushed" in refusal(lambda: ride(session))
 
 
+@on_sqlite
+def test_damaged_database(tmp_path):
+    engine = create_engine(f"sqlite:///{tmp_path}/damaged.db")
+    Base.metadata.create_all(engine)
+    with (tmp_path / "damaged.db").open("r+b") as file:
+        file.seek(4096)
+        file.write(b"\xff" * 99)
+    assert "cannot be copied: database disk image" in refusal(lambda: ride(Session(engine)))
+
+
 def test_large_database(session):
     rows = "WITH RECURSIVE n (i) AS (SELECT 2 UNION ALL SELECT i + 1 FROM n WHERE i < 100002)"
     session.execute(text(f"INSERT INTO bicycle (id, rides) {rows} SELECT i, 0 FROM n"))
