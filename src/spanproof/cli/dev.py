@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import platform
 import re
 import sys
 import time
@@ -63,6 +64,12 @@ def parser() -> argparse.ArgumentParser:
         action="store_true",
         help="print no line for each request (default: print one if standard error is a terminal)",
     )
+    parser.add_argument(
+        "--races",
+        action="store_true",
+        help="also race each request that writes against itself and against its partners, on "
+        "copies of the data, and report the races that this proves (Python on Linux)",
+    )
     serve_options.add_server_options(parser, is_temporary=True)
     check.add_report_options(parser)
     parser.set_defaults(is_dev=True)
@@ -70,9 +77,13 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
+    from spanproof.errors import UsageError
     from spanproof.serve.dev.ownership import Supervised
 
     command_runs.require_server("dev")
+    if args.races and platform.system() != "Linux":
+        hint = "run it on Linux, for example in a container"
+        raise UsageError("--races needs Linux, since only that can confine a replay", hint)
     with ExitStack() as until_end:
         command = until_end.enter_context(Supervised()) if os.name == "posix" else None
         return command_runs.run_and_check(args, partial(_receive, args, command, until_end))
@@ -132,13 +143,25 @@ def _receive(
         if neighbour := _describe_neighbour(server, is_first=is_first):
             complain(f"spanproof: {command_runs.format_warning(neighbour)}")
         probed = node.add_probe(probed, packages)
+        if args.races:
+            from spanproof.cli.dev_races import ProgressLines
+            from spanproof.serve.dev.races.coordinating import Coordinator
+
+            lines = ProgressLines(write, lists_requests=lists_requests)
+            helpers = server.receive, spool.find_last_edit, warn, lines.show
+            races = receiving.enter_context(Coordinator(temporary / "races", *helpers))
+            probed["SPANPROOF_RACES"] = races.address
         start = command.start if command else start_process
         until_end.enter_context(protect_report())  # it takes over when the command has ended
         status = run_command(args.command, probed, relays_signals=True, start=start)
         if command and command.n_left_behind and not args.quiet:
             n_processes = plural(command.n_left_behind, "process")
             say(f"ended {n_processes} that the command had left running\n")
+        if args.races:
+            lines.wait(races)
         receiving.close()
+        if args.races and server.read_status().received.accepted.get("traces"):
+            races.store_totals(Path.cwd().name)
         # With one version and no decision, the report of the whole run is that of the current code.
         is_followed = len(spool.versions) > (0 if lists_requests or args.data else 1)
         is_followed |= (directory / DECISIONS).exists()

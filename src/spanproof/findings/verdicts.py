@@ -156,7 +156,7 @@ class Finding:
         )
 
 
-Measure = Literal["", "loops", "repeats", "time", "error", "presence"]
+Measure = Literal["", "loops", "repeats", "time", "error", "presence", "replay"]
 
 
 class Code(NamedTuple):
@@ -185,6 +185,7 @@ class Code(NamedTuple):
     - `measure`: internal; what `dev` compares after an edit, if one request shows the fault.
     - `warm_up_s`: internal; if not 0, the first request of a process may have it without harm, and
       that of a route for so long.
+    - `form`: internal; whether a short report gives each finding only a "line", or all of them one.
     """
 
     severity: Severity
@@ -206,6 +207,7 @@ class Code(NamedTuple):
     noun: str = ""
     measure: Measure = ""
     warm_up_s: float = 0
+    form: Literal["", "line", "folded"] = ""
 
 
 def find_harm(severity: Severity, about: Code, impact: Impact) -> Harm:

@@ -71,7 +71,7 @@ def outline_card(card: Card, findings: Findings) -> list[str]:
         return [f"{label(card.state)}: {head}", *_describe_state(card)]
     if card.harm == "minor" and findings.hides_minor:
         return [head, *_describe_facts(card), *(f"  {one}" for one in card.details[:1])]
-    details = [f"  {detail}" for detail in card.details[:_DETAILS_MAX]]
+    details = [f"  {detail}" for detail in card.details[: 1 if card.test else _DETAILS_MAX]]
     if n := len(card.details) - len(details):
         details[-1] += f" (and {plural(n, 'more detail')})"
     return [head, *_describe_facts(card), *details, *_describe_remedy(card)]
@@ -163,6 +163,8 @@ def _quote_culprit(answer: Answer, source: Source, culprit: SpanReference | None
 def _list_evidence(card: Card) -> Iterator[str]:
     if card.diff:
         yield from ("The diff, which nothing has applied:", *card.diff.splitlines())
+    if card.test:
+        yield from ("A regression test, which fails until it is fixed:", *card.test.splitlines())
     yield "Evidence:"
     yield from (f"  {detail}" for detail in card.details)
     for effect in card.explains:

@@ -75,10 +75,12 @@ def trace_query(
     is_batch: bool = False,
     is_in_transaction: Callable[[], bool] | None = None,
     sender: FrameType | None = None,
+    owner: object = None,
 ) -> Steps:
     """The steps of a hook. A query that opens a transaction by itself gets a BEGIN before it.
 
-    The search for its place begins at `sender`, if that is given.
+    The search for its place begins at `sender`, if that is given. `owner` is Django's connection
+    or SQLAlchemy's execution context.
     """
     if type(statement) is not str and not (statement := read_text(statement)):
         return
@@ -87,6 +89,8 @@ def trace_query(
         if (mode := re.match(_LOCKING, statement)) and (outer := find_parent()):
             outer.attributes[MODE] = mode[1].upper()
         return
+    if Links.before_statement:
+        Links.before_statement(database, statement, owner)
     system = database["db.system.name"]
     operation, text, literals = read_statement(statement, system)
     attributes = {**database, "db.query.text": text}

@@ -65,6 +65,7 @@ class Call:
 Hook = Callable[[Call], Steps]
 _MARK: Final = "_spanproof_hooks"
 _failed: Final[set[Function]] = set()
+_installed: Final[set[Function]] = set()  # by `around` and `after`
 
 
 def switch_off(hook: Function, error: Exception) -> bool:
@@ -73,6 +74,11 @@ def switch_off(hook: Function, error: Exception) -> bool:
         spool.report_failure(hook.__module__.rpartition(".")[2], error)
         _failed.add(hook)
     return hook in _failed
+
+
+def switch_all_off() -> None:
+    """For a fork that records nothing. Its libraries then run at nearly their own speed."""
+    _failed.update(_installed)
 
 
 def guarded(function: Function) -> Function:
@@ -95,6 +101,7 @@ def around(owner: Any, *names: str, is_async: bool = False) -> Callable[[Hook], 
         for name in names:
             change = partial(wrap, hook=hook, name=name, is_async=is_async)
             setattr(owner, name, wrap_attribute(owner, name, change))
+        _installed.add(hook)
         return hook
 
     return install
@@ -110,6 +117,7 @@ def after(owner: type, *names: str) -> Callable[[Function], Function]:
     def install(hook: Function) -> Function:
         for name in names:
             setattr(owner, name, wrap_attribute(owner, name, partial(_follow, hook=hook)))
+        _installed.add(hook)
         return hook
 
     return install

@@ -110,6 +110,10 @@ _CONTEXT_HOOKS = {  # these wait for the first other hook, since nearly every pr
     "threading": "threads.follow_threads",
 }
 _LOG_HOOKS = {"logging": "logging.copy_records"}  # these wait too, and only `dev` has them
+_RACE_HOOKS = {  # likewise, for `dev --races`; the first must come before a test replaces `os`
+    "os": "races.watch_statements",
+    "django.test.client": "races.watch_test_client",
+}
 UNHOOKED = {  # a module: its `db.system.name`, or "sql"
     "aiomysql": "sql",
     "aiopg": "sql",
@@ -142,6 +146,7 @@ def start() -> None:
     """Begin to trace this process for `spanproof dev`."""
     spool.folder = os.environ["SPANPROOF_SPOOL"]
     if Interpreter.is_main:
+        spool.races = os.environ.get("SPANPROOF_RACES", "")
         spool.notify("started", "Python")
     Interpreter.watch_audit_hooks()
     ImportWatcher(("_interpreters", "_xxsubinterpreters"), _watch_interpreters).start()
@@ -170,6 +175,8 @@ def _watch(hooks: Mapping[str, str]) -> None:
         _watch(_CONTEXT_HOOKS)
         if spool.folder:
             _watch(_LOG_HOOKS)
+        if spool.races:
+            _watch(_RACE_HOOKS)
 
     if id(hooks) not in _started:
         _started.add(id(hooks))

@@ -27,16 +27,20 @@ _QUICK_MAX: Final = 2000
 # The statements that were quick the last time. To save a write, they are written only at their end.
 _quick: Final[set[str]] = set()
 current: Final[ContextVar[Span | None]] = ContextVar("spanproof.span", default=None)
+recorded: Final[ContextVar[Any]] = ContextVar("spanproof.recorded", default=None)
+"""Under `dev --races`, what is noted of the running request for its replays."""
 
 if hasattr(os, "register_at_fork"):  # a request ends only in the parent
     os.register_at_fork(after_in_child=lambda: current.set(None))
 
 
 class Links:
-    """What other parts add: the pytest plugin's listener, and the spans of the program's SDK."""
+    """What other parts add: the pytest plugin, the program's SDK, and `races/serving/`."""
 
     on_start: Callable[[Span], None] | None = None
     find_foreign: Callable[[], Span | None] | None = None
+    before_statement: Callable[[dict[str, Any], str, object], None] | None = None
+    before_command: Callable[[object], None] | None = None  # to Redis
 
 
 class Span:
@@ -126,7 +130,7 @@ class Work:
         self.spare_ids = iter(make_ids(32))  # enough for most requests
         self.open_calls: set[Span] = set()
         self.is_answered = False  # its response has begun
-        self.rows = RowCounts()
+        self.rows, self.recording = RowCounts(), recorded.get()
         self.traced: set[object] = set()  # the calls whose callers it has recorded
         self.n_records = 0  # that it has logged
         self._writer, self._n_spans = otlp.RequestWriter(root), 0

@@ -16,6 +16,7 @@ _FLAGS = os.O_WRONLY | os.O_APPEND | os.O_CREAT
 _RUN = make_id(4)  # process ids are used again
 
 folder = ""  # without one, nothing is written
+races = ""  # under `dev --races`, the socket at which `dev` awaits the forks
 notices: set[tuple[str, str, str]] = set()  # all so far, as (kind, text, library)
 _failures: dict[str, int] = {}  # the writes that failed and are not reported yet, by cause
 

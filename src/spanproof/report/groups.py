@@ -119,10 +119,21 @@ def choose_shown(report: Report, n_shown_max: int) -> list[Group]:
     return [group for group in causes(report, n_shown_max) if group.harm is not hidden]
 
 
+def describe_races_tried(report: Report) -> str:
+    """What "no race" covers, or "" if nothing was to be raced."""
+    covered = next((one.covered for one in report.checks if "raced_pairs" in one.covered), None)
+    if not covered:
+        return ""
+    nouns = {"raced_requests": "different request", "raced_pairs": "pair", "schedules": "schedule"}
+    return "raced: {}, in {} and {}".format(*(plural(covered[k], n) for k, n in nouns.items()))
+
+
 def split_faults(group: Group) -> tuple[tuple[Fault, ...], tuple[Fault, ...]]:
     """Return those that a short report gives in full, and those that get one line each."""
     if group.findings and "cone" in group.findings[0].clues:  # later ones may follow from the first
         return group.faults[:1], ()
+    if group.about.form:
+        return (), group.faults
     is_counted = group.harm is Harm.MINOR or group.about.many
     return group.faults[: group.n_shown], () if is_counted else group.faults[group.n_shown :]
 
@@ -160,6 +171,7 @@ def _has_own_advice(group: Group) -> bool:
     is_specific = any(
         one.fix or one.evidence.keys() >= {"gap_ns", "function"} for one in group.findings
     )
+    is_specific |= group.about.measure == "replay"
     is_specific |= group.code in CODES and len({one.advice for one in group.findings}) > 1
     return is_specific and len(group.findings) > 1 and not group.explained_by
 

@@ -79,7 +79,8 @@ def _write_foot(report: Report, found: list[Group], *, every: bool) -> Iterator[
 def _write_section(group: Group, n_listed: int, root: Path | None, *, every: bool) -> str:
     title = escape_markdown(counted(group.about, group.n), _TEXT_MAX)
     cause = f", explained by {code_span(group.explained_by)}" if group.explained_by else ""
-    kinds = [(one.example, len(one.own)) for one in group.faults[: group.n_shown]]
+    n_full = 0 if group.about.form else group.n_shown
+    kinds = [(one.example, len(one.own)) for one in group.faults[:n_full]]
     kinds = [(one, 1) for one in group.findings] if every else kinds
     kinds = [(one, 1 if group.n_left_out else n) for one, n in kinds[:n_listed]]
     items = [_write_item(group, finding, n, root) for finding, n in kinds]
@@ -100,7 +101,8 @@ def _write_section(group: Group, n_listed: int, root: Path | None, *, every: boo
 
 def _write_item(group: Group, finding: NamedFinding, n_alike: int, root: Path | None) -> str:
     like = f" (and {n_alike - 1:,} like it)" if n_alike > 1 else ""
-    details = [escape_markdown(one, _TEXT_MAX) for one in finding.details[:_DETAILS_MAX]]
+    n_shown = 6 * _DETAILS_MAX if finding.about.measure == "replay" else _DETAILS_MAX  # a schedule
+    details = [escape_markdown(one, _TEXT_MAX) for one in finding.details[:n_shown]]
     if n_more := len(finding.details) - len(details):
         details.append(f"… and {plural(n_more, 'more line')}")
     todo = escape_markdown(groups.find_own_advice(group, finding), _TEXT_MAX)

@@ -10,7 +10,7 @@ from spanproof.drawing.styles import SEVERITY_STYLE
 from spanproof.findings import Harm, Severity
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.faults import Fault, NamedFinding, name_flag, write_help
-from spanproof.findings.fixes import list_changes
+from spanproof.findings.fixes import LINE_MAX, list_changes
 from spanproof.findings.frames import CodeFrame, drop_shown, is_step
 from spanproof.findings.printable import printable
 from spanproof.findings.spans import SpanLine
@@ -73,6 +73,9 @@ def _help(todo: str, indent: int = 2) -> Iterator[Line]:
 
 def write_finding(finding: NamedFinding) -> Iterator[Line]:
     """The paragraph of one finding, without its spans."""
+    if finding.about.form:
+        yield _head(finding, summarise(finding))
+        return
     yield _head(finding, finding.message)
     details = drop_shown(finding.details, finding.excerpts)
     n_shown = len(details) if any(map(is_step, details)) else _SERIES_MAX
@@ -82,6 +85,9 @@ def write_finding(finding: NamedFinding) -> Iterator[Line]:
 
 def write_paragraphs(group: Group, *, verbose: bool) -> Iterator[Line]:
     """The worst faults in full, and a line for each other one, since each needs its own fix."""
+    if group.about.form and group.faults and not verbose:
+        yield from _list_briefly(group)
+        return
     if not group.faults or heading(group) != group.findings[0].message:
         yield from _count_faults(group, verbose=verbose)
         return
@@ -95,11 +101,32 @@ def write_paragraphs(group: Group, *, verbose: bool) -> Iterator[Line]:
             yield Line(2, group.about.why)
         todo = write_help(group.about, fault.example.advice)
         yield from _help(todo if todo != last_advice or fault.example.fix else "")
+        yield from _quote_test(fault.example, 2)
         last_advice = todo
     yield from [Line(0)] * bool(in_full and in_short)
     for fault in in_short:
         yield _head(group, summarise(fault.example) + _count_alike(group, fault))
     yield from _count_rest(group, (*in_full, *in_short))
+
+
+def _list_briefly(group: Group) -> Iterator[Line]:
+    """For findings whose harm the reader has to judge, from one line each."""
+    examples, title = [fault.example for fault in group.faults], counted(group.about, group.n)
+    if group.about.form == "folded":
+        names = dict.fromkeys(str(one.clues.get("operation") or one.place) for one in examples)
+        yield _head(group, f"{title}: {', '.join(names)} (--all shows why)")
+        return
+    yield _head(group, title)
+    yield from (Line(2, printable(summarise(one), MESSAGE_MAX), hanging=2) for one in examples)
+    yield from _count_rest(group, group.faults)
+    yield from _help(f"{write_help(group.about, '')} (--all shows each schedule and fix)")
+
+
+def _quote_test(finding: NamedFinding, indent: int) -> Iterator[Line]:
+    if test := finding.clues.get("regression_test"):
+        yield Line(indent, ("test: ", "bold"), "this fails until it is fixed")
+        for line in filter(None, str(test).splitlines()):
+            yield Line(indent + 2, (printable(line, LINE_MAX), "dim"), hanging=8)
 
 
 def _count_faults(group: Group, *, verbose: bool) -> Iterator[Line]:
@@ -197,6 +224,7 @@ def list_findings(group: Group) -> Iterator[Line]:
         yield from describe_code(finding, 4, finding.details)
         yield from _where(finding, 4, "", spans=True)
         yield from _help(find_own_advice(group, finding), 4)
+        yield from _quote_test(finding, 4)
     if group.n_left_out:
         yield Line(2, f"… {group.n_left_out:,} more")
     if not group.explained_by:

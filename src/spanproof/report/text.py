@@ -21,6 +21,7 @@ from spanproof.report.groups import (
     choose_shown,
     count_minor,
     describe_leadership,
+    describe_races_tried,
     first_line,
     groups,
     met,
@@ -204,6 +205,8 @@ def _list_unknown(report: Report) -> Iterator[Line]:
 
 
 def _list_limits(report: Report) -> Iterator[Line]:
+    if tried := describe_races_tried(report):
+        yield Line(0, tried)
     for result in report.checks:
         for assumed in result.assumed:
             yield Line(0, f"assumed: {result.check}: {printable(assumed, MESSAGE_MAX)}")

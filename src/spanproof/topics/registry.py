@@ -313,6 +313,19 @@ CHECKS: Final = {
             concerns=concerns.has_services,
             scope="sample",
         ),
+        Check(
+            name="replay",
+            package="spanproof.topics.replays",
+            question="Can two requests interleave so that they end as neither serial order does?",
+            sound="yes: each race has happened twice, on a copy of the data. Its harm is inferred",
+            complete="for the pairs that `dev --races` has tried, their data, and one pause before "
+            "a write, a lock or a commit",
+            cost="O(spans); the replays run under `dev`",
+            parts="the records of all parts are gathered",
+            source="Papadimitriou 1979 (serializability); Musuvathi & Qadeer 2007 (preemptions)",
+            concerns=concerns.mentions("spanproof.replay.record"),
+            scope="sample",
+        ),
     )
 }
 
@@ -333,7 +346,11 @@ CODES: dict[str, Code]
 @cache
 def _codes() -> dict[str, Code]:
     codes = {code: row for name in (*_FIRST, *CHECKS) for code, row in CHECKS[name].codes.items()}
-    return dict(sorted(codes.items(), key=lambda item: (item[0] in _LATER, item[0] in LATER_CODES)))
+
+    def rank(code: str) -> tuple[bool, ...]:
+        return code.startswith("replay."), code in _LATER, code in LATER_CODES
+
+    return {code: codes[code] for code in sorted(codes, key=rank)}
 
 
 def __getattr__(name: str) -> dict[str, Code]:

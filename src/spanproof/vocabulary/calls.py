@@ -164,6 +164,7 @@ OWN_SPANS: Final = (
     "spanproof.consensus.",
     "spanproof.history.",
     "spanproof.pram.",
+    "spanproof.replay.",
     "spanproof.standstill.",
     "spanproof.task.program",
     "spanproof.tm.",

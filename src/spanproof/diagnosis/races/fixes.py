@@ -54,7 +54,7 @@ def advise(cause: Cause, attributes: dict[tuple[str, str], str]) -> list[str]:
     if write.system == SQLITE and needs_lock:
         lines.append(
             f"note: FOR UPDATE ({_FOR_UPDATE[write.orm]}) does nothing on SQLite; "
-            "if you deploy on PostgreSQL, run this test there"
+            "if you deploy on PostgreSQL, try it there"
         )
     return lines
 
@@ -72,7 +72,7 @@ def _choose_fix(cause: Cause, attributes: list[str], model: str) -> str:
         how = f"save(update_fields=[{names}])" if is_django else names
         return (
             f"write only the columns that {write.worker} changes: {how}\n"
-            "add every other field that the code can set, even if this test leaves it as it is"
+            "add every other field that the code can set, even if this request leaves it as it is"
         )
     if kind is Kind.CHECK_THEN_INSERT:
         how = _INSERT_ONCE[write.orm]

@@ -58,7 +58,7 @@ def add_loading(race: Race) -> Race:
     tables = tuple(dict.fromkeys(table for table, _, _ in cells))
     system, orm = next(step[1:3] for step in run.steps if step.system != model.CACHE)
     what = system, orm, model.READ, "has the test's object of", tables, ""
-    loading = Step(run.schedule.first, *what, "", 0, is_in_transaction=False)
+    loading = Step(run.schedule.first, *what, "", 0, "", is_in_transaction=False)
     return race._replace(run=run._replace(steps=(loading, *run.steps)))
 
 

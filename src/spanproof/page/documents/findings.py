@@ -148,6 +148,8 @@ class Card(Struct, frozen=True):
     whole_statement: str = ""  # of its span at fault
     frames: list[CodeFrame] = []  # only under `dev`
     change: Change = ""  # likewise; `state_reason` explains it
+    test: str = ""  # of a race: Python that fails until it is fixed
+    is_brief: bool = False  # the reader has to judge its harm, so it is listed apart
 
 
 class Caveat(Struct, frozen=True):

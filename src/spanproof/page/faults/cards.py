@@ -22,6 +22,7 @@ from spanproof.page.documents.findings import (
     name_level,
 )
 from spanproof.page.documents.pictures import Diagram
+from spanproof.page.faults.diagrams import draw_schedule
 from spanproof.page.faults.ignoring import choose_services, write_ignore
 from spanproof.page.faults.sketches import draw_sketches
 from spanproof.page.faults.spans import RecordedSpans, list_spans
@@ -31,6 +32,7 @@ from spanproof.topics.registry import BUILT_IN
 _SPANS_MAX: Final = 20
 _ITEMS_MAX: Final = 40  # services, details, and entries of evidence
 _DEPTH_MAX: Final = 9
+_SHOWN_APART: Final = ("schedule", "regression_test", "request", "gist")  # of a race
 _MOMENT_NS: Final = 10**18  # as in `words`, anything greater is no duration
 
 
@@ -47,6 +49,10 @@ def outline_card(fault: Fault) -> Card:
     finding, code = fault.example, fault.example.about
     culprit = list_spans(finding, finding.culprit + 1)[-1:]
     title, (n_affected, n_requests) = write_title(finding), finding.rate_in_routes or (0, 0)
+    test = str(finding.clues.get("regression_test", ""))
+    reference = culprit[0].reference if culprit else None
+    if reference and code.measure == "replay":  # its own span has only the record
+        reference = replace(reference, **finding.clues["request"], name=title.operation)
     return Card(
         id=fault.id,
         code=printable(finding.code),
@@ -62,7 +68,7 @@ def outline_card(fault: Fault) -> Card:
         timeline=None,
         sketches=[],
         diagram=None,
-        culprit=culprit[0].reference if culprit else None,
+        culprit=reference,
         instances=[],
         explains=[],
         ignore=write_ignore(finding, choose_services(fault.own)),
@@ -82,6 +88,8 @@ def outline_card(fault: Fault) -> Card:
         fix=printable(str(finding.fix or ""), MESSAGE_MAX),
         diff=finding.fix.diff if finding.fix else "",
         frames=[*finding.excerpts],
+        test="\n".join(printable(line, MESSAGE_MAX) for line in test.splitlines()[:_ITEMS_MAX]),
+        is_brief=bool(code.form),
     )
 
 
@@ -96,6 +104,7 @@ def draw_card(
             counts.update(one.explains)
     for one in fault.explained:
         effects.setdefault(one.code, []).append(one)
+    diagram = diagram or draw_schedule(fault.example)
     counts |= Counter({code: len(own) for code, own in effects.items()})
     return replace(
         outline_card(fault),
@@ -140,6 +149,7 @@ def _describe_instance(finding: NamedFinding) -> Instance:
         evidence=[
             (printable(label(key)), printable(words(value, key), MESSAGE_MAX))
             for key, value in _shorten(finding.evidence).items()
+            if not (finding.about.measure == "replay" and key in _SHOWN_APART)
         ],
     )
 

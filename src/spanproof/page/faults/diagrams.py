@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Final
 from xml.etree.ElementTree import Element, fromstring
+
+from msgspec.structs import replace
 
 from spanproof.findings.faults import Fault, NamedFinding
 from spanproof.findings.printable import printable
 from spanproof.page.documents.findings import MESSAGE_MAX
 from spanproof.page.documents.pictures import Diagram, Shape
-from spanproof.topics.threads.pictures.model import Picture, Race, Timeline
+from spanproof.topics.threads.pictures.model import Moment, Picture, Race, Step, Timeline
 from spanproof.topics.threads.pictures.sentences import heading
 from spanproof.topics.threads.pictures.svg import svg
 
@@ -37,6 +40,43 @@ def draw_diagram(picture: Picture) -> Diagram:
     markups = (svg([picture], width=width, standalone=False) for width in _WIDTHS_PX)
     wide, narrow = (_convert(fromstring(markup)) for markup in markups)  # noqa: S314 - our own, with all text escaped
     return Diagram(title, caption, wide, narrow)
+
+
+def draw_schedule(finding: NamedFinding) -> Diagram | None:
+    """Return a race's two requests side by side, drawn as the threads of a data race are."""
+    evidence = finding.clues
+    rows = evidence["schedule"] if finding.about.measure == "replay" else []
+    blamed = next((row for row in rows if row["role"] == "write"), None)
+    others = [n for n, row in enumerate(rows) if blamed and row["request"] != blamed["request"]]
+    if not (blamed and others):
+        return None
+    changing = (n for n in others if re.match("UPDATE|INSERT|DELETE", rows[n]["text"]))
+    partner = min(
+        changing, key=lambda n: evidence["table"] not in rows[n]["text"], default=others[0]
+    )
+    first, second = sorted((partner, rows.index(blamed)))
+    steps = (
+        Step(
+            thread=int(row["request"] == "B"),
+            told=row["text"],
+            at=Moment(event=n + 1, place=f"{row['path']}:{row['line']}" * bool(row["path"])),
+            accused=bool(row["role"]) or n == partner,
+        )
+        for n, row in enumerate(rows)
+    )
+    picture = Race(
+        code=finding.code,
+        location=evidence["table"],
+        threads=tuple(map("{}: {}".format, "AB", evidence["requests"])),
+        steps=tuple(steps),
+        pair=(first, second),
+        edges=(),
+        holdings=(),
+        ordered=False,
+        told=evidence["summary"],
+    )
+    title = printable(evidence["kind"].capitalize(), MESSAGE_MAX)
+    return replace(draw_diagram(picture), title=f"{title}:")
 
 
 def _shows(picture: Picture, finding: NamedFinding) -> bool:

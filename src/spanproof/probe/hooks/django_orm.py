@@ -28,7 +28,9 @@ def trace_queries(module: Any) -> None:
         owner = peek(wrapper, "db") if owner is None else owner
         sender = _skip_wrappers() if count_items(peek(owner, "execute_wrappers")) else None
         query = _describe(owner), call.get(1, "sql"), call.get(2, "params")
-        return trace_query(call, *query, cursor=wrapper, is_batch=is_batch, sender=sender)
+        return trace_query(
+            call, *query, cursor=wrapper, is_batch=is_batch, sender=sender, owner=owner
+        )
 
     @around(module.BaseDatabaseWrapper, "connect")
     def connect(call: Call) -> Steps:

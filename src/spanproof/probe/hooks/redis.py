@@ -11,6 +11,7 @@ from ..guard import Call, Steps, around
 from ..jobs import end_job
 from ..objects import count_items, is_a, peek, peek_first, peek_item, read_text
 from ..otlp import VALUES
+from ..spans import Links
 from ..statements import hash_values
 
 _CLIENTS: Final = ("Redis", "RedisCluster")
@@ -33,6 +34,8 @@ def _execute(call: Call) -> Steps:
     """The statement has the command and the pattern of its key, but no value."""
     if len(call.args) < 2 or is_nested():
         return
+    if Links.before_command:
+        Links.before_command(call.get(0))
     command, *arguments = call.args[1:]
     name = _decode(command).upper()
     if name.startswith(_BLOCKING):
@@ -59,6 +62,8 @@ def _execute_pipeline(call: Call) -> Steps:
         peek_first(one, "command_stack", "_command_stack", "_command_queue") for one in owners
     )
     if (size := max(map(count_items, queues))) and not is_nested():
+        if Links.before_command:
+            Links.before_command(call.get(0))
         attributes = {**_describe(call.get(0)), "db.operation.name": "PIPELINE"}
         with start_call("PIPELINE", {**attributes, "db.operation.batch.size": size}) as span:
             yield

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Callable
 from typing import Any, Final
 
+from .. import spool
 from ..gateways import Layer, serve_asgi, serve_wsgi
 from ..guard import Call, Steps, around, attach
 from ..libraries import GATEWAYS, TEST_CLIENTS
@@ -34,7 +35,17 @@ def _make_follower(layer: Layer, *, is_asgi: bool) -> Callable[[Any], Any]:
     def serve(call: Call) -> Steps:
         return (serve_asgi if is_asgi else serve_wsgi)(call, layer)
 
-    return lambda app: attach(app, serve, is_async=is_asgi) if callable(app) else app
+    def follow(app: Any) -> Any:
+        if not callable(app):
+            return app
+        traced = attach(app, serve, is_async=is_asgi)
+        if not spool.races:
+            return traced
+        from ..races.serving.watching import watch_gateway
+
+        return watch_gateway(app, traced, is_asgi=is_asgi, is_test=layer is Layer.TEST_CLIENT)
+
+    return follow
 
 
 def _follow_argument(owner: Any, name: str, position: int, follow: Callable[[Any], Any]) -> None:

@@ -76,12 +76,18 @@ def _describe(dialect: object, pooled: object) -> Database:
 def _execute(call: Call) -> Steps:
     has_values, is_batch = call.name != "do_execute_no_params", call.name == "do_executemany"
     values = call.get(3, "parameters") if has_values else None
-    pooled = peek(call.get(4 if has_values else 3, "context"), "_dbapi_connection")
+    pooled = peek(context := call.get(4 if has_values else 3, "context"), "_dbapi_connection")
     database, statement = _describe(call.get(0), pooled), read_text(call.get(2, "statement"))
     if pooled is not None and statement[:5].upper() == "BEGIN":
         _has_begun.put(pooled, value=True)
     yield from trace_query(
-        call, database, statement, values, cursor=call.get(1, "cursor"), is_batch=is_batch
+        call,
+        database,
+        statement,
+        values,
+        cursor=call.get(1, "cursor"),
+        is_batch=is_batch,
+        owner=context,
     )
 
 

@@ -25,6 +25,8 @@ _OF_CRASHES: Final = ("builtins", "django.db", "sqlalchemy", "psycopg", "asyncpg
 
 def read_result(result: Any, *, has_request: bool) -> Answer:
     """A bare number is a status only after a request."""
+    if isinstance(result, Answer):
+        return result
     if result is None or isinstance(result, bool):
         return Answer(f"returns {result}")
     if type(result) in (tuple, list):  # several responses, or the result of `get_or_create`

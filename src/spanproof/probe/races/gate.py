@@ -93,9 +93,9 @@ def is_locked(lock: Any) -> bool:
 
 
 def make_refusal(worker: str, deed: str, hint: str, stack: tuple[Frame, ...]) -> NotReplayedError:
-    if hint == MOCK_IT and any(re.search(_DRIVERS, path) for path, _ in stack):
+    if hint == MOCK_IT and any(re.search(_DRIVERS, path) for path, _, _ in stack):
         hint = _USE_THE_ORM
-    path, line = choose_place(stack)
+    path, line, _ = choose_place(stack)
     details = f"{path}:{line}: {linecache.getline(path, line).strip()}"
     return NotReplayedError(f"function {worker} {deed}", hint, details if path else "")
 

@@ -13,14 +13,25 @@ from typing import Any, Final
 from .copies.base import Route
 from .copies.collection import Copies
 from .gate import MOCK_IT, make_refusal
-from .model import CACHE, POSTGRESQL, READ, SQLITE, WRITE, Answer, Change, NotReplayedError, Step
+from .model import (
+    CACHE,
+    POSTGRESQL,
+    READ,
+    SQLITE,
+    WRITE,
+    Answer,
+    Change,
+    NotReplayedError,
+    Step,
+    Store,
+)
 from .processes import Channel, fork, kill, read_file, read_seconds, wait_for_input
 from .sandbox.supervising import ForbiddenError, Guard, HeldCall
 from .sandbox.system_calls import call_kernel
-from .steps import Frame, choose_place, cut_stack, is_beyond_rows, read_sql
+from .steps import Frame, choose_place, cut_stack, is_beyond_rows, is_mocked, read_sql
 from .worker import STACK_SIGNAL, Setting, work
 
-_FRAME: Final = r'File "(.*)", line (\d+) in '  # as faulthandler writes it
+_FRAME: Final = r'File "(.*)", line (\d+) in (.*)'  # as faulthandler writes it
 
 
 class Handle:
@@ -91,7 +102,7 @@ class Handle:
             call_kernel("tgkill", self.process, thread or self.process, STACK_SIGNAL)
             wait_for_input([self._channel.descriptor], 2)
             text = read_file(self._setting.name_stack_file(self.process)).decode("unicode_escape")
-            stack = cut_stack((path, int(line)) for path, line in re.findall(_FRAME, text))
+            stack = cut_stack((path, int(n), name) for path, n, name in re.findall(_FRAME, text))
         return make_refusal(self.name, deed, hint, stack)
 
     def _take_listener(self) -> None:
@@ -163,6 +174,7 @@ class Handle:
             *read_sql(sql, route),
             *choose_place(stack),
             is_in_transaction,
+            is_mocked(stack),
         )
         if route.system == POSTGRESQL and is_beyond_rows(step.text):
             deed = f"sends a statement ({step.verb}) that can change more than rows"
@@ -181,7 +193,7 @@ class Handle:
 
     def _connect(self, system: str, driver: str, parameters: Any) -> None:
         start = read_seconds()
-        route = self._copies.find_route(system, driver, parameters)
+        route = self._copies.find_route(Store(system, driver, parameters))
         self.copying_seconds += read_seconds() - start
         self._routes[route.name] = route
         if self._guard and route.address:

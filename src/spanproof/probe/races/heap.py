@@ -9,16 +9,17 @@ from typing import Any
 
 
 class Heap:
-    """All objects at one moment.
+    """All objects at one moment, or only those that are given.
 
     It also keeps them alive. So a fork finalises none of them, which could end a session of the
     program's or remove its temporary folder.
     """
 
-    def __init__(self) -> None:
-        objects = gc.get_objects()
-        if not any(one is sys.modules for one in objects):  # the program has called `gc.freeze`
-            objects = _list_reachable([sys.modules, *objects])
+    def __init__(self, objects: list[Any] | None = None) -> None:
+        if objects is None:
+            objects = gc.get_objects()
+            if not any(one is sys.modules for one in objects):  # the program has called `gc.freeze`
+                objects = _list_reachable([sys.modules, *objects])
         self._by_class: dict[int, list[Any]] = defaultdict(list)  # by id: a class may hash itself
         for one in objects:
             self._by_class[id(type(one))].append(one)

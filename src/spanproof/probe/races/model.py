@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple, Optional
+from typing import Any, Final, NamedTuple, Optional
 
 NAMES: Final = ("A", "B")
+THIRD: Final = "C"  # runs alone, before or after them
 POSTGRESQL, SQLITE, CACHE = "PostgreSQL", "SQLite", "cache"
 DJANGO, SQLALCHEMY = "Django", "SQLAlchemy"
 # What a step does. A LOCK may read too; a BEGIN or a savepoint is NEUTRAL.
@@ -25,6 +26,14 @@ class NotReplayedError(Exception):
         self.reason, self.hint, self.details = reason, hint, details
 
 
+class Store(NamedTuple):
+    """A database or a cache, with the parameters by which its driver connects."""
+
+    system: str
+    driver: str
+    parameters: Any
+
+
 class Step(NamedTuple):
     """A statement, a commit or a command to a cache. Its `text` has no values."""
 
@@ -37,7 +46,9 @@ class Step(NamedTuple):
     text: str
     path: str
     line: int
+    function: str
     is_in_transaction: bool
+    is_mocked: bool = False  # the application has reached it through a test's code
     has_waited: bool = False  # for the other worker
     was_blocked: bool = False  # it has waited in the database
     error: str = ""

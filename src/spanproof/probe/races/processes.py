@@ -5,6 +5,7 @@ from __future__ import annotations
 import _socket
 import os
 import pickle
+import re
 import select
 import signal
 import threading
@@ -16,6 +17,7 @@ from typing import Any, Final
 from ..system import Held, read_clock
 
 _HEADER_BYTES: Final = 8
+_SILENCE: Final = "ignore", re.compile(".* is multi-threaded"), DeprecationWarning, None, 0
 
 
 class Channel:
@@ -38,8 +40,7 @@ class Channel:
             raise EOFError from None
 
     def receive(self) -> Any:
-        data = self._read(int.from_bytes(self._read(_HEADER_BYTES), "big"))
-        return pickle.loads(data)  # noqa: S301 - from a fork of this process
+        return self._decode(self._read(int.from_bytes(self._read(_HEADER_BYTES), "big")))
 
     def ask(self, *message: object) -> Any:
         """Send a message and return the reply, or raise it if it is an exception."""
@@ -50,6 +51,9 @@ class Channel:
 
     def close(self) -> None:
         self.socket.close()
+
+    def _decode(self, data: bytearray) -> Any:
+        return pickle.loads(data)  # noqa: S301 - from a fork of this process
 
     def _read(self, n_bytes: int) -> bytearray:
         data = bytearray()
@@ -67,6 +71,7 @@ def fork(main: Callable[[], object]) -> int:
     Exporters of telemetry restart their threads after a fork. Here those must stay dead.
     """
     parent, start = os.getpid(), threading.Thread.start
+    filters: Any = warnings.filters
 
     def start_in_parent(self: threading.Thread) -> None:
         if os.getpid() == parent:
@@ -74,11 +79,12 @@ def fork(main: Callable[[], object]) -> int:
 
     try:
         threading.Thread.start = start_in_parent  # type: ignore[method-assign] # undone below
+        filters.insert(0, _SILENCE)  # `catch_warnings` would affect the program's other threads
         try:
-            with warnings.catch_warnings():
-                warnings.simplefilter("ignore", DeprecationWarning)  # about forks with threads
-                child = os.fork()
+            child = os.fork()
         finally:
+            with suppress(ValueError):
+                filters.remove(_SILENCE)
             threading.Thread.start = start  # type: ignore[method-assign] # the original
         if not child:
             main()

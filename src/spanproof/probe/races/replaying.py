@@ -14,17 +14,18 @@ import signal
 import sqlite3
 import sys
 import threading
-from collections.abc import Callable
-from contextlib import ExitStack, suppress
-from typing import Any
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from typing import Any, NamedTuple
 
 from .copies.collection import Copies
 from .copies.postgres_clients import ServerError
-from .copies.uncommitted import read_postgres, read_sqlite
+from .copies.snapshots import Snapshots
+from .copies.uncommitted import read_uncommitted
 from .heap import Heap
 from .hooks import caches, django, files, instances, sqlalchemy, threads
-from .mocks import remove_mocks
-from .model import NAMES, POSTGRESQL, NotReplayedError, Race
+from .mocks import Attributes, remove_mocks
+from .model import NAMES, NotReplayedError, Race
 from .processes import Channel, fork
 from .sandbox.inheritance import SharedMemory, replace_descriptors
 from .scheduling import Stage
@@ -42,7 +43,7 @@ def replay(first: Function, second: Function) -> Race | None:
         supervisor = fork(lambda: _supervise(first, second, heap, theirs))
         theirs.close()
         while (message := ours.receive())[0] != "result":
-            ours.send(_read_uncommitted(heap, *message))
+            ours.send(read_uncommitted(heap, *message))
     except EOFError:
         raise NotReplayedError("the process that runs the replay was killed") from None
     finally:
@@ -57,56 +58,33 @@ def replay(first: Function, second: Function) -> Race | None:
     return result
 
 
-def _read_uncommitted(heap: Heap, system: str, *arguments: Any) -> object:
-    try:
-        read: Callable[..., object] = read_postgres if system == POSTGRESQL else read_sqlite
-        return read(heap, *arguments)
-    except (NotReplayedError, ServerError) as error:
-        return error
-
-
 def _supervise(first: Function, second: Function, heap: Heap, program: Channel) -> None:
     result: Race | NotReplayedError | None
     try:
-        mocks = remove_mocks()
-        _leave_program()
-        trap, trapped = Channel.make_pair()
-        trapped.socket.shutdown(_socket.SHUT_WR)  # so an inherited connection seems to be closed
-        own = {program.descriptor, trap.descriptor, trapped.descriptor}
-        replace_descriptors(own, trap.descriptor)
-        memory = SharedMemory()
-        for hooks in (threads, caches, django, sqlalchemy):
-            hooks.detach(heap)
-        with ExitStack() as cleanup:
-            copies, locks = Copies(cleanup, program.ask), threads.list_free_locks(heap)
-            aliases, folders = files.find_aliases(heap), (copies.folder, copies.scratch)
-            setting = Setting(heap, locks, mocks, aliases, *folders, trap.descriptor, set())
-            functions = dict(zip(NAMES, (first, second)))
-            stage = Stage(
-                functions, setting, copies, memory, program.descriptor, trapped.descriptor, []
-            )
-            try:
-                result = find_race(stage.play, is_symmetric=first is second)
-            finally:
-                stage.stop_spares()  # before their database is dropped
+        gc.freeze()
+        os.setsid()
+        with open_stage(heap, leave_program(program), program.descriptor, program.ask) as stage:
+            stage.functions.update(zip(NAMES, (first, second)))
+            result = find_race(stage.play, is_symmetric=first is second)
         if result:
-            tables = {table for step in result.run.steps for table in step.tables}
-            result.attributes.update(instances.name_columns(heap, tables))
-    except NotReplayedError as error:
-        result = error
-    except ServerError as error:
-        result = NotReplayedError(f"the PostgreSQL database cannot be copied: {error}")
-    except sqlite3.DatabaseError as error:
-        result = NotReplayedError(f"the SQLite database cannot be copied: {error}")
-    except Exception:  # noqa: BLE001 - the program shows it, if it still listens
-        result = describe_own_failure()
+            name_columns(heap, result)
+    except Exception as error:  # noqa: BLE001 - the program shows it, if it still listens
+        result = explain_failure(error)
     program.send(("result", result))
 
 
-def _leave_program() -> None:
-    """Switch off its signal handlers, its debugger, its coverage and its probe."""
-    gc.freeze()
-    os.setsid()
+class Isolation(NamedTuple):
+    """What a fork has put aside, or put in the place of what it shared with the program."""
+
+    mocks: Attributes
+    trap: Channel  # takes the place of every inherited socket
+    trapped: Channel
+    memory: SharedMemory
+
+
+def leave_program(*kept: Channel) -> Isolation:
+    """Switch off its signal handlers, its debugger, its coverage and its probe, and cut it off."""
+    mocks = remove_mocks()
     sys.settrace(None)
     threading.settrace(None)
     sys.dont_write_bytecode = True
@@ -120,3 +98,46 @@ def _leave_program() -> None:
     for name in ("spanproof.probe.spool", "_spanproof_probe.spool"):
         if spool := sys.modules.get(name):
             vars(spool)["folder"] = ""
+    trap, trapped = Channel.make_pair()
+    trapped.socket.shutdown(_socket.SHUT_WR)  # so an inherited connection seems to be closed
+    replace_descriptors({one.descriptor for one in (*kept, trap, trapped)}, trap.descriptor)
+    return Isolation(mocks, trap, trapped, SharedMemory())
+
+
+@contextmanager
+def open_stage(
+    heap: Heap,
+    isolation: Isolation,
+    owner: int,
+    ask_program: Callable[..., Any],
+    snapshots: Snapshots | None = None,
+) -> Iterator[Stage]:
+    """It has no functions yet. Input on the descriptor `owner` ends any run with EOFError."""
+    for hooks in (threads, caches, django, sqlalchemy):
+        hooks.detach(heap)
+    mocks, trap, trapped, memory = isolation
+    with ExitStack() as cleanup:
+        copies, locks = Copies(cleanup, ask_program, snapshots), threads.list_free_locks(heap)
+        aliases, folders = files.find_aliases(heap), (copies.folder, copies.scratch)
+        setting = Setting(heap, locks, mocks, aliases, *folders, trap.descriptor, set())
+        stage = Stage({}, setting, copies, memory, owner, trapped.descriptor, [])
+        try:
+            yield stage
+        finally:
+            stage.stop_spares()  # before their database is dropped
+
+
+def name_columns(heap: Heap, race: Race) -> None:
+    tables = {table for step in race.run.steps for table in step.tables}
+    race.attributes.update(instances.name_columns(heap, tables))
+
+
+def explain_failure(error: Exception) -> NotReplayedError:
+    """Call it while the error is being handled."""
+    if isinstance(error, NotReplayedError):
+        return error
+    if isinstance(error, ServerError):
+        return NotReplayedError(f"the PostgreSQL database cannot be copied: {error}")
+    if isinstance(error, sqlite3.DatabaseError):
+        return NotReplayedError(f"the SQLite database cannot be copied: {error}")
+    return describe_own_failure()

@@ -12,11 +12,12 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Final, NamedTuple
 
+from ..system import Held
 from .copies.collection import Copies
 from .gate import MOCK_IT
 from .handles import Handle
 from .hooks.instances import list_refreshes
-from .model import NAMES, NotReplayedError, Outcome, Run, Schedule, Step
+from .model import NAMES, THIRD, Answer, NotReplayedError, Outcome, Run, Schedule, Step
 from .processes import is_asleep, read_seconds, wait_for_input
 from .sandbox.inheritance import SharedMemory
 from .worker import Setting
@@ -54,9 +55,19 @@ class Stage(NamedTuple):
             self.copies.restore(repetition * _KEY_OFFSET)
             return _Scheduler(self, workers, schedule, serial).run()
 
-    def stop_spares(self) -> None:
-        for worker in self.spares:
+    def go_on(self, function: Callable[[], object]) -> Answer:
+        """Call a third function alone, on the data as the last run has left them."""
+        worker = Handle(THIRD, self.setting._replace(is_warm=True), self.copies, [])
+        worker.start(function)
+        try:
+            return _Scheduler(self, [worker], Schedule(THIRD), []).run_alone()
+        finally:
             worker.stop()
+            self.copies.read_changes()  # by which they learn what to restore
+
+    def stop_spares(self) -> None:
+        while self.spares:
+            self.spares.pop().stop()
 
     def _start_spares(self, *, is_warm: bool) -> None:
         steps: list[Step] = []
@@ -85,7 +96,9 @@ class _Scheduler:
         first, second = self.workers
         self._advance(first, second, self._schedule.pause)
         alone = self._read_outcome() if self._schedule.pause is None else None
-        has_outdated = bool(alone and list_refreshes(self._stage.setting.heap, alone.changes))
+        setting = self._stage.setting
+        changes = alone.changes if alone and setting.has_test_objects else ()
+        has_outdated = bool(list_refreshes(setting.heap, changes))
         if alone and has_outdated:
             # Until the second has run, we assume that both send a request, or that neither does.
             answer = self._answers.get(second.name) or alone.answers[first.name]
@@ -99,6 +112,12 @@ class _Scheduler:
         return Run(
             self._schedule, tuple(self._steps), outcome, alone, has_outdated, self._measure()
         )
+
+    def run_alone(self) -> Answer:
+        [worker] = self.workers
+        self._advance(worker, Handle("", self._stage.setting, self._stage.copies, []))
+        assert worker.answer
+        return worker.answer
 
     def _advance(self, worker: Handle, other: Handle, pause: int | None = None) -> None:
         """Let it run until it ends, pauses, or waits for the other one."""
@@ -167,6 +186,8 @@ class _Scheduler:
         if self._stage.program in ready:
             raise EOFError
         if self._stage.trapped in ready:
+            while wait_for_input([self._stage.trapped], 0):  # it must not end a later run too
+                Held.read(self._stage.trapped, 2**16)
             reason = f"function {active.name} uses a connection that was open before the replay"
             raise NotReplayedError(reason, MOCK_IT)
         if len(self._steps) > STEPS_MAX:

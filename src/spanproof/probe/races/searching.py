@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from .comparing import Oracle
+from .comparing import Oracle, is_equal
 from .model import (
     CACHE,
     NAMES,
@@ -32,55 +32,74 @@ Play = Callable[[Schedule, int, list[Run]], Run]  # as `Stage.play`
 
 def find_race(play: Play, *, is_symmetric: bool) -> Race | None:
     """If a function races against itself, the second worker need not be paused."""
-    start = read_seconds()
-    serial = [play(Schedule(name), 0, []) for name in NAMES]
-    if len({run.outcome.answers[run.schedule.first].has_request for run in serial}) > 1:
-        serial = [play(Schedule(name), 0, serial) for name in NAMES]  # see `_Scheduler.run`
-    first_end, oracle = read_seconds(), Oracle(serial)
-    _check_serial(serial)
+    search = Search(play)
+    _check_serial(search.serial)
+    schedules = list_schedules(search.serial, NAMES[:1] if is_symmetric else NAMES)
+    if race := next(search.find_races(schedules, SCHEDULES_MAX, SECONDS_MAX), None):
+        return race
+    _check_writers(search.serial)
+    return None
 
-    def repeat_serial() -> Oracle:
-        serial.extend([play(Schedule(name), len(serial) // 2, serial) for name in NAMES])
-        if differing := (oracle := Oracle(serial)).find_disagreement():
+
+class Search:
+    """It begins by running both serial orders. `serial` grows by their repetitions."""
+
+    def __init__(self, play: Play) -> None:
+        self._play, self._start, self.n_tried = play, read_seconds(), 0
+        serial = [play(Schedule(name), 0, []) for name in NAMES]
+        if len({run.outcome.answers[run.schedule.first].has_request for run in serial}) > 1:
+            serial = [play(Schedule(name), 0, serial) for name in NAMES]  # see `_Scheduler.run`
+        self.serial, self._first_end, self._oracle = serial, read_seconds(), Oracle(serial)
+
+    def find_races(self, schedules: list[Schedule], n_max: int, seconds: int) -> Iterator[Race]:
+        """Yield one for each wrong outcome. Raise NotReplayedError if there may be others."""
+        unrepeated, covered, proven = False, set[Schedule](), list[Run]()
+        for schedule in schedules:
+            if schedule in covered:
+                continue
+            if self.n_tried == n_max or read_seconds() - self._start > seconds:
+                raise NotReplayedError(
+                    f"only {self.n_tried} of {len(schedules)} schedules were tried; the limits are "
+                    f"{n_max} schedules and {seconds} s",
+                    "use less data, or race the functions that the requests call",
+                )
+            run = self._play(schedule, 0, self.serial)
+            self.n_tried += 1
+            covered.update(_list_equivalents(run))
+            if self._oracle.allows(run) or self._is_among(run, proven):
+                continue
+            if len(self.serial) == len(NAMES) and self._repeat_serial().allows(run):
+                continue
+            again = self._play(schedule, 0, self.serial)
+            # With serial runs before and after, a clock that has ticked meanwhile shows in those.
+            wait_for_input([], self._first_end + _TICK_SECONDS - read_seconds())
+            if (oracle := self._repeat_serial()).allows(run):
+                continue
+            if oracle.allows(again):
+                unrepeated = True
+            else:
+                proven.append(run)
+                yield Race(oracle.mask_run(run), oracle.serial, {})
+        if unrepeated:
+            raise NotReplayedError(
+                "a schedule ended as no serial order does, but not when it was repeated",
+                "make the functions repeatable; threads or random choices may decide what they do",
+            )
+
+    def _is_among(self, run: Run, others: list[Run]) -> bool:
+        mask = self._oracle.mask
+        return any(is_equal(mask(run.outcome), mask(other.outcome)) for other in others)
+
+    def _repeat_serial(self) -> Oracle:
+        serial = self.serial
+        serial.extend([self._play(Schedule(name), len(serial) // 2, serial) for name in NAMES])
+        self._oracle = Oracle(serial)
+        if differing := self._oracle.find_disagreement():
             raise NotReplayedError(
                 f"{differing} differ between two runs of the same serial order",
                 "make the functions repeatable, for example with a mock for their random choices",
             )
-        return oracle
-
-    schedules = list_schedules(serial, NAMES[:1] if is_symmetric else NAMES)
-    unrepeated, covered = False, set[Schedule]()
-    n_tried = 0
-    for schedule in schedules:
-        if schedule in covered:
-            continue
-        if n_tried == SCHEDULES_MAX or read_seconds() - start > SECONDS_MAX:
-            raise NotReplayedError(
-                f"only {n_tried} of {len(schedules)} schedules were tried, without a race; the "
-                f"limits are {SCHEDULES_MAX} schedules and {SECONDS_MAX} s",
-                "use less data, or race the functions that the requests call",
-            )
-        run, n_tried = play(schedule, 0, serial), n_tried + 1
-        covered.update(_list_equivalents(run))
-        if oracle.allows(run):
-            continue
-        if len(serial) == len(NAMES) and (oracle := repeat_serial()).allows(run):
-            continue
-        again = play(schedule, 0, serial)
-        # With serial runs before and after, a clock that has ticked meanwhile shows in those.
-        wait_for_input([], first_end + _TICK_SECONDS - read_seconds())
-        if (oracle := repeat_serial()).allows(run):
-            continue
-        if not oracle.allows(again):
-            return Race(oracle.mask_run(run), oracle.serial, {})
-        unrepeated = True
-    _check_writers(serial)
-    if unrepeated:
-        raise NotReplayedError(
-            "a schedule ended as no serial order does, but not when it was repeated",
-            "make the functions repeatable; threads or random choices may decide what they do",
-        )
-    return None
+        return self._oracle
 
 
 def list_schedules(serial: list[Run], names: tuple[str, ...]) -> list[Schedule]:

@@ -31,10 +31,11 @@ _BEYOND_ROWS: Final = (
 _STATES: Final = {"40P01": DEADLOCK, "40001": NOT_SERIALIZABLE, "23505": DUPLICATE}
 _MESSAGES: Final = {"database is locked": BUSY, "UNIQUE constraint failed": DUPLICATE}  # SQLite's
 _PLUMBING: Final = ("django/db/", "sqlalchemy/", "asgiref/", "redis/", "django/core/cache/")
+_OF_TESTS: Final = r"/(?:unittest/mock|conftest|tests?|test_\w+|\w+_test)\.py$"
 _WORKER_FILE: Final = __file__.replace("steps.py", "worker.py")
 
 
-Frame = tuple[str, int]  # a path and a line
+Frame = tuple[str, int, str]  # a path, a line and a function
 
 waiting: Final[ContextVar[tuple[Frame, ...]]] = ContextVar("spanproof.waiting", default=())
 """The stack of a coroutine that has handed its query to this thread."""
@@ -81,8 +82,11 @@ def name_error(error: BaseException) -> str:
 
 def read_stack() -> tuple[Frame, ...]:
     """Innermost first, up to the function that is raced."""
-    frames = walk_frames(sys._getframe(1))
-    return cut_stack((one.f_code.co_filename, one.f_lineno) for one in frames) + waiting.get()
+    frames = (
+        (one.f_code.co_filename, one.f_lineno, one.f_code.co_name)
+        for one in walk_frames(sys._getframe(1))
+    )
+    return cut_stack(frames) + waiting.get()
 
 
 def cut_stack(frames: Iterable[Frame]) -> tuple[Frame, ...]:
@@ -103,9 +107,24 @@ def choose_place(stack: tuple[Frame, ...]) -> Frame:
         if installed.startswith(("django/core/handlers/", "flask/app.py")) and ranked:
             break  # beyond the view is only middleware
         if rank <= APPLICATION:
-            if not re.search(r"super\(.*\)\.\w+\(.*\*\*", linecache.getline(*frame)):
+            if not _passes_on(frame):
                 is_test = rank == USER and frame == stack[-1]
                 ranked.append((APPLICATION + 1 if is_test else rank, frame))
         elif installed and not installed.startswith((*_PLUMBING, "spanproof/")):
             ranked.append((APPLICATION + 2, frame))  # such as a generic view
-    return min(ranked, key=lambda pair: pair[0], default=(0, ("", 0)))[1]
+    return min(ranked, key=lambda pair: pair[0], default=(0, ("", 0, "")))[1]
+
+
+def _passes_on(frame: Frame) -> bool:
+    """A model's own `save` writes for its callers, each of which needs a fix of its own."""
+    path, line, function = frame
+    call = r"super\(.*\)\.\w+\(" + ("" if function in ("save", "delete") else r".*\*\*")
+    return bool(re.search(call, linecache.getline(path, line)))
+
+
+@lru_cache(1024)
+def is_mocked(stack: tuple[Frame, ...]) -> bool:
+    """Whether code outside the tests has called a mock or a test's function."""
+    paths = [path for path, _, _ in stack]
+    first = next((n for n, path in enumerate(paths) if re.search(_OF_TESTS, path)), len(paths))
+    return any(rank_path(own) == USER and not re.search(_OF_TESTS, own) for own in paths[first:])

@@ -52,6 +52,7 @@ class Setting(NamedTuple):
     trap: int  # takes the place of every inherited socket
     connections: set[int]  # for `connect_early`; the first workers fill it
     is_warm: bool = False
+    has_test_objects: bool = True  # which `instances` keeps current
 
     def name_stack_file(self, process: int) -> str:
         return f"{self.folder}/stack-{process}"

@@ -33,7 +33,8 @@ _RANDOM: Final = r"(?<![A-Za-z\d])(?=(?:[A-Za-z]*+\d){3})(?=\d*+[A-Za-z])[A-Za-z
 
 def add_code(finding: NamedFinding, project: Path, version: int = 0) -> NamedFinding:
     """`version` is the time of the last edit that its code has, if that is known."""
-    ran_at = version or finding.time_ns
+    is_late = finding.about.measure == "replay"  # its code may be older than that of its window
+    ran_at = finding.time_ns if is_late else version or finding.time_ns
     frames = [*filter(None, (read_frame(one, project, ran_at) for one in _list_frames(finding)))]
     if finding.about.measure == "loops":
         frames = [*map(_explain_definition, frames)]

@@ -34,6 +34,7 @@ def add_probe(
     path = (str(_STARTUP), environment.get("PYTHONPATH"))
     changed["PYTHONPATH"] = os.pathsep.join(filter(None, path))
     changed["SPANPROOF_SPOOL"] = str(spool)
+    changed.pop("SPANPROOF_RACES", None)  # of another `dev` around this one
     changed["SPANPROOF_PORTS"] = ",".join(map(str, ports))
     if advise_language(words) and "service.name" not in changed.get("OTEL_RESOURCE_ATTRIBUTES", ""):
         changed.setdefault("OTEL_SERVICE_NAME", Path.cwd().name)  # a probe does this by itself

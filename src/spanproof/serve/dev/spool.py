@@ -112,6 +112,14 @@ class Spool:
         self._stopping.set()
         self._thread.join()
 
+    def find_last_edit(self, writer: str) -> int:
+        """Return when the code of a process was edited. Its first lines may be on their way."""
+        for _ in range(20 if self._code else 0):
+            if self._code and (edited_ns := self._code.find_last_edit(writer)) is not None:
+                return edited_ns
+            self._stopping.wait(_PERIOD_S)
+        return 0
+
     def list_losses(self) -> list[str]:
         """Return a sentence for each thing that the probes did not see."""
         losses = [text for text, library in self._unseen.items() if library not in self._seen]

@@ -3,7 +3,7 @@
 `dev` cannot clean up after SIGKILL, but this process then sees their socket close. On Linux it is a
 subreaper (prctl(2)), so even a daemon that forks twice remains its descendant. It has a process
 group of its own, which a signal to that of `dev` misses. The command is in the group of `dev`, and
-so keeps the terminal.
+so keeps the terminal. The parked forks of `--races` may outlive the command, but not `dev`.
 
 It is a script that needs only the standard library. Each message is a line of JSON:
 
@@ -31,6 +31,7 @@ _PR_SET_PDEATHSIG: Final = 1
 _PR_SET_CHILD_SUBREAPER: Final = 36
 _OWN_END_S: Final = 2  # for what is still shutting down when the command has ended
 _GRACE_S: Final = 5  # after a signal
+_PARKED: Final = "spanproof-race"  # as in `probe/races/serving/messages.py`
 _PASSED_UP: Final = ("SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2")
 
 
@@ -81,7 +82,7 @@ class _Supervisor:
             self._reap()
             if self._command and (status := self._command.returncode) is not None:
                 self._command = None
-                self._reply("ended", status, self._end_descendants(_OWN_END_S))
+                self._reply("ended", status, self._end_descendants(_OWN_END_S, _PARKED))
 
     def _pass_up(self, number: int, _frame: object) -> None:
         """A signal to the command's parent is meant for `dev`."""
@@ -124,8 +125,11 @@ class _Supervisor:
             return False
         return True
 
-    def _end_descendants(self, patience_s: float) -> int:
-        """Wait, ask them to end, and then kill them. Return how many got a signal."""
+    def _end_descendants(self, patience_s: float, spared: str = "") -> int:
+        """Wait, ask them to end, and then kill them. Return how many got a signal.
+
+        Processes with the name `spared` stay, and so do their descendants.
+        """
         sent: set[tuple[int, int]] = set()
         for number, seconds in (
             (0, patience_s),
@@ -134,7 +138,9 @@ class _Supervisor:
         ):
             deadline = time.monotonic() + seconds
             while self._reap() and time.monotonic() < deadline:
-                for pid in _list_descendants() if number else ():
+                if not (left := _list_descendants(spared)):
+                    break
+                for pid in left if number else ():
                     if (pid, number) not in sent:
                         sent.add((pid, number))
                         with suppress(OSError):  # it has ended, or runs as another user
@@ -150,27 +156,29 @@ def _set_option(option: int, value: int) -> None:
         ctypes.CDLL(None).prctl(option, *map(ctypes.c_ulong, (value, 0, 0, 0)))
 
 
-def _list_descendants() -> list[int]:
+def _list_descendants(spared: str = "") -> list[int]:
     """Parents come first, so that none sees its child end and starts another."""
     children: dict[int, list[int]] = {}
-    for pid, parent in _list_processes():
-        children.setdefault(parent, []).append(pid)
+    for pid, parent, name in _list_processes():
+        if not spared or name != spared:
+            children.setdefault(parent, []).append(pid)
     found = [os.getpid()]
     for pid in found:
         found += children.pop(pid, ())
     return found[1:]
 
 
-def _list_processes() -> Iterator[tuple[int, int]]:
-    """Each with its parent. Source: proc_pid_stat(5); POSIX's `ps`."""
+def _list_processes() -> Iterator[tuple[int, int, str]]:
+    """Each with its parent and, on Linux, its name. Source: proc_pid_stat(5); POSIX's `ps`."""
     if sys.platform == "linux":
         for name in filter(str.isdigit, os.listdir("/proc")):  # noqa: PTH208 - only the names
             with suppress(OSError, IndexError):
-                fields = Path("/proc", name, "stat").read_bytes().rpartition(b")")[2].split()
-                yield int(name), int(fields[1])
+                head, _, fields = Path("/proc", name, "stat").read_bytes().rpartition(b")")
+                yield int(name), int(fields.split()[1]), os.fsdecode(head.partition(b"(")[2])
     else:
         numbers = subprocess.check_output(["/bin/ps", "-A", "-o", "pid=", "-o", "ppid="]).split()
-        yield from zip(map(int, numbers[::2]), map(int, numbers[1::2]), strict=True)
+        pairs = zip(numbers[::2], numbers[1::2], strict=True)
+        yield from ((int(pid), int(parent), "") for pid, parent in pairs)
 
 
 if __name__ == "__main__":

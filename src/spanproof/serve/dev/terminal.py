@@ -62,12 +62,14 @@ class Terminal:
 
     def show_request(self, served: Served) -> None:
         with self._lock:
-            if self._lists_requests:
+            is_listed = self._lists_requests and bool(served.name)
+            if is_listed:
                 self._list_request(served)
             for fault, change in served.changes.items():
                 # The request is only better if one of its findings is fixed and another is left.
                 is_hidden = change in ("fixed", "ignored") and served.change != change
-                is_news = change != "same" if not self._lists_requests else is_hidden
+                is_news = is_hidden if is_listed else change != "same" or not served.name
+                is_news &= change != "replaced"
                 if is_news and (card := self._find_card(fault)):
                     self._write([summarise_card(card)])
             for fault in served.faults:

@@ -57,6 +57,11 @@ class CodeVersions:
             if len(self._writers) > _WRITERS_MAX:
                 del self._writers[next(iter(self._writers))]
 
+    def find_last_edit(self, writer: str) -> int | None:
+        """Return when the code of this process was edited, if it is known. Any thread may ask."""
+        version = self._writers.get(writer)
+        return None if version is None else version - is_certain(version)
+
     def find_version(self, writer: str, start_ns: int) -> int:
         if self._template_times is None:
             self._template_times = [*_read_times(self._templates)]

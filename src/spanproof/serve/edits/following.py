@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from spanproof.findings.faults import NamedFinding
 from spanproof.findings.printable import printable
 from spanproof.findings.verdicts import Code
+from spanproof.page.documents.findings import Change
 from spanproof.recording import Recording
 from spanproof.serve.dev.versions import is_certain
 from spanproof.serve.edits import comparing
@@ -41,12 +42,13 @@ class Visit(NamedTuple):
 
 
 class Follower:
-    """Commits nothing. `visits` grows until the judge takes them."""
+    """Commits nothing. `visits` and `replayed` grow until the judge takes them."""
 
     def __init__(self, database: Database, project: Path) -> None:
         self._database, self._project = database, project
         self._last: dict[str, Request] = {}  # by name
         self.visits: list[Visit] = []
+        self.replayed: list[tuple[str, Change]] = []  # races, with what newer code does
 
     def follow(
         self,
@@ -82,8 +84,8 @@ class Follower:
                 if finding.about.measure and len(set(finding.trace_ids)) == 1:
                     visit.cases[name] = measurements.describe_case(finding, request)
             for name in sorted(states.keys() - by_request[row] - unlisted):
-                if was_checked(code := database.find_fault(name).summary.description.code):
-                    about = BUILT_IN.about(code)
+                about = BUILT_IN.about(code := database.find_fault(name).summary.description.code)
+                if was_checked(code) and about.measure != "replay":
                     self._note_absence(name, about, states, visit, position, accepted.get(name))
             for name in visit.cases:
                 self._note_case(name, states.get(name), visit, position)

@@ -113,7 +113,8 @@ def collect_occurrences(
             cases=cases,
             card=cards.get(name),
         )
-        if rows.span.size:
+        # A request without a replay says nothing about a race.
+        if rows.span.size and fault.example.about.measure != "replay":
             collected.affected[name] = affected
     return collected
 

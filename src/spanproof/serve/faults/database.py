@@ -146,11 +146,18 @@ class Database:
         faults = (row.fault for row in self._rows.values() if not row.fault.is_ignored)
         return {one.id: one.watch.routes[route] for one in faults if route in one.watch.routes}
 
+    def find_signed(self, sign: int) -> tuple[str, RouteState] | None:
+        """Return the fault whose case has just this signature, in whichever route it was."""
+        states = (
+            (name, s) for name, row in self._rows.items() for s in row.fault.watch.routes.values()
+        )
+        return next((pair for pair in states if pair[1].newest.signature == {sign}), None)
+
     def store_route_state(self, fault: str, route: str, state: RouteState, n_max: int) -> None:
         """Beyond `n_max` routes, the one that was stored longest ago is dropped."""
         if row := self._rows.get(fault):
             others = [item for item in row.fault.watch.routes.items() if item[0] != route]
-            routes = dict([*others[1 - n_max :], (route, state)])
+            routes = dict([*others, (route, state)][-n_max:])
             self._change_watch(row, replace(row.fault.watch, routes=routes))
 
     def matters(self, name: str) -> bool:

@@ -22,7 +22,15 @@ from spanproof.serve.judge.fetching import TooLargeError
 from spanproof.serve.judge.incidents import IncidentWatch
 from spanproof.serve.judge.inspection import HISTORIES, EvictedError, Inspection
 from spanproof.serve.judge.intake import Intake
-from spanproof.serve.judge.messages import Checking, Message, NewFinding, NewState, Notice, Progress
+from spanproof.serve.judge.messages import (
+    Checking,
+    Message,
+    NewFinding,
+    NewState,
+    Notice,
+    Progress,
+    Served,
+)
 from spanproof.serve.judge.options import JudgeOptions
 from spanproof.serve.judge.schedule import Schedule, Step
 from spanproof.serve.judge.state import State
@@ -245,7 +253,11 @@ class Judge:
             matters = cache(self._database.matters)
             for visit in follower.visits:
                 self._send(describe_visit(visit, matters))
+            for fault, change in (one for one in follower.replayed if matters(one[0])):
+                faults = [fault] * (change == "back")
+                self._send(Served("", "", 0, False, 0, 0, 0, "", "", faults, {fault: change}))
             follower.visits.clear()
+            follower.replayed.clear()
         for finding in news.new:
             self._send(NewFinding(finding))
         for finding in news.changed:

@@ -11,9 +11,11 @@ from spanproof.calls.unfinished import count_unfinished, describe_unfinished
 from spanproof.findings.faults import NamedFinding
 from spanproof.findings.harm import RARE_REQUESTS
 from spanproof.findings.histogram import find_extent
+from spanproof.findings.replays import RECORD
 from spanproof.formats.store.reader import StoreReader
 from spanproof.recording import Recording
 from spanproof.serve.edits.following import Follower
+from spanproof.serve.edits.replays import follow_replays
 from spanproof.serve.faults.cases import parse_ids
 from spanproof.serve.faults.collecting import Collected, Scope, collect_occurrences
 from spanproof.serve.faults.database import Database
@@ -139,6 +141,9 @@ class Inspection:
         window.n_followed = len(window.entries)
         seen = {entry.key for entry in old if entry.version}
         positions = {e.key.hex(): e.last for e in new if e.version and e.key not in seen}
+        if self.follower and recording.mentions(RECORD):
+            arrived = {entry.key.hex(): entry.last for entry in new}
+            self.follower.replayed += follow_replays(self._database, recording, arrived, answer)
         if self.follower and positions:
             harmless = describe_unfinished(count_unfinished(recording.requests))
             unknown = {check for check, reason in answer.unknown if reason != harmless}

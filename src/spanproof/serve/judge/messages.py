@@ -44,7 +44,10 @@ class NewState(msgspec.Struct, frozen=True, tag=True):
 
 
 class Served(msgspec.Struct, frozen=True, tag=True):
-    """A checked request under `dev`. It has the `faults`, and has decided the `changes`."""
+    """A checked request under `dev`. It has the `faults`, and has decided the `changes`.
+
+    Without a name, it is a replay that has decided them.
+    """
 
     name: str
     route: str

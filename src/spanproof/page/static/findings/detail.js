@@ -139,6 +139,7 @@ function drawCard(context, card) {
       drawTime("first seen", card.first_seen_us),
       drawTime("last seen", card.last_seen_us),
     ),
+    card.diagram && card.test && h("div", "card", pictures),
     h(
       "div",
       "halves",
@@ -155,14 +156,29 @@ function drawCard(context, card) {
         isLive && !source.fileId && drawProgress(card),
         h("h2", "", card.change === "fixed" ? "What happened before the edit" : "What happens"),
         h("p", "", roundDurations(card.message)),
-        card.details.map((detail) => h("p", "soft", roundDurations(detail))),
+        drawDetails(card),
         !card.diagram && pictures,
         drawStatement(card.whole_statement),
       ),
     ),
     h("div", "tools", drawLinks(context, card)),
-    card.diagram && h("div", "card", pictures),
+    card.diagram && !card.test && h("div", "card", pictures),
+    card.test &&
+      h(
+        "section",
+        { class: "card pad", id: "test" },
+        h("h2", "", "Regression test"),
+        h("p", "soft", "It fails until the race is fixed."),
+        drawCode(card.test),
+      ),
   );
+}
+
+/** The diagram of a race has its numbered steps. @param {Doc.Card} card */
+function drawDetails({ details, diagram, test }) {
+  const shown = diagram && test ? details.filter((text) => !/^\d+\. /.test(text)) : details;
+  const end = (/** @type {string} */ text) => (test ? text.replace(/:$/, ".") : text);
+  return shown.map((text) => h("p", "soft", roundDurations(end(text))));
 }
 
 /** @param {Doc.Card} card */
@@ -197,7 +213,7 @@ function drawProgress(card) {
  * @param {Context} context
  * @param {Doc.Card} card
  */
-function drawLinks({ source, feed }, { id, culprit, service, operation, last_seen_us: last }) {
+function drawLinks({ source, feed }, { id, culprit, service, operation, test, last_seen_us: last }) {
   const drawLink = offerViews(source);
   const example = culprit && addressOf("trace", { id: culprit.trace_id, span: culprit.span_id });
   return [
@@ -207,7 +223,7 @@ function drawLinks({ source, feed }, { id, culprit, service, operation, last_see
         { class: "button primary", href: example },
         feed.isOfOneApplication ? "Show the request" : "Show the span",
       ),
-    culprit && drawLink("Its requests", "requests", { finding: id }),
+    culprit && !test && drawLink("Its requests", "requests", { finding: id }),
     service && operation && drawLink("Its endpoint", "endpoint", { service, operation }),
     service &&
       drawLink(feed.isOfOneApplication ? "Logs" : `Logs of ${service}`, "logs", {

@@ -95,6 +95,7 @@ function drawPage(context, findings) {
   const parts = groupBy(cards, (card) => {
     if (card.state === "resolved" || card.state === "muted") return card.state;
     const group = findGroup(card);
+    if (group === "raced" && !isChosen) return group;
     const isMinor = group === "minor" && findings.hides_minor;
     return !isChosen && (group === "telemetry" || isMinor) ? group : "main";
   });
@@ -121,7 +122,8 @@ function drawPage(context, findings) {
       drawRows(context, part, own),
     );
   };
-  const isClear = !main.length && !isNarrowed(...FILTERS);
+  const raced = parts.get("raced");
+  const isClear = !main.length && !raced && !isNarrowed(...FILTERS);
   return h(
     "div",
     "",
@@ -129,6 +131,19 @@ function drawPage(context, findings) {
     drawSearchNote(parameters.get("q") ?? ""),
     drawCaveats(findings.caveats),
     main.length > 0 && h("div", { class: "card", id: "main" }, drawRows(context, "findings", main)),
+    raced &&
+      h(
+        "details",
+        { class: "card fold", id: "raced", open: true },
+        h(
+          "summary",
+          "",
+          plural(raced.length, "race"),
+          " with wrong rows or a 500 ",
+          h("span", "soft", "whether that matters depends on what the rows mean"),
+        ),
+        drawRows(context, "races", raced),
+      ),
     isClear && drawAllClear(context, findings),
     !cards.length && !isClear && drawNoMatch("finding"),
     drawFold("telemetry", "remark", " on the telemetry"),

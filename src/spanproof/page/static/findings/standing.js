@@ -30,6 +30,13 @@ export const GROUPS = /** @type {const} */ ({
     one: "wastes or risks work",
     many: "waste or risk work",
   },
+  raced: {
+    tone: "warning",
+    icon: "findings",
+    name: "proven race",
+    one: "is a race to judge",
+    many: "are races to judge",
+  },
   slow: { tone: "warning", icon: "slow", name: "time lost", one: "costs time", many: "cost time" },
   invalid: {
     tone: "warning",
@@ -52,7 +59,8 @@ export const GROUPS = /** @type {const} */ ({
  * @param {Doc.Card} card
  * @returns {Group}
  */
-export function findGroup({ code, flag, harm, is_slowdown }) {
+export function findGroup({ code, flag, harm, is_slowdown, is_brief, test }) {
+  if (test && harm !== "minor") return is_brief ? "raced" : "wrong";
   const isOfTelemetry = OF_TELEMETRY.test(code);
   if (flag === "incident") return is_slowdown ? "slow" : "failing";
   if (harm === "error") return isOfTelemetry ? "invalid" : "wrong";

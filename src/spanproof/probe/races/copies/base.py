@@ -33,6 +33,10 @@ class Copy:
         """Undo the last run. Generated keys then begin so much later than the original's would."""
         raise NotImplementedError
 
+    def keep(self) -> None:
+        """From now on, `restore` returns to what the last run has left."""
+        raise NotImplementedError
+
     def read_changes(self) -> Iterator[Change]:
         return iter(())
 

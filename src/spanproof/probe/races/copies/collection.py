@@ -7,30 +7,40 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any
 
-from ..model import POSTGRESQL, SQLITE, Change
+from ..model import POSTGRESQL, SQLITE, Change, Store
 from .base import Copy, Route
 from .folder import make_folder, remove_tree
 from .postgres import Original, PostgresCopy
-from .redis import RedisCopy
+from .redis import RedisCopy, read_keys
+from .snapshots import Snapshots, identify_store
 from .sqlite import SqliteCopy, read_committed_image
 
 
 class Copies:
-    """`cleanup` removes them. Workers may write in `scratch`, which each run finds empty."""
+    """`cleanup` removes them. Workers may write in `scratch`, which each run finds empty.
 
-    def __init__(self, cleanup: ExitStack, ask_program: Callable[..., Any]) -> None:
-        self._cleanup, self._ask_program = cleanup, ask_program
+    Without `snapshots`, the program waits, and its data are read when a worker first needs them.
+    """
+
+    def __init__(
+        self, cleanup: ExitStack, ask_program: Callable[..., Any], snapshots: Snapshots | None
+    ) -> None:
+        self._cleanup, self._ask_program, self._snapshots = cleanup, ask_program, snapshots
         self.folder = cleanup.enter_context(make_folder())
         self.scratch = f"{self.folder}/run"
         self._copies: dict[object, Copy] = {}  # by the identity of the original
         self._routes: dict[str, Route] = {}  # by what a worker has asked for
         self._key_offset = 0
 
-    def find_route(self, system: str, driver: str, parameters: Any) -> Route:
-        """Copy the database that these parameters lead to, unless that is done already."""
-        if (request := repr((system, driver, parameters))) not in self._routes:
-            self._routes[request] = self._open(system, driver, parameters).route
+    def find_route(self, store: Store) -> Route:
+        """Copy it, unless that is done already."""
+        if (request := repr(store)) not in self._routes:
+            self._routes[request] = self._open(store).route
         return self._routes[request]
+
+    def keep(self) -> None:
+        for copy in self._copies.values():
+            copy.keep()
 
     def restore(self, key_offset: int) -> None:
         remove_tree(self.scratch)
@@ -48,27 +58,27 @@ class Copies:
     def is_connected(self, worker: int) -> bool:
         return any(copy.is_connected(worker) for copy in self._copies.values())
 
-    def _open(self, system: str, driver: str, parameters: Any) -> Copy:
-        path = f"{self.folder}/{len(self._copies)}"
-        identity: object
-        if system == POSTGRESQL:
-            original = Original(driver, parameters)
+    def _open(self, store: Store) -> Copy:
+        path, content = f"{self.folder}/{len(self._copies)}", None
+        if self._snapshots is not None:
+            content = self._snapshots.find(store)
+        identity: object = identify_store(store)
+        if store.system == POSTGRESQL:
+            facts, content = content or (None, None)
+            original = Original(store, facts)
             identity = original.identity
-        elif system == SQLITE:
-            identity = parameters
-        else:
-            identity = parameters.get("unix_socket_path"), parameters.get("port"), parameters["db"]
         if copy := self._copies.get(identity):
             return copy
-        if system == POSTGRESQL:
-            snapshot = original.take_snapshot(self._ask_program)
+        if store.system == POSTGRESQL:
+            snapshot = content or original.begin_snapshot(self._ask_program)()
             self._cleanup.callback(original.drop_copy)
             copy = PostgresCopy(original, snapshot)
-        elif system == SQLITE:
-            image = self._ask_program(SQLITE, parameters)
-            name = parameters if parameters.startswith("/") else "in memory"
+        elif store.system == SQLITE:
+            name = store.parameters if store.parameters.startswith("/") else "in memory"
+            image = self._ask_program(SQLITE, store.parameters) if content is None else content
             copy = SqliteCopy(name, read_committed_image(name) if image is None else image, path)
         else:
-            copy = RedisCopy(driver, parameters, path, self._cleanup)
+            keys = read_keys(store) if content is None else content
+            copy = RedisCopy(store, keys, path, self._cleanup)
         copy.restore(self._key_offset)
         return self._copies.setdefault(identity, copy)

@@ -10,14 +10,15 @@ import os
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import partial
 from typing import Any, Final
 
 from ...system import make_id
-from ..model import POSTGRESQL, Change, NotReplayedError
+from ..model import POSTGRESQL, Change, NotReplayedError, Store
 from .base import Copy, Route, subtract
 from .postgres_clients import Client, ServerError, connect
 from .postgres_schema import RELATIONS, SCHEMAS, dump_schema
-from .postgres_snapshot import SETTINGS, Relation, Snapshot, evaluate, take_snapshot
+from .postgres_snapshot import SETTINGS, Relation, Snapshot, evaluate, read_sequences, take_snapshot
 
 _PREFIX: Final = "spanproof_race_"
 _DELETED_ROWS_MAX: Final = 2000  # beyond it, TRUNCATE is faster
@@ -50,34 +51,54 @@ def label_session(worker: int) -> str:
 
 
 class Original:
-    """A connection to the application's database, by which a copy is created and dropped."""
+    """A connection to the application's server, by which a copy is created and dropped.
 
-    def __init__(self, driver: str, parameters: dict[str, Any]) -> None:
-        self._driver, self._parameters = driver, parameters
+    With the `facts` of an earlier one, it stays out of the application's database if it can. That
+    may be gone by now, and a test runner cannot drop it while a session is open.
+    """
+
+    def __init__(self, store: Store, facts: dict[str, Any] | None = None) -> None:
+        _, self._driver, self._parameters = store
         self.copy_name = _PREFIX + make_id(8)
-        self._client = connect(driver, parameters, self.copy_name)
+        log_in = partial(connect, self._driver, self._parameters, self.copy_name)
+        try:
+            self._client = log_in("postgres" if facts else "")
+        except ServerError:
+            if not facts:
+                raise
+            self._client = log_in()
         self.address = self._client.find_address()
-        [self._facts] = self._client.fetch(_ORIGINAL)
-        self.name: str = self._facts["datname"]
-        self.identity = self._facts["started"], self.name  # however the server was addressed
+        self.facts = facts or self._client.fetch(_ORIGINAL)[0]
+        self.name: str = self.facts["datname"]
+        self.identity = self.facts["started"], self.name  # however the server was addressed
 
-    def take_snapshot(self, ask_program: Callable[..., Snapshot | None]) -> Snapshot:
-        """If a connection of the program has uncommitted writes, only that one can read them."""
-        if self._facts["version"] < 130000:
+    def close(self) -> None:
+        self._client.close()
+
+    def begin_snapshot(self, ask_program: Callable[..., Snapshot | None]) -> Callable[[], Snapshot]:
+        """Return a function that reads the data as they are now, whatever is written meanwhile.
+
+        If a connection of the program has uncommitted writes, only that one can read them.
+        """
+        if self.facts["version"] < 130000:
             raise NotReplayedError("a replay needs PostgreSQL 13 or later")
-        if not self._facts["may_create"]:
+        if not self.facts["may_create"]:
             raise NotReplayedError(
-                f"the PostgreSQL role {self._facts['user']} may not create a database for the copy",
-                f'run ALTER ROLE "{self._facts["user"]}" CREATEDB',
+                f"the PostgreSQL role {self.facts['user']} may not create a database for the copy",
+                f'run ALTER ROLE "{self.facts["user"]}" CREATEDB',
             )
         writers = self._client.fetch(f"SELECT pid v FROM {_SESSIONS} AND backend_xid IS NOT NULL")
         if writers and (snapshot := ask_program(POSTGRESQL, self.name, writers)):
-            return snapshot
-        self._client.execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
-        try:
-            return take_snapshot(self._client, self.name)
-        finally:
-            self._client.execute("ROLLBACK")
+            return lambda: snapshot
+        self._client.execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "SELECT 1")
+
+        def read() -> Snapshot:
+            try:
+                return take_snapshot(self._client, self.name)
+            finally:
+                self._client.execute("ROLLBACK")
+
+        return read
 
     def create_copy(self, snapshot: Snapshot) -> Client:
         """Return a connection to a new database with the same schema."""
@@ -109,7 +130,7 @@ class Original:
             self._client.execute(f"DROP DATABASE IF EXISTS {self.copy_name}")
 
     def _create(self, template: str, schema: list[str]) -> Client:
-        facts, name = self._facts, self.copy_name
+        facts, name = self.facts, self.copy_name
         self.drop_copy()
         options = f"""TEMPLATE {template} ENCODING {_quote(facts["encoding"])}
             LC_COLLATE {_quote(facts["datcollate"])} LC_CTYPE {_quote(facts["datctype"])}"""
@@ -143,7 +164,7 @@ class Original:
     def _describe_for_libpq(self) -> dict[str, str]:
         host, port = split_address(self.address)
         password = self._parameters.get("password") or os.environ.get("PGPASSWORD", "")
-        login = {"PGUSER": self._facts["user"], "PGPASSWORD": password}
+        login = {"PGUSER": self.facts["user"], "PGPASSWORD": password}
         return {"PGHOST": host, "PGPORT": str(port), "PGDATABASE": self.name, **login}
 
 
@@ -181,6 +202,11 @@ class PostgresCopy(Copy):
             for name, most, last, used in self._sequences
         )
         evaluate(self._client, settings)
+
+    def keep(self) -> None:
+        names = list(self._relations)
+        self._rows, self._versions = self._read_rows(names), self._read_versions(names)
+        self._sequences, self._written = read_sequences(self._client), []
 
     def read_changes(self) -> Iterator[Change]:
         versions = self._read_versions(list(self._relations))

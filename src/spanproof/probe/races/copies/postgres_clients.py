@@ -51,6 +51,9 @@ class Client:
         """Return the id of its process in the server, or None if it is closed."""
         raise NotImplementedError
 
+    def close(self) -> None:
+        self._connection.close()
+
     def _try(self, sql: str, *, has_value: bool) -> str:
         try:
             return self._send(sql, has_value=has_value)
@@ -98,6 +101,9 @@ class Asyncpg(Client):
 
     def find_backend(self) -> int | None:
         return None if self._connection.is_closed() else self._connection.get_server_pid()
+
+    def close(self) -> None:
+        self._connection._loop.run_until_complete(self._connection.close())
 
     def _find_descriptor(self) -> int:
         return self._connection._transport.get_extra_info("socket").fileno()

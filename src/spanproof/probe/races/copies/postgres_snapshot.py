@@ -67,18 +67,22 @@ def take_snapshot(client: Client, name: str) -> Snapshot:
         client.execute(*(f"SET LOCAL {setting}" for setting in (*SETTINGS, *limits)))
         relations = [_read_relation(*row) for row in client.fetch(_TABLES) if row[2]]
         _check_size(client, name, relations)
-        sequences = client.fetch(_SEQUENCES)
-        state = "(SELECT json_build_array(last_value, is_called) FROM {})"
-        states = evaluate(client, (state.format(sequence) for sequence, _ in sequences))
         return Snapshot(
             *read_schema(client),
             relations,
             evaluate(client, (relation.select_rows() for relation in relations)),
-            [(*sequence, *own) for sequence, own in zip(sequences, states)],
+            read_sequences(client),
             client.fetch(_ROUTINES),
         )
     finally:
         client.execute("ROLLBACK TO SAVEPOINT spanproof", "RELEASE SAVEPOINT spanproof")
+
+
+def read_sequences(client: Client) -> list[tuple[str, int, int, bool]]:
+    sequences = client.fetch(_SEQUENCES)
+    state = "(SELECT json_build_array(last_value, is_called) FROM {})"
+    states = evaluate(client, (state.format(sequence) for sequence, _ in sequences))
+    return [(*sequence, *own) for sequence, own in zip(sequences, states)]
 
 
 def evaluate(client: Client, expressions: Iterable[str]) -> list[Any]:

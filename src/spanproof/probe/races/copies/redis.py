@@ -11,7 +11,7 @@ from contextlib import ExitStack
 from importlib import import_module
 from typing import Any, Final
 
-from ..model import CACHE, NotReplayedError
+from ..model import CACHE, NotReplayedError, Store
 from ..processes import fork, kill, read_seconds, wait_for_input
 from ..sandbox.system_calls import end_with_parent
 from .base import BYTES_MAX, Copy, Route, check_local
@@ -21,26 +21,35 @@ _START_SECONDS_MAX: Final = 10
 _REACHING_OUT: Final = ("MIGRATE", "REPLICAOF", "SLAVEOF", "CONFIG", "MODULE", "DEBUG")
 
 
-class RedisCopy(Copy):
-    """`library` is redis or valkey, and `parameters` are those of its client."""
+Keys = list[tuple[bytes, int, bytes]]  # each with the milliseconds that it has left, and its dump
 
-    def __init__(
-        self, library: str, parameters: dict[str, Any], path: str, cleanup: ExitStack
-    ) -> None:
-        self._library = import_module(library)
-        check_local("Redis", parameters.get("host", ""))
+
+def read_keys(store: Store) -> Keys:
+    """Its driver is redis or valkey, and its parameters are those of their client."""
+    library = import_module(store.driver)
+    check_local("Redis", store.parameters.get("host", ""))
+    try:
+        with library.Redis(**store.parameters, socket_timeout=10) as client:
+            return _dump(client)
+    except library.RedisError as error:
+        raise NotReplayedError(f"Redis cannot be copied: {error}") from None
+
+
+class RedisCopy(Copy):
+    def __init__(self, store: Store, keys: Keys, path: str, cleanup: ExitStack) -> None:
+        self._library, self._keys, number = (
+            import_module(store.driver),
+            keys,
+            store.parameters["db"],
+        )
         if not (program := shutil.which("redis-server") or shutil.which("valkey-server")):
             raise NotReplayedError(
                 "the requests use Redis, and no redis-server for a private copy is on the path",
                 "install redis-server, in the version of your server or a later one",
             )
-        try:
-            self._keys = _read_keys(self._library.Redis(**parameters, socket_timeout=10))
-        except self._library.RedisError as error:
-            raise NotReplayedError(f"Redis cannot be copied: {error}") from None
-        cleanup.callback(kill, fork(lambda: _run_server(program, path, parameters["db"])))
+        cleanup.callback(kill, fork(lambda: _run_server(program, path, number)))
         deadline = read_seconds() + _START_SECONDS_MAX
-        self._client = self._library.Redis(unix_socket_path=path, db=parameters["db"])
+        self._client = self._library.Redis(unix_socket_path=path, db=number)
         while not self._is_ready(path):
             if read_seconds() > deadline:
                 raise NotReplayedError(f"{program} did not start")
@@ -60,6 +69,9 @@ class RedisCopy(Copy):
                 "install redis-server in the version of your server or a later one",
             ) from None
 
+    def keep(self) -> None:
+        self._keys = _dump(self._client)
+
     def _is_ready(self, path: str) -> bool:
         try:
             return os.path.exists(path) and self._client.ping()
@@ -67,7 +79,7 @@ class RedisCopy(Copy):
             return False
 
 
-def _read_keys(client: Any) -> list[tuple[bytes, int, bytes]]:
+def _dump(client: Any) -> Keys:
     if client.dbsize() > KEYS_MAX or client.info("memory")["used_memory_dataset"] > BYTES_MAX:
         raise NotReplayedError(
             f"Redis is too large to copy: the limits are {KEYS_MAX:,} keys and "

@@ -31,12 +31,22 @@ def read_image(connection: sqlite3.Connection, name: str) -> bytes:
     return connection.serialize() if n_bytes else b""
 
 
-def read_committed_image(path: str) -> bytes:
-    try:  # a read-only connection would leave the files of a write-ahead log behind
-        with closing(sqlite3.Connection(f"file:{quote(path)}?mode=rw", uri=True)) as connection:
+def read_committed_image(path: str, seconds: float = 5) -> bytes:
+    """It waits so long for a lock."""
+    uri = f"file:{quote(path)}?mode=rw"  # read-only, it would leave a write-ahead log behind
+    try:
+        with closing(sqlite3.Connection(uri, timeout=seconds, uri=True)) as connection:
             return read_image(connection, path)
     except sqlite3.Error as error:
         raise NotReplayedError(f"the database {path} cannot be read: {error}") from None
+
+
+def read_definitions(image: bytes) -> list[Any]:
+    """Return the statements that have made its schema."""
+    with closing(sqlite3.Connection(":memory:")) as connection:
+        # These two bytes say that it has a write-ahead log, which an image in memory cannot have.
+        connection.deserialize(image[:18] + b"\1\1" + image[20:])
+        return query(connection, "SELECT sql FROM sqlite_master ORDER BY name")
 
 
 class SqliteCopy(Copy):
@@ -70,6 +80,11 @@ class SqliteCopy(Copy):
         if key_offset:
             with self._connect() as connection:
                 query(connection, "UPDATE sqlite_sequence SET seq = seq + ?", key_offset)
+
+    def keep(self) -> None:
+        with self._connect() as connection:
+            self._rows = [(table, _read_rows(connection, table)) for table, _ in self._rows]
+        self._image = read_file(self._path)
 
     def read_changes(self) -> Iterator[Change]:
         with self._connect() as connection:

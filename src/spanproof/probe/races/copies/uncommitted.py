@@ -15,8 +15,8 @@ from typing import Any, Final
 from urllib.parse import unquote, urlsplit
 
 from ..heap import Heap
-from ..model import NotReplayedError
-from .postgres_clients import Asyncpg, Psycopg, Psycopg2
+from ..model import POSTGRESQL, NotReplayedError
+from .postgres_clients import Asyncpg, Psycopg, Psycopg2, ServerError
 from .postgres_snapshot import Snapshot, take_snapshot
 from .sqlite import read_image
 
@@ -41,7 +41,16 @@ def identify_sqlite(database: object, owner: object) -> str:
     return f"memory:{id(owner)}" if name == ":memory:" else os.path.realpath(name)
 
 
-def read_postgres(heap: Heap, name: str, writers: list[int]) -> Snapshot | None:
+def read_uncommitted(heap: Heap, system: str, *arguments: Any) -> object:
+    """Answer a fork's question. An error is returned, and raised there."""
+    try:
+        read: Callable[..., object] = _read_postgres if system == POSTGRESQL else _read_sqlite
+        return read(heap, *arguments)
+    except (NotReplayedError, ServerError) as error:
+        return error
+
+
+def _read_postgres(heap: Heap, name: str, writers: list[int]) -> Snapshot | None:
     """`writers` are the server's processes with uncommitted writes. None if ours is not one."""
     clients = (kind(one) for module, base, kind in _CLIENTS for one in heap.find(module, base))
     own = []
@@ -56,7 +65,7 @@ def read_postgres(heap: Heap, name: str, writers: list[int]) -> Snapshot | None:
     return take_snapshot(own[0], name) if own else None
 
 
-def read_sqlite(heap: Heap, identity: str) -> bytes | None:
+def _read_sqlite(heap: Heap, identity: str) -> bytes | None:
     """Return None if the file has everything."""
     is_file = identity.startswith("/")
     candidates = []

@@ -15,6 +15,7 @@ from enum import Enum
 from functools import partial
 from typing import Any
 
+from ...objects import read_text
 from ..heap import Heap
 from ..model import Change, Row, Value
 from .sqlalchemy import loaded
@@ -49,7 +50,8 @@ def name_columns(heap: Heap, tables: set[str]) -> dict[tuple[str, str], str]:
     for mapper in heap.find("sqlalchemy.orm", "Mapper"):
         for key, table, column in _list_columns(mapper):
             names[table, column.name] = f"{mapper.class_.__name__}.{key}"
-    return {column: name for column, name in names.items() if column[0] in tables}
+    # SQLAlchemy's names have a class of their own, which `dev` could not read.
+    return {(read_text(t), read_text(c)): name for (t, c), name in names.items() if t in tables}
 
 
 def _find_in_django(heap: Heap, updates: _Updates) -> Iterator[Refresh]:

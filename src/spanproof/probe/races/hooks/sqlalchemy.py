@@ -81,7 +81,7 @@ def _hook_dialect(dialect: Any, gate: Gate) -> None:
     route: Route | None = None
 
     def run(statement: str, *, is_atomic: bool = True) -> AbstractContextManager[None]:
-        if any("/sqlalchemy/pool/" in path for path, _ in read_stack()):
+        if any("/sqlalchemy/pool/" in path for path, _, _ in read_stack()):
             return nullcontext()  # the pool prepares or resets a connection
         return gate.run_statement(route, SQLALCHEMY, statement, is_in_transaction=is_atomic)
 

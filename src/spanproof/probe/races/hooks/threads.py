@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import io
 import queue
 import sys
 import threading
@@ -34,6 +35,9 @@ def detach(heap: Heap) -> None:
     for executor in heap.find("concurrent.futures.thread", "ThreadPoolExecutor"):
         executor._threads, executor._work_queue = set(), queue.SimpleQueue()
         executor._idle_semaphore = threading.Semaphore(0)
+    for handler in heap.find("logging", "StreamHandler"):
+        if vars(handler).get("stream") in (sys.__stdout__, sys.__stderr__):
+            handler.stream = io.StringIO()  # a thread that is gone may hold the lock of its buffer
     if asgiref := sys.modules.get("asgiref.sync"):
         asgiref.AsyncToSync.executors.current = None
         asgiref.SyncToAsync.threadlocal = threading.local()

@@ -1,0 +1,52 @@
+"""What `dev --races` shows of its replays, and how it waits for them after the command."""
+
+from __future__ import annotations
+
+import signal
+import sys
+import time
+from collections.abc import Callable
+from contextlib import ExitStack
+from typing import Final
+
+from spanproof.findings.durations import plural
+from spanproof.report.paragraphs import Line
+from spanproof.serve.dev.races.coordinating import Coordinator, Progress
+
+_TICK_S: Final = 0.2
+_PERIOD_S: Final = 5  # between two lines, on a terminal
+_PIPE_PERIOD_S: Final = 30
+
+
+class ProgressLines:
+    """A line when all jobs are done, and now and then until they are.
+
+    While the application runs, there are lines only if it `lists_requests`.
+    """
+
+    def __init__(self, write: Callable[[list[Line]], None], *, lists_requests: bool) -> None:
+        self._write, self._is_shown = write, lists_requests
+        self._period_s = _PERIOD_S if sys.stderr.isatty() else _PIPE_PERIOD_S
+        self._last, self._last_s = Progress(), time.monotonic()
+
+    def show(self, progress: Progress) -> None:
+        is_due = not progress.n_left or time.monotonic() > self._last_s + self._period_s
+        if self._is_shown and is_due and progress != self._last:
+            self._last, self._last_s = progress, time.monotonic()
+            done = f"{plural(progress.n_requests, 'request')} in {plural(progress.n_pairs, 'pair')}"
+            rest = f"{progress.n_left:,} to go" if progress.n_left else "none is waiting"
+            self._write([Line(0, (f"… raced {done}; {rest}", "dim"))])
+
+    def wait(self, coordinator: Coordinator) -> None:
+        """Until the jobs are done, or the user skips them. For the main thread."""
+        with ExitStack() as restore:
+            for number in (signal.SIGINT, signal.SIGTERM):
+                if (before := signal.getsignal(number)) != signal.SIG_IGN:
+                    restore.callback(signal.signal, number, before)
+                    signal.signal(number, lambda _number, _frame: coordinator.skip())
+            if not coordinator.wait(_TICK_S) and (n_left := coordinator.read_progress().n_left):
+                pairs = plural(n_left, "pair")
+                self._write([Line(0, f"racing {pairs} and their partners; Ctrl-C skips the rest")])
+                self._is_shown, self._last_s = True, time.monotonic()
+            while not coordinator.wait(_TICK_S):
+                pass

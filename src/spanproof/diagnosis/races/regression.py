@@ -1,0 +1,147 @@
+"""A test with `assert_no_race` for a race that `dev` has found.
+
+It has the requests as they were sent, without their secrets. What the replay took from the running
+application, the rows and the login, is left to fill in.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from email.parser import BytesParser
+from typing import Any, Final
+from urllib.parse import parse_qsl, quote, urlencode
+
+from spanproof.diagnosis.races.facts import SENSITIVE_NAME
+from spanproof.findings.credentials import hide_credentials
+from spanproof.findings.printable import printable
+from spanproof.probe.masks import mask_own_query
+from spanproof.probe.races.serving.messages import ASGI, DJANGO_ASGI, Request, Visit
+
+_TO_FILL_IN: Final = "FILL IN"
+_TEXT_MAX: Final = 60  # characters of a value
+_ITEMS_MAX: Final = 30
+_DEPTH_MAX: Final = 5
+_FORM, _PARTS = "application/x-www-form-urlencoded", "multipart/form-data"
+
+
+def write_test(
+    visits: tuple[Visit, Visit], rows: list[str], n_before: int, *, is_django: bool
+) -> str:
+    """`rows` names those that the requests need. The first was sent `n_before` times before."""
+    first = visits[0]
+    calls = [*dict.fromkeys(_write_call(visit, is_django=is_django) for visit in visits)]
+    words = re.findall("[a-z0-9]+", re.sub(r"<.*?>|{.*?}", "", first.route.lower()))
+    mark = ["@pytest.mark.django_db"] * is_django
+    lines = ["import pytest"] * is_django + ["from spanproof.testing import assert_no_race", "", ""]
+    lines += [*mark, f"def test_{'_'.join(words[:6])}_has_no_race(client):"]
+    lines += (f"    # {printable(line, 200)}" for line in _list_gaps(visits, rows))
+    if n_before:
+        lines += [
+            f"    for _ in range({n_before}):  # until one place is left",
+            f"        {calls[0]}",
+        ]
+    if len(calls) == 1:
+        return "\n".join((*lines, f"    assert_no_race(lambda: {calls[0]})"))
+    return "\n".join(
+        (*lines, "    assert_no_race(", *(f"        lambda: {c}," for c in calls), "    )")
+    )
+
+
+def _list_gaps(visits: tuple[Visit, Visit], rows: list[str]) -> Iterator[str]:
+    if test := visits[0].test:
+        yield f"Fill in: the set-up of {test.rpartition('/')[2]}."
+        return
+    yield f"Fill in: create the rows that the requests need{': ' * bool(rows)}{', '.join(rows)}."
+    headers = {name for visit in visits for name, _value in visit.request.headers}
+    if keys := sorted(
+        filter(re.compile("(?!.*[cx]srf).*(authorization|key|token)").match, headers)
+    ):
+        yield f"Fill in: let the client send the header {' and '.join(keys)}."
+    elif "cookie" in headers:
+        yield "Fill in: log the client in, if the route needs that."
+
+
+def _write_call(visit: Visit, *, is_django: bool) -> str:
+    request = visit.request
+    query = f"?{mask_own_query(request.query)}" * bool(request.query)
+    url = hide_credentials(quote(request.path, "/:@+,", errors="surrogateescape") + query)
+    kind = request.find_header("content-type").partition(";")[0].strip().lower()
+    arguments, data = [_write_literal(url[:300])], _read_body(request, kind)
+    literal = _write_literal(_clean(data))
+    if "json" in kind and data is not None:
+        typed = [literal, 'content_type="application/json"']
+        arguments += typed if is_django else [f"json={literal}"]
+    elif data is not None and is_django and request.method != "POST":  # it would not encode them
+        arguments += [_write_literal(urlencode(_clean(data), True)), f'content_type="{_FORM}"']
+    elif data is not None:
+        arguments += [f"data={literal}"] if data else []
+    elif request.body:
+        is_httpx = visit.protocol in (ASGI, DJANGO_ASGI) and not is_django
+        arguments += [f'{"content" if is_httpx else "data"}=b"{_TO_FILL_IN}"']
+    if not is_django and visit.protocol == ASGI:
+        arguments += ["follow_redirects=False"] * (300 <= visit.status < 400)
+    method = request.method.lower() if request.method.isalpha() else "post"
+    return f"client.{method}({', '.join(arguments)})"
+
+
+def _read_body(request: Request, kind: str) -> Any:
+    """Return JSON's value or a form's fields, or None for anything else."""
+    pairs: list[tuple[str, str]]
+    if "json" in kind:
+        with suppress(ValueError, RecursionError):
+            return json.loads(request.body)
+    if kind == _FORM:
+        pairs = parse_qsl(request.body.decode(errors="replace"), keep_blank_values=True)
+    elif kind == _PARTS:
+        head = f"Content-Type: {request.find_header('content-type')}\r\n\r\n"
+        parts = [*BytesParser().parsebytes(head.encode("latin-1") + request.body).walk()][1:]
+        pairs = [
+            (
+                str(part.get_param("name", "", "content-disposition")),
+                _TO_FILL_IN if part.get_filename() else str(part.get_payload()),
+            )
+            for part in parts
+        ]
+    else:
+        return None
+    fields: dict[str, list[str]] = {}
+    for name, value in pairs:
+        if "csrf" not in name.lower():  # tests go without
+            fields.setdefault(name, []).append(value)
+    return {name: values if len(values) > 1 else values[0] for name, values in fields.items()}
+
+
+def _clean(value: Any, depth: int = 0) -> Any:
+    """Return it without secrets, and with nothing long."""
+    if isinstance(value, str):
+        return (
+            value if len(value) <= _TEXT_MAX and hide_credentials(value) == value else _TO_FILL_IN
+        )
+    if isinstance(value, dict | list) and (depth == _DEPTH_MAX or len(value) > _ITEMS_MAX * 2):
+        return _TO_FILL_IN
+    if isinstance(value, list):
+        return [_clean(item, depth + 1) for item in value[:_ITEMS_MAX]]
+    if isinstance(value, dict):
+        return {
+            key[:_TEXT_MAX]: _TO_FILL_IN if item and _is_secret(key) else _clean(item, depth + 1)
+            for key, item in value.items()
+        }
+    return value
+
+
+def _is_secret(name: str) -> bool:
+    return bool(re.search(SENSITIVE_NAME, re.sub(r"\W|(?<=[a-z])(?=[A-Z])", "_", name)))
+
+
+def _write_literal(value: Any) -> str:
+    """As Python, in ASCII, and with double quotes."""
+    if isinstance(value, dict):
+        items = (f"{_write_literal(key)}: {_write_literal(item)}" for key, item in value.items())
+        return "{" + ", ".join(items) + "}"
+    if isinstance(value, list):
+        return f"[{', '.join(map(_write_literal, value))}]"
+    text = ascii(value)
+    return f'"{text[1:-1]}"' if isinstance(value, str) and '"' not in text else text

@@ -1,0 +1,79 @@
+"""What `dev --races` stores of its replays: a span for each `Record`, which has it as JSON.
+
+The check `replay` makes its findings of these, so a stored run gives them again.
+"""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+from msgspec import Struct
+
+SPAN: Final = "replay"
+RECORD: Final = "spanproof.replay.record"
+
+LASTING_DAMAGE, GUARD_PASSED_TWICE = "replay.lasting_damage", "replay.guard_passed_twice"
+OVERWRITTEN_COLUMN, DEADLOCK = "replay.overwritten_column", "replay.deadlock"
+WRONG_ROWS, SERVER_ERROR, HARMLESS = "replay.wrong_rows", "replay.server_error", "replay.harmless"
+BY_HARM: Final = (
+    LASTING_DAMAGE, GUARD_PASSED_TWICE, OVERWRITTEN_COLUMN, DEADLOCK, WRONG_ROWS, SERVER_ERROR,
+    HARMLESS,
+)  # fmt: skip
+
+Verdict = Literal["fixed", "replaced", "unconfirmed"]
+
+
+class Row(Struct, frozen=True, omit_defaults=True):
+    """A step of a schedule. `role` marks the stale read, and the write that acts on it."""
+
+    request: Literal["A", "B"]
+    text: str
+    path: str = ""
+    line: int = 0
+    function: str = ""
+    role: Literal["", "read", "write"] = ""
+
+
+class Proof(Struct, frozen=True, omit_defaults=True):
+    """A race that has happened twice. All its texts are short, and have no secrets.
+
+    key       the same for the same stale write, whatever its partner and its line
+    requests  A and B, each as its method and its path; `routes` has their routes
+    outcomes  sentences on how it ends, and on how the serial orders do
+    handler   the view, if the write is in a library: its path and its line
+    """
+
+    code: str
+    key: str
+    kind: str
+    message: str
+    gist: str
+    summary: str
+    requests: tuple[str, str]
+    routes: tuple[str, str]
+    database: str
+    table: str
+    schedule: list[Row]
+    outcomes: list[str]
+    advice: str
+    notes: list[str]
+    test: str
+    trace_id: str
+    span_id: str
+    handler: tuple[str, int] | None = None
+
+
+class Record(Struct, frozen=True, omit_defaults=True):
+    """News of one `route`, or of the whole run. `version` is that of the code that ran.
+
+    decided  a code, a key, what the newer code does with that race, and why
+    skipped  why something was not raced
+    tried    how many requests, pairs and schedules; only the run's last record has it
+    """
+
+    route: str = ""
+    version: int = 0
+    proof: Proof | None = None
+    decided: tuple[str, str, Verdict, str] | None = None
+    skipped: str = ""
+    tried: tuple[int, int, int] | None = None

@@ -1,0 +1,28 @@
+"""The hooks of `dev --races`. Source: Django 4.2 to 6.1, `test/client.py`.
+
+Servers and other test clients need none of their own: see `servers.py`.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ..guard import Call, Steps, around
+from ..races import mocks  # noqa: F401 - it remembers what a test may replace
+from ..races.serving import watching
+from ..races.serving.messages import DJANGO_ASGI, DJANGO_WSGI
+from ..spans import Links
+
+
+def watch_statements(_module: Any) -> None:
+    Links.before_statement, Links.before_command = watching.note_statement, watching.note_command
+
+
+def watch_test_client(module: Any) -> None:
+    @around(module.ClientHandler, "__call__")
+    def send(call: Call) -> Steps:
+        return watching.watch(call, call.get(0), DJANGO_WSGI, is_test=True)
+
+    @around(module.AsyncClientHandler, "__call__")
+    def send_later(call: Call) -> Steps:
+        return watching.watch(call, call.get(0), DJANGO_ASGI, is_test=True)

@@ -1,0 +1,133 @@
+"""The content of stores at one moment, for replays that run after the program has moved on."""
+
+from __future__ import annotations
+
+import os
+import pickle
+import sqlite3
+from collections.abc import Callable
+from contextlib import closing
+from typing import Any
+from urllib.parse import unquote, urlsplit
+
+from ..model import POSTGRESQL, SQLITE, NotReplayedError, Store
+from ..processes import read_file, write_file
+from .postgres import Original
+from .postgres_clients import ServerError
+from .redis import read_keys
+from .sqlite import read_committed_image, read_definitions
+
+Identity = tuple[object, ...]
+Ask = Callable[..., Any]  # as `read_uncommitted`, without the heap
+
+
+def identify_store(store: Store) -> Identity:
+    """The same for most ways to address it. It needs no connection."""
+    given = store.parameters
+    if store.system == SQLITE:
+        return SQLITE, given
+    if store.system != POSTGRESQL:
+        return store.system, given.get("unix_socket_path"), given.get("port"), given["db"]
+    url = urlsplit(given.get("dsn") or "")
+    name = given.get("dbname") or given.get("database") or unquote(url.path[1:])
+    port = given.get("port") or url.port or os.environ.get("PGPORT") or 5432
+    return POSTGRESQL, str(port), name or os.environ.get("PGDATABASE") or given.get("user")
+
+
+def ask_nobody(*_question: object) -> None:
+    """For a program that has committed all that counts, or that cannot be asked any more."""
+
+
+class Snapshots:
+    """A store that cannot be read is an error only for the replays that use it."""
+
+    def __init__(self) -> None:
+        self._contents: dict[Identity, Any] = {}
+        self._unread: dict[Identity, Callable[[], Any]] = {}
+
+    def begin(self, store: Store, ask_program: Ask, *, has_uncommitted: bool = False) -> None:
+        """Afterwards the program may write to it. It may change its schema only after `finish`."""
+        if (identity := identify_store(store)) not in {*self._contents, *self._unread}:
+            read = _attempt(lambda: _begin(store, ask_program, has_uncommitted=has_uncommitted))
+            self._unread[identity] = read if callable(read) else lambda: read
+
+    def finish(self) -> None:
+        while self._unread:
+            identity, read = self._unread.popitem()
+            self._contents[identity] = _attempt(read)
+
+    def find(self, store: Store) -> Any:
+        """Return its content. One that the program had not used is read as it is now."""
+        self.begin(store, ask_nobody)
+        self.finish()
+        if isinstance(content := self._contents[identify_store(store)], Exception):
+            raise content
+        return content
+
+    def count_bytes(self) -> int:
+        return len(pickle.dumps(self._contents))
+
+    def save(self, path: str) -> None:
+        write_file(path, pickle.dumps(self._contents))
+
+    def load_older(self, path: str) -> Snapshots | None:
+        """Return those in the file, if their databases have the same schema as ours."""
+        older = Snapshots()
+        older._contents = pickle.loads(read_file(path))  # noqa: S301 - `save` has written it
+        schemas = [_attempt(one._read_schemas) for one in (older, self)]
+        if isinstance(schemas[0], Exception) or isinstance(schemas[1], Exception):
+            return None
+        shared = schemas[0].keys() & schemas[1].keys()
+        is_same = shared and all(schemas[0][key] == schemas[1][key] for key in shared)
+        return older if is_same else None
+
+    def _read_schemas(self) -> dict[Identity, object]:
+        return {
+            key: read_definitions(own) if key[0] == SQLITE else (own[1].schema, own[1].relations)
+            for key, own in self._contents.items()
+            if key[0] in (SQLITE, POSTGRESQL) and own and not isinstance(own, Exception)
+        }
+
+
+def _attempt(work: Callable[[], Any]) -> Any:
+    try:
+        return work()
+    except (NotReplayedError, ServerError, sqlite3.Error) as error:
+        return error
+
+
+def _begin(store: Store, ask_program: Ask, *, has_uncommitted: bool) -> Any:
+    """Return its content, or a function that reads it."""
+    if store.system == SQLITE:
+        return _read_sqlite(store.parameters, ask_program, has_uncommitted=has_uncommitted)
+    if store.system != POSTGRESQL:
+        return read_keys(store)
+    original = Original(store)
+    try:
+        read = original.begin_snapshot(ask_program if has_uncommitted else ask_nobody)
+    except BaseException:
+        original.close()
+        raise
+
+    def finish() -> object:
+        with closing(original):
+            return original.facts, read()
+
+    return finish
+
+
+def _read_sqlite(identity: str, ask_program: Ask, *, has_uncommitted: bool) -> bytes:
+    if not hasattr(sqlite3.Connection, "serialize"):
+        raise NotReplayedError("this Python cannot copy SQLite", "use Python 3.11 or later")
+    is_file = identity.startswith("/")
+    image: bytes | None = None
+    if has_uncommitted or not is_file:
+        image = ask_program(SQLITE, identity)
+    if image is None and not is_file:
+        raise NotReplayedError("an SQLite database in memory is used only by the second request")
+    try:
+        return read_committed_image(identity, 0.1) if image is None else image
+    except NotReplayedError:  # the program's own transaction may lock readers out
+        if (image := ask_program(SQLITE, identity)) is None:
+            raise
+        return image

@@ -1,0 +1,12 @@
+"""Races the requests of a running application, for `dev --races`.
+
+    dev                         chooses the pairs, and reports      `spanproof.serve.dev.races`
+    the application             notes each request, and forks       `watching`, `bodies`, `stores`
+    └─ a parked fork            has the memory and the data of      `parking`
+       │                        the moment before one request
+       └─ a supervisor          does the jobs that `dev` sends      `racing`
+          └─ workers            call the application again          `sending`
+
+A fork is made when a request begins that may write, or else at its first write. The data are read
+just before that write. So a request that only reads waits for no snapshot, and a GET for no fork.
+"""

@@ -1,0 +1,125 @@
+"""What a parked fork and `dev` tell each other.
+
+The fork sends one `Visit`. From then on `dev` sends a `Job` and gets its `Result`, or sends None,
+after which the fork removes its copies until the next job. It ends when the connection does.
+"""
+
+from __future__ import annotations
+
+import io
+import pickle
+from typing import Any, Final, NamedTuple
+
+from .. import model
+from ..model import Change, NotReplayedError, Race, Step
+from ..processes import Channel
+
+PROCESS_NAME: Final = "spanproof-race"  # by which the supervisor of `dev` knows a parked fork
+WSGI, ASGI = "WSGI", "ASGI"
+DJANGO_WSGI, DJANGO_ASGI = "Django's Client", "Django's AsyncClient"
+
+
+class Request(NamedTuple):
+    """An HTTP request, whatever the protocol. The names of `headers` are in lower case."""
+
+    method: str
+    path: str
+    query: str
+    headers: tuple[tuple[str, str], ...]
+    body: bytes = b""
+
+    def find_header(self, name: str) -> str:
+        return next((value for own, value in self.headers if own == name), "")
+
+
+class Visit(NamedTuple):
+    """A request that the application has answered.
+
+    writes    its different writing statements, without their conditions and values
+    tables    those that it has used; the first `n_written` of them it has written
+    writer    its process, as in the names of the spool's files
+    test      the name of the test that has sent it, if any
+    handler   the path and the line of its view, if that is known
+    """
+
+    request: Request
+    route: str
+    status: int
+    writes: tuple[str, ...]
+    tables: tuple[str, ...]
+    n_written: int
+    protocol: str
+    service: str
+    writer: str
+    start_ns: int
+    trace_id: str
+    span_id: str
+    test: str = ""
+    handler: tuple[str, int] = ("", 0)
+    n_bytes: int = 0  # of memory that its fork can come to need
+
+
+class Job(NamedTuple):
+    """A race between two requests, of which the first has been answered with `status`.
+
+    is_alone      only send the first, to learn which rows it changes
+    needs_change  the pair does not apply unless the second changes something too
+    n_before      how often to send the first before they race
+    data          a file with older data to race on
+    save_as       where to save the data if a race is found
+    """
+
+    first: Request
+    second: Request
+    status: int
+    is_alone: bool = False
+    needs_change: bool = False
+    n_before: int = 0
+    data: str = ""
+    save_as: str = ""
+
+    @property
+    def is_separate(self) -> bool:
+        """Whether it needs copies of its own."""
+        return bool(self.n_before or self.data)
+
+
+class Failure(NamedTuple):
+    """A request that fails after a race, and after neither serial order."""
+
+    request: Request
+    details: str
+
+
+class Result(NamedTuple):
+    """`races` are proven, also if an `error` has ended the search for more.
+
+    changes, steps  those of the first request alone
+    does_apply      whether both requests get as far as their writes on this data
+    has_guard       whether the second of a serial order gets another answer than the first
+    n_places        how often the first succeeds in a row, if it is then refused; or else 0
+    """
+
+    races: tuple[tuple[Race, Failure | None], ...] = ()
+    changes: tuple[Change, ...] = ()
+    steps: tuple[Step, ...] = ()
+    n_schedules: int = 0
+    does_apply: bool = True
+    has_guard: bool = False
+    n_places: int = 0
+    error: NotReplayedError | None = None
+
+
+class _Reader(pickle.Unpickler):
+    """It makes only our own values. The two sides know this package by different names."""
+
+    def find_class(self, module: str, name: str) -> Any:
+        found = {**vars(model), **globals()}.get(name) if ".races." in module else None
+        if not (isinstance(found, type) and issubclass(found, (tuple, NotReplayedError))):
+            raise pickle.UnpicklingError(f"{module}.{name} is no message")
+        return found
+
+
+class DevChannel(Channel):
+    def _decode(self, data: bytearray) -> Any:
+        return _Reader(io.BytesIO(data)).load()

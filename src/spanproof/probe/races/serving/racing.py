@@ -1,0 +1,223 @@
+"""Does the jobs of `dev` in a parked fork: a pair's races, their aftermath, and a route's limit."""
+
+from __future__ import annotations
+
+import gc
+import os
+from collections.abc import Callable
+from contextlib import ExitStack
+from functools import partial
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ..comparing import list_differences
+from ..copies.snapshots import Snapshots, ask_nobody
+from ..heap import Heap
+from ..hooks import django
+from ..model import (
+    CACHE,
+    NAMES,
+    READ,
+    WRITE,
+    Answer,
+    NotReplayedError,
+    Race,
+    Run,
+    Schedule,
+    Store,
+)
+from ..replaying import Isolation, explain_failure, name_columns, open_stage
+from ..scheduling import Stage
+from ..searching import Search, list_schedules
+from .messages import DevChannel, Failure, Job, Request, Result
+from .sending import prepare, send
+
+if TYPE_CHECKING:
+    from .watching import Recording
+
+SCHEDULES_MAX, SECONDS_MAX = 60, 120  # of one pair
+REPEATS_MAX: Final = 50  # of a request, in search of its limit
+_REPEATED_STEPS_MAX: Final = 400
+_PAGES_MAX: Final = 3
+_NICENESS: Final = 15
+
+
+class Site(NamedTuple):
+    """What a parked fork has. `stores` are those that its request has used."""
+
+    recording: Recording
+    isolation: Isolation
+    snapshots: Snapshots
+    stores: list[Store]
+    dev: DevChannel
+
+    def prepare(self, work: Callable[..., Answer], *arguments: object) -> Callable[[], object]:
+        return prepare(self.recording, partial(work, self.recording, *arguments))
+
+
+def do_jobs(site: Site, job: Job) -> None:
+    """This one, and those that follow it for as long as they can use the same copies."""
+    os.nice(_NICENESS)
+    django.warm_up()
+    heap, stage = Heap(), None
+    gc.freeze()
+    gc.enable()
+    with ExitStack() as cleanup:
+        while job:
+            result = Result()
+            try:
+                if not stage and (snapshots := _choose_data(site, job)):
+                    opening = open_stage(
+                        heap, site.isolation, site.dev.descriptor, ask_nobody, snapshots
+                    )
+                    stage = cleanup.enter_context(opening)
+                    setting = stage.setting._replace(has_test_objects=site.recording.is_test)
+                    stage = stage._replace(setting=setting)
+                result = _do_job(site, stage, job) if stage else Result(does_apply=False)
+                if result.races and job.save_as and not os.path.exists(job.save_as):
+                    site.snapshots.save(job.save_as)
+            except EOFError:
+                raise
+            except Exception as error:  # noqa: BLE001 - `dev` shows it
+                result = result._replace(error=explain_failure(error))
+            site.dev.send(result)
+            if result.error or job.is_separate:  # the copies may be in any state
+                return
+            job = site.dev.receive()
+
+
+def _choose_data(site: Site, job: Job) -> Snapshots | None:
+    """Return None if the older data do not fit today's schema."""
+    if not job.data:
+        return site.snapshots
+    for store in site.stores:  # a request that has not written has no snapshot yet
+        site.snapshots.begin(store, ask_nobody)
+    site.snapshots.finish()
+    return site.snapshots.load_older(job.data)
+
+
+def _do_job(site: Site, stage: Stage, job: Job) -> Result:
+    stage.stop_spares()
+    requests = dict(zip(NAMES, (job.first, job.second)))
+    stage.functions.update({name: site.prepare(send, own) for name, own in requests.items()})
+    if job.is_alone or job.n_before:
+        stage.copies.restore(0)
+        answer = stage.go_on(site.prepare(_repeat, job.first, job.n_before or 1))
+        if job.is_alone:
+            return Result(changes=stage.copies.read_changes())
+        if answer.text != str(job.n_before):
+            return Result(does_apply=False)
+        stage.copies.keep()
+    search = Search(stage.play)
+    first, second = search.serial[:2]
+    assert first.alone
+    result = Result(
+        changes=first.alone.changes,
+        steps=tuple(first.list_steps(NAMES[0])),
+        has_guard=first.outcome.answers["A"][:2] != second.outcome.answers["A"][:2],
+    )
+    if obstacle := _find_obstacle(job, first, second):
+        is_own_fault = job.first == job.second and not job.is_separate
+        return result._replace(does_apply=False, error=obstacle if is_own_fault else None)
+    names = NAMES[:1] if job.first == job.second else NAMES
+    schedules = [
+        one for one in list_schedules(search.serial, names) if _is_before_write(search, one)
+    ]
+    races, error = [], None
+    try:
+        for race in search.find_races(schedules, SCHEDULES_MAX, SECONDS_MAX):
+            name_columns(stage.setting.heap, race)
+            if not any(step.is_mocked for step in race.run.steps):
+                races.append((race, _find_lasting_failure(site, stage, job, race)))
+    except NotReplayedError as raised:
+        error = raised
+    result = result._replace(races=tuple(races), n_schedules=search.n_tried, error=error)
+    if job.first == job.second and not (error or job.is_separate or result.has_guard):
+        result = result._replace(n_places=_count_places(site, stage, job.first, first))
+    return result
+
+
+def _find_obstacle(job: Job, first: Run, second: Run) -> NotReplayedError | None:
+    """Return why these two serial runs show nothing about the requests."""
+    answer, writers = first.outcome.answers["A"], []
+    for name, run in zip(NAMES, (first, second)):
+        steps = [step for step in run.list_steps(name) if step.system != CACHE]
+        writers += [name] * any(step.action == WRITE for step in steps)
+    is_turned_away = answer.is_refusal and answer.text != f"answers {job.status}"
+    if answer.is_failure or is_turned_away or "A" not in writers:
+        cause = "".join(f" ({line.partition(':')[0]})" for line in answer.details.splitlines()[-1:])
+        deed = answer.describe() + (cause or ", and writes nothing" * ("A" not in writers))
+        return NotReplayedError(f"on the copy, it {deed}")
+    has_changed = second.alone and second.alone.changes
+    if second.outcome.answers["B"].is_failure or "B" not in writers:
+        return NotReplayedError("on the copy, it does not always write")
+    return NotReplayedError("it changes nothing") if job.needs_change and not has_changed else None
+
+
+def _is_before_write(search: Search, schedule: Schedule) -> bool:
+    """Or before a lock or a commit. Pauses before reads would double the time, for few races."""
+    run = search.serial[NAMES.index(schedule.first)]
+    step = run.list_steps(schedule.first)[schedule.pause or 0]
+    return not schedule.pause or (step.action != READ and step.system != CACHE)
+
+
+def _count_places(site: Site, stage: Stage, request: Request, twice: Run) -> int:
+    """A race against a limit shows only at the last place. Return how many there are, or 0."""
+    assert twice.alone
+    steps = [step for step in twice.list_steps("A") if step.system != CACHE]
+    read = {table for step in steps if step.action != WRITE for table in step.tables}
+    firsts = {change[:2]: change for change in twice.alone.changes}
+    grown = {one.table for one in twice.outcome.changes if firsts.get(one[:2]) != one}
+    if read.isdisjoint(grown):  # no check of it can come to fail
+        return 0
+    n_max = max(3, min(REPEATS_MAX, _REPEATED_STEPS_MAX // len(steps)))
+    stage.copies.restore(0)
+    try:
+        answer = stage.go_on(site.prepare(_repeat, request, n_max))
+    except NotReplayedError:
+        return 0
+    return int(answer.text) * answer.is_refusal
+
+
+def _repeat(recording: Recording, request: Request, n_max: int) -> Answer:
+    """Return how often it got its first answer, and whether it was then refused.
+
+    A limit on the rate of requests is none on the data.
+    """
+    first = send(recording, request)
+    for n in range(1, n_max):
+        if (answer := send(recording, request))[:2] != first[:2]:
+            return Answer(str(n), is_refusal=not answer.is_failure and "429" not in answer.text)
+    return Answer(str(n_max))
+
+
+def _find_lasting_failure(site: Site, stage: Stage, job: Job, race: Race) -> Failure | None:
+    """Try the pages that read the damaged tables, and then both requests once more."""
+    orders = [list_differences(race.run.outcome, own.outcome) for own in race.serial.values()]
+    if not all(orders):
+        return None
+    tables = {change.table for changes in orders for change in changes}
+    pages = [page for page, read in site.recording.pages.values() if not read.isdisjoint(tables)]
+    requests = [*dict.fromkeys((*pages[-_PAGES_MAX:], job.first, job.second))]
+
+    def try_after(schedule: Schedule, requests: list[Request]) -> Answer:
+        stage.play(schedule, 0, [*race.serial.values()])
+        return stage.go_on(site.prepare(_send_until_failure, requests))
+
+    try:
+        if not (answer := try_after(race.run.schedule, requests)).is_failure:
+            return None
+        requests = requests[: int(answer.text)]
+        if any(try_after(Schedule(name), requests).is_failure for name in NAMES):
+            return None
+    except NotReplayedError:  # a page may call another service; the race stands without it
+        stage.copies.read_changes()
+        return None
+    return Failure(requests[-1], answer.details)
+
+
+def _send_until_failure(recording: Recording, requests: list[Request]) -> Answer:
+    """The text of a failure is the number of requests that were sent."""
+    for n, request in enumerate(requests, 1):
+        if (answer := send(recording, request)).is_failure:
+            return answer._replace(text=str(n))
+    return Answer("")

@@ -1,0 +1,144 @@
+"""Sends a request to the application again, as its server or its test client did.
+
+Source: PEP 3333; ASGI's HTTP format 2.4; Django 4.2 to 6.1, `test/client.py`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import io
+import sys
+from collections.abc import Callable
+from functools import cache
+from threading import Thread
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from urllib.parse import quote
+
+from ..answers import read_error, read_result
+from ..hooks.threads import finish_tasks
+from ..model import Answer
+from .bodies import is_header
+from .messages import ASGI, DJANGO_ASGI, DJANGO_WSGI, Request
+
+if TYPE_CHECKING:
+    from .watching import Recording
+
+_OF_TRANSFER: Final = ("content-length", "transfer-encoding", "expect")
+
+
+class _Reply(NamedTuple):
+    """As much of a response as `read_result` needs."""
+
+    status: int
+    headers: dict[str, str]
+
+
+def prepare(recording: Recording, work: Callable[[], Answer]) -> Callable[[], object]:
+    """Return the function of a worker.
+
+    A test's thread has its fixtures. Any other is in the middle of a request, with its session and
+    its context, so the work gets a new one.
+    """
+    if recording.is_test and not recording.is_under_way:
+        return work
+
+    def run() -> Answer:
+        answers: list[Answer] = []
+        thread = Thread(target=lambda: answers.append(work()), daemon=False)
+        thread.start()
+        thread.join()
+        return answers[0]
+
+    return run
+
+
+def send(recording: Recording, request: Request) -> Answer:
+    """`recording` has the application, and all that its server adds to any request."""
+    is_sized = request.body or request.find_header("content-length")
+    headers = [pair for pair in request.headers if pair[0] not in _OF_TRANSFER]
+    headers += [("content-length", str(len(request.body)))] if is_sized else []
+    request = request._replace(headers=tuple(headers))
+    try:
+        if recording.protocol in (ASGI, DJANGO_ASGI):
+            reply = _make_loop().run_until_complete(_send_asgi(recording, request))
+        else:
+            reply = _send_wsgi(recording, request)
+    except BaseException as error:  # noqa: BLE001 - a server would answer for it
+        return Answer("answers 500", is_failure=True, details=read_error(error).details)
+    return read_result(reply, has_request=True)
+
+
+@cache
+def _make_loop() -> asyncio.AbstractEventLoop:
+    asyncio.set_event_loop(loop := asyncio.SelectorEventLoop())
+    return loop
+
+
+def _make_payload(body: bytes) -> Any:
+    return sys.modules["django.test.client"].FakePayload(body)
+
+
+def _send_wsgi(recording: Recording, request: Request) -> object:
+    environ = {
+        key: value
+        for key, value in recording.head.items()
+        if (isinstance(value, str) or key.startswith("wsgi.")) and not is_header(key)
+    }
+    for name, value in request.headers:
+        key = name.upper().replace("-", "_")
+        environ[key if is_header(key) else f"HTTP_{key}"] = value
+    path = request.path.encode(errors="surrogateescape")
+    environ.update(REQUEST_METHOD=request.method, QUERY_STRING=request.query)
+    environ["PATH_INFO"] = path.decode("latin-1")
+    for key in environ.keys() & {"RAW_URI", "REQUEST_URI"}:
+        environ[key] = quote(path) + f"?{request.query}" * bool(request.query)
+    environ["wsgi.errors"] = io.StringIO()
+    if recording.protocol == DJANGO_WSGI:
+        return recording.app({**environ, "wsgi.input": _make_payload(request.body)})
+    replies = []
+
+    def start_response(status: str, headers: Any, _error: object = None) -> Callable[..., None]:
+        replies.append(_Reply(int(status[:3]), {name.title(): value for name, value in headers}))
+        return lambda _data: None
+
+    body = recording.app({**environ, "wsgi.input": io.BytesIO(request.body)}, start_response)
+    try:
+        for _part in body:
+            pass
+    finally:
+        if hasattr(body, "close"):
+            body.close()
+    return replies[-1]
+
+
+async def _send_asgi(recording: Recording, request: Request) -> object:
+    scope = {
+        **recording.head,
+        "method": request.method,
+        "path": request.path,
+        "raw_path": quote(request.path, errors="surrogateescape").encode(),
+        "query_string": request.query.encode(),
+        "headers": [tuple(part.encode("latin-1") for part in pair) for pair in request.headers],
+        "state": dict(recording.head.get("state") or {}),
+    }
+    if recording.protocol == DJANGO_ASGI:
+        return await recording.app({**scope, "_body_file": _make_payload(request.body)})
+    unread = [{"type": "http.request", "body": request.body, "more_body": False}]
+    replies, answered = [], asyncio.Event()
+
+    async def receive() -> dict[str, Any]:
+        if unread:
+            return unread.pop()
+        await answered.wait()
+        return {"type": "http.disconnect"}
+
+    async def reply(message: dict[str, Any]) -> None:
+        if message["type"] == "http.response.start":
+            pairs = ([part.decode("latin-1") for part in one] for one in message.get("headers", ()))
+            replies.append(_Reply(message["status"], {name.title(): own for name, own in pairs}))
+        elif not message.get("more_body"):
+            answered.set()
+
+    await recording.app(scope, receive, reply)
+    await finish_tasks()
+    return replies[-1]

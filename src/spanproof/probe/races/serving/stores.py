@@ -1,0 +1,65 @@
+"""How a fork can reach the database or the Redis that the application is using.
+
+The facts come from the open connection, so they hold however the application was configured.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ...connections import Database, find_driver_connection
+from ...objects import get_class_name, get_module_name, peek, peek_first, peek_item, read_text
+from ...origins import ORM
+from ..copies.uncommitted import identify_sqlite
+from ..model import CACHE, POSTGRESQL, SQLITE, Store
+
+
+def list_holders(database: Database, owner: object) -> list[Any]:
+    """Return the objects through which `uncommitted` finds its connection, with that one last."""
+    if database[ORM] == "django":
+        return [owner, peek(owner, "connection")]
+    pooled, engine = peek(owner, "_dbapi_connection"), peek(owner, "root_connection", "engine")
+    connection = find_driver_connection(peek(pooled, "dbapi_connection"))
+    return [engine, peek(pooled, "_connection_record"), connection]
+
+
+def describe_database(database: Database, holders: list[Any]) -> Store | None:
+    """Return None if it cannot be copied."""
+    system, name = database["db.system.name"], database.get("db.namespace", "")
+    if system == "sqlite" and database[ORM] == "django":
+        settings = peek(holders[0], "settings_dict")
+        return Store(SQLITE, "", identify_sqlite(peek_item(settings, "NAME"), settings))
+    if system == "sqlite":
+        url = peek(holders[0], "url")
+        name = name if name.startswith("/") else read_text(peek(url, "database"))
+        name += "?mode=memory" * (read_text(peek_item(peek(url, "query"), "mode")) == "memory")
+        return Store(SQLITE, "", identify_sqlite(name, peek(holders[0], "dialect")))
+    logins = {"psycopg": "pgconn", "psycopg2": "info", "asyncpg": "_params"}
+    for driver, attribute in logins.items() if system == "postgresql" else ():
+        if (login := peek(find_driver_connection(holders[-1]), attribute)) is not None:
+            parameters = {
+                "host": database.get("server.address"),
+                "port": database.get("server.port"),
+                "database" if driver == "asyncpg" else "dbname": name,
+                **{key: read_text(getattr(login, key)) for key in ("user", "password")},
+            }
+            return Store(POSTGRESQL, driver, {k: v for k, v in parameters.items() if v})
+    return None
+
+
+def describe_redis(client: object) -> Store | None:
+    """Return None for a cluster, and for a stand-in such as fakeredis."""
+    pool = peek(client, "connection_pool")
+    settings = peek_first(pool, "connection_kwargs", "_connection_kwargs")
+    kind = peek(pool, "connection_class")
+    if settings is None or kind is None or not get_module_name(kind).startswith("redis."):
+        return None
+    parameters = {key: peek_item(settings, key) for key in ("username", "password")}
+    parameters["db"] = int(peek_item(settings, "db") or 0)
+    if path := peek_item(settings, "path"):
+        parameters["unix_socket_path"] = path
+    else:
+        parameters["host"] = peek_item(settings, "host") or "localhost"
+        parameters["port"] = int(peek_item(settings, "port") or 6379)
+        parameters["ssl"] = "SSL" in get_class_name(kind)
+    return Store(CACHE, "redis", parameters)

@@ -1,0 +1,283 @@
+"""The application's side: it notes what each request does, and has a fork parked for it.
+
+Whatever goes wrong here, the request goes on, and `dev` is told that it was not raced.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, Final
+
+from ... import otlp, spool
+from ...connections import Database
+from ...guard import Call, Steps, attach, guarded
+from ...objects import is_a, peek, peek_item
+from ...origins import ORM
+from ...places import NOWHERE, describe_callers, walk_frames
+from ...spans import CLIENT, INTERNAL, SERVER, Span, current, recorded
+from ...statements import read_statement
+from ...system import Held, read_clock
+from ..model import NotReplayedError, Store
+from ..processes import read_seconds, wait_for_input
+from .bodies import BYTES_MAX, Body, read_head
+from .messages import ASGI, WSGI, Request, Visit
+
+if TYPE_CHECKING:
+    from .parking import Fork
+
+_SAFE: Final = ("GET", "HEAD", "OPTIONS")
+_WRITING: Final = ("INSERT", "UPDATE", "DELETE", "MERGE", "REPLACE", "CALL")
+_LOCKING: Final = r"(?i)\s*(?:LOCK\b|BEGIN\s+EXCLUSIVE)"  # after these, nobody else could read
+_TABLE: Final = r'(?i)\b(?:FROM|JOIN|INTO|UPDATE)\s+(?:[\w"]+\.)?"?(\w+)'
+_REPEATS_MAX: Final = 10  # in a row with nothing new; then a path counts as that of a GET
+_STATEMENTS_MAX: Final = 300
+_REMEMBERED_MAX: Final = 5000
+_STORES_MAX: Final = 4
+_PAGES_MAX: Final = 30
+_QUIET_SECONDS_MAX: Final = 0.05
+_NOTICEABLE_NS: Final = 2 * 10**7
+
+_forking: Final = Held.make_lock()
+_running: Final[set[Recording]] = set()
+_repeats: Final[Counter[tuple[str, str]]] = Counter()  # by method and path
+_seen: Final[set[object]] = set()  # requests and writes, by what they do
+_stores: Final[dict[str, Store]] = {}  # those that requests have used lately
+_pages: Final[dict[str, tuple[Request, frozenset[str]]]] = {}  # by route: a GET, and its tables
+
+
+class Recording:
+    """One request. `head` is its environ or scope, before the application has changed that."""
+
+    def __init__(self, app: Any, protocol: str, head: dict[str, Any], *, is_test: bool) -> None:
+        self.app, self.protocol, self.head, self.is_test = app, protocol, dict.copy(head), is_test
+        if is_a(state := self.head.get("state"), dict):
+            self.head["state"] = dict.copy(state)
+        self.request, self.body = read_head(self.head, protocol), Body()
+        self.key = self.request.method, re.sub(r"[^/]*\d[^/]*", "", self.request.path)
+        self.test = _name_test() if is_test else ""
+        self.pages = _pages
+        self.span: Span | None = None
+        self.fork: Fork | None = None
+        self.reads: dict[str, None] = {}
+        self.writes: dict[str, None] = {}
+        self.stores: dict[object, Store | None] = {}
+        self.holders: list[Any] = []
+        self.obstacle = ""  # why it cannot be raced
+        self.is_under_way = False  # as of its fork
+
+
+def watch_gateway(app: Any, traced: Any, *, is_asgi: bool, is_test: bool) -> Any:
+    """`traced` is the application with the hook that makes its spans."""
+
+    def hook(call: Call) -> Steps:
+        return watch(call, app, ASGI if is_asgi else WSGI, is_test=is_test)
+
+    return attach(traced, hook, is_async=is_asgi)
+
+
+def watch(call: Call, app: Any, protocol: str, *, is_test: bool) -> Steps:
+    """The steps of a hook around the whole of a request."""
+    head = call.get(0, "scope") if protocol in (WSGI, ASGI) else call.get(1, "environ")
+    outer = recorded.get()
+    is_http = peek_item(head, "REQUEST_METHOD") or peek_item(head, "type") == "http"
+    if not (spool.folder and is_http) or (is_test and outer in _running):
+        return
+    recording = Recording(app, protocol, head, is_test=is_test)
+    is_safe = recording.request.method in _SAFE
+    with _forking:  # a new request must not begin during a fork
+        if not is_safe and _repeats[recording.key] < _REPEATS_MAX:
+            _park(recording)
+        _running.add(recording)
+    unfollow = None if is_safe else recording.body.follow(call, head, protocol)
+    recorded.set(recording)
+    try:
+        yield
+    finally:
+        _running.discard(recording)
+        recorded.set(outer)
+        if unfollow:
+            unfollow()
+        _end(recording)
+
+
+@guarded
+def note_statement(database: Database, statement: str, owner: object) -> None:
+    span = current.get()
+    if not (spool.folder and span and (work := span.work)):
+        return
+    verb, text, _ = read_statement(statement, database["db.system.name"])
+    is_write = verb in _WRITING or (
+        verb == "WITH" and bool(re.search(r"(?i)\b(?:INSERT INTO|DELETE FROM|SET)\b", text))
+    )
+    if (recording := work.recording) not in _running:
+        if is_write and recording is None and work.root.kind == SERVER:
+            _report(work.root.name, "its server is not among those that can be replayed")
+        return
+    if recording.span is None and work.root.kind == SERVER:
+        recording.span = work.root
+    store = _note_database(recording, database, owner)
+    if len(own := recording.writes if is_write else recording.reads) < _STATEMENTS_MAX:
+        own[re.split(r"(?i)\s(?:WHERE|VALUES)\b", text)[0] if is_write else text] = None
+    if is_write and store is None:
+        system, orms = database["db.system.name"], "Django's ORM or SQLAlchemy"
+        how = (
+            f"to {system} with a driver that replays lack" if ORM in database else f"without {orms}"
+        )
+        recording.obstacle = f"it writes {how}"
+    if recording.obstacle or not (recording.writes or re.match(_LOCKING, statement)):
+        return
+    if (
+        not recording.fork
+        and is_write
+        and _is_new((text, describe_callers(NOWHERE) or work.root.name))
+    ):
+        with _excuse_time(span), _forking:
+            recording.is_under_way = True
+            _park(recording)
+    if recording.fork:
+        others = [] if recording.is_test else [*_stores.values()]
+        _copy(recording, span, [*filter(None, recording.stores.values()), *others])
+
+
+@guarded
+def note_command(client: object) -> None:
+    span = current.get()
+    if span and span.work and (recording := span.work.recording) in _running:
+        from .stores import describe_redis
+
+        if (key := id(peek(client, "connection_pool"))) not in recording.stores:
+            recording.stores[key] = _remember(describe_redis(client))
+        if recording.fork and (store := recording.stores[key]):
+            _copy(recording, span, [store])
+
+
+def _note_database(recording: Recording, database: Database, owner: object) -> Store | None:
+    if ORM not in database:
+        return None
+    if (key := tuple(database.values())) not in recording.stores:
+        from .stores import describe_database, list_holders
+
+        recording.holders += (holders := list_holders(database, owner))
+        recording.stores[key] = _remember(describe_database(database, holders))
+    return recording.stores[key]
+
+
+def _remember(store: Store | None) -> Store | None:
+    """A later request may use it, and be sent to the fork of one that does not."""
+    if store and _stores.setdefault(repr(store), store) is store and len(_stores) > _STORES_MAX:
+        _stores.pop(next(iter(_stores)), None)
+    return store
+
+
+def _is_new(key: object) -> bool:
+    if len(_seen) > _REMEMBERED_MAX:
+        _seen.clear()
+    is_new = key not in _seen
+    _seen.add(key)
+    return is_new
+
+
+def _park(recording: Recording) -> None:
+    """Other requests may hold locks, which nothing would release in a fork. So let them end.
+
+    Those of an event loop cannot go on while we wait.
+    """
+    from .parking import Fork
+
+    deadline = read_seconds() + _QUIET_SECONDS_MAX * (recording.protocol == WSGI)
+    while _running - {recording} and read_seconds() < deadline:
+        wait_for_input([], 0.002)
+    try:
+        recording.fork = Fork(recording)
+    except NotReplayedError as error:
+        recording.obstacle = error.reason
+
+
+def _copy(recording: Recording, span: Span, stores: list[Store]) -> None:
+    assert recording.fork
+    if stores := [one for one in stores if one not in recording.fork.stores]:
+        # Within a call, the queries that read a test's rows get no spans.
+        with _excuse_time(span), Span("copy", CLIENT, {}):
+            try:
+                recording.fork.copy(stores, recording.holders)
+            except NotReplayedError as error:
+                recording.fork, recording.obstacle = None, error.reason
+
+
+@contextmanager
+def _excuse_time(parent: Span) -> Iterator[None]:
+    """The rules must not blame the application for the time that we take."""
+    start = read_clock()
+    yield
+    if parent.work and (end := read_clock()) - start > _NOTICEABLE_NS:
+        span = Span("copy data for --races", INTERNAL, {"spanproof.sampled": "expected"}, parent)
+        span.start, parent.work.blocked_until = start, end
+        span.finish()
+
+
+@guarded
+def _end(recording: Recording) -> None:
+    fork, span, request = recording.fork, recording.span, recording.request
+    recording.holders, recording.fork = [], None
+    route = span.name if span else ""
+    status = span.attributes.get("http.response.status_code", 0) if span else 0
+    if len(_repeats) > _REMEMBERED_MAX:
+        _repeats.clear()
+    if request.method not in _SAFE:
+        is_new = _is_new((route, status, *recording.writes))
+        _repeats[recording.key] = 0 if is_new else _repeats[recording.key] + 1
+    elif status == 200 and request.method == "GET":
+        _pages.pop(route, None)
+        _pages[route] = request, frozenset(_list_tables(recording.reads))
+        if len(_pages) > _PAGES_MAX:
+            _pages.pop(next(iter(_pages)), None)
+    if len(recording.body.data) > BYTES_MAX:
+        recording.obstacle = f"its body has more than {BYTES_MAX // 10**6} MB"
+    if recording.obstacle and recording.writes:
+        _report(route or f"{request.method} {request.path}", recording.obstacle)
+    if fork:
+        visit = _describe(recording, span, status) if span and not recording.obstacle else None
+        fork.end(visit, [*filter(None, recording.stores.values())])
+
+
+def _describe(recording: Recording, span: Span, status: int) -> Visit:
+    assert span.work
+    written = _list_tables({text[:200]: None for text in recording.writes})
+    return Visit(
+        recording.request._replace(body=bytes(recording.body.data)),
+        span.name,
+        status,
+        tuple(recording.writes),
+        tuple({**written, **_list_tables(recording.reads)}),
+        len(written),
+        recording.protocol,
+        str(otlp.Service.attributes["service.name"]),
+        os.path.basename(spool.name_file()).removesuffix(".jsonl"),
+        span.start,
+        span.trace_id,
+        span.span_id,
+        recording.test,
+        span.work.handler[1:3],
+    )
+
+
+def _list_tables(statements: dict[str, None]) -> dict[str, None]:
+    return dict.fromkeys(name for text in statements for name in re.findall(_TABLE, text))
+
+
+def _name_test() -> str:
+    """Under pytest, a client may call the application on another thread than the test's."""
+    if name := os.environ.get("PYTEST_CURRENT_TEST"):
+        return name.rpartition(" (")[0]
+    codes = [frame.f_code for frame in walk_frames(sys._getframe())]
+    tests = (code for code in reversed(codes) if code.co_name.startswith("test_"))
+    return next((f"{code.co_filename}::{code.co_name}" for code in tests), "a test")
+
+
+def _report(route: str, reason: str) -> None:
+    spool.notify("unseen", f"{route} was not raced: {reason}")

@@ -1,0 +1,259 @@
+"""Accepts the parked forks, gives them their jobs, and stores what comes of those as spans."""
+
+from __future__ import annotations
+
+import os
+import pickle
+import re
+import select
+import socket
+import threading
+import time
+import traceback
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import Final, NamedTuple, Self
+
+import msgspec
+
+from spanproof.findings.printable import printable
+from spanproof.findings.replays import RECORD, SPAN, Record
+from spanproof.probe.races.model import NotReplayedError
+from spanproof.probe.races.serving.messages import DevChannel, Result, Visit
+from spanproof.scale.machine import count_cores
+from spanproof.serve.dev.races.following import Follower
+from spanproof.serve.dev.races.planning import Planner, Purpose, Task, Use
+from spanproof.vocabulary.otlp import SpanKind
+
+_JOBS_MAX: Final = 4  # at once; each has a database, and connections to it
+_MEMORY_SHARE: Final = 0.25
+_TICK_S: Final = 0.1
+_CLEANING_S: Final = 20
+_SKIPS_MAX: Final = 200
+
+
+class Progress(NamedTuple):
+    """What has been raced, and how many jobs have not ended."""
+
+    n_requests: int = 0
+    n_pairs: int = 0
+    n_schedules: int = 0
+    n_left: int = 0
+
+
+class Coordinator:
+    """It works within `with`, on a thread of its own.
+
+    `store` gets OTLP/JSON, and `warn` each new reason that something was not raced. `show` gets
+    the progress after each job. `find_version` gets a process, and returns that of its code.
+    """
+
+    def __init__(
+        self,
+        folder: Path,
+        store: Callable[[str, bytes], object],
+        find_version: Callable[[str], int],
+        warn: Callable[[str], None],
+        show: Callable[[Progress], None],
+    ) -> None:
+        folder.mkdir(mode=0o700)
+        self.address = str(folder / "socket")
+        self._store, self._find_version, self._warn, self._show = store, find_version, warn, show
+        memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGESIZE")
+        self._planner, self._follower = Planner(int(memory * _MEMORY_SHARE)), Follower(folder)
+        self._listener = socket.socket(socket.AF_UNIX)
+        inside = os.open(folder, os.O_PATH)  # the path of a socket may have only 107 bytes
+        self._listener.bind(f"/proc/self/fd/{inside}/socket")
+        os.close(inside)
+        self._listener.listen(socket.SOMAXCONN)
+        self._forks: dict[DevChannel, Use | None] = {}  # None until its request has ended
+        self._leaving: list[DevChannel] = []  # they remove their copies
+        self._hosts: list[Use | None] = [None] * min(count_cores(), _JOBS_MAX)  # with copies
+        self._progress, self._service = Progress(), ""
+        self._skips: set[tuple[str, str]] = set()
+        self._is_last, self._is_skipped = threading.Event(), threading.Event()
+        self._thread = threading.Thread(target=self._run, name="races", daemon=True)
+
+    def __enter__(self) -> Self:
+        self._thread.start()
+        return self
+
+    def __exit__(self, *_error: object) -> None:
+        self.skip()
+        self._thread.join()
+        self._listener.close()
+
+    def read_progress(self) -> Progress:
+        planner = self._planner
+        return self._progress._replace(n_left=len(planner.waiting) + len(planner.running))
+
+    def wait(self, seconds: float) -> bool:
+        """The application has ended. Return whether all is done within that time."""
+        self._is_last.set()
+        self._thread.join(seconds)
+        return not self._thread.is_alive()
+
+    def skip(self) -> None:
+        """Leave what has not been raced yet."""
+        self._is_skipped.set()
+
+    def store_totals(self, service: str) -> None:
+        """Call it after the end."""
+        self._service = self._service or service
+        if not (self._progress.n_requests or self._skips):
+            self._save(Record(skipped="no request wrote to a database, so nothing was raced"))
+        self._save(Record(tried=self._progress[:3]))
+
+    def _run(self) -> None:
+        reason = "you skipped it"
+        try:
+            while not self._is_skipped.is_set():
+                is_last = self._is_last.is_set()  # then every fork has connected already
+                if not self._serve(_TICK_S) and is_last and self._is_done():
+                    break
+        except Exception:  # noqa: BLE001 - the application and the other checks go on
+            reason = "spanproof failed"
+            self._warn(f"--races has failed; please report this: {traceback.format_exc()}")
+        self._listener.shutdown(socket.SHUT_RDWR)
+        for channel in [*self._forks]:
+            self._release(channel, reason)
+        deadline = time.monotonic() + _CLEANING_S
+        while self._leaving and time.monotonic() < deadline:
+            self._see_off(_wait_for([*self._leaving], _TICK_S))
+
+    def _is_done(self) -> bool:
+        return not self.read_progress().n_left and None not in self._forks.values()
+
+    def _serve(self, seconds: float) -> bool:
+        """Return whether anything has happened."""
+        ready = _wait_for([DevChannel(self._listener), *self._forks, *self._leaving], seconds)
+        self._see_off(ready)
+        for channel in ready:
+            if channel.socket is self._listener:
+                self._forks[DevChannel(self._listener.accept()[0])] = None
+            elif channel in self._forks:
+                self._read(channel)
+        self._start_jobs()
+        unneeded = self._planner.list_unneeded()
+        for channel in [own for own, use in self._forks.items() if use in unneeded]:
+            self._release(channel, "")
+        return bool(ready)
+
+    def _read(self, channel: DevChannel) -> None:
+        try:
+            message = channel.receive()
+        except (EOFError, pickle.UnpicklingError):
+            self._release(channel, "the process that was to replay it was killed")
+            return
+        if isinstance(message, Visit):
+            use = self._forks[channel] = Use(message, self._find_version(message.writer))
+            self._service = message.service
+            if reason := self._planner.add(use):
+                self._skip(message.route, reason)
+            self._planner.waiting += self._follower.list_confirmations(use)
+        elif task := next(
+            (t for t in self._planner.running if t.host is self._forks[channel]), None
+        ):
+            self._finish(task, message)
+
+    def _start_jobs(self) -> None:
+        """Each place in `_hosts` runs one job at a time."""
+        channels = {use: channel for channel, use in self._forks.items()}
+        for place, last in enumerate(self._hosts):
+            if any(task.host is last for task in self._planner.running):
+                continue
+            others = [host for host in self._hosts if host is not last]
+            task = self._planner.take(last, others)
+            job = task and task.make_job(self._follower.choose_file(task.host))
+            self._hosts[place] = task and task.host
+            with suppress(EOFError):  # the next read notices it
+                if (
+                    last
+                    and last in channels
+                    and not (job and task.host is last and not job.is_separate)
+                ):
+                    channels[last].send(None)
+            with suppress(EOFError):
+                if task:
+                    channels[task.host].send(job)
+
+    def _finish(self, task: Task, result: Result) -> None:
+        self._planner.finish(task, result)
+        for record in self._follower.list_records(task, result):
+            self._save(record, task.host.visit)
+        if result.error and task.purpose is not Purpose.CONFIRM:
+            self._skip(_name_task(task), _explain(result.error))
+        elif result.does_apply and task.purpose is not Purpose.ALONE:
+            n_requests, n_pairs, n_schedules, _ = self._progress
+            n_requests += task.purpose is Purpose.DOUBLE
+            self._progress = Progress(n_requests, n_pairs + 1, n_schedules + result.n_schedules)
+        self._show(self.read_progress())
+
+    def _release(self, channel: DevChannel, reason: str) -> None:
+        """Let a fork end. `reason` is for the jobs that it has not done."""
+        use = self._forks.pop(channel)
+        for task in self._planner.drop(use) if use else ():
+            self._skip(_name_task(task), reason, is_news=not self._is_skipped.is_set())
+        with suppress(OSError):
+            channel.socket.shutdown(socket.SHUT_WR)
+        self._leaving.append(channel)
+
+    def _see_off(self, ready: list[DevChannel]) -> None:
+        for channel in (own for own in ready if own in self._leaving):
+            with suppress(ConnectionError):
+                if channel.socket.recv(2**16):
+                    continue
+            self._leaving.remove(channel)
+            channel.close()
+
+    def _skip(self, route: str, reason: str, *, is_news: bool = True) -> None:
+        if (route, reason) not in self._skips and len(self._skips) < _SKIPS_MAX:
+            self._skips.add((route, reason))
+            self._save(Record(route, skipped=reason))
+            if is_news:
+                self._warn(f"{route} was not raced: {reason}")
+
+    def _save(self, record: Record, visit: Visit | None = None) -> None:
+        """The span has the time of the request, by which its lines are found after an edit."""
+        text = msgspec.json.encode(record).decode()
+        moment = str(visit.start_ns if visit else time.time_ns())
+        span = {
+            "traceId": os.urandom(16).hex(),
+            "spanId": os.urandom(8).hex(),
+            "name": f"{SPAN} {record.route}".strip(),
+            "kind": SpanKind.INTERNAL,
+            "startTimeUnixNano": moment,
+            "endTimeUnixNano": moment,
+            "attributes": [{"key": RECORD, "value": {"stringValue": text}}],
+        }
+        name = {"stringValue": visit.service if visit else self._service}
+        resource = {"attributes": [{"key": "service.name", "value": name}]}
+        scope = {"scope": {"name": "spanproof.races"}, "spans": [span]}
+        body = {"resourceSpans": [{"resource": resource, "scopeSpans": [scope]}]}
+        self._store("traces", msgspec.json.encode(body))
+
+
+def _wait_for(channels: list[DevChannel], seconds: float) -> list[DevChannel]:
+    poll = select.poll()
+    for channel in channels:
+        poll.register(channel.descriptor, select.POLLIN)
+    ready = dict(poll.poll(seconds * 1000))
+    return [channel for channel in channels if channel.descriptor in ready]
+
+
+def _name_task(task: Task) -> str:
+    first, second = task.first.visit.route, task.second.visit.route
+    return first if first == second else f"{first} with {second}"
+
+
+def _explain(error: NotReplayedError) -> str:
+    """The engine's own words are about a test and its functions."""
+    reason = re.sub(r"^function [ABC] ", "it ", error.reason).replace("two functions", "requests")
+    place = re.match(r"/.*?:\d+(?=: )", error.details)
+    reason += f" at {place[0].removeprefix(f'{Path.cwd()}/')}" if place else ""
+    is_for_tests = re.search(r"\btests?\b|function|mock", error.hint)
+    reason += f" ({error.hint})" * bool(error.hint and not is_for_tests)
+    if error.details.startswith("Traceback"):
+        reason += ": " + " ".join(error.details.split()[-60:])
+    return printable(reason.replace(";", ","), 600)

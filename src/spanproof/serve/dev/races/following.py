@@ -1,0 +1,134 @@
+"""Turns results into records, and has each race tried again when the code has changed.
+
+A fix is tried on the data on which the race was proven, with the same two requests. Only so does
+"no race" say something: the card that a double click has redeemed twice is used up by now.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from spanproof.diagnosis.races.proofs import write_proof
+from spanproof.findings.replays import (
+    BY_HARM,
+    GUARD_PASSED_TWICE,
+    HARMLESS,
+    Proof,
+    Record,
+    Verdict,
+)
+from spanproof.probe.races.serving.messages import Result
+from spanproof.serve.dev.races.planning import Purpose, Task, Use
+
+_SAVED_BYTES_MAX: Final = 10**9
+_NO_RACE: Final = "the same requests no longer race"
+_IS_OTHER: Final = "a newer finding describes this race"
+
+
+@dataclass(eq=False)
+class _Known:
+    """`task` has proven it. `version` is that of the newest code that it was tried for."""
+
+    proof: Proof
+    task: Task
+    data: str
+    version: int
+    is_open: bool = True
+
+
+class Follower:
+    """The data of the proven races are saved in `folder`."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+        self._known: dict[tuple[str, str], _Known] = {}  # by service and key
+        self._confirming: dict[Task, list[_Known]] = {}
+
+    def choose_file(self, use: Use) -> str:
+        """Return where its fork is to save its data, or "" if there is no room."""
+        n_bytes = sum(path.stat().st_size for path in self._folder.glob("*.data"))
+        return self._name_file(use) * (n_bytes < _SAVED_BYTES_MAX)
+
+    def list_confirmations(self, use: Use) -> Iterator[Task]:
+        """Yield a task for each pair that has an open race in older code of this route."""
+        by_task: dict[Task, list[_Known]] = {}
+        for (service, _key), known in self._known.items():
+            is_here = service == use.visit.service and use.visit.route in known.proof.routes
+            if is_here and known.is_open and known.version < use.version:
+                known.version = use.version
+                by_task.setdefault(known.task, []).append(known)
+        for old, races in by_task.items():
+            first, second = old.first, old.second
+            task = None
+            if use.visit.writes:  # for data that a migration has outdated
+                partner = second if first.visit.route == use.visit.route else first
+                task = Task(Purpose.CONFIRM, use, use, use if first is second else partner)
+                self._confirming[task] = races
+            if data := races[0].data:
+                task = Task(Purpose.CONFIRM, use, first, second, old.n_before, data, task)
+                self._confirming[task] = races
+            yield from filter(None, [task])
+
+    def list_records(self, task: Task, result: Result) -> Iterator[Record]:
+        """Yield what is new: a race, a worse proof of one, or what the edited code does with it."""
+        version, service = task.host.version, task.host.visit.service
+        visits = task.first.visit, task.second.visit
+        proofs = [write_proof(race, after, visits, task.n_before) for race, after in result.races]
+        data = task.data or self._name_file(task.host)
+        has_new = False
+        for proof in sorted(proofs, key=_rank):
+            old = self._known.get((service, proof.key))
+            if old and (old.task.host.version, -_rank(old.proof)) >= (version, -_rank(proof)):
+                continue
+            if old and old.version > version and not old.is_open:  # newer code has fixed it
+                continue
+            if old and old.is_open and old.proof.code != proof.code:
+                is_cured = proof.code == HARMLESS
+                verdict: Verdict = "fixed" if is_cured else "replaced"
+                yield _decide(old, version, verdict, _NO_RACE if is_cured else _IS_OTHER)
+            has_new |= not old and proof.code != HARMLESS
+            self._known[service, proof.key] = _Known(
+                proof, task, data * Path(data).exists(), version
+            )
+            yield Record(proof.routes[0], version, proof)
+        races = self._confirming.pop(task, [])
+        if result.does_apply or not task.fallback:
+            self._confirming.pop(task.fallback or task, None)
+            for known in races:
+                if self._known[service, known.proof.key] is known:
+                    yield self._judge(known, task, result, is_replaced=has_new)
+        needed = {known.data for known in self._known.values() if known.is_open}
+        if data not in needed:
+            Path(data).unlink(missing_ok=True)
+
+    def _judge(self, known: _Known, task: Task, result: Result, *, is_replaced: bool) -> Record:
+        """The pair has not shown this race again."""
+        version = task.host.version
+        is_off_limit = known.proof.code == GUARD_PASSED_TWICE and not (
+            task.data or result.has_guard
+        )
+        if result.error or not result.does_apply or is_off_limit:
+            known.version = known.task.host.version  # the next request tries again
+            doubt = "the requests no longer get as far on its data; send one that succeeds"
+            return _decide(
+                known, version, "unconfirmed", result.error.reason if result.error else doubt
+            )
+        known.is_open = False
+        if is_replaced:
+            return _decide(known, version, "replaced", _IS_OTHER)
+        return _decide(known, version, "fixed", _NO_RACE)
+
+    def _name_file(self, use: Use) -> str:
+        return str(self._folder / f"{use.visit.span_id}.data")
+
+
+def _rank(proof: Proof) -> int:
+    return BY_HARM.index(proof.code)
+
+
+def _decide(known: _Known, version: int, verdict: Verdict, reason: str) -> Record:
+    proof = known.proof
+    return Record(proof.routes[0], version, decided=(proof.code, proof.key, verdict, reason))

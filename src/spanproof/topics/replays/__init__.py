@@ -1,0 +1,1 @@
+"""The check `replay`: the races between requests that `dev --races` has proven."""

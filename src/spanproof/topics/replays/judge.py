@@ -1,0 +1,128 @@
+"""Makes findings of the races that `dev --races` has proven, and says what it has not tried.
+
+One stale write is one finding. It has the worst proof of the newest code.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from operator import add
+from typing import Final
+
+from spanproof.findings import Finding, Harm, Judgement
+from spanproof.findings.durations import plural
+from spanproof.findings.frames import CodeFrame
+from spanproof.findings.harm import Impact
+from spanproof.findings.replays import BY_HARM, Proof
+from spanproof.findings.spans import SourceLine
+from spanproof.probe.files import find_installed
+from spanproof.recording import Recording
+from spanproof.recording.steps import Steps, collect
+from spanproof.topics.replays.codes import CODES
+from spanproof.topics.replays.records import Stored, list_records
+
+_NAMED_MAX: Final = 3  # routes that were skipped for one reason
+_REASONS_MAX: Final = 8
+
+
+def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
+    """`analyse` of a recording in memory."""
+    return recording.run(analyse(limit))
+
+
+def analyse(limit: int | None) -> Steps[Judgement]:
+    stored: list[Stored] = yield from collect(_read_part, add)
+    best: dict[tuple[str, str], tuple[tuple[int, int], Finding]] = {}
+    skipped: dict[str, dict[str, None]] = {}
+    tried = [one.record.tried for one in stored if one.record and one.record.tried]
+    for position, service, record in sorted(stored, key=lambda one: one.row):
+        if record is None:
+            skipped.setdefault("its record cannot be read", {})["a replay"] = None
+        elif record.skipped:
+            skipped.setdefault(record.skipped, {})[record.route] = None
+        elif proof := record.proof:
+            rank, key = (record.version, -BY_HARM.index(proof.code)), (service, proof.key)
+            if key not in best or rank > best[key][0]:
+                best[key] = rank, _describe(proof, service, position)
+    findings = sorted((one for _, one in best.values()), key=lambda one: BY_HARM.index(one.code))
+    names = "raced_requests", "raced_pairs", "schedules"
+    covered = dict(zip(names, map(sum, zip(*tried, strict=True)), strict=False))
+    lacking = "; ".join(_list_gaps(skipped))
+    if not stored:
+        lacking = "no request was raced; record with `spanproof dev --races`"
+    covered = {"spans": len(stored), **covered}
+    return Judgement.of("replay", findings, limit, covered=covered, lacking=lacking)
+
+
+def _read_part(part: Recording) -> list[Stored]:
+    """With positions in place of rows."""
+    return [one._replace(row=int(part.positions[one.row])) for one in list_records(part)]
+
+
+def _list_gaps(skipped: dict[str, dict[str, None]]) -> Iterator[str]:
+    for reason, routes in [*skipped.items()][:_REASONS_MAX]:
+        names = [*filter(None, routes)]
+        more = f" and {len(names) - _NAMED_MAX:,} more" * (len(names) > _NAMED_MAX)
+        verb = "were" if len(names) > 1 else "was"
+        yield f"{', '.join(names[:_NAMED_MAX])}{more} {verb} not raced: " * bool(names) + reason
+    if n := sum(map(len, [*skipped.values()][_REASONS_MAX:])):
+        yield f"not raced for other reasons: {plural(n, 'more route')}"
+
+
+def _describe(proof: Proof, service: str, position: int) -> Finding:
+    first, second = proof.requests
+    who = f"A and B are both {first}" if first == second else f"A is {first}, and B is {second}"
+    steps = (
+        f"{n}. {row.request}: {row.text}" + f" at {_shorten(row.path)}:{row.line}" * bool(row.path)
+        for n, row in enumerate(proof.schedule, 1)
+    )
+    details = (
+        f"{who}. This schedule showed it twice, on a copy of the {proof.database} database:",
+        *steps,
+        *proof.outcomes,
+        *proof.notes,
+    )
+    labels = {"read": "reads what the other request then changes", "write": "writes"}
+    frames = [
+        CodeFrame(row.path, row.line, row.function, f"{row.request} {labels[row.role]}")
+        for row in proof.schedule
+        if row.role and row.path
+    ]
+    if proof.handler:
+        frames.append(CodeFrame(*proof.handler, label="its view"))
+    evidence = {
+        "service": service,
+        "operation": proof.routes[0],
+        "partner": proof.routes[1],
+        "kind": proof.kind,
+        "summary": proof.summary,
+        "gist": proof.gist,
+        "database": proof.database,
+        "table": proof.table,
+        "requests": [first, second],
+        "request": {"trace_id": proof.trace_id, "span_id": proof.span_id},
+        "schedule": [
+            {key: getattr(row, key) for key in ("request", "text", "path", "line", "role")}
+            for row in proof.schedule
+        ],
+        "regression_test": proof.test,
+    }
+    return Finding.of(
+        CODES,
+        proof.code,
+        proof.message,
+        (position,),
+        evidence,
+        details=details,
+        advice=proof.advice,
+        subject=f"{service} {proof.key}",
+        identity=f"{service} {proof.key}",
+        source=SourceLine(frames[-1].path, frames[-1].line) if frames else None,
+        frames=tuple(frames),
+        place=service,
+        impact=Impact(Harm.MINOR if CODES[proof.code].harm is Harm.MINOR else None),
+    )
+
+
+def _shorten(path: str) -> str:
+    return find_installed(path) or path
