@@ -17,6 +17,7 @@ from spanproof.probe.races.comparing import list_differences, list_traces
 from spanproof.probe.races.model import Outcome, Race, Run, Step, Value, name_other
 
 _AGGREGATE: Final = r"(?i)\b(?:count|sum|max|min)\(|\bDESC\b.*\bLIMIT\b"
+_NO_ROWS: Final = r"(?i)^SELECT (?:count\(|EXISTS|[%?$]\w* AS)"
 
 Cell = tuple[str, tuple[tuple[str, Value], ...], str]  # a table, the key of a row, and a column
 
@@ -159,7 +160,7 @@ def _find_overwrite(race: Race, name: str) -> Cause | None:
         is_undone = cell not in own and cell not in raced and cell in kept
         if is_undone and (write := _find_assignment(race.run.list_steps(name), cell)):
             columns = tuple(column for *row, column in own if tuple(row) == cell[:2])
-            read = _find_stale_read(race.run, write, cell[0])
+            read = _find_loading(race.run, write, cell[0])
             return Cause(Kind.FULL_ROW_SAVE, write, read, cell[0], columns)
     return None
 
@@ -172,7 +173,7 @@ def _find_lost_update(race: Race) -> Cause | None:
         builds_on_first = cell in alone[1] and serial[0].get(cell) != alone[0][cell]
         if builds_on_first and all(own.get(cell) != raced.get(cell) for own in serial):
             write = _find_assignment(race.run.steps, cell)
-            if write and (read := _find_stale_read(race.run, write, cell[0])):
+            if write and (read := _find_loading(race.run, write, cell[0])):
                 return Cause(Kind.LOST_UPDATE, write, read, cell[0], cell[2:], _adds_up(race, cell))
     return None
 
@@ -209,6 +210,18 @@ def _find_assignment(steps: Iterable[Step], cell: Cell) -> Step | None:
     pattern = rf'(?i)(?:SET|,) "?{re.escape(cell[2])}"? ?= ?(?:[%?$:]|NULL|CASE|\(CASE)'
     updates = (step for step in steps if step.verb == "UPDATE" and step.tables[:1] == cell[:1])
     return next((step for step in reversed([*updates]) if re.search(pattern, step.text)), None)
+
+
+def _find_loading(run: Run, write: Step, table: str) -> Step | None:
+    """Return the stale read that has loaded a row. A later one may only join or count its table."""
+    steps = tuple(
+        step
+        for step in run.steps
+        if step.action != model.READ
+        or (step.tables[:1] == (table,) and not re.search(_NO_ROWS, step.text))
+    )
+    loading = _find_stale_read(run._replace(steps=steps), write, table)
+    return loading or _find_stale_read(run, write, table)
 
 
 def _find_stale_read(run: Run, write: Step, table: str = "") -> Step | None:

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from typing import Final, Literal, cast
 
 from spanproof.diagnosis.races.facts import choose_steps, list_facts, name_row, shorten_values
 from spanproof.diagnosis.races.fixes import advise
-from spanproof.diagnosis.races.kinds import Cause, add_loading, find_cause
+from spanproof.diagnosis.races.kinds import Cause, Kind, add_loading, find_cause, list_cells
 from spanproof.diagnosis.races.ranking import drop_incidental, has_right_rows, list_crashes, rank
 from spanproof.diagnosis.races.regression import write_test
 from spanproof.diagnosis.races.text import name_databases, shorten_path, summarise_cause
 from spanproof.findings import replays
 from spanproof.findings.printable import printable
 from spanproof.findings.replays import Proof, Row
-from spanproof.probe.files import USER, rank_file
+from spanproof.probe.files import rank_file
 from spanproof.probe.races.model import DJANGO, NAMES, SQLALCHEMY, Answer, Race, name_other
 from spanproof.probe.races.serving.messages import Failure, Request, Visit
 
@@ -33,6 +32,9 @@ def write_proof(
     race = drop_incidental(whole)
     shown = whole if has_right_rows(race) else race  # a harmless race is about what was dropped
     cause, routes = find_cause(shown), (visits[0].route, visits[1].route)
+    if cause.kind is Kind.FULL_ROW_SAVE:  # its fix must go on writing `updated_at` too
+        cells = list_cells(whole.serial[cause.write.worker].alone)
+        cause = cause._replace(columns=(*{c: None for t, _, c in cells if t == cause.table},))
     code = rank(race, cause, does_last=bool(lasting), is_double=routes[0] == routes[1])
     own = visits[NAMES.index(cause.write.worker)]
     other = visits[NAMES.index(name_other(cause.write.worker))]
@@ -41,7 +43,9 @@ def write_proof(
     advice = [line.partition(": ") for line in advise(cause, race.attributes)]
     repeats = [f"A was first sent {n_before:,} times, so that one place was left."] * bool(n_before)
     rows = sorted(name_row(one) for one in shown.run.outcome.changes if one.old)
-    is_own_code = bool(cause.write.path) and rank_file(cause.write.path) == USER
+    is_view_nearer = own.handler[0] and rank_file(own.handler[0]) < rank_file(
+        cause.write.path or "<"
+    )
     return Proof(
         code=code,
         key=_identify(cause, own.route),
@@ -60,7 +64,7 @@ def write_proof(
         test=write_test(visits, rows[:_ROWS_MAX], n_before, is_django=cause.write.orm == DJANGO),
         trace_id=own.trace_id,
         span_id=own.span_id,
-        handler=own.handler if own.handler[0] and not is_own_code else None,
+        handler=own.handler if is_view_nearer else None,
     )
 
 
@@ -132,7 +136,7 @@ def _write_gist(
     if code == replays.DEADLOCK:
         return "they deadlock, and the database aborts one"
     if code == replays.GUARD_PASSED_TWICE:
-        refusal = _describe(race.serial[name_other(name)].outcome.answers[name], race)
+        refusal = _describe(race.serial[name_other(name)].outcome.answers, name, race)
         return f"both get past the check by which the second {refusal}" + f"; {wrong}" * bool(wrong)
     if code == replays.OVERWRITTEN_COLUMN:
         return f"it writes an old value back; {wrong}"
@@ -146,25 +150,29 @@ def _name_error(details: str) -> str:
     return "".join(f" with {line.partition(':')[0]}" for line in details.splitlines()[-1:])
 
 
-def _describe(answer: Answer, race: Race) -> str:
-    """A redirect is named only if the status does not tell the answers apart."""
-    every = (own for run in race.serial.values() for own in run.outcome.answers.values())
+def _describe(answers: dict[str, Answer], name: str, race: Race) -> str:
+    """A redirect is named only if the status does not tell this request's answers apart."""
+    answer = answers[name]
+    every = (run.outcome.answers[name] for run in (race.run, *race.serial.values()))
     is_ambiguous = any(own.text == answer.text and own.location != answer.location for own in every)
     text = answer.describe() if is_ambiguous else answer.text
     return printable(text + _name_error(answer.details) * answer.is_failure, _NAME_MAX)
 
 
 def _list_outcomes(race: Race, facts: list[list[str]], lasting: Failure | None) -> Iterator[str]:
-    def describe(answers: dict[str, Answer]) -> str:
-        a, b = (_describe(answers[name], race) for name in NAMES)
-        return f"both answer {a.removeprefix('answers ')}" if a == b else f"A {a} and B {b}"
-
-    orders = [describe(race.serial[name].outcome.answers) for name in NAMES]
-    is_either = re.sub("[AB] ", "", orders[0]).split(" and ") == [
-        *reversed(re.sub("[AB] ", "", orders[1]).split(" and "))
-    ]
-    serial = orders[0] if is_either else f"{orders[0]}; with B first, {orders[1]}"
-    yield f"One after the other, {serial}. In this schedule, {describe(race.run.outcome.answers)}."
+    runs = *(race.serial[name] for name in NAMES), race.run
+    pairs = [[_describe(run.outcome.answers, name, race) for name in NAMES] for run in runs]
+    first, second, raced = (
+        f"both answer {a.removeprefix('answers ')}" if a == b else f"A {a} and B {b}"
+        for a, b in pairs
+    )
+    if first == second == raced:
+        yield f"As in a serial order, {raced}."
+    else:
+        serial = (
+            first if pairs[1] in (pairs[0], pairs[0][::-1]) else f"{first} (with B first, {second})"
+        )
+        yield f"One after the other, {serial}. In this schedule, {raced}."
     for clause in () if has_right_rows(race) else _compare_all(facts):
         yield printable(f"Afterwards, {clause}.", 400)
     if lasting:

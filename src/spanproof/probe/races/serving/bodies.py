@@ -20,7 +20,7 @@ _OF_BODY: Final = ("CONTENT_TYPE", "CONTENT_LENGTH")
 def read_head(head: dict[str, Any], protocol: str) -> Request:
     """It has no body yet. `head` is an environ or a scope."""
     if protocol in (ASGI, DJANGO_ASGI):
-        pairs = head.get("headers")
+        pairs: Any = head.get("headers")
         headers = [
             (bytes(name).decode("latin-1").lower(), bytes(value).decode("latin-1"))
             for name, value in (pairs if is_a(pairs, (list, tuple)) else ())

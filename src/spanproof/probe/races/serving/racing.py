@@ -5,7 +5,7 @@ from __future__ import annotations
 import gc
 import os
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -25,6 +25,7 @@ from ..model import (
     Schedule,
     Store,
 )
+from ..processes import write_file
 from ..replaying import Isolation, explain_failure, name_columns, open_stage
 from ..scheduling import Stage
 from ..searching import Search, list_schedules
@@ -38,7 +39,7 @@ SCHEDULES_MAX, SECONDS_MAX = 60, 120  # of one pair
 REPEATS_MAX: Final = 50  # of a request, in search of its limit
 _REPEATED_STEPS_MAX: Final = 400
 _PAGES_MAX: Final = 3
-_NICENESS: Final = 15
+_NICENESS: Final = 10  # with more, a busy machine would starve a run until its time limit
 
 
 class Site(NamedTuple):
@@ -56,7 +57,9 @@ class Site(NamedTuple):
 
 def do_jobs(site: Site, job: Job) -> None:
     """This one, and those that follow it for as long as they can use the same copies."""
-    os.nice(_NICENESS)
+    with suppress(OSError):  # the user's own requests come first
+        os.nice(_NICENESS)
+        write_file("/proc/self/autogroup", b"%d" % _NICENESS)  # between sessions; see sched(7)
     django.warm_up()
     heap, stage = Heap(), None
     gc.freeze()

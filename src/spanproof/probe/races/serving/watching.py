@@ -55,8 +55,8 @@ class Recording:
 
     def __init__(self, app: Any, protocol: str, head: dict[str, Any], *, is_test: bool) -> None:
         self.app, self.protocol, self.head, self.is_test = app, protocol, dict.copy(head), is_test
-        if is_a(state := self.head.get("state"), dict):
-            self.head["state"] = dict.copy(state)
+        if is_a(self.head.get("state"), dict):
+            self.head["state"] = dict.copy(self.head["state"])
         self.request, self.body = read_head(self.head, protocol), Body()
         self.key = self.request.method, re.sub(r"[^/]*\d[^/]*", "", self.request.path)
         self.test = _name_test() if is_test else ""

@@ -20,7 +20,7 @@ import msgspec
 from spanproof.findings.printable import printable
 from spanproof.findings.replays import RECORD, SPAN, Record
 from spanproof.probe.races.model import NotReplayedError
-from spanproof.probe.races.serving.messages import DevChannel, Result, Visit
+from spanproof.probe.races.serving.messages import DevChannel, Job, Result, Visit
 from spanproof.scale.machine import count_cores
 from spanproof.serve.dev.races.following import Follower
 from spanproof.serve.dev.races.planning import Planner, Purpose, Task, Use
@@ -165,18 +165,12 @@ class Coordinator:
                 continue
             others = [host for host in self._hosts if host is not last]
             task = self._planner.take(last, others)
-            job = task and task.make_job(self._follower.choose_file(task.host))
-            self._hosts[place] = task and task.host
-            with suppress(EOFError):  # the next read notices it
-                if (
-                    last
-                    and last in channels
-                    and not (job and task.host is last and not job.is_separate)
-                ):
-                    channels[last].send(None)
-            with suppress(EOFError):
-                if task:
-                    channels[task.host].send(job)
+            job = task.make_job(self._follower.choose_file(task.host)) if task else None
+            host = self._hosts[place] = task.host if task else None
+            if last and last in channels and (host is not last or (job and job.is_separate)):
+                _send(channels[last], None)
+            if host:
+                _send(channels[host], job)
 
     def _finish(self, task: Task, result: Result) -> None:
         self._planner.finish(task, result)
@@ -232,6 +226,11 @@ class Coordinator:
         scope = {"scope": {"name": "spanproof.races"}, "spans": [span]}
         body = {"resourceSpans": [{"resource": resource, "scopeSpans": [scope]}]}
         self._store("traces", msgspec.json.encode(body))
+
+
+def _send(channel: DevChannel, job: Job | None) -> None:
+    with suppress(EOFError):  # the next read notices it
+        channel.send(job)
 
 
 def _wait_for(channels: list[DevChannel], seconds: float) -> list[DevChannel]:

@@ -16,6 +16,7 @@ from spanproof.findings.replays import (
     BY_HARM,
     GUARD_PASSED_TWICE,
     HARMLESS,
+    WRONG_ROWS,
     Proof,
     Record,
     Verdict,
@@ -79,7 +80,7 @@ class Follower:
         proofs = [write_proof(race, after, visits, task.n_before) for race, after in result.races]
         data = task.data or self._name_file(task.host)
         has_new = False
-        for proof in sorted(proofs, key=_rank):
+        for proof in _drop_echoes(sorted(proofs, key=_rank)):
             old = self._known.get((service, proof.key))
             if old and (old.task.host.version, -_rank(old.proof)) >= (version, -_rank(proof)):
                 continue
@@ -127,6 +128,16 @@ class Follower:
 
 def _rank(proof: Proof) -> int:
     return BY_HARM.index(proof.code)
+
+
+def _drop_echoes(proofs: list[Proof]) -> Iterator[Proof]:
+    """Each later pause of a pair can leave other wrong rows, all from one stale read."""
+    reads = set()
+    for proof in proofs:
+        read = next(((row.path, row.line) for row in proof.schedule if row.role == "read"), None)
+        if _rank(proof) < BY_HARM.index(WRONG_ROWS) or read not in reads:
+            yield proof
+        reads.add(read)
 
 
 def _decide(known: _Known, version: int, verdict: Verdict, reason: str) -> Record:
