@@ -37,10 +37,11 @@ class Row(Struct, frozen=True, omit_defaults=True):
 class Proof(Struct, frozen=True, omit_defaults=True):
     """A race that has happened twice. All its texts are short, and have no secrets.
 
-    key       the same for the same stale write, whatever its partner and its line
-    requests  A and B, each as its method and its path; `routes` has their routes
-    outcomes  sentences on how it ends, and on how the serial orders do
-    handler   the view, if the write is in a library: its path and its line
+    key         the same for the same stale write, whatever its partner and its line
+    requests    A and B, each as its method and its path; `routes` has their routes
+    outcomes    sentences on how it ends, and on how the serial orders do
+    handler     the view, if the write is in a library: its path and its line
+    is_at_read  the write itself is right, and only acts on old data
     """
 
     code: str
@@ -61,6 +62,7 @@ class Proof(Struct, frozen=True, omit_defaults=True):
     trace_id: str
     span_id: str
     handler: tuple[str, int] | None = None
+    is_at_read: bool = False
 
 
 class Record(Struct, frozen=True, omit_defaults=True):

@@ -146,6 +146,9 @@ class Work:
         self.waits: dict[Place, int] = {}  # the nanoseconds awaited since its last call
         self.idle_since = self.ran_until = self.blocked_until = root.start
 
+        if self.recording:
+            self.recording.note_work(root)
+
     def is_over(self) -> bool:
         """Return whether later calls no longer belong to it."""
         return self.root.is_finished and read_clock() > self.root.end + _LATE_NS
@@ -194,6 +197,8 @@ class Work:
                 span.attributes["spanproof.request.rows"] = sizes
             for held in self._held.copy():
                 self.release(held)
+            if self.recording:
+                self.recording.note_work(span)
         self.open_calls.discard(span)
         if statement := span.attributes.get("db.query.text"):
             self.rows.last_statement = statement

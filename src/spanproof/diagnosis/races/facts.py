@@ -32,8 +32,18 @@ def choose_steps(race: Race, cause: Cause, n_max: int) -> tuple[list[tuple[Step,
     written = {table for step in steps if step.action == model.WRITE for table in step.tables[:1]}
     blamed = {(step.path, step.line, step.verb) for step in (cause.read, cause.write) if step}
 
+    theirs = (
+        own for own in steps if own.worker != cause.write.worker and own.action == model.WRITE
+    )
+    missed = next((own for own in theirs if cause.table in own.tables[:1]), None)
+
     def rank(step: Step) -> int:
-        if step.error or step.has_waited or (step.path, step.line, step.verb) in blamed:
+        if (
+            step is missed
+            or step.error
+            or step.has_waited
+            or (step.path, step.line, step.verb) in blamed
+        ):
             return 0
         if step.action == model.READ and step.tables and step.tables[0] not in written:
             return 4

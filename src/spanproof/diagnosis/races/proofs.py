@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Final, Literal, cast
 
@@ -18,6 +19,7 @@ from spanproof.probe.files import rank_file
 from spanproof.probe.races.model import DJANGO, NAMES, SQLALCHEMY, Answer, Race, name_other
 from spanproof.probe.races.serving.messages import Failure, Request, Visit
 
+_ADDING: Final = r'(?i)\bSET "?(\w+)"? ?= ?[^,]*\b\1"? [+-] '  # the database computes the new value
 _STEPS_MAX: Final = 12
 _FACTS_MAX: Final = 3
 _ROWS_MAX: Final = 4
@@ -60,11 +62,12 @@ def write_proof(
         schedule=_list_rows(shown, cause),
         outcomes=[*_list_outcomes(shown, facts, lasting)],
         advice="; ".join(text for label, _, text in advice if label == "help"),
-        notes=repeats + [f"{t[0].upper()}{t[1:]}." for label, _, t in advice if label == "note"],
+        notes=repeats + [f"Note: {text}." for label, _, text in advice if label == "note"],
         test=write_test(visits, rows[:_ROWS_MAX], n_before, is_django=cause.write.orm == DJANGO),
         trace_id=own.trace_id,
         span_id=own.span_id,
         handler=own.handler if is_view_nearer else None,
+        is_at_read=cause.kind is Kind.STALE_READ or bool(re.search(_ADDING, cause.write.text)),
     )
 
 
@@ -140,8 +143,13 @@ def _write_gist(
         return f"both get past the check by which the second {refusal}" + f"; {wrong}" * bool(wrong)
     if code == replays.OVERWRITTEN_COLUMN:
         return f"it writes an old value back; {wrong}"
+    if code == replays.HARMLESS and wrong:
+        return f"only a log, a session or a record of use differs; {wrong}"
     if crashes := list_crashes(race):
-        return wrong or f"one answers 500{_name_error(answers[crashes[0]].details)}"
+        error = _name_error(answers[crashes[0]].details or cause.write.error)
+        return f"one answers 500{error}" + f", and leaves a part of its changes: {wrong}" * bool(
+            wrong
+        )
     return wrong or "the rows are right, but an answer is not that of a serial order"
 
 

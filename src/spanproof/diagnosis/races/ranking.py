@@ -9,21 +9,26 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from spanproof.diagnosis.races.kinds import Cause, Kind
+from spanproof.diagnosis.races.kinds import Cause, Kind, list_cells
 from spanproof.findings import replays
 from spanproof.probe.races.comparing import is_equal
 from spanproof.probe.races.masking import TIME
 from spanproof.probe.races.model import NAMES, Change, Outcome, Race, name_other
 
 _SESSIONS: Final = r"(?i)^(?:(?:django|flask|user|web|auth)_)?sessions?$"
-# The last word of the table's name. SQLAlchemy-Continuum has `transaction` beside its versions.
+# The last word of the table's name. Those with `_version` are SQLAlchemy-Continuum's.
 _LOGS: Final = r"(?i)(?:(?<!cata)(?<!b)(?<!dia)logs?(?:_?entr(?:y|ies))?|history|audit|_version)$"
+_OF_CONTINUUM: Final = frozenset({"id", "issued_at", "remote_addr", "user_id"})  # its `transaction`
+_BOOKKEEPING: Final = r"(?i)last_(?!name).*|(?:sort_|display_)?order(?:ing)?|sort|position"
+_OF_CLIENT: Final = r"(?i)^(?:last|current)_\w*(?:(?<=_)ip|agent)(?:_address)?$"
 _OF_LAST_USE: Final = r"(?i)last|updat|modif|chang|edit|seen|access|activ"
 
 
 def is_incidental(change: Change, column: str) -> bool:
-    """Whether this value of an updated row only says when that was last used."""
+    """Whether this value of an updated row only says when, or from where, that was last used."""
     old, new = change.old[column], change.new.get(column, change.old[column])
+    if re.search(_OF_CLIENT, column):
+        return True
     if not re.match(TIME, new or old or ""):
         return False
     return (old is not None and new is not None) or bool(re.search(_OF_LAST_USE, column))
@@ -33,13 +38,19 @@ def is_session(table: str) -> bool:
     return bool(re.search(_SESSIONS, table))
 
 
+def _is_log(change: Change) -> bool:
+    if change.table == "transaction":  # elsewhere it has money
+        return _OF_CONTINUUM.issuperset(change.old or change.new)
+    return bool(re.search(_LOGS, change.table))
+
+
 def drop_incidental(race: Race) -> Race:
     """Return it without the changes that nobody would miss: sessions, logs and times of use."""
 
     def keep(outcome: Outcome) -> Outcome:
         changes = []
         for change in outcome.changes:
-            if is_session(change.table) or (not change.old and re.search(_LOGS, change.table)):
+            if is_session(change.table) or _is_log(change):
                 continue
             if not (change.old and change.new):
                 changes.append(change)
@@ -70,7 +81,19 @@ def rank(race: Race, cause: Cause, *, does_last: bool, is_double: bool) -> str:
         for name in NAMES
     ):
         return replays.GUARD_PASSED_TWICE
-    return replays.OVERWRITTEN_COLUMN if cause.kind is Kind.FULL_ROW_SAVE else replays.WRONG_ROWS
+    if cause.kind is Kind.FULL_ROW_SAVE and not _is_only_bookkeeping(race):
+        return replays.OVERWRITTEN_COLUMN
+    return replays.WRONG_ROWS
+
+
+def _is_only_bookkeeping(race: Race) -> bool:
+    """Whether all that differs from some serial order is a last value, or a place in a list."""
+    raced = list_cells(race.run.outcome).items()
+    for run in race.serial.values():
+        columns = [cell[2] for cell, _value in raced ^ list_cells(run.outcome).items()]
+        if columns and all(re.fullmatch(_BOOKKEEPING, column) for column in columns):
+            return True
+    return False
 
 
 def list_crashes(race: Race) -> list[str]:

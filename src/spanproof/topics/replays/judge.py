@@ -14,7 +14,6 @@ from spanproof.findings.durations import plural
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.harm import Impact
 from spanproof.findings.replays import BY_HARM, Proof
-from spanproof.findings.spans import SourceLine
 from spanproof.probe.files import find_installed
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
@@ -88,8 +87,9 @@ def _describe(proof: Proof, service: str, position: int) -> Finding:
         for row in proof.schedule
         if row.role and row.path
     ]
+    blamed = frames[:1] if proof.is_at_read else frames[-1:]
     if proof.handler:
-        frames.append(CodeFrame(*proof.handler, label="its view"))
+        frames += (blamed := [CodeFrame(*proof.handler, label="its view")])
     evidence = {
         "service": service,
         "operation": proof.routes[0],
@@ -117,7 +117,7 @@ def _describe(proof: Proof, service: str, position: int) -> Finding:
         advice=proof.advice,
         subject=f"{service} {proof.key}",
         identity=f"{service} {proof.key}",
-        source=SourceLine(frames[-1].path, frames[-1].line) if frames else None,
+        source=blamed[0].place if blamed else None,
         frames=tuple(frames),
         place=service,
         impact=Impact(Harm.MINOR if CODES[proof.code].harm is Harm.MINOR else None),

@@ -9,7 +9,7 @@ import os
 import re
 import sys
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
@@ -30,6 +30,7 @@ from .messages import ASGI, WSGI, Request, Visit
 if TYPE_CHECKING:
     from .parking import Fork
 
+_STATUS: Final = "http.response.status_code"
 _SAFE: Final = ("GET", "HEAD", "OPTIONS")
 _WRITING: Final = ("INSERT", "UPDATE", "DELETE", "MERGE", "REPLACE", "CALL")
 _LOCKING: Final = r"(?i)\s*(?:LOCK\b|BEGIN\s+EXCLUSIVE)"  # after these, nobody else could read
@@ -69,6 +70,15 @@ class Recording:
         self.holders: list[Any] = []
         self.obstacle = ""  # why it cannot be raced
         self.is_under_way = False  # as of its fork
+        self.is_deferred = False  # it ends with its span
+        self.unfollow: Callable[[], None] = lambda: None
+
+    def note_work(self, root: Span) -> None:
+        """A request or a task has begun or ended within it. The first is its own."""
+        if self.span is None and root.kind == SERVER:
+            self.span = root
+        elif self.span is root and self.is_deferred:
+            _end(self)
 
 
 def watch_gateway(app: Any, traced: Any, *, is_asgi: bool, is_test: bool) -> Any:
@@ -93,16 +103,19 @@ def watch(call: Call, app: Any, protocol: str, *, is_test: bool) -> Steps:
         if not is_safe and _repeats[recording.key] < _REPEATS_MAX:
             _park(recording)
         _running.add(recording)
-    unfollow = None if is_safe else recording.body.follow(call, head, protocol)
+    if not is_safe:
+        recording.unfollow = recording.body.follow(call, head, protocol)
     recorded.set(recording)
     try:
         yield
     finally:
-        _running.discard(recording)
         recorded.set(outer)
-        if unfollow:
-            unfollow()
-        _end(recording)
+        span = recording.span
+        # Werkzeug's debugger runs the application only when the server asks for the body.
+        if not span or span.is_finished or _STATUS in span.attributes:
+            _end(recording)
+        else:
+            recording.is_deferred = True
 
 
 @guarded
@@ -118,8 +131,6 @@ def note_statement(database: Database, statement: str, owner: object) -> None:
         if is_write and recording is None and work.root.kind == SERVER:
             _report(work.root.name, "its server is not among those that can be replayed")
         return
-    if recording.span is None and work.root.kind == SERVER:
-        recording.span = work.root
     store = _note_database(recording, database, owner)
     if len(own := recording.writes if is_write else recording.reads) < _STATEMENTS_MAX:
         own[re.split(r"(?i)\s(?:WHERE|VALUES)\b", text)[0] if is_write else text] = None
@@ -222,16 +233,18 @@ def _excuse_time(parent: Span) -> Iterator[None]:
 
 @guarded
 def _end(recording: Recording) -> None:
+    _running.discard(recording)
+    recording.unfollow()
     fork, span, request = recording.fork, recording.span, recording.request
     recording.holders, recording.fork = [], None
     route = span.name if span else ""
-    status = span.attributes.get("http.response.status_code", 0) if span else 0
+    status = span.attributes.get(_STATUS, 0) if span else 0
     if len(_repeats) > _REMEMBERED_MAX:
         _repeats.clear()
     if request.method not in _SAFE:
         is_new = _is_new((route, status, *recording.writes))
         _repeats[recording.key] = 0 if is_new else _repeats[recording.key] + 1
-    elif status == 200 and request.method == "GET":
+    elif status == 200 and request.method == "GET" and recording.reads:
         _pages.pop(route, None)
         _pages[route] = request, frozenset(_list_tables(recording.reads))
         if len(_pages) > _PAGES_MAX:
@@ -241,7 +254,8 @@ def _end(recording: Recording) -> None:
     if recording.obstacle and recording.writes:
         _report(route or f"{request.method} {request.path}", recording.obstacle)
     if fork:
-        visit = _describe(recording, span, status) if span and not recording.obstacle else None
+        is_wanted = (recording.reads or recording.writes) and not recording.obstacle
+        visit = _describe(recording, span, status) if span and is_wanted else None
         fork.end(visit, [*filter(None, recording.stores.values())])
 
 

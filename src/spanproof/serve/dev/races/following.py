@@ -16,7 +16,7 @@ from spanproof.findings.replays import (
     BY_HARM,
     GUARD_PASSED_TWICE,
     HARMLESS,
-    WRONG_ROWS,
+    OVERWRITTEN_COLUMN,
     Proof,
     Record,
     Verdict,
@@ -135,7 +135,7 @@ def _drop_echoes(proofs: list[Proof]) -> Iterator[Proof]:
     reads = set()
     for proof in proofs:
         read = next(((row.path, row.line) for row in proof.schedule if row.role == "read"), None)
-        if _rank(proof) < BY_HARM.index(WRONG_ROWS) or read not in reads:
+        if proof.code == OVERWRITTEN_COLUMN or read not in reads:  # each save needs its own fix
             yield proof
         reads.add(read)
 
