@@ -13,7 +13,7 @@ cspm_large, conformance, collector, consensus, simulation, exploration, guided, 
 probe, replays.
 Only when named, since they take long: engines, real_engine, hundred_million, serve, serve_latency,
 serve_large, serve_queries, serve_fetching, serve_checks, serve_indexing, serve_memory,
-page, mcp, web, backends, why_large, why_simulated, cspm_scripts, installing, ci.
+page, mcp, web, backends, why_large, why_simulated, cspm_scripts, installing, ci, dev_races.
 
 A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
@@ -178,6 +178,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import cspm
     import cspm_large
     import deadlocks
+    import dev_races
     import engines
     import incidents
     import installing
@@ -230,6 +231,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         precision,
         shop,
         deadlocks,
+        dev_races,
         formats,
         levels,
         linearizable,
@@ -291,6 +293,7 @@ LONG = (
     "cspm_scripts",
     "installing",
     "ci",
+    "dev_races",
 )
 DEFAULT = [name for name in PARTS if name not in LONG]
 

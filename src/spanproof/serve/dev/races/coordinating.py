@@ -28,6 +28,7 @@ from spanproof.vocabulary.otlp import SpanKind
 
 _JOBS_MAX: Final = 4  # at once; each has a database, and connections to it
 _MEMORY_SHARE: Final = 0.25
+_QUIET_S: Final = 2
 _TICK_S: Final = 0.1
 _CLEANING_S: Final = 20
 _SKIPS_MAX: Final = 200
@@ -70,7 +71,7 @@ class Coordinator:
         self._forks: dict[DevChannel, Use | None] = {}  # None until its request has ended
         self._leaving: list[DevChannel] = []  # they remove their copies
         self._hosts: list[Use | None] = [None] * min(count_cores(), _JOBS_MAX)  # with copies
-        self._progress, self._service = Progress(), ""
+        self._progress, self._service, self._quiet_at = Progress(), "", 0.0
         self._skips: set[tuple[str, str]] = set()
         self._is_last, self._is_skipped = threading.Event(), threading.Event()
         self._thread = threading.Thread(target=self._run, name="races", daemon=True)
@@ -148,7 +149,7 @@ class Coordinator:
             return
         if isinstance(message, Visit):
             use = self._forks[channel] = Use(message, self._find_version(message.writer))
-            self._service = message.service
+            self._service, self._quiet_at = message.service, time.monotonic() + _QUIET_S
             if reason := self._planner.add(use):
                 self._skip(message.route, reason)
             self._planner.waiting += self._follower.list_confirmations(use)
@@ -158,13 +159,14 @@ class Coordinator:
             self._finish(task, message)
 
     def _start_jobs(self) -> None:
-        """Each place in `_hosts` runs one job at a time."""
+        """Each place in `_hosts` runs one job at a time. One stays free while the user is busy."""
         channels = {use: channel for channel, use in self._forks.items()}
         for place, last in enumerate(self._hosts):
             if any(task.host is last for task in self._planner.running):
                 continue
             others = [host for host in self._hosts if host is not last]
-            task = self._planner.take(last, others)
+            is_held = place == 0 and len(self._hosts) > 1 and time.monotonic() < self._quiet_at
+            task = None if is_held else self._planner.take(last, others)
             job = task.make_job(self._follower.choose_file(task.host)) if task else None
             host = self._hosts[place] = task.host if task else None
             if last and last in channels and (host is not last or (job and job.is_separate)):
