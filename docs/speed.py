@@ -281,15 +281,27 @@ SECTIONS: Final = (
         "processes take turns of five requests. The times of a start are the best of 101.",
     ),
     Section(
-        "Tests of races",
+        "Races",
         (
             Row("replays", 0, "`assert_no_race` on two Django requests of 10 statements each, in "
                 "5 tables of 100 rows", "sending both once: {1}", LONGER),
             Row("replays", 1, "The same in a database of 100 tables", "likewise: {1}", LONGER),
+            Row("dev_races", 0, "`dev --races` on 20 writing requests of django-helpdesk, from the "
+                "first until the report", "plain `dev`: {2}", LONGER, "{0}, for {1}"),
+            Row("dev_races", 1, "One of those requests, while the replays run", "plain `dev`: {2}",
+                LONGER, "usually {0}, and at most {1}"),
+            Row("dev_races", 2, "A page that only reads, meanwhile", "plain `dev`: {2}", LONGER,
+                "usually {0}, and at most {1}"),
+            Row("dev_races", 3, "Peak memory of all processes, in the second half of 1,000 "
+                "requests", "the first half: {1}", _LARGE),
+            Row("dev_races", 4, "Peak disk, likewise; the stored spans grow until `--max-size`",
+                "the first half: {1}", _LARGE),
         ),
-        "The times include creating and dropping the copy, on a PostgreSQL with default settings. "
-        "It is the worst case: the requests have no race and no transaction, and all their "
-        "statements conflict, so every pause is tried.",
+        "The times of `assert_no_race` include creating and dropping the copy, on a PostgreSQL "
+        "with default settings. It is the worst case: the requests have no race and no "
+        "transaction, and all their statements conflict, so every pause is tried. django-helpdesk "
+        "runs on SQLite, under `runserver` with its reloader. Its user waits half a second before "
+        "each request, and each request's time is the median of five runs.",
     ),
 )  # fmt: skip
 

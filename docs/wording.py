@@ -123,6 +123,10 @@ COVERED: Final = {
     "gaps": "Delta points that begin after the previous point ended, so that an interval is not "
     "covered.",
     "resets": "Cumulative points with a new start time.",
+    "raced_requests": "Requests of different kinds that `dev --races` has raced against "
+    "themselves.",
+    "raced_pairs": "Pairs of requests that it has raced, including those double clicks.",
+    "schedules": "Schedules with a pause that it has tried.",
     "left_out": "Parts of the input that `--keep-going` skipped.",
     "log_records": "Log records.",
     "in_spans": "Log records whose span is in the data.",

@@ -74,7 +74,7 @@ STAGES = {
     "site": r"docs/|[A-Z]+\.md$|tests/whole/test_site|\.ci/requirements",
     "wheel": rf"{_PACKAGING}|examples/pytest/|(src/spanproof|tests)/(kernels|runtime|testing)/",
     "sdk": r"src/spanproof/runtime/recorder/|tests/runtime/test_recorder|\.ci/newest-sdk",
-    "demo": rf"{_PACKAGING}|examples/shop/",
+    "demo": rf"{_PACKAGING}|examples/(shop|races)/",
 }
 """Stages of `.ci/run`, and the paths whose change calls for them."""
 

@@ -40,7 +40,7 @@ class Proof(Struct, frozen=True, omit_defaults=True):
     key         the same for the same stale write, whatever its partner and its line
     requests    A and B, each as its method and its path; `routes` has their routes
     outcomes    sentences on how it ends, and on how the serial orders do
-    handler     the view, if the write is in a library: its path and its line
+    handler     the view, if the race is in another file: its path and its line
     is_at_read  the write itself is right, and only acts on old data
     """
 

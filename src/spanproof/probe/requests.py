@@ -171,6 +171,8 @@ def begin_response(span: Span) -> None:
     if span.work and not span.work.is_answered:
         span.work.explain_time(read_clock())
         span.work.is_answered = True
+        if span.work.recording:
+            span.work.recording.note_work(span)
 
 
 def end_response(span: Span) -> None:

@@ -60,7 +60,7 @@ def _name_cause(report: Report, cards: list[Card]) -> str:
         *(
             card.diagram.title
             for card in cards[:1]
-            if card.diagram and not card.code.startswith("lock.")
+            if card.diagram and not (card.test or card.code.startswith("lock."))
         ),
         *(card.message for card in cards[:1]),
         *map(groups.heading, found),
@@ -87,6 +87,8 @@ def _list_caveats(report: Report) -> list[Caveat]:
         for reason, checks in reasons.items()
     ]
     rows += [("plain", "assumed", f"{r.check}: {a}") for r in report.checks for a in r.assumed]
+    if tried := groups.describe_races_tried(report):
+        rows.append(("plain", "raced", tried))
     if later := groups.name_later_codes(report):
         notice = f"{later}: these do not fail the check; renew the baseline with --write-baseline"
         rows.append(("plain", "newer than the baseline", notice))

@@ -125,7 +125,7 @@ def describe_races_tried(report: Report) -> str:
     if not covered:
         return ""
     nouns = {"raced_requests": "different request", "raced_pairs": "pair", "schedules": "schedule"}
-    return "raced: {}, in {} and {}".format(*(plural(covered[k], n) for k, n in nouns.items()))
+    return "{}, in {} and {}".format(*(plural(covered[k], n) for k, n in nouns.items()))
 
 
 def split_faults(group: Group) -> tuple[tuple[Fault, ...], tuple[Fault, ...]]:

@@ -206,7 +206,7 @@ def _list_unknown(report: Report) -> Iterator[Line]:
 
 def _list_limits(report: Report) -> Iterator[Line]:
     if tried := describe_races_tried(report):
-        yield Line(0, tried)
+        yield Line(0, f"raced: {tried}")
     for result in report.checks:
         for assumed in result.assumed:
             yield Line(0, f"assumed: {result.check}: {printable(assumed, MESSAGE_MAX)}")

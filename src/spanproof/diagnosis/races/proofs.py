@@ -13,9 +13,10 @@ from spanproof.diagnosis.races.ranking import drop_incidental, has_right_rows, l
 from spanproof.diagnosis.races.regression import write_test
 from spanproof.diagnosis.races.text import name_databases, shorten_path, summarise_cause
 from spanproof.findings import replays
+from spanproof.findings.credentials import HIDDEN
 from spanproof.findings.printable import printable
 from spanproof.findings.replays import Proof, Row
-from spanproof.probe.files import rank_file
+from spanproof.probe.races.masking import VARIES
 from spanproof.probe.races.model import DJANGO, NAMES, SQLALCHEMY, Answer, Race, name_other
 from spanproof.probe.races.serving.messages import Failure, Request, Visit
 
@@ -45,8 +46,9 @@ def write_proof(
     advice = [line.partition(": ") for line in advise(cause, race.attributes)]
     repeats = [f"A was first sent {n_before:,} times, so that one place was left."] * bool(n_before)
     rows = sorted(name_row(one) for one in shown.run.outcome.changes if one.old)
-    is_view_nearer = own.handler[0] and rank_file(own.handler[0]) < rank_file(
-        cause.write.path or "<"
+    is_view_apart = own.handler[0] not in (
+        "",
+        *(one.path for one in (cause.read, cause.write) if one),
     )
     return Proof(
         code=code,
@@ -66,7 +68,7 @@ def write_proof(
         test=write_test(visits, rows[:_ROWS_MAX], n_before, is_django=cause.write.orm == DJANGO),
         trace_id=own.trace_id,
         span_id=own.span_id,
-        handler=own.handler if is_view_nearer else None,
+        handler=own.handler if is_view_apart else None,
         is_at_read=cause.kind is Kind.STALE_READ or bool(re.search(_ADDING, cause.write.text)),
     )
 
@@ -102,7 +104,8 @@ def _list_facts(race: Race) -> list[list[str]]:
     facts = []
     for label, *values in list_facts(outcomes):
         column, space, row = label.partition(" ")
-        facts.append([names.get(column, column) + space + row, *shorten_values(values)[1:]])
+        shown = ("a new value" if own == VARIES else own for own in shorten_values(values)[1:])
+        facts.append([names.get(column, column) + space + row, *shown])
     return facts
 
 
@@ -111,7 +114,10 @@ def _compare_all(facts: list[list[str]]) -> Iterator[str]:
     if odd := [fact for fact in facts if fact[-1] not in fact[1:-1]]:
         for label, *serial, raced in odd[:_FACTS_MAX]:
             right = " or ".join(own or "none" for own in dict.fromkeys(serial))
-            yield f"{_state(label, raced)} instead of {right}"
+            if HIDDEN in raced:
+                yield f"{label} has a wrong value, which is not shown"
+            else:
+                yield f"{_state(label, raced)} instead of {right}"
     elif facts:
         # One value that only the first order gives, and one that only the second does.
         pair = [next((own for own in facts if own[-1] != own[n]), facts[0]) for n in (1, 2)]

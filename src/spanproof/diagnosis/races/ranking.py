@@ -15,7 +15,7 @@ from spanproof.probe.races.comparing import is_equal
 from spanproof.probe.races.masking import TIME
 from spanproof.probe.races.model import NAMES, Change, Outcome, Race, name_other
 
-_SESSIONS: Final = r"(?i)^(?:(?:django|flask|user|web|auth)_)?sessions?$"
+_SESSIONS: Final = r"(?i)^(?:(?:django|flask|user|web|auth)_)?sessions?$|^(?:django_)?cache(?:_|$)"
 # The last word of the table's name. Those with `_version` are SQLAlchemy-Continuum's.
 _LOGS: Final = r"(?i)(?:(?<!cata)(?<!b)(?<!dia)logs?(?:_?entr(?:y|ies))?|history|audit|_version)$"
 _OF_CONTINUUM: Final = frozenset({"id", "issued_at", "remote_addr", "user_id"})  # its `transaction`
@@ -35,6 +35,7 @@ def is_incidental(change: Change, column: str) -> bool:
 
 
 def is_session(table: str) -> bool:
+    """A table that serves as a cache counts too."""
     return bool(re.search(_SESSIONS, table))
 
 

@@ -10,12 +10,13 @@ import json
 import re
 from collections.abc import Iterator
 from contextlib import suppress
+from email.message import Message
 from email.parser import BytesParser
 from typing import Any, Final
 from urllib.parse import parse_qsl, quote, urlencode
 
 from spanproof.diagnosis.races.facts import SENSITIVE_NAME
-from spanproof.findings.credentials import hide_credentials
+from spanproof.findings.credentials import HIDDEN, hide_credentials
 from spanproof.findings.printable import printable
 from spanproof.probe.masks import mask_own_query
 from spanproof.probe.races.serving.messages import ASGI, DJANGO_ASGI, Request, Visit
@@ -38,6 +39,8 @@ def write_test(
     lines = ["import pytest"] * is_django + ["from spanproof.testing import assert_no_race", "", ""]
     lines += [*mark, f"def test_{'_'.join(words[:6])}_has_no_race(client):"]
     lines += (f"    # {printable(line, 200)}" for line in _list_gaps(visits, rows))
+    if gaps := [text for text in (HIDDEN, _TO_FILL_IN) if text in "".join(calls)]:
+        lines.append(f"    # Fill in: each value that says {' or '.join(gaps)}.")
     if n_before:
         lines += [
             f"    for _ in range({n_before}):  # until one place is left",
@@ -92,7 +95,7 @@ def _read_body(request: Request, kind: str) -> Any:
     pairs: list[tuple[str, str]]
     if "json" in kind:
         with suppress(ValueError, RecursionError):
-            return json.loads(request.body)
+            return json.loads(request.body, parse_constant=str)
     if kind == _FORM:
         pairs = parse_qsl(request.body.decode(errors="replace"), keep_blank_values=True)
     elif kind == _PARTS:
@@ -101,7 +104,7 @@ def _read_body(request: Request, kind: str) -> Any:
         pairs = [
             (
                 str(part.get_param("name", "", "content-disposition")),
-                _TO_FILL_IN if part.get_filename() else str(part.get_payload()),
+                _TO_FILL_IN if part.get_filename() else _read_part(part),
             )
             for part in parts
         ]
@@ -112,6 +115,11 @@ def _read_body(request: Request, kind: str) -> Any:
         if "csrf" not in name.lower():  # tests go without
             fields.setdefault(name, []).append(value)
     return {name: values if len(values) > 1 else values[0] for name, values in fields.items()}
+
+
+def _read_part(part: Message) -> str:
+    content = part.get_payload(decode=True)
+    return content.decode(errors="replace") if isinstance(content, bytes) else _TO_FILL_IN
 
 
 def _clean(value: Any, depth: int = 0) -> Any:
@@ -126,7 +134,7 @@ def _clean(value: Any, depth: int = 0) -> Any:
         return [_clean(item, depth + 1) for item in value[:_ITEMS_MAX]]
     if isinstance(value, dict):
         return {
-            key[:_TEXT_MAX]: _TO_FILL_IN if item and _is_secret(key) else _clean(item, depth + 1)
+            key[:_TEXT_MAX]: HIDDEN if item and _is_secret(key) else _clean(item, depth + 1)
             for key, item in value.items()
         }
     return value

@@ -68,5 +68,5 @@ def write_title(finding: NamedFinding) -> Title:
 def _spell(key: str, value: object) -> object:
     if type(value) is int:
         return roughly(value) if key.endswith("_ns") else f"{value:,}"
-    is_label = isinstance(value, str) and key not in ("message", "call")  # a call is short already
+    is_label = isinstance(value, str) and key not in ("message", "call", "gist")  # short already
     return shorten(str(value)) if is_label else value

@@ -14,7 +14,7 @@ from spanproof.findings.durations import plural
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.harm import Impact
 from spanproof.findings.replays import BY_HARM, Proof
-from spanproof.probe.files import find_installed
+from spanproof.probe.files import find_installed, rank_file
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
 from spanproof.topics.replays.codes import CODES
@@ -89,7 +89,10 @@ def _describe(proof: Proof, service: str, position: int) -> Finding:
     ]
     blamed = frames[:1] if proof.is_at_read else frames[-1:]
     if proof.handler:
-        frames += (blamed := [CodeFrame(*proof.handler, label="its view")])
+        view = CodeFrame(*proof.handler, is_caller=True)
+        if not blamed or rank_file(view.path) < rank_file(blamed[0].path):  # a generic view writes
+            blamed = [view := CodeFrame(*proof.handler, label="its view")]
+        frames.append(view)
     evidence = {
         "service": service,
         "operation": proof.routes[0],

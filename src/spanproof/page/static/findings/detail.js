@@ -213,7 +213,10 @@ function drawProgress(card) {
  * @param {Context} context
  * @param {Doc.Card} card
  */
-function drawLinks({ source, feed }, { id, culprit, service, operation, test, last_seen_us: last }) {
+function drawLinks(
+  { source, feed },
+  { id, culprit, service, operation, test, last_seen_us: last },
+) {
   const drawLink = offerViews(source);
   const example = culprit && addressOf("trace", { id: culprit.trace_id, span: culprit.span_id });
   return [

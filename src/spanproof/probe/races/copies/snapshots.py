@@ -64,9 +64,6 @@ class Snapshots:
             raise content
         return content
 
-    def count_bytes(self) -> int:
-        return len(pickle.dumps(self._contents))
-
     def save(self, path: str) -> None:
         write_file(path, pickle.dumps(self._contents))
 

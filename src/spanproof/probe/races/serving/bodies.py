@@ -5,15 +5,17 @@ Nothing is read ahead, since a client may hold its body back. Source: PEP 3333; 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
+from contextlib import suppress
 from io import BytesIO
 from typing import Any, Final
 
 from ...guard import Call, Steps, attach
-from ...objects import is_a, peek, peek_item, read_text
+from ...objects import is_a, peek, peek_item, read_number, read_text
 from .messages import ASGI, DJANGO_ASGI, DJANGO_WSGI, WSGI, Request
 
 BYTES_MAX: Final = 10**7
+_UNREAD_BYTES_MAX: Final = 2**14  # clients send so much without waiting for an answer
 _OF_BODY: Final = ("CONTENT_TYPE", "CONTENT_LENGTH")
 
 
@@ -47,13 +49,14 @@ class Body:
 
     def __init__(self) -> None:
         self.data = bytearray()
+        self._environ: dict[str, Any] = {}
+        self._tee: _Tee | None = None
 
     def add(self, part: Any) -> None:
         if is_a(part, (bytes, bytearray, memoryview)) and len(self.data) <= BYTES_MAX:
             self.data += part[: BYTES_MAX + 1]
 
-    def follow(self, call: Call, head: dict[str, Any], protocol: str) -> Callable[[], None]:
-        """Return a function that takes back what the application could still see afterwards."""
+    def follow(self, call: Call, head: dict[str, Any], protocol: str) -> None:
         if protocol in (DJANGO_WSGI, DJANGO_ASGI):
             payload = head.get("wsgi.input" if protocol == DJANGO_WSGI else "_body_file")
             if type(content := peek(payload, "_FakePayload__content")) is BytesIO:
@@ -61,11 +64,24 @@ class Body:
         elif protocol == ASGI:
             call.put(1, "receive", attach(call.get(1, "receive"), self._receive, is_async=True))
         elif protocol == WSGI and (stream := head.get("wsgi.input")) is not None:
-            head["wsgi.input"] = tee = _Tee(stream, self)
-            return lambda: head.update(
-                {"wsgi.input": stream} if head.get("wsgi.input") is tee else {}
-            )
-        return lambda: None
+            self._environ = head
+            head["wsgi.input"] = self._tee = _Tee(stream, self)
+
+    def end(self, request: Request, *, is_needed: bool) -> None:
+        """A request is often refused before its body is read, which its replay will need.
+
+        A short body is then fetched, and kept for whatever may still read it.
+        """
+        tee, environ = self._tee, self._environ
+        self._tee, self._environ = None, {}
+        if tee is None:
+            return
+        n_missing = read_number(request.find_header("content-length")) - len(self.data)
+        if is_needed and 0 < n_missing <= _UNREAD_BYTES_MAX and not request.find_header("expect"):
+            with suppress(OSError):
+                tee._stream, tee._body = BytesIO(tee.read(n_missing)), Body()
+        elif type(environ.get("wsgi.input")) is _Tee:  # else the application has put in its own
+            environ["wsgi.input"] = tee._stream
 
     def _receive(self, call: Call) -> Steps:
         yield

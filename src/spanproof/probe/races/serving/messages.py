@@ -56,7 +56,6 @@ class Visit(NamedTuple):
     span_id: str
     test: str = ""
     handler: tuple[str, int] = ("", 0)
-    n_bytes: int = 0  # of memory that its fork can come to need
 
 
 class Job(NamedTuple):

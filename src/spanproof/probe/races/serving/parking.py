@@ -12,6 +12,7 @@ import gc
 import io
 import os
 import select
+import signal
 import sys
 from contextlib import suppress
 from functools import partial
@@ -24,7 +25,7 @@ from ..copies.snapshots import Snapshots
 from ..copies.uncommitted import read_uncommitted
 from ..heap import Heap
 from ..model import NotReplayedError, Store
-from ..processes import Channel, fork, kill, read_file, read_seconds, wait_for_input
+from ..processes import Channel, fork, kill, read_seconds, wait_for_input
 from ..replaying import leave_program
 from ..sandbox.system_calls import call_kernel
 from .messages import PROCESS_NAME, DevChannel, Result, Visit
@@ -111,6 +112,7 @@ def _detach(recording: Recording, program: Channel) -> None:
 
 def _stay(recording: Recording, program: Channel, dev: DevChannel) -> None:
     isolation = leave_program(program, dev)
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)  # it would interrupt the removal of the copies
     guard.switch_all_off()
     asyncio._set_running_loop(None)
     sys.stdout = sys.stderr = io.TextIOWrapper(io.FileIO(os.devnull, "w"), errors="replace")
@@ -126,8 +128,7 @@ def _stay(recording: Recording, program: Channel, dev: DevChannel) -> None:
     _, visit, stores = message
     if visit is None:
         return
-    n_pages = int(read_file("/proc/self/statm").split()[1])
-    dev.send(visit._replace(n_bytes=n_pages * os.sysconf("SC_PAGESIZE") + snapshots.count_bytes()))
+    dev.send(visit)
     site = Site(recording, isolation, snapshots, stores, dev)
     while True:
         # A supervisor touches every object, and so would leave this process with a whole heap.

@@ -9,7 +9,7 @@ import os
 import re
 import sys
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
@@ -70,14 +70,14 @@ class Recording:
         self.holders: list[Any] = []
         self.obstacle = ""  # why it cannot be raced
         self.is_under_way = False  # as of its fork
-        self.is_deferred = False  # it ends with its span
-        self.unfollow: Callable[[], None] = lambda: None
+        self.is_deferred = False  # it ends when its answer begins
 
     def note_work(self, root: Span) -> None:
-        """A request or a task has begun or ended within it. The first is its own."""
+        """A request or a task within it has begun, answered or ended. The first is its own."""
         if self.span is None and root.kind == SERVER:
             self.span = root
         elif self.span is root and self.is_deferred:
+            self.is_deferred = False
             _end(self)
 
 
@@ -104,7 +104,7 @@ def watch(call: Call, app: Any, protocol: str, *, is_test: bool) -> Steps:
             _park(recording)
         _running.add(recording)
     if not is_safe:
-        recording.unfollow = recording.body.follow(call, head, protocol)
+        recording.body.follow(call, head, protocol)
     recorded.set(recording)
     try:
         yield
@@ -234,8 +234,8 @@ def _excuse_time(parent: Span) -> Iterator[None]:
 @guarded
 def _end(recording: Recording) -> None:
     _running.discard(recording)
-    recording.unfollow()
     fork, span, request = recording.fork, recording.span, recording.request
+    recording.body.end(request, is_needed=bool(fork and recording.reads and not recording.writes))
     recording.holders, recording.fork = [], None
     route = span.name if span else ""
     status = span.attributes.get(_STATUS, 0) if span else 0

@@ -21,13 +21,12 @@ from spanproof.findings.printable import printable
 from spanproof.findings.replays import RECORD, SPAN, Record
 from spanproof.probe.races.model import NotReplayedError
 from spanproof.probe.races.serving.messages import DevChannel, Job, Result, Visit
-from spanproof.scale.machine import count_cores
+from spanproof.scale.machine import count_cores, measure_free_memory
 from spanproof.serve.dev.races.following import Follower
 from spanproof.serve.dev.races.planning import Planner, Purpose, Task, Use
 from spanproof.vocabulary.otlp import SpanKind
 
 _JOBS_MAX: Final = 4  # at once; each has a database, and connections to it
-_MEMORY_SHARE: Final = 0.25
 _QUIET_S: Final = 2
 _TICK_S: Final = 0.1
 _CLEANING_S: Final = 20
@@ -61,8 +60,9 @@ class Coordinator:
         folder.mkdir(mode=0o700)
         self.address = str(folder / "socket")
         self._store, self._find_version, self._warn, self._show = store, find_version, warn, show
-        memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGESIZE")
-        self._planner, self._follower = Planner(int(memory * _MEMORY_SHARE)), Follower(folder)
+        reserve = (measure_free_memory() or 0) // 2
+        self._planner = Planner(lambda: (measure_free_memory() or 0) >= reserve)
+        self._follower = Follower(folder)
         self._listener = socket.socket(socket.AF_UNIX)
         inside = os.open(folder, os.O_PATH)  # the path of a socket may have only 107 bytes
         self._listener.bind(f"/proc/self/fd/{inside}/socket")
@@ -136,7 +136,7 @@ class Coordinator:
             elif channel in self._forks:
                 self._read(channel)
         self._start_jobs()
-        unneeded = self._planner.list_unneeded()
+        unneeded = self._planner.list_unneeded() if ready else []
         for channel in [own for own, use in self._forks.items() if use in unneeded]:
             self._release(channel, "")
         return bool(ready)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from enum import IntEnum
 from typing import Final
@@ -41,6 +41,7 @@ class Use:
     visit: Visit
     version: int
     is_parked: bool = True
+    is_doubled: bool = False  # it is raced against itself
     rows: dict[_Row, frozenset[str]] = field(default_factory=dict)
     n_partners: int = 0
 
@@ -85,12 +86,12 @@ class Task:
 
 
 class Planner:
-    """The parked forks may come to need `n_bytes_max` of memory together."""
+    """`has_memory` says whether the machine has room for more forks."""
 
-    def __init__(self, n_bytes_max: int) -> None:
+    def __init__(self, has_memory: Callable[[], bool]) -> None:
         self.waiting: list[Task] = []
         self.running: list[Task] = []
-        self._n_bytes_max = n_bytes_max
+        self._has_memory = has_memory
         self._uses: list[Use] = []  # the oldest first
         self._latest: dict[object, Use] = {}  # of each kind, if it was not raced
         self._tried: Counter[object] = Counter()
@@ -101,18 +102,16 @@ class Planner:
         self._uses.append(use)
         if visit.status >= 500:
             return "it fails even without a race" * bool(visit.writes)
-        busy = self._list_busy()
-        if len(busy) >= FORKS_MAX or sum(one.visit.n_bytes for one in busy) > self._n_bytes_max:
+        if (n_busy := len(self._list_busy())) >= FORKS_MAX or (n_busy and not self._has_memory()):
             is_new = visit.writes and not self._tried[use.version, use.kind]
-            return "too many others were waiting; use a part of the application at a time" * bool(
-                is_new
-            )
+            return "too many others were waiting, so send it again later" * bool(is_new)
         if not visit.writes or visit.status >= 400:
             self._add_refused(use, earlier)
         if not visit.writes:
             return ""
         is_other = all(one.visit.request != visit.request for one in earlier if one.rows)
         if self._try((use.version, use.kind), 1):
+            use.is_doubled = True
             self.waiting.append(Task(Purpose.DOUBLE, use, use, use))
         elif is_other and not visit.test and self._try((use.version, use.kind), 1 + VARIANTS_MAX):
             self.waiting.append(Task(Purpose.ALONE, use, use, use))
@@ -158,10 +157,7 @@ class Planner:
         idle = [one for one in self._uses if one.is_parked and one not in busy]
         wanted = [one for one in idle if one.version == newest and one.visit.writes]
         wanted = [one for one in wanted if one.rows or self._latest.get(one.kind, one) is one]
-        room = self._n_bytes_max - sum(one.visit.n_bytes for one in busy)
-        kept = [
-            one for one in reversed(wanted[-IDLE_MAX:]) if (room := room - one.visit.n_bytes) > 0
-        ]
+        kept = wanted[-IDLE_MAX:] if wanted and self._has_memory() else []
         self._uses = [
             one
             for n, one in enumerate(self._uses, -len(self._uses))
@@ -195,11 +191,10 @@ class Planner:
         causes = (
             one for one in hosts if read.intersection(one.visit.tables[: one.visit.n_written])
         )
-        for host in {next(alike, None), next(causes, None) if visit.status >= 300 else None}:
-            if host is None or (
-                host.visit.request == visit.request and host not in self._latest.values()
-            ):
-                continue  # that is its double click
+        chosen = next(alike, None), next(causes, None) if visit.status >= 300 else None
+        for host in dict.fromkeys(chosen):
+            if host is None or (host.is_doubled and host.visit.request == visit.request):
+                continue
             n_max = _TRIES_MAX if host.visit.route == visit.route else 1
             if self._try((use.version, host.kind, visit.route, visit.status), n_max):
                 self.waiting.append(Task(Purpose.PAIR, host, host, use))

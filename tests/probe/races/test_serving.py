@@ -1,0 +1,292 @@
+"""`dev --races` on real servers and suites, used one request at a time."""
+
+import json
+import re
+import shutil
+import signal
+import subprocess
+import sys
+from contextlib import contextmanager
+from http.client import HTTPConnection
+from pathlib import Path
+from urllib.parse import urlencode
+
+import pytest
+from tests.support.dev_runs import find_port, get, read_until, running
+from tests.support.paths import ROOT
+
+PROGRAMS = Path(__file__).parent / "programs"
+CLUB = sys.executable, "served_club.py", "runserver"
+pytestmark = pytest.mark.thorough
+
+
+class Session:
+    def __init__(self, process, port):
+        self.process, self.port = process, port
+
+    def send(self, path, method="POST", json_body=None, **form):
+        kind = "application/json" if json_body else "application/x-www-form-urlencoded"
+        body = json.dumps(json_body) if json_body else urlencode(form, True)
+        connection = HTTPConnection("127.0.0.1", self.port)
+        try:
+            connection.request(method, path, body, {"Content-Type": kind})
+            response = connection.getresponse()
+            self.text = response.read().decode()
+            return response.status
+        finally:
+            connection.close()
+
+    def edit(self, change):
+        """Returns when the reloaded server answers."""
+        before, file = get(self.process, self.port, "/process"), Path("served_club.py")
+        file.write_text(change(file.read_text()))
+        while get(self.process, self.port, "/process") in (before, ""):
+            with pytest.raises(subprocess.TimeoutExpired):
+                self.process.wait(0.2)
+
+    def end(self):
+        self.process.send_signal(signal.SIGTERM)
+        return self.read_report()
+
+    def read_report(self):
+        self.out, self.err = self.process.communicate()
+        self.report = json.loads(Path("report.json").read_text())
+        [self.check] = (one for one in self.report["checks"] if one["check"] == "replay")
+        return {
+            (one["code"].removeprefix("replay."), one["evidence"]["operation"]): one
+            for one in self.report["findings"]
+            if one["check"] == "replay"
+        }
+
+
+@pytest.fixture
+def dev(tmp_path, monkeypatch, request):
+    shutil.copytree(PROGRAMS, tmp_path / "app")
+    (tmp_path / "temporary").mkdir()
+    monkeypatch.chdir(tmp_path / "app")
+
+    @contextmanager
+    def start(*command, driver="sqlite", options=(), is_server=True, **variables):
+        variables |= {"DRIVER": driver, "TMPDIR": str(tmp_path / "temporary")}
+        variables |= {"XDG_STATE_HOME": str(tmp_path), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+        variables |= {"PYTEST_CURRENT_TEST": ""}
+        variables |= {} if "sqlite" in driver else request.getfixturevalue("postgres")
+        port = find_port()
+        words = "--races", "--also", "json=report.json", *options, "--", *command
+        with running(*words, *[str(port)] * is_server, **variables) as process:
+            if is_server:
+                get(process, port, "/process")
+            yield Session(process, port)
+        assert not [*(tmp_path / "temporary").glob("spanproof-*")]
+
+    return start
+
+
+def find_line(text):
+    lines = (PROGRAMS / "served_club.py").read_text().splitlines()
+    return next(n for n, line in enumerate(lines, 1) if line.strip().startswith(text))
+
+
+def apply_fixes(source):
+    return re.sub(r"(?m)^( +).*  # fix: ", r"\1", source)
+
+
+@pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
+def test_one_use_proves_a_race_of_each_rank(dev, driver):
+    with dev(*CLUB, driver=driver, options=["--fail-on", "bug"]) as session:
+        statuses = [
+            session.send("/lockers", name="blue"),
+            session.send("/vouchers/1/redeem"),
+            session.send("/members/1/name", name="second"),
+            session.send("/members/1/password", password="a new secret"),
+            session.send("/members/1/visits"),
+            session.send("/members/1", "GET"),
+            session.send("/tags"),
+            session.send("/vouchers/2", "DELETE"),
+            session.send("/charges", member=[1, 2]),
+            session.send("/charges", member=[2, 1]),
+        ]
+        found = session.end()
+    assert statuses == [200] * 6 + [201, 204, 200, 200]
+    rename = "overwritten_column", "POST /members/<int:pk>/name"
+    assert [*found] == [
+        ("lasting_damage", "POST /lockers"),
+        ("guard_passed_twice", "POST /vouchers/<int:pk>/redeem"),
+        rename,
+        *[("deadlock", "POST /charges")] * (driver != "sqlite"),
+        ("wrong_rows", "POST /members/<int:pk>/visits"),
+        ("server_error", "POST /tags"),
+        ("harmless", "DELETE /vouchers/<int:pk>"),
+    ]
+    assert found[rename]["location"]["line"] == find_line("member.save()")  # not in the model
+    assert 'save(update_fields=["name"])' in found[rename]["help"]
+    assert found[rename]["evidence"]["database"] == {"sqlite": "SQLite"}.get(driver, "PostgreSQL")
+    assert "Member.visits (id 1) is 4 instead of 5" in session.out
+    assert "raced: 9 different requests" in session.out
+    assert "secret" not in json.dumps([*found.values()]) + session.out + session.err
+    assert session.check["verdict"] == "violated"
+
+
+def test_the_last_place_is_found_by_repeating_and_by_a_refused_request(dev):
+    with dev(*CLUB) as session:
+        assert session.send("/seats") == 201
+        assert [session.send("/guests", guest=name) for name in "abcdef"] == [200] * 5 + [409]
+        found = session.end()
+    assert {*found} == {("guard_passed_twice", route) for route in ("POST /seats", "POST /guests")}
+    test = found["guard_passed_twice", "POST /seats"]["evidence"]["regression_test"]
+    assert "for _ in range(3):" in test
+
+
+def test_an_edit_is_tried_on_the_data_of_the_proof(dev):
+    with dev(*CLUB) as session:
+        session.send("/vouchers/1/redeem")
+        read_until(session.process, "replay.guard_passed_twice")
+        session.send("/members/1/name", name="second")
+        session.send("/members/1/password", password="new")
+        read_until(session.process, "replay.overwritten_column")
+        session.edit(lambda source: f"# another first line\n{source}")
+        assert session.send("/vouchers/1/redeem") == 409  # it is used up, and writes nothing
+        read_until(session.process, "unchanged: replay.guard_passed_twice")
+        session.edit(apply_fixes)
+        assert session.send("/vouchers/1/redeem") == 409
+        read_until(session.process, "fixed: replay.guard_passed_twice.*no longer race")
+        session.send("/members/1/name", name="third")
+        read_until(session.process, "fixed: replay.overwritten_column")
+        session.end()
+    assert "nothing left to fix; 2 fixed" in session.out
+
+
+def test_a_migration_is_tried_on_the_new_data(dev):
+    with dev(*CLUB) as session:
+        session.send("/lockers", name="blue")
+        read_until(session.process, "replay.lasting_damage")
+        migrate = '    connection.cursor().execute("CREATE UNIQUE INDEX u ON club_locker (name)")\n'
+        session.edit(lambda source: source.replace("    connection.close()\n", migrate))
+        session.send("/lockers", name="blue")
+        read_until(session.process, "fix not confirmed: replay.lasting_damage")
+        session.send("/lockers", name="green")
+        read_until(session.process, "fixed: replay.lasting_damage")
+        session.end()
+
+
+def test_a_baseline_and_a_comment_accept_a_race(dev):
+    def visit(*options):
+        with dev(*CLUB, options=["--fail-on", "bug", *options]) as session:
+            session.send("/members/1/visits")
+            return [*session.end()], session.report
+
+    assert visit("--data", "run")[1]["verdict"] == "violated"
+    check = sys.executable, "-m", "spanproof", "check", "run", "--write-baseline", "known.json"
+    subprocess.run(check, check=True, capture_output=True)
+    file = Path("served_club.py")
+    file.write_text(f"\n\n{file.read_text()}")
+    found, report = visit("--baseline", "known.json")
+    assert (found, report["known"]) == ([], {"replay.wrong_rows": 1})
+    line = 'member.save(update_fields=["visits"])'
+    file.write_text(file.read_text().replace(line, f"{line}  # spanproof: ignore[replay]"))
+    found, report = visit()
+    assert (found, report["ignored"]) == ([], {"replay.wrong_rows": 1})
+
+
+def test_what_was_not_raced_is_named_and_no_pass(dev):
+    with dev(*CLUB) as session:
+        assert [session.send(path) for path in ("/announcements", "/directly")] == [200, 200]
+        assert (session.send("/children"), session.text) == (200, "no child")
+        assert session.end() == {}
+    assert session.report["verdict"] == "unknown"
+    line = find_line("socket.create_connection")
+    reason = f"it connects to 127.0.0.1:{session.port} at served_club.py:{line}"
+    assert f"POST /announcements was not raced: {reason}" in session.out
+    assert "POST /directly was not raced: it writes without Django's ORM or" in session.out
+    assert "raced: 1 different request," in session.out
+
+
+def test_a_run_without_writes_is_no_pass(dev):
+    with dev(*CLUB) as session:
+        session.end()
+    assert session.check["reason"] == "no request wrote to a database, so nothing was raced"
+
+
+@pytest.mark.skipif(not shutil.which("redis-server"), reason="it needs redis-server")
+def test_replays_outlive_the_application_and_its_redis(dev):
+    script = f"""redis-server --bind 127.0.0.1 --port $REDIS --save '' >/dev/null &
+        until redis-cli -p $REDIS ping; do :; done >/dev/null 2>&1
+        exec {" ".join(CLUB)} --noreload $0"""
+    with dev("sh", "-c", script, REDIS=str(find_port())) as session:
+        assert [session.send(path) for path in ("/discounts/open", "/discounts")] == [200, 200]
+        found = session.end()
+    assert [*found] == [("wrong_rows", "POST /discounts")]
+
+
+def test_ctrl_c_skips_the_rest_and_leaves_no_copy(dev):
+    """The fixture `postgres` checks the databases."""
+    with dev(*CLUB, "--noreload", driver="psycopg") as session:
+        for path in ("/vouchers/1/redeem", "/seats", "/members/1/visits", "/tags", "/children"):
+            session.send(path)
+        session.process.send_signal(signal.SIGTERM)
+        read_until(session.process, "Ctrl-C skips the rest")
+        session.process.send_signal(signal.SIGINT)
+        session.read_report()
+    assert "not raced: you skipped it" in session.check["reason"]
+
+
+@pytest.mark.parametrize(
+    ("driver", "command"),
+    [
+        ("sqlite", "flask --app served_cards run --debug --port"),
+        ("psycopg2", "gunicorn served_cards:app --threads 2 --workers 2 --bind 127.0.0.1:$0 #"),
+        ("sqlite", "uvicorn served_cards:api --reload --port"),
+        ("asyncpg", "uvicorn served_cards:api --port"),
+    ],
+)
+def test_servers_of_sqlalchemy(dev, driver, command):
+    script = f"{sys.executable} -E served_cards.py; exec {sys.executable} -m {command} $0"
+    with dev("sh", "-c", script, driver=driver) as session:
+        assert (session.send("/cards/1", json_body={"euros": 7}), session.text) == (200, "done")
+        [finding] = session.end().values()
+    assert finding["message"].endswith("Card.euros (id 1) is 57 instead of 64")
+    assert 'client.post("/cards/1", json={"euros": 7})' in finding["evidence"]["regression_test"]
+
+
+@pytest.mark.parametrize("test", ["test_flask", "test_fastapi"])
+def test_suites_of_sqlalchemy(dev, test):
+    command = sys.executable, "-m", "pytest", f"served_cards.py::{test}"
+    with dev(*command, is_server=False) as session:
+        [finding] = session.read_report().values()
+    assert (session.process.returncode, finding["code"]) == (0, "replay.wrong_rows")
+    assert f"the set-up of served_cards.py::{test}" in finding["evidence"]["regression_test"]
+
+
+@pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
+def test_a_suite_that_never_commits_and_drops_its_database(dev, driver):
+    with dev(sys.executable, "test_club.py", driver=driver, is_server=False) as session:
+        found = session.read_report()
+    assert session.process.returncode == 0, session.err
+    assert [code for code, _route in found] == ["overwritten_column", "wrong_rows"]
+
+
+def test_the_regression_test_fails_until_the_fix(dev):
+    with dev(*CLUB) as session:
+        session.send("/members/1/name", name='a "name"\n<b>')
+        session.send("/members/1/password", password="new")
+        [finding] = session.end().values()
+    fixture = """
+import pytest, served_club
+from django.test import Client
+
+@pytest.fixture
+def client():
+    served_club.Member(pk=1).save()
+    return Client()
+"""
+    Path("test_copied.py").write_text(fixture + finding["evidence"]["regression_test"])
+    variables = {"DRIVER": "sqlite", "PYTHONPATH": str(ROOT / "src")}
+
+    def run():
+        command = sys.executable, "-B", "-m", "pytest", "test_copied.py"
+        return subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
+
+    assert "race (full-row save)" in run().stdout
+    file = Path("served_club.py")
+    file.write_text(apply_fixes(file.read_text()))
+    assert run().returncode == 0
