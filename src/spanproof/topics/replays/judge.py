@@ -41,7 +41,7 @@ def analyse(limit: int | None) -> Steps[Judgement]:
             skipped.setdefault(record.skipped, {})[record.route] = None
         elif proof := record.proof:
             rank, key = (record.version, -BY_HARM.index(proof.code)), (service, proof.key)
-            if key not in best or rank > best[key][0]:
+            if key not in best or rank >= best[key][0]:
                 best[key] = rank, _describe(proof, service, position)
     findings = sorted((one for _, one in best.values()), key=lambda one: BY_HARM.index(one.code))
     names = "raced_requests", "raced_pairs", "schedules"

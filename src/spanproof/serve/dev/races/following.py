@@ -6,10 +6,13 @@ A fix is tried on the data on which the race was proven, with the same two reque
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
+
+from msgspec.structs import replace
 
 from spanproof.diagnosis.races.proofs import write_proof
 from spanproof.findings.replays import (
@@ -25,6 +28,7 @@ from spanproof.probe.races.serving.messages import Result
 from spanproof.serve.dev.races.planning import Purpose, Task, Use
 
 _SAVED_BYTES_MAX: Final = 10**9
+_ALSO: Final = "This write is a full-row save too"
 _NO_RACE: Final = "the same requests no longer race"
 _IS_OTHER: Final = "a newer finding describes this race"
 
@@ -82,7 +86,13 @@ class Follower:
         has_new = False
         for proof in _drop_echoes(sorted(proofs, key=_rank)):
             old = self._known.get((service, proof.key))
-            if old and (old.task.host.version, -_rank(old.proof)) >= (version, -_rank(proof)):
+            is_rival = old and old.task.host.version == version
+            if old and is_rival and _rank(old.proof) <= _rank(proof):
+                if (merged := _add_overwrite(old.proof, proof)) is not old.proof:
+                    old.proof = merged
+                    yield Record(merged.routes[0], version, merged)
+                continue
+            if old and old.task.host.version > version:
                 continue
             if old and old.version > version and not old.is_open:  # newer code has fixed it
                 continue
@@ -91,10 +101,10 @@ class Follower:
                 verdict: Verdict = "fixed" if is_cured else "replaced"
                 yield _decide(old, version, verdict, _NO_RACE if is_cured else _IS_OTHER)
             has_new |= not old and proof.code != HARMLESS
-            self._known[service, proof.key] = _Known(
-                proof, task, data * Path(data).exists(), version
-            )
-            yield Record(proof.routes[0], version, proof)
+            best = _add_overwrite(proof, old.proof) if old and is_rival else proof
+            saved = data * Path(data).exists()
+            self._known[service, proof.key] = _Known(best, task, saved, version)
+            yield Record(best.routes[0], version, best)
         races = self._confirming.pop(task, [])
         if result.does_apply or not task.fallback:
             self._confirming.pop(task.fallback or task, None)
@@ -128,6 +138,15 @@ class Follower:
 
 def _rank(proof: Proof) -> int:
     return BY_HARM.index(proof.code)
+
+
+def _add_overwrite(worse: Proof, other: Proof) -> Proof:
+    """Both are about one write. If it also overwrites a column, that needs a fix of its own."""
+    is_said = worse.code == OVERWRITTEN_COLUMN or any(_ALSO in note for note in worse.notes)
+    if other.code != OVERWRITTEN_COLUMN or is_said:
+        return worse
+    advice = re.sub(r"\b[AB] changes", "it changes", other.advice.partition(";")[0])
+    return replace(worse, notes=[f"{_ALSO}: {other.message}. So also {advice}.", *worse.notes])
 
 
 def _drop_echoes(proofs: list[Proof]) -> Iterator[Proof]:
