@@ -1,6 +1,7 @@
 """`dev --races` on real servers and suites, used one request at a time."""
 
 import json
+import os
 import re
 import shutil
 import signal
@@ -246,6 +247,23 @@ def test_servers_of_sqlalchemy(dev, driver, command):
         [finding] = session.end().values()
     assert finding["message"].endswith("Card.euros (id 1) is 57 instead of 64")
     assert 'client.post("/cards/1", json={"euros": 7})' in finding["evidence"]["regression_test"]
+
+
+@pytest.mark.parametrize("age", ["OLDEST", "NEWEST"])
+def test_other_pythons(dev, age):
+    """Python 3.9 cannot copy SQLite. The newest has Django behind an ASGI server."""
+    if not (python := os.environ.get(f"SPANPROOF_{age}_LIBRARIES")):
+        pytest.skip("`.ci/run` installs the oldest and the newest libraries")
+    command, driver = [python, *CLUB[1:]], "psycopg"
+    if age == "NEWEST":
+        serve = "-m uvicorn served_club:get_asgi_application --factory --port $0"
+        command, driver = (
+            ["sh", "-c", f"{python} served_club.py check; exec {python} {serve}"],
+            "sqlite",
+        )
+    with dev(*command, driver=driver) as session:
+        assert session.send("/vouchers/1/redeem") == 200
+        assert [*session.end()] == [("guard_passed_twice", "POST /vouchers/<int:pk>/redeem")]
 
 
 @pytest.mark.parametrize("test", ["test_flask", "test_fastapi"])

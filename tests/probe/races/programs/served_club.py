@@ -25,6 +25,7 @@ settings.configure(
 )
 django.setup()
 
+from django.core.asgi import get_asgi_application  # noqa: F401 - for uvicorn
 from django.core.cache import cache
 from django.core.management import execute_from_command_line
 from django.db import connection, models, transaction
@@ -90,9 +91,8 @@ def redeem(request, pk):
     voucher = Voucher.objects.get(pk=pk)
     if voucher.is_used:
         return answer(409)
-    n = Voucher.objects.filter(pk=pk).update(
-        is_used=True
-    )  # fix: n = Voucher.objects.filter(pk=pk, is_used=False).update(is_used=True)
+    found = Voucher.objects.filter(pk=pk)  # fix: found = Voucher.objects.filter(pk=pk, is_used=0)
+    n = found.update(is_used=True)
     if n:
         Member.objects.filter(pk=2).update(fee=F("fee") - 5)
     return answer(200 if n else 409)

@@ -21,6 +21,7 @@ from spanproof.findings.printable import printable
 from spanproof.findings.replays import RECORD, SPAN, Record
 from spanproof.probe.races.model import NotReplayedError
 from spanproof.probe.races.serving.messages import DevChannel, Job, Result, Visit
+from spanproof.probe.races.worker import describe_own_failure
 from spanproof.scale.machine import count_cores, measure_free_memory
 from spanproof.serve.dev.races.following import Follower
 from spanproof.serve.dev.races.planning import Planner, Purpose, Task, Use
@@ -176,8 +177,11 @@ class Coordinator:
 
     def _finish(self, task: Task, result: Result) -> None:
         self._planner.finish(task, result)
-        for record in self._follower.list_records(task, result):
-            self._save(record, task.host.visit)
+        try:
+            for record in self._follower.list_records(task, result):
+                self._save(record, task.host.visit)
+        except Exception:  # noqa: BLE001 - it costs only this pair
+            self._skip(_name_task(task), _explain(describe_own_failure()))
         if result.error and task.purpose is not Purpose.CONFIRM:
             self._skip(_name_task(task), _explain(result.error))
         elif result.does_apply and task.purpose is not Purpose.ALONE:

@@ -30,6 +30,9 @@ from spanproof.serve.dev.races.planning import Purpose, Task, Use
 _SAVED_BYTES_MAX: Final = 10**9
 _ALSO: Final = "This write is a full-row save too"
 _NO_RACE: Final = "the same requests no longer race"
+_NO_SIGN: Final = (
+    "its requests could not race on these data; send one that succeeds, with new values"
+)
 _IS_OTHER: Final = "a newer finding describes this race"
 
 
@@ -79,54 +82,50 @@ class Follower:
 
     def list_records(self, task: Task, result: Result) -> Iterator[Record]:
         """Yield what is new: a race, a worse proof of one, or what the edited code does with it."""
-        version, service = task.host.version, task.host.visit.service
-        visits = task.first.visit, task.second.visit
+        service, visits = task.host.visit.service, (task.first.visit, task.second.visit)
         proofs = [write_proof(race, after, visits, task.n_before) for race, after in result.races]
-        data = task.data or self._name_file(task.host)
-        has_new = False
+        keys = {(service, proof.key) for proof in proofs if proof.code != HARMLESS}
+        has_new, data = bool(keys - self._known.keys()), task.data or self._name_file(task.host)
         for proof in _drop_echoes(sorted(proofs, key=_rank)):
-            old = self._known.get((service, proof.key))
-            is_rival = old and old.task.host.version == version
-            if old and is_rival and _rank(old.proof) <= _rank(proof):
-                if (merged := _add_overwrite(old.proof, proof)) is not old.proof:
-                    old.proof = merged
-                    yield Record(merged.routes[0], version, merged)
-                continue
-            if old and old.task.host.version > version:
-                continue
-            if old and old.version > version and not old.is_open:  # newer code has fixed it
-                continue
-            if old and old.is_open and old.proof.code != proof.code:
-                is_cured = proof.code == HARMLESS
-                verdict: Verdict = "fixed" if is_cured else "replaced"
-                yield _decide(old, version, verdict, _NO_RACE if is_cured else _IS_OTHER)
-            has_new |= not old and proof.code != HARMLESS
-            best = _add_overwrite(proof, old.proof) if old and is_rival else proof
-            saved = data * Path(data).exists()
-            self._known[service, proof.key] = _Known(best, task, saved, version)
-            yield Record(best.routes[0], version, best)
+            yield from self._add(proof, task, data * Path(data).exists())
         races = self._confirming.pop(task, [])
         if result.does_apply or not task.fallback:
             self._confirming.pop(task.fallback or task, None)
             for known in races:
-                if self._known[service, known.proof.key] is known:
+                if self._known[key := (service, known.proof.key)] is known and key not in keys:
                     yield self._judge(known, task, result, is_replaced=has_new)
-        needed = {known.data for known in self._known.values() if known.is_open}
-        if data not in needed:
+        if not any(known.is_open and known.data == data for known in self._known.values()):
             Path(data).unlink(missing_ok=True)
+
+    def _add(self, proof: Proof, task: Task, data: str) -> Iterator[Record]:
+        """One stale write keeps the worst proof of the newest code."""
+        key, version = (task.host.visit.service, proof.key), task.host.version
+        if old := self._known.get(key):
+            if version < (old.task.host.version if old.is_open else old.version):
+                return
+            if version == old.task.host.version and _rank(old.proof) <= _rank(proof):
+                if (merged := _add_overwrite(old.proof, proof)) is not old.proof:
+                    old.proof = merged
+                    yield Record(merged.routes[0], version, merged)
+                return
+            if version == old.task.host.version:
+                proof = _add_overwrite(proof, old.proof)
+            if old.is_open and proof.code == HARMLESS != old.proof.code:
+                yield _decide(old, version, "fixed", _NO_RACE)
+            elif old.is_open and proof.code != old.proof.code:
+                yield _decide(old, version, "replaced", _IS_OTHER)
+        self._known[key] = _Known(proof, task, data, version)
+        yield Record(proof.routes[0], version, proof)
 
     def _judge(self, known: _Known, task: Task, result: Result, *, is_replaced: bool) -> Record:
         """The pair has not shown this race again."""
         version = task.host.version
-        is_off_limit = known.proof.code == GUARD_PASSED_TWICE and not (
-            task.data or result.has_guard
-        )
-        if result.error or not result.does_apply or is_off_limit:
+        has_guard = result.has_guard or known.proof.code != GUARD_PASSED_TWICE
+        could_race = result.does_apply and (task.data or (has_guard and result.changes))
+        if result.error or not could_race:
             known.version = known.task.host.version  # the next request tries again
-            doubt = "the requests no longer get as far on its data; send one that succeeds"
-            return _decide(
-                known, version, "unconfirmed", result.error.reason if result.error else doubt
-            )
+            reason = result.error.reason if result.error else _NO_SIGN
+            return _decide(known, version, "unconfirmed", reason)
         known.is_open = False
         if is_replaced:
             return _decide(known, version, "replaced", _IS_OTHER)

@@ -78,7 +78,7 @@ class Task:
             self.second.visit.request,
             self.first.visit.status,
             is_alone=self.purpose is Purpose.ALONE,
-            needs_change=self.purpose is Purpose.PAIR and self.fallback is not None,
+            needs_change=not self.data and bool(self.fallback or self.purpose is Purpose.CONFIRM),
             n_before=self.n_before,
             data=self.data,
             save_as=self.data or save_as,
