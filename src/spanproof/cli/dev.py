@@ -261,6 +261,9 @@ def _provide_packages(args: argparse.Namespace) -> Path | None:
     from spanproof.errors import UsageError
     from spanproof.serve.dev import node
 
+    if args.races and node.is_node_command(args.command):
+        warning = "--races covers only Python applications, not those in Node"
+        complain(f"spanproof: {command_runs.format_warning(warning)}")
     packages = node.find_packages(Path.cwd())
     if packages or not (args.install or node.is_node_command(args.command)):
         return packages

@@ -34,7 +34,7 @@ class ProgressLines:
         if self._is_shown and is_due and progress != self._last:
             self._last, self._last_s = progress, time.monotonic()
             done = f"{plural(progress.n_requests, 'request')} in {plural(progress.n_pairs, 'pair')}"
-            rest = f"{progress.n_left:,} to go" if progress.n_left else "none is waiting"
+            rest = f"{plural(progress.n_left, 'pair')} to go" if progress.n_left else "none is left"
             self._write([Line(0, (f"… raced {done}; {rest}", "dim"))])
 
     def wait(self, coordinator: Coordinator) -> None:

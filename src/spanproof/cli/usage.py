@@ -10,6 +10,7 @@ from itertools import takewhile
 from typing import Any, Final, NoReturn
 
 from spanproof.cli.terminal import complain
+from spanproof.errors import suggestion
 
 SEE_FORMATS: Final = "`spanproof help formats` lists the input formats."
 
@@ -59,6 +60,8 @@ class CommandParser(Parser):
         found, strange = self.parse_known_args(words[:at], namespace)
         found.command = words[at + 1 :]
         hint = f"the {self._program}'s command goes last, after --"
+        if len(strange) == 1 and strange[0].startswith("--"):
+            hint = suggestion(strange[0], self._option_string_actions, hint)
         if strange:
             self.error(f"unrecognized arguments: {' '.join(strange)}; {hint}")
         if not found.command and (self._is_required or "--" in words):

@@ -57,6 +57,14 @@ def test_one_stale_write_is_one_finding_with_the_worst_proof_of_the_newest_code(
         assert [one.code for one in check(tmp_path, *order).findings] == [BY_HARM[2]]
 
 
+@pytest.mark.parametrize(("version", "n_findings"), [(0, 1), (1, 1), (2, 2)])
+def test_what_a_fix_leaves_of_a_race_does_not_hide_it(tmp_path, version, n_findings):
+    codes = BY_HARM[1], BY_HARM[-1]
+    race, rest = (msgspec.structs.replace(PROOFS[code], key="one") for code in codes)
+    for order in permutations((Record("POST /a", 1, race), Record("POST /a", version, rest))):
+        assert (*(one.code for one in check(tmp_path, *order).findings),) == codes[:n_findings]
+
+
 @pytest.mark.parametrize("code", BY_HARM)
 def test_all_but_the_harmless_fail_a_build_on_request(tmp_path, code):
     record = Record("POST /a", 1, PROOFS[code])

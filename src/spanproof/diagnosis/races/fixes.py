@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from spanproof.diagnosis.races.assignments import list_assigned
 from spanproof.diagnosis.races.kinds import Cause, Kind
 from spanproof.probe.races.model import BUSY, CACHE, DJANGO, DUPLICATE, SQLALCHEMY, SQLITE
 
@@ -68,7 +69,8 @@ def _choose_fix(cause: Cause, attributes: list[str], model: str) -> str:
     if kind is Kind.UNHANDLED_CONFLICT and write.error != BUSY:
         return "catch the error, roll back, and then repeat the transaction or answer 409"
     if kind is Kind.FULL_ROW_SAVE:
-        names = ", ".join(f'"{field}"' for field in fields) or "…"
+        fields += (own for own in list_assigned(write) if f"{own}_id" not in fields)
+        names = ", ".join(f'"{field}"' for field in dict.fromkeys(fields)) or "…"
         how = f"save(update_fields=[{names}])" if is_django else names
         return (
             f"write only the columns that {write.worker} changes: {how}\n"
@@ -76,6 +78,8 @@ def _choose_fix(cause: Cause, attributes: list[str], model: str) -> str:
         )
     if kind is Kind.CHECK_THEN_INSERT:
         how = _INSERT_ONCE[write.orm]
+        if cause.is_caught:
+            return "if the row exists by the time of the insert, stop and answer as the check does"
         if write.error != DUPLICATE:
             return f"add a unique constraint on {_name_checked(cause)}, and {how}"
         return how + ", or catch IntegrityError outside a transaction.atomic()" * is_django
@@ -114,8 +118,13 @@ def _choose_fix(cause: Cause, attributes: list[str], model: str) -> str:
 
 
 def _name_checked(cause: Cause) -> str:
+    """A constraint on only some of the columns of a check would forbid rows that are allowed."""
     condition = cause.read.text.partition(" WHERE ")[2] if cause.read else ""
-    columns = re.findall(rf'\b{re.escape(cause.table)}"?\."?(\w+)"? = ', condition)
-    if not columns or " OR " in condition:
-        return f"the columns of {cause.table} that the stale read checks"
-    return f"{cause.table} ({', '.join(dict.fromkeys(columns))})"
+    condition = re.split(r" (?:GROUP BY|ORDER BY|LIMIT) ", condition)[0]
+    tests = re.findall(r'(\w+)"?\."?(\w+)"?( = [%?$:]| = \d)?', condition)
+    columns = ", ".join(dict.fromkeys(name for table, name, _ in tests if table == cause.table))
+    is_plain = all(table == cause.table and equals for table, _, equals in tests)
+    if columns and is_plain and not re.search(r"\b(?:OR|NOT)\b", condition):
+        return f"{cause.table} ({columns})"
+    named = f" ({columns})" * bool(columns)
+    return f"{cause.table} that matches the whole condition of the stale read{named}"

@@ -48,6 +48,7 @@ class Cause(NamedTuple):
     columns: tuple[str, ...] = ()
     is_counter: bool = False
     is_split: bool = False  # the paused worker has committed a part of its writes
+    is_caught: bool = False  # a constraint has refused the write, and the code has gone on
 
 
 def add_loading(race: Race) -> Race:
@@ -89,7 +90,8 @@ def find_cause(race: Race) -> Cause:
     for write in sorted(writes, key=lambda step: step.tables[0] not in differing):
         if read := _find_stale_read(run, write, write.tables[0]):
             kind = _name_check(race, read, write, is_guard=bool(skipped))
-            return Cause(kind, write, read, write.tables[0])
+            is_caught = kind is Kind.CHECK_THEN_INSERT and write.error == model.DUPLICATE
+            return Cause(kind, write, read, write.tables[0], is_caught=is_caught)
     resumed = steps[min(run.schedule.pause or 0, len(steps) - 1)]
     for step in (*writes, resumed):
         if read := _find_stale_read(run, step):

@@ -35,7 +35,7 @@ def write_proof(
     race = drop_incidental(whole)
     shown = whole if has_right_rows(race) else race  # a harmless race is about what was dropped
     cause, routes = find_cause(shown), (visits[0].route, visits[1].route)
-    if cause.kind is Kind.FULL_ROW_SAVE:  # its fix must go on writing `updated_at` too
+    if cause.kind is Kind.FULL_ROW_SAVE and cause.columns:  # the fix keeps `updated_at` too
         cells = list_cells(whole.serial[cause.write.worker].alone)
         cause = cause._replace(columns=(*{c: None for t, _, c in cells if t == cause.table},))
     code = rank(race, cause, does_last=bool(lasting), is_double=routes[0] == routes[1])
@@ -146,7 +146,8 @@ def _write_gist(
         return "they deadlock, and the database aborts one"
     if code == replays.GUARD_PASSED_TWICE:
         refusal = _describe(race.serial[name_other(name)].outcome.answers, name, race)
-        return f"both get past the check by which the second {refusal}" + f"; {wrong}" * bool(wrong)
+        check = f"the check that stops the second with {refusal.removeprefix('answers ')}"
+        return f"both get past {check}" + f"; {wrong}" * bool(wrong)
     if code == replays.OVERWRITTEN_COLUMN:
         return f"it writes an old value back; {wrong}"
     if code == replays.HARMLESS and wrong:

@@ -64,7 +64,7 @@ def _list_gaps(visits: tuple[Visit, Visit], rows: list[str]) -> Iterator[str]:
     ):
         yield f"Fill in: let the client send the header {' and '.join(keys)}."
     elif "cookie" in headers:
-        yield "Fill in: log the client in, if the route needs that."
+        yield "Fill in: log the client in, and get a page, since a first visit may add rows."
 
 
 def _write_call(visit: Visit, *, is_django: bool) -> str:

@@ -32,6 +32,7 @@ _SUMMARIES: Final = {
     Kind.SKIPPED_WORK: "{one} does nothing while {other} runs, but answers as usual",
     Kind.MIXED_WRITES: "{other} runs while {one} has made only a part of its changes",
 }
+_CAUGHT: Final = "{other} adds the row to {table} first, but {one} goes on as if it had added it"
 _STEPS_MAX: Final = 24
 _FACTS_MAX: Final = 10
 
@@ -58,7 +59,7 @@ def describe_race(race: Race) -> str:
 
 def summarise_cause(cause: Cause) -> str:
     is_cached = cause.read and cause.read.system == model.CACHE
-    return _SUMMARIES[cause.kind].format(
+    return (_CAUGHT if cause.is_caught else _SUMMARIES[cause.kind]).format(
         one=cause.write.worker,
         other=name_other(cause.write.worker),
         table="a key of the cache" if is_cached else cause.table,

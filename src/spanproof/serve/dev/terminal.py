@@ -177,6 +177,8 @@ def summarise_card(card: Card, *, is_of_edit: bool = True) -> Line:
     places = [
         *filter(None, (parse_place(card.fix.removeprefix("fix at ").partition(", where ")[0]),))
     ]
+    if BUILT_IN.about(card.code).measure == "replay":  # its first frame is the read
+        places += filter(None, [parse_place(card.location)])
     places += (frame.place for frame in card.frames)
     place = f" at {places[0]}" if places and card.change != "ignored" else ""
     head = word.lower(), _STYLES.get(word.lower(), "bold")

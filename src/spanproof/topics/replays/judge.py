@@ -13,7 +13,7 @@ from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.durations import plural
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.harm import Impact
-from spanproof.findings.replays import BY_HARM, Proof
+from spanproof.findings.replays import BY_HARM, HARMLESS, Proof
 from spanproof.probe.files import find_installed, rank_file
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
@@ -31,7 +31,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
 
 def analyse(limit: int | None) -> Steps[Judgement]:
     stored: list[Stored] = yield from collect(_read_part, add)
-    best: dict[tuple[str, str], tuple[tuple[int, int], Finding]] = {}
+    best: dict[tuple[str, str, bool], tuple[tuple[int, int], Finding]] = {}
     skipped: dict[str, dict[str, None]] = {}
     tried = [one.record.tried for one in stored if one.record and one.record.tried]
     for position, service, record in sorted(stored, key=lambda one: one.row):
@@ -40,10 +40,17 @@ def analyse(limit: int | None) -> Steps[Judgement]:
         elif record.skipped:
             skipped.setdefault(record.skipped, {})[record.route] = None
         elif proof := record.proof:
-            rank, key = (record.version, -BY_HARM.index(proof.code)), (service, proof.key)
+            rank = record.version, -BY_HARM.index(proof.code)
+            key = service, proof.key, proof.code == HARMLESS
             if key not in best or rank >= best[key][0]:
                 best[key] = rank, _describe(proof, service, position)
-    findings = sorted((one for _, one in best.values()), key=lambda one: BY_HARM.index(one.code))
+    # What is left of a race after its fix does not replace it, or no report would list the fix.
+    findings = [
+        finding
+        for (service, write, _is_harmless), (rank, finding) in best.items()
+        if rank >= best.get((service, write, False), (rank,))[0]
+    ]
+    findings.sort(key=lambda one: BY_HARM.index(one.code))
     names = "raced_requests", "raced_pairs", "schedules"
     covered = dict(zip(names, map(sum, zip(*tried, strict=True)), strict=False))
     lacking = "; ".join(_list_gaps(skipped))
@@ -89,7 +96,7 @@ def _describe(proof: Proof, service: str, position: int) -> Finding:
     ]
     blamed = frames[:1] if proof.is_at_read else frames[-1:]
     if proof.handler:
-        view = CodeFrame(*proof.handler, is_caller=True)
+        view = CodeFrame(*proof.handler, "its view", is_caller=True)
         if not blamed or rank_file(view.path) < rank_file(blamed[0].path):  # a generic view writes
             blamed = [view := CodeFrame(*proof.handler, label="its view")]
         frames.append(view)

@@ -187,6 +187,17 @@ class Kinds(Case):
         assert "add a unique constraint on gym_locker (member_id)" in message
         assert_no_race(lambda: Badge.objects.get_or_create(member_id=1))
 
+    def test_a_caught_duplicate(self):
+        def award(*, checks_again):
+            if Badge.objects.filter(member_id=1).exists():
+                return False
+            return Badge.objects.get_or_create(member_id=1)[1] or not checks_again
+
+        message = race(lambda: award(checks_again=False), kind="check, then insert")
+        assert "goes on as if it had added it" in message
+        assert "stop and answer as the check does" in message
+        assert_no_race(lambda: award(checks_again=True))
+
     def test_write_skew(self):
         def rent():
             if Locker.objects.filter(member_id=1).count() < 1:

@@ -221,7 +221,7 @@ class Coordinator:
         span = {
             "traceId": os.urandom(16).hex(),
             "spanId": os.urandom(8).hex(),
-            "name": f"{SPAN} {record.route}".strip(),
+            "name": SPAN,
             "kind": SpanKind.INTERNAL,
             "startTimeUnixNano": moment,
             "endTimeUnixNano": moment,
@@ -259,6 +259,8 @@ def _explain(error: NotReplayedError) -> str:
     reason += f" at {place[0].removeprefix(f'{Path.cwd()}/')}" if place else ""
     is_for_tests = re.search(r"\btests?\b|function|mock", error.hint)
     reason += f" ({error.hint})" * bool(error.hint and not is_for_tests)
+    if "schedules were tried" in reason:
+        reason += " (if it hashes a password, choose a fast hasher for development)"
     if error.details.startswith("Traceback"):
         reason += ": " + " ".join(error.details.split()[-60:])
     return printable(reason.replace(";", ","), 600)

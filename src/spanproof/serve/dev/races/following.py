@@ -30,6 +30,7 @@ from spanproof.serve.dev.races.planning import Purpose, Task, Use
 _SAVED_BYTES_MAX: Final = 10**9
 _ALSO: Final = "This write is a full-row save too"
 _NO_RACE: Final = "the same requests no longer race"
+_IS_MINOR: Final = "the rows are right; a minor race is left, on which its test still fails"
 _NO_SIGN: Final = (
     "its requests could not race on these data; send one that succeeds, with new values"
 )
@@ -111,7 +112,7 @@ class Follower:
             if version == old.task.host.version:
                 proof = _add_overwrite(proof, old.proof)
             if old.is_open and proof.code == HARMLESS != old.proof.code:
-                yield _decide(old, version, "fixed", _NO_RACE)
+                yield _decide(old, version, "fixed", _IS_MINOR)
             elif old.is_open and proof.code != old.proof.code:
                 yield _decide(old, version, "replaced", _IS_OTHER)
         self._known[key] = _Known(proof, task, data, version)
