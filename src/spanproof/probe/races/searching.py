@@ -58,9 +58,10 @@ class Search:
             if schedule in covered:
                 continue
             if self.n_tried == n_max or read_seconds() - self._start > seconds:
+                tried = f"only {self.n_tried} of {len(schedules)} schedules were tried"
+                tried += ", without a race" * (not proven)
                 raise NotReplayedError(
-                    f"only {self.n_tried} of {len(schedules)} schedules were tried; the limits are "
-                    f"{n_max} schedules and {seconds} s",
+                    f"{tried}; the limits are {n_max} schedules and {seconds} s",
                     "use less data, or race the functions that the requests call",
                 )
             run = self._play(schedule, 0, self.serial)
