@@ -301,7 +301,7 @@ SECTIONS: Final = (
         "with default settings. It is the worst case: the requests have no race and no "
         "transaction, and all their statements conflict, so every pause is tried. django-helpdesk "
         "runs on SQLite, under `runserver` with its reloader. Its user waits half a second before "
-        "each request, and each request's time is the median of five runs.",
+        "each request, and each request's time is the median of three runs.",
     ),
 )  # fmt: skip
 
