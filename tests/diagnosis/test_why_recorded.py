@@ -81,5 +81,8 @@ def test_the_manual_has_the_measured_figures():
     incidents, pairs = stored["why_simulated"]["rows"][:2]
     shares = re.compile(r"[\d.]+ %")
     assert shares.findall(simulated) == shares.findall(incidents[1])
-    assert shares.findall(re.search("most added errors.*", page)[0]) == shares.findall(incidents[2])
+    baselines = re.search(
+        "most added errors.*", (ROOT / "docs/reference/why.md").read_text("utf-8")
+    )
+    assert shares.findall(baselines[0]) == shares.findall(incidents[2])
     assert simulated.endswith(f" {pairs[1].split()[-1]} of 1,000")

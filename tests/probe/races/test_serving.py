@@ -277,7 +277,7 @@ def test_suites_of_sqlalchemy(dev, test):
 
 @pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
 def test_a_suite_that_never_commits_and_drops_its_database(dev, driver):
-    with dev(sys.executable, "test_club.py", driver=driver, is_server=False) as session:
+    with dev(sys.executable, "club_suite.py", driver=driver, is_server=False) as session:
         found = session.read_report()
     assert session.process.returncode == 0, session.err
     assert [code for code, _route in found] == ["overwritten_column", "wrong_rows"]
