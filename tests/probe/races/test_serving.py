@@ -168,6 +168,7 @@ def test_a_migration_is_tried_on_the_new_data(dev):
         session.send("/lockers", name="green")
         read_until(session.process, "fixed: replay.lasting_damage")
         session.end()
+    assert "fixed: replay.lasting_damage" in session.out  # the closing report lists it too
 
 
 def test_a_baseline_and_a_comment_accept_a_race(dev):
