@@ -2,8 +2,10 @@
 
     python benchmarks/run.py dev_races
 
-A user sends 20 different writing requests, and opens a page after each. Half a second passes
-between two requests, so the replays run meanwhile, and compete for the same cores.
+A user logs in, sends 20 different writing requests, and opens a page after each. About half a
+second passes between two requests, so the replays run meanwhile, and compete for the same cores.
+The pauses vary from run to run, or Django's reloader would wake in the same requests each time.
+A request's time is its median over the runs.
 """
 
 from __future__ import annotations
@@ -14,6 +16,7 @@ import signal
 import socket
 import statistics
 import subprocess
+import sys
 import tempfile
 import time
 from base64 import b64encode
@@ -22,6 +25,7 @@ from contextlib import contextmanager
 from http.client import HTTPConnection
 from http.cookies import SimpleCookie
 from pathlib import Path
+from random import Random
 from urllib.parse import urlencode
 
 from measuring import ENVIRONMENT, PYTHON, row, sample_processes
@@ -44,6 +48,7 @@ EDIT = {
 }
 
 WRITES = [
+    ("POST", "/login/", {"username": "alice", "password": "password", "next": "/"}),
     (
         "POST",
         "/tickets/submit/",
@@ -107,8 +112,6 @@ class User:
             except ConnectionError:
                 assert time.monotonic() < deadline, "the server did not start"
                 time.sleep(0.2)
-        self.send("POST", "/login/", {"username": "alice", "password": "password", "next": "/"})
-        self.send(*PAGE)
 
     def send(self, method: str, path: str, form: dict | None) -> float:
         """Return its seconds. A form that is accepted answers 302."""
@@ -146,12 +149,14 @@ def _run_dev(folder: Path, *options: str) -> Iterator[tuple[User, int]]:
             dev.send_signal(signal.SIGTERM)
 
 
-def _click_through(folder: Path, *options: str) -> tuple[float, list[float], list[float]]:
+def _click_through(
+    folder: Path, seed: int, *options: str
+) -> tuple[float, list[float], list[float]]:
     """Return the seconds until the report, those of each write, and those of each page."""
     with _run_dev(folder, *options) as (user, _pid):
-        start, times = time.perf_counter(), []
+        start, times, random = time.perf_counter(), [], Random(seed)
         for request in (one for write in WRITES for one in (write, PAGE)):
-            time.sleep(PAUSE_S)
+            time.sleep(PAUSE_S * random.uniform(0.2, 1.8))
             times.append(user.send(*request))
     return time.perf_counter() - start, times[::2], times[1::2]
 
@@ -187,7 +192,10 @@ def dev_races(_n_spans: int, repeats: int) -> None:
         ):
             subprocess.run(words, cwd=folder, env=ENVIRONMENT, check=True)
         (folder / "helpdesk.sqlite3").rename(folder / "seed")
-        runs = [(_click_through(folder), _click_through(folder, "--races")) for _ in range(repeats)]
+        runs = [
+            (_click_through(folder, seed), _click_through(folder, seed, "--races"))
+            for seed in range(repeats)
+        ]
         checks = json.loads((folder / "report.json").read_text())["checks"]
         [replay] = (check for check in checks if check["check"] == "replay")
         assert replay["verdict"] == "holds", replay["reason"]
@@ -204,10 +212,13 @@ def dev_races(_n_spans: int, repeats: int) -> None:
                 [*map(statistics.median, zip(*(run[column] for run in each), strict=True))]
                 for each in (plain, raced)
             )
-            added = sorted(1000 * (a - b) for a, b in zip(own, base, strict=True))
+            added = [1000 * (a - b) for a, b in zip(own, base, strict=True)]
+            if work == "writes":
+                for (method, path, _form), ms in zip(WRITES, added, strict=True):
+                    print(f"{ms:4.0f} ms more: {method} {path}", file=sys.stderr)
             row(
                 f"a request of the user's that {work}, while the replays run",
-                f"{statistics.median(added):.0f} ms more; at most {added[-1]:.0f} ms more; "
+                f"{statistics.median(added):.0f} ms more; at most {max(added):.0f} ms more; "
                 f"baseline {1000 * statistics.median(base):.0f} ms",
                 f"{sum(own) / sum(base):.2f} × plain dev",
                 goal,

@@ -4,12 +4,14 @@ python helpdesk_project.py prepare
 python helpdesk_project.py runserver 127.0.0.1:8000 --noreload
 """
 
+import gc
 import sys
 from pathlib import Path
 
 import django
 from django.conf import settings
 from django.core.management import call_command, execute_from_command_line
+from django.core.signals import request_started
 from django.urls import include, path
 
 CONTRIB = [
@@ -96,8 +98,19 @@ def prepare():
     )
 
 
+def collect_garbage(environ: dict[str, str], **_rest: object) -> None:
+    """A full collection is the worst case after a fork, since it writes to the whole heap.
+
+    Python starts about one in a run, each time in another request. Here it is always in the same.
+    """
+    gc.set_threshold(*gc.get_threshold()[:2], 10**9)
+    if environ["PATH_INFO"].endswith("/hold/"):
+        gc.collect()
+
+
 if __name__ == "__main__":
     if sys.argv[1:] == ["prepare"]:
         prepare()
     else:
+        request_started.connect(collect_garbage)
         execute_from_command_line()

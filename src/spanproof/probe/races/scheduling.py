@@ -25,6 +25,7 @@ from .worker import Setting
 RUN_SECONDS_MAX = 30
 STEPS_MAX: Final = 5000
 _TICK_SECONDS: Final = 0.003
+_YIELD_SECONDS_MAX: Final = 0.5  # in one run, so that a busy program cannot stop its replays
 _KEY_OFFSET: Final = 7920  # between repetitions; few fixtures have such ids
 
 
@@ -38,6 +39,7 @@ class Stage(NamedTuple):
     program: int
     trapped: int  # has what was sent on inherited sockets
     spares: list[Handle]  # the workers of the next run, which start during this one
+    should_yield: Callable[[], bool] | None = None  # whether the program needs the processors now
 
     def play(self, schedule: Schedule, repetition: int, serial: list[Run]) -> Run:
         """Each repetition has other generated keys and random numbers."""
@@ -91,6 +93,7 @@ class _Scheduler:
             self._usual |= Counter(map(_identify, run.steps))
         self._answers = {name: run.outcome.answers[name] for name, run in zip(NAMES, serial)}
         self._sent: Counter[object] = Counter()
+        self._yielded_seconds = 0.0
 
     def run(self) -> Run:
         first, second = self.workers
@@ -180,6 +183,7 @@ class _Scheduler:
 
     def _serve(self, active: Handle, seconds: float) -> bool:
         """Answer what the workers send within that time. Return whether there was anything."""
+        self._yield_to_program()
         everyone = *self.workers, *self._stage.spares
         readers = {key: read for own in everyone for key, read in own.list_readers().items()}
         ready = wait_for_input([self._stage.program, self._stage.trapped, *readers], seconds)
@@ -199,8 +203,17 @@ class _Scheduler:
             readers[descriptor]()
         return bool(ready)
 
+    def _yield_to_program(self) -> None:
+        """While they get no answer, all workers soon stop: at a statement, or in the sandbox."""
+        should_yield = self._stage.should_yield
+        while should_yield and self._yielded_seconds < _YIELD_SECONDS_MAX and should_yield():
+            start = read_seconds()
+            wait_for_input([], 2 * _TICK_SECONDS)
+            self._yielded_seconds += read_seconds() - start
+
     def _measure(self) -> float:
-        return read_seconds() - self._start - sum(own.copying_seconds for own in self.workers)
+        copying_seconds = sum(own.copying_seconds for own in self.workers)
+        return read_seconds() - self._start - copying_seconds - self._yielded_seconds
 
     def _read_outcome(self) -> Outcome:
         answers = {worker.name: worker.answer for worker in self.workers if worker.answer}

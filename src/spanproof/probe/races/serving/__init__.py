@@ -9,4 +9,5 @@
 
 A fork is made when a request begins that may write, or else at its first write. The data are read
 just before that write. So a request that only reads waits for no snapshot, and a GET for no fork.
+While a request runs, `priority` holds the replays back.
 """

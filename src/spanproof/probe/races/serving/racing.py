@@ -30,6 +30,7 @@ from ..replaying import Isolation, explain_failure, name_columns, open_stage
 from ..scheduling import Stage
 from ..searching import Search, list_schedules
 from .messages import DevChannel, Failure, Job, Request, Result
+from .priority import are_processors_claimed
 from .sending import prepare, send
 
 if TYPE_CHECKING:
@@ -74,7 +75,7 @@ def do_jobs(site: Site, job: Job) -> None:
                     )
                     stage = cleanup.enter_context(opening)
                     setting = stage.setting._replace(has_test_objects=site.recording.is_test)
-                    stage = stage._replace(setting=setting)
+                    stage = stage._replace(setting=setting, should_yield=are_processors_claimed)
                 result = _do_job(site, stage, job) if stage else Result(does_apply=False)
                 if result.races and job.save_as and not os.path.exists(job.save_as):
                     site.snapshots.save(job.save_as)

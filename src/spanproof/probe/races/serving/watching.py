@@ -26,6 +26,7 @@ from ..model import NotReplayedError, Store
 from ..processes import read_seconds, wait_for_input
 from .bodies import BYTES_MAX, Body, read_head
 from .messages import ASGI, WSGI, Request, Visit
+from .priority import CLAIM_NS, claim_processors
 
 if TYPE_CHECKING:
     from .parking import Fork
@@ -71,6 +72,8 @@ class Recording:
         self.obstacle = ""  # why it cannot be raced
         self.is_under_way = False  # as of its fork
         self.is_deferred = False  # it ends when its answer begins
+        # Nobody waits for a test's request, and a suite would leave the replays no time.
+        self.urgent_until_ns = 0 if is_test else read_clock() + CLAIM_NS
 
     def note_work(self, root: Span) -> None:
         """A request or a task within it has begun, answered or ended. The first is its own."""
@@ -99,6 +102,7 @@ def watch(call: Call, app: Any, protocol: str, *, is_test: bool) -> Steps:
         return
     recording = Recording(app, protocol, head, is_test=is_test)
     is_safe = recording.request.method in _SAFE
+    claim_processors(recording.urgent_until_ns)
     with _forking:  # a new request must not begin during a fork
         if not is_safe and _repeats[recording.key] < _REPEATS_MAX:
             _park(recording)
@@ -257,6 +261,7 @@ def _end(recording: Recording) -> None:
         is_wanted = (recording.reads or recording.writes) and not recording.obstacle
         visit = _describe(recording, span, status) if span and is_wanted else None
         fork.end(visit, [*filter(None, recording.stores.values())])
+    claim_processors(max((other.urgent_until_ns for other in _running.copy()), default=0))
 
 
 def _describe(recording: Recording, span: Span, status: int) -> Visit:

@@ -1,0 +1,34 @@
+"""Replays stand still while the application answers a request.
+
+A low priority is not enough. Linux weighs priorities on each core apart, so a replay can keep a
+whole core while the request shares another with the checks of `dev`.
+
+The signal is the modification time of `dev`'s socket, which the application sets to the end of its
+claim. That needs no descriptor, and the claim of a process that is killed runs out by itself. One
+process can cut short the claim of another, which costs only time.
+"""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from typing import Final
+
+from ... import spool
+from ...system import Held, read_clock
+
+CLAIM_NS: Final = 10**9  # a longer request is waiting for something, or is a stream
+
+
+def claim_processors(until_ns: int) -> None:
+    """A time in the past ends the claim."""
+    with suppress(OSError):
+        Held.utime(spool.races, ns=(until_ns, until_ns))
+
+
+def are_processors_claimed() -> bool:
+    try:
+        # If the clock was set back, an older process claims a time that is far ahead of ours.
+        return 0 < os.stat(spool.races).st_mtime_ns - read_clock() <= 2 * CLAIM_NS
+    except OSError:
+        return False
