@@ -9,7 +9,7 @@ from typing import Final, Literal
 
 from msgspec import Struct
 
-SPAN: Final = "replay"
+SPAN: Final = "spanproof.replay"  # it has no parent, but must not count as a request
 RECORD: Final = "spanproof.replay.record"
 
 LASTING_DAMAGE, GUARD_PASSED_TWICE = "replay.lasting_damage", "replay.guard_passed_twice"

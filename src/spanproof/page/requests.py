@@ -14,6 +14,7 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.calls.trees import calls_of
 from spanproof.drawing.names import service_name
+from spanproof.findings import replays
 from spanproof.findings.printable import printable
 from spanproof.kernels import span_groups as k
 from spanproof.order.names import Names
@@ -152,7 +153,7 @@ def _group_requests(recording: Recording, rows: Int64) -> dict[endpoints.Name, I
         service = identity.service_names[identity.service[own[0]]]
         name = service_name("" if service is None else str(service)), write_label(labels.of(own[0]))
         parts.setdefault(name, []).append(own)
-    return {name: np.concatenate(own) for name, own in parts.items()}
+    return {name: np.concatenate(own) for name, own in parts.items() if name[1] != replays.SPAN}
 
 
 def _choose_sample(recording: Recording, requests: list[Int32]) -> Mask:

@@ -190,7 +190,6 @@ function drawHeading(parameters, { cards: all, verdict, tone }, cards) {
     `${nHidden} filtered out`,
   );
   const services = new Set(all.flatMap((card) => card.service || []));
-  const kinds = new Map(all.map((card) => [card.code, card.flag]));
   const isRed = all.some((card) => judge(card).tone === "error");
   return h(
     "div",
@@ -204,9 +203,23 @@ function drawHeading(parameters, { cards: all, verdict, tone }, cards) {
     parameters.get("harm") && drawCondition(`harm: ${parameters.get("harm")}`, "harm"),
     all.length > 1 && [
       drawFilter("service", "Service", "All services", [...services].sort()),
-      drawFilter("code", "Kind", "All kinds", [...kinds]),
+      drawFilter("code", "Kind", "All kinds", nameKinds(all)),
     ],
   );
+}
+
+/**
+ * Each code with its name. Codes that share a flag, as races do, get their own words after it.
+ * @param {Doc.Card[]} cards
+ * @returns {[string, string][]}
+ */
+function nameKinds(cards) {
+  const flags = [...new Map(cards.map((card) => [card.code, card.flag]))];
+  return flags.map(([code, flag]) => {
+    const isShared = flags.some((other) => other[0] !== code && other[1] === flag);
+    const words = code.slice(code.indexOf(".") + 1).replaceAll("_", " ");
+    return [code, isShared ? `${flag}: ${words}` : flag];
+  });
 }
 
 /**

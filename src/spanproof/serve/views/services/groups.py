@@ -174,6 +174,8 @@ def write_keys(part: Part, table: OperationTable) -> Int64:
     n, columns = part.trace.size, (part.operation, part.parent, part.start, part.end)
     key, scratch = np.empty(n, np.int64), (np.empty(n, np.uint8), np.empty(n, np.int32))
     k.write_keys(*columns, table.service, table.kind, table.is_of_ai.view(np.uint8), *scratch, key)
+    if table.is_replay.any():
+        key[table.is_replay[part.operation]] &= ~k.IS_REQUEST
     return key
 
 

@@ -14,6 +14,7 @@ from spanproof.calls.label_words import words_max_after
 from spanproof.calls.labels import NAMES_MIN
 from spanproof.calls.rare_words import MANY, Crowds, Words, condense_words, find_crowds
 from spanproof.errors import LimitError
+from spanproof.findings import replays
 from spanproof.serve.query.columns import TEXTS, Source, SpanColumns
 from spanproof.table.texts import MASK, Style, Texts, encode_texts
 from spanproof.vocabulary.otlp import SpanKind
@@ -52,6 +53,7 @@ class OperationTable:
         self.operations: list[Operation] = []
         self.service, self.kind = np.zeros(0, np.int32), np.zeros(0, np.uint8)
         self.is_pending, self.is_of_ai = np.zeros(0, np.bool_), np.zeros(0, np.bool_)
+        self.is_replay = np.zeros(0, np.bool_)  # a record of `dev --races`
         self._numbers: dict[Operation, int] = {}
         self._of_hash: dict[int, int] = {}
         self._services: dict[str, int] = {}
@@ -114,6 +116,8 @@ class OperationTable:
         is_pending = np.array([one.is_pending for one in new], np.bool_)
         self.is_pending = np.append(self.is_pending, is_pending)
         self.is_of_ai = np.append(self.is_of_ai, np.array([one.is_of_ai for one in new], np.bool_))
+        is_replay = np.array([one.label == replays.SPAN for one in new], np.bool_)
+        self.is_replay = np.append(self.is_replay, is_replay)
 
     def _add(self, operation: Operation) -> int:
         if len(self.operations) >= OPERATIONS_MAX and operation not in self._numbers:

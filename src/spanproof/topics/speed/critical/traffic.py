@@ -2,7 +2,7 @@
 
 A *request* is a span without a parent, or an *answer*: a span whose parent is in another service,
 or a server or consumer below a client or producer. A span whose parent is missing is a request
-unless its kind says otherwise. A *call* is one of these:
+unless its kind says otherwise. A record of `dev --races` is none. A *call* is one of these:
 
 - An answer. It has the duration and status of its parent if that is a client with no other answer.
 - A link to another service, from a request or a consumer or to a producer. The spans of one trace
@@ -25,6 +25,7 @@ from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.calls.attributes import CallAttributes, name_callees
 from spanproof.calls.labels import Labels
 from spanproof.calls.trees import Calls
+from spanproof.findings import replays
 from spanproof.recording import Recording
 from spanproof.recording.derived import Derived
 from spanproof.recording.steps import Sent, Steps, collect, scatter
@@ -137,6 +138,9 @@ class _Roles:
         is_answer = (above >= 0) & ((service != service[above]) | (receives & sends[above]))
         is_inner = (part.identity.parent == MISSING) & (sends | (kind == SpanKind.INTERNAL))
         self._is_request = is_answer | ((above < 0) & ~is_inner)
+        is_replay = np.array([one.name == replays.SPAN for one in self._operations], np.bool_)
+        if is_replay.any():
+            self._is_request &= ~is_replay[self._label]
         self._answers = np.flatnonzero(is_answer)
         has_callee = mask_of(above[(is_answer | self._is_client) & (above >= 0)], above.size)
         self._unanswered = np.flatnonzero(self._is_client & ~has_callee)
