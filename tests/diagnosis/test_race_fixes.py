@@ -27,8 +27,8 @@ def make_step(action, text, path="", line=0):
     [
         ('("tag"."a" = %s AND "tag"."b" = %s) ORDER BY "tag"."id" LIMIT 1', "tag (a, b)"),
         ("tag.a = ? AND tag.b = :b_1", "tag (a, b)"),
-        ('("tag"."a" LIKE %s ESCAPE ? AND "tag"."b" = %s)', f"{WHOLE} (a, b)"),
-        ('(UPPER("tag"."a"::text) = UPPER(%s) AND "tag"."b" = %s)', f"{WHOLE} (a, b)"),
+        ('("tag"."a" LIKE %s ESCAPE ? AND "tag"."b" = %s)', f'{WHOLE} (Lower("a"), b)'),
+        ('(UPPER("tag"."a"::text) = UPPER(%s) AND "tag"."b" = %s)', f'{WHOLE} (Lower("a"), b)'),
         ('("tag"."a" = %s AND "tag"."deleted" IS NULL)', f"{WHOLE} (a, deleted)"),
         ('("tag"."a" = %s AND "user"."name" = %s)', f"{WHOLE} (a)"),
         ('("tag"."a" = %s AND NOT ("tag"."id" = %s))', f"{WHOLE} (a, id)"),
@@ -38,16 +38,40 @@ def make_step(action, text, path="", line=0):
 def test_a_constraint_is_spelled_out_only_for_a_check_of_equal_values(condition, constraint):
     read = make_step(READ, "SELECT 1 FROM tag WHERE " + condition)
     cause = Cause(Kind.CHECK_THEN_INSERT, make_step(WRITE, "INSERT"), read, "tag")
-    assert advise(cause, {})[0].startswith(f"help: add a unique constraint on {constraint}, and ")
+    assert advise(cause, {})[0] == f"help: add a unique constraint on {constraint}"
 
 
-@pytest.mark.parametrize(
-    ("source", "fields"), [(SOURCE, '"updated", "is_archived", "owner"'), ("def (", '"updated"')]
-)
-def test_the_fields_to_save_include_those_that_had_their_value_already(tmp_path, source, fields):
-    (path := tmp_path / "notes.py").write_text(source)
+def test_a_check_without_a_condition_gets_a_lock():
+    read = make_step(READ, 'SELECT "tag"."a" FROM "tag" ORDER BY "tag"."id" LIMIT 1')
+    [advice] = advise(Cause(Kind.CHECK_THEN_INSERT, make_step(WRITE, "INSERT"), read, "tag"), {})
+    assert "IMMEDIATE" in advice
+
+
+def advise_on_save(folder, source=SOURCE, **facts):
+    (path := folder / "notes.py").write_text(source)
     text = 'UPDATE "tag" SET "title" = %s, "is_archived" = %s, "owner_id" = %s, "updated" = %s'
-    cause = Cause(
-        Kind.FULL_ROW_SAVE, make_step(WRITE, text, str(path), 7), None, "tag", ("updated",)
-    )
-    assert advise(cause, {})[0].endswith(f"save(update_fields=[{fields}])")
+    write = make_step(WRITE, text, str(path), 7)
+    cause = Cause(Kind.FULL_ROW_SAVE, write, None, "tag", ("updated",), undone="title")
+    return advise(cause._replace(**facts), {})[0]
+
+
+def test_the_fields_to_save_include_those_that_had_their_value_already(tmp_path):
+    assert advise_on_save(tmp_path).endswith('update_fields=["updated", "is_archived", "owner"])')
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    "facts",
+    [
+        {"source": "def ("},
+        {"source": SOURCE.replace("note.save()", "form.save()")},
+        {"source": SOURCE.replace("note.cached = None", "Form(data, instance=note).is_valid()")},
+        {"source": SOURCE.replace("note.cached = None", "setattr(note, name, value)")},
+        {"source": SOURCE.replace('user.title = "reader"', "note = form.save(commit=False)")},
+        {"columns": ("updated", "title"), "undone": "body"},  # a caller has set the title
+        {"undone": "owner_id"},  # the list would still have it
+        {"is_shared": True},
+    ],
+)
+def test_a_list_of_fields_that_may_be_wrong_gives_way_to_a_lock(tmp_path, facts):
+    assert "IMMEDIATE" in advise_on_save(tmp_path, **facts)

@@ -62,3 +62,4 @@ def test_secrets_are_left_to_fill_in(name):
         assert "hunter2" not in test
         assert read_call(hide_credentials(test)) == read_call(test)  # as every report does
         assert "let the client send the header authorization" in test
+        assert "log the client in" in test

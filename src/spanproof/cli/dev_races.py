@@ -14,7 +14,7 @@ from spanproof.report.paragraphs import Line
 from spanproof.serve.dev.races.coordinating import Coordinator, Progress
 
 _TICK_S: Final = 0.2
-_PERIOD_S: Final = 5  # between two lines, on a terminal
+_PERIOD_S: Final = 15  # between two lines, on a terminal
 _PIPE_PERIOD_S: Final = 30
 
 
@@ -34,7 +34,7 @@ class ProgressLines:
         if self._is_shown and is_due and progress != self._last:
             self._last, self._last_s = progress, time.monotonic()
             done = f"{plural(progress.n_requests, 'request')} in {plural(progress.n_pairs, 'pair')}"
-            rest = f"{plural(progress.n_left, 'pair')} to go" if progress.n_left else "none is left"
+            rest = f"at least {progress.n_left:,} to go" if progress.n_left else "none is left"
             self._write([Line(0, (f"… raced {done}; {rest}", "dim"))])
 
     def wait(self, coordinator: Coordinator) -> None:

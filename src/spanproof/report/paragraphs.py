@@ -58,6 +58,8 @@ def _head(group: Group | NamedFinding, said: str) -> Line:
     findings = group.findings if isinstance(group, Group) else (group,)
     if group.harm is Harm.FAILURE:
         colour, kind = Severity.ERROR, "failure"
+    elif isinstance(group, Group) and group.about.form:  # its heading names the kind
+        kind = "race"
     elif group.about.measure and any(one.excerpts for one in findings):
         kind = group.about.noun or name_flag(code, group.about)
     style = "bold " + SEVERITY_STYLE[colour]

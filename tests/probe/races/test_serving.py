@@ -88,6 +88,11 @@ def find_line(text):
     return next(n for n, line in enumerate(lines, 1) if line.strip().startswith(text))
 
 
+def add_index(source):
+    migrate = '    connection.cursor().execute("CREATE UNIQUE INDEX u ON club_locker (name)")\n'
+    return source.replace("    connection.close()\n", migrate)
+
+
 def apply_fixes(source):
     return re.sub(r"(?m)^( +).*  # fix: ", r"\1", source)
 
@@ -157,12 +162,39 @@ def test_an_edit_is_tried_on_the_data_of_the_proof(dev):
     assert "nothing left to fix; 2 fixed" in session.out
 
 
+def test_an_edit_that_drops_a_write_is_no_fix(dev):
+    with dev(*CLUB) as session:
+        session.send("/members/1/name", name="second")
+        session.send("/members/1/password", password="new")
+        read_until(session.process, "to confirm the fix of a race")
+        session.edit(
+            lambda source: apply_fixes(source).replace('fields=["name"]', 'fields=["fee"]')
+        )
+        session.send("/members/1/name", name="third")
+        read_until(session.process, "fix not confirmed: .*/name no longer changes club_member.name")
+        session.edit(lambda source: source.replace('fields=["fee"]', 'fields=["name"]', 1))
+        session.send("/members/1/name", name="third")
+        read_until(session.process, "fixed: replay.overwritten_column at served_club.py")
+        session.end()
+
+
+def test_after_a_migration_either_route_can_confirm_a_pair(dev):
+    with dev(*CLUB) as session:
+        session.send("/members/1/name", name="second")
+        session.send("/members/1/password", password="new")
+        read_until(session.process, "replay.overwritten_column")
+        session.edit(lambda source: add_index(apply_fixes(source)))
+        session.send("/members/1/name", name="third")  # here the old partner changes nothing
+        session.send("/members/1/password", password="newer")
+        session.end()
+    assert "nothing left to fix; 1 fixed" in session.out
+
+
 def test_a_migration_is_tried_on_the_new_data(dev):
     with dev(*CLUB) as session:
         session.send("/lockers", name="blue")
         read_until(session.process, "replay.lasting_damage")
-        migrate = '    connection.cursor().execute("CREATE UNIQUE INDEX u ON club_locker (name)")\n'
-        session.edit(lambda source: source.replace("    connection.close()\n", migrate))
+        session.edit(add_index)
         session.send("/lockers", name="blue")
         read_until(session.process, "fix not confirmed: replay.lasting_damage")
         session.send("/lockers", name="green")

@@ -1,7 +1,8 @@
-"""The fields that the code sets before a `save()`, by its source.
+"""The list for `update_fields`, if the source before a `save()` shows that it loses no write.
 
-A replay shows only the values that change on its data. A list for `update_fields` that lacks a
-field which happened to have its new value already would lose that write on other data.
+A replay shows only the values that change on its data. A list that lacks a field which happened to
+have its new value already would lose that write on other data. So the fields come from the
+assignments of the saving function, and any sign that they are set elsewhere means "no list".
 """
 
 from __future__ import annotations
@@ -9,31 +10,67 @@ from __future__ import annotations
 import ast
 import linecache
 import re
+from typing import Final
 
 from spanproof.probe.races.model import Step
 
+_OF_EVERY_SAVE: Final = r"(?i)(?:^|_)(?:updated?|modified|changed|edited)(?:_|$)"  # as `auto_now`
 
-def list_assigned(write: Step) -> list[str]:
-    """Return those of the saved object that the same function sets, and that the UPDATE has."""
-    linecache.checkcache(write.path)
-    try:
-        tree = ast.parse("".join(linecache.getlines(write.path)))
-    except (SyntaxError, ValueError):
+
+def list_update_fields(write: Step, changed: list[str], undone: str) -> list[str]:
+    """Return none if a list could lose a write, or would still overwrite the column `undone`.
+
+    `changed` has the fields that the request has changed in the replay.
+    """
+    assigned = _list_assigned(write)
+    names = {*assigned, *(f"{field}_id" for field in assigned)}
+    is_complete = all(field in names or re.search(_OF_EVERY_SAVE, field) for field in changed)
+    if not (assigned and is_complete) or undone in names:
         return []
-    functions = [
-        node
-        for node in ast.walk(tree)
-        if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef))
-        and node.lineno <= write.line <= (node.end_lineno or 0)
-    ]
-    # The walk goes by depth, so the innermost function is the last.
-    nodes = [n for own in functions[-1:] for n in ast.walk(own) if isinstance(n, ast.Attribute)]
-    saved = {ast.unparse(n.value) for n in nodes if n.attr == "save" and n.lineno == write.line}
+    return [*dict.fromkeys(changed + [own for own in assigned if f"{own}_id" not in changed])]
+
+
+def _list_assigned(write: Step) -> list[str]:
+    """Return the fields of the saved object that the same function sets, and the UPDATE has."""
+    nodes = _read_function(write.path, write.line)
+    attributes = [node for node in nodes if isinstance(node, ast.Attribute)]
+    saves = (n for n in attributes if n.attr in ("save", "asave") and n.lineno == write.line)
+    saved = {ast.unparse(node.value) for node in saves}
+    if any(ast.unparse(filled) in saved for node in nodes for filled in _list_filled(node)):
+        return []
     return [
         node.attr
-        for node in sorted(nodes, key=lambda own: own.lineno)
+        for node in sorted(attributes, key=lambda own: own.lineno)
         if isinstance(node.ctx, ast.Store)
         and node.lineno < write.line
         and ast.unparse(node.value) in saved
         and re.search(rf'"{node.attr}(?:_id)?" = ', write.text.partition(" WHERE ")[0])
     ]
+
+
+def _list_filled(node: ast.AST) -> list[ast.expr]:
+    """Return the objects whose fields it lets a form or `setattr` choose."""
+    match node:
+        case ast.keyword(arg="instance", value=filled):
+            return [filled]
+        case ast.Call(func=ast.Name(id="setattr"), args=[filled, *_]):
+            return [filled]
+        case ast.Assign(targets=targets, value=ast.Call(func=ast.Attribute(attr="save"))):
+            return targets  # as in `note = form.save(commit=False)`
+    return []
+
+
+def _read_function(path: str, line: int) -> list[ast.AST]:
+    """Return all nodes of the innermost function around that line."""
+    linecache.checkcache(path)
+    try:
+        tree = ast.parse("".join(linecache.getlines(path)))
+    except (SyntaxError, ValueError):
+        return []
+    functions = [
+        node
+        for node in ast.walk(tree)  # it goes by depth, so the innermost comes last
+        if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef))
+        and node.lineno <= line <= (node.end_lineno or 0)
+    ]
+    return [*ast.walk(functions[-1])] if functions else []

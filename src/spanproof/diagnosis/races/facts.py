@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from itertools import groupby, zip_longest
 from typing import Final
 
-from spanproof.diagnosis.races.kinds import Cause
+from spanproof.diagnosis.races.kinds import Cause, Kind
 from spanproof.findings.credentials import HIDDEN
 from spanproof.findings.printable import printable
 from spanproof.probe.races import model
@@ -28,7 +28,8 @@ def choose_steps(race: Race, cause: Cause, n_max: int) -> tuple[list[tuple[Step,
 
     Reads of what neither writes are left out, and so is the middle of a long schedule.
     """
-    steps = [step for step in race.run.steps if step.action != model.NEUTRAL]
+    ordered = race.run.steps if cause.kind is Kind.DEADLOCK else _order_by_effect(race.run.steps)
+    steps = [step for step in ordered if step.action != model.NEUTRAL]
     written = {table for step in steps if step.action == model.WRITE for table in step.tables[:1]}
     blamed = {(step.path, step.line, step.verb) for step in (cause.read, cause.write) if step}
 
@@ -63,6 +64,27 @@ def choose_steps(race: Race, cause: Cause, n_max: int) -> tuple[list[tuple[Step,
     return rows, len(steps) - len(shown)
 
 
+def _order_by_effect(steps: tuple[Step, ...]) -> tuple[Step, ...]:
+    """Move a statement that was blocked from where it began to where it went on.
+
+    PostgreSQL lets it go on when the other's transaction ends. On SQLite, and after any other wait,
+    it goes on with its worker's next turn.
+    """
+
+    def find_place(number: int) -> float:
+        step = steps[number]
+        if not step.was_blocked:
+            return number
+        for place, later in enumerate(steps[number + 1 :], number + 1):
+            if later.worker == step.worker:
+                return place - 0.5
+            if step.system == model.POSTGRESQL and later.text.upper() in ("COMMIT", "ROLLBACK"):
+                return place + 0.5
+        return len(steps)
+
+    return tuple(steps[number] for number in sorted(range(len(steps)), key=find_place))
+
+
 def _name_step(step: Step, cause: Cause) -> str:
     if step.system == model.CACHE:
         what = f"cache {step.verb}"
@@ -71,7 +93,8 @@ def _name_step(step: Step, cause: Cause) -> str:
     else:
         lock = " with a lock" * (step.action == model.LOCK)
         what = " ".join((step.verb, *step.tables[:1])) + lock
-    remarks = [f"waits for {name_other(step.worker)}"] * step.has_waited
+    wait = "waits" if cause.kind is Kind.DEADLOCK else "after waiting"
+    remarks = [f"{wait} for {name_other(step.worker)}"] if step.has_waited else []
     remarks += [step.error] * bool(step.error) + ["stale"] * (step is cause.read)
     return what + f" ({'; '.join(remarks)})" * bool(remarks)
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from spanproof.diagnosis.races.assignments import list_assigned
+from spanproof.diagnosis.races.assignments import list_update_fields
 from spanproof.diagnosis.races.kinds import Cause, Kind
-from spanproof.probe.races.model import BUSY, CACHE, DJANGO, DUPLICATE, SQLALCHEMY, SQLITE
+from spanproof.probe.races.model import BUSY, CACHE, DJANGO, DUPLICATE, SQLALCHEMY, SQLITE, Step
 
 _LOCK_ROWS: Final = {
     DJANGO: "select_for_update(), in one transaction.atomic() with the write",
@@ -25,8 +25,14 @@ _LOCK_SQLITE: Final = {
     SQLALCHEMY: 'run session.execute(text("BEGIN IMMEDIATE")) before the first read',
 }
 _INSERT_ONCE: Final = {
-    DJANGO: "use get_or_create()",
-    SQLALCHEMY: "insert in session.begin_nested(), and treat IntegrityError as a row that exists",
+    DJANGO: (
+        "put only the insert into a transaction.atomic(), catch IntegrityError outside it, and go "
+        "on as if the check had found the row (a get_or_create() does so already)"
+    ),
+    SQLALCHEMY: (
+        "put only the insert, without the check, into session.begin_nested(), and on "
+        "IntegrityError go on as if the check had found the row"
+    ),
 }
 _FROM_STALE_READS: Final = (
     Kind.LOST_UPDATE,
@@ -62,27 +68,17 @@ def advise(cause: Cause, attributes: dict[tuple[str, str], str]) -> list[str]:
 
 def _choose_fix(cause: Cause, attributes: list[str], model: str) -> str:
     fields = [name.rpartition(".")[2] for name in attributes]
-    kind, write, table = cause.kind, cause.write, cause.table
+    kind, write = cause.kind, cause.write
     is_django = write.orm == DJANGO
     if kind is Kind.DEADLOCK:
         return "take the locks in one order everywhere: by table, and rows sorted by primary key"
     if kind is Kind.UNHANDLED_CONFLICT and write.error != BUSY:
         return "catch the error, roll back, and then repeat the transaction or answer 409"
+    lock = _advise_lock(cause, model)
     if kind is Kind.FULL_ROW_SAVE:
-        fields += (own for own in list_assigned(write) if f"{own}_id" not in fields)
-        names = ", ".join(f'"{field}"' for field in dict.fromkeys(fields)) or "…"
-        how = f"save(update_fields=[{names}])" if is_django else names
-        return (
-            f"write only the columns that {write.worker} changes: {how}\n"
-            "add every other field that the code can set, even if this request leaves it as it is"
-        )
+        return _advise_on_save(cause, fields, lock)
     if kind is Kind.CHECK_THEN_INSERT:
-        how = _INSERT_ONCE[write.orm]
-        if cause.is_caught:
-            return "if the row exists by the time of the insert, stop and answer as the check does"
-        if write.error != DUPLICATE:
-            return f"add a unique constraint on {_name_checked(cause)}, and {how}"
-        return how + ", or catch IntegrityError outside a transaction.atomic()" * is_django
+        return _advise_on_insert(cause, lock)
     if kind is Kind.PARTIAL_WRITE:
         return (
             f"make all writes of {write.worker} in one transaction, and roll it back on a conflict"
@@ -90,17 +86,6 @@ def _choose_fix(cause: Cause, attributes: list[str], model: str) -> str:
     if cause.is_split:
         how = "transaction.atomic()" if is_django else "transaction, with one commit at the end"
         return f"put the writes of {write.worker} into one {how}"
-    if write.system == SQLITE:
-        lock = _LOCK_SQLITE[write.orm]
-    elif kind in (Kind.WRITE_SKEW, Kind.MIXED_WRITES):
-        lock = (
-            f"first lock a row that both share, such as the parent, using "
-            f"{_LOCK_ROWS[write.orm].format('Parent')}\n"
-            "without such a row, use pg_advisory_xact_lock()"
-        )
-    else:
-        how = _LOCK_ROWS[write.orm].format(model)
-        lock = f"lock the row of {table} at the stale read, using {how}"
     if cause.is_counter:
         old = f'F("{fields[0]}")' if is_django else attributes[0]
         add = f"let the database add: row.{fields[0]} = {old} + amount"
@@ -117,14 +102,66 @@ def _choose_fix(cause: Cause, attributes: list[str], model: str) -> str:
     return lock
 
 
-def _name_checked(cause: Cause) -> str:
+def _advise_lock(cause: Cause, model: str) -> str:
+    write, read = cause.write, cause.read
+    is_apart = read and read.path and (read.path, read.function) != (write.path, write.function)
+    where = ", for example around the whole view" if is_apart and write.orm == DJANGO else ""
+    if write.system == SQLITE:
+        return _LOCK_SQLITE[write.orm] + where
+    if cause.kind in (Kind.WRITE_SKEW, Kind.MIXED_WRITES, Kind.CHECK_THEN_INSERT):
+        return (
+            f"first lock a row that both share, such as the parent, using "
+            f"{_LOCK_ROWS[write.orm].format('Parent')}\n"
+            "without such a row, use pg_advisory_xact_lock()"
+        )
+    how = _LOCK_ROWS[write.orm].format(model)
+    return f"lock the row of {cause.table} at the stale read, using {how}{where}"
+
+
+def _advise_on_save(cause: Cause, changed: list[str], lock: str) -> str:
+    """A lock costs more than a list of fields, but it cannot lose a write."""
+    write = cause.write
+    if write.orm != DJANGO:
+        return f"leave {cause.undone} out of the UPDATE unless {write.worker} changes it\nor {lock}"
+    if not cause.is_shared and (fields := list_update_fields(write, changed, cause.undone)):
+        names = ", ".join(f'"{field}"' for field in fields)
+        return (
+            f"write only the columns that {write.worker} changes: save(update_fields=[{names}])\n"
+            "if another function sets a field for this save, add that too"
+        )
+    return (
+        f"{lock}\ndo the same in other views that reach this save\n"
+        "a fixed list of update_fields could lose changes here, since the fields can vary"
+    )
+
+
+def _advise_on_insert(cause: Cause, lock: str) -> str:
     """A constraint on only some of the columns of a check would forbid rows that are allowed."""
+    if cause.is_caught:
+        return "if the row exists by the time of the insert, stop and answer as the check does"
+    if cause.write.error == DUPLICATE:
+        return _INSERT_ONCE[cause.write.orm]
     condition = cause.read.text.partition(" WHERE ")[2] if cause.read else ""
     condition = re.split(r" (?:GROUP BY|ORDER BY|LIMIT) ", condition)[0]
+    # Each has a table, a column, and a text if that column is compared with one value.
     tests = re.findall(r'(\w+)"?\."?(\w+)"?( = [%?$:]| = \d)?', condition)
-    columns = ", ".join(dict.fromkeys(name for table, name, _ in tests if table == cause.table))
+    names = dict.fromkeys(name for table, name, _ in tests if table == cause.table)
+    if not names:  # the application decides by itself, so SQL does not show what is unique
+        return lock
+    columns = ", ".join(_write_unique_column(name, condition, cause.write) for name in names)
+    handling = f"in each place that adds such a row, {_INSERT_ONCE[cause.write.orm]}"
     is_plain = all(table == cause.table and equals for table, _, equals in tests)
-    if columns and is_plain and not re.search(r"\b(?:OR|NOT)\b", condition):
-        return f"{cause.table} ({columns})"
-    named = f" ({columns})" * bool(columns)
-    return f"{cause.table} that matches the whole condition of the stale read{named}"
+    if is_plain and not re.search(r"\b(?:OR|NOT)\b", condition):
+        return f"add a unique constraint on {cause.table} ({columns})\n{handling}"
+    return (
+        f"add a unique constraint on {cause.table} that matches the whole condition of the stale "
+        f"read ({columns})\n{handling}\nif no constraint can express that, {lock}"
+    )
+
+
+def _write_unique_column(name: str, condition: str, write: Step) -> str:
+    """If the check ignores case, as SQLite's LIKE does, the constraint has to as well."""
+    column, like = rf'"?\w+"?\."?{name}\b"?', "LIKE" if write.system == SQLITE else "ILIKE"
+    if not re.search(rf"(?i)\b(?:upper|lower)\({column}|{column} {like} ", condition):
+        return name
+    return f'Lower("{name}")' if write.orm == DJANGO else f"func.lower({name})"

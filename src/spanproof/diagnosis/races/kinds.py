@@ -49,6 +49,8 @@ class Cause(NamedTuple):
     is_counter: bool = False
     is_split: bool = False  # the paused worker has committed a part of its writes
     is_caught: bool = False  # a constraint has refused the write, and the code has gone on
+    undone: str = ""  # the column that a full-row save overwrites
+    is_shared: bool = False  # the other worker saves through the same line
 
 
 def add_loading(race: Race) -> Race:
@@ -118,6 +120,8 @@ def _explain_error(race: Race) -> Cause | None:
         if not answer.is_failure or answer.text in usual:
             continue
         steps = run.list_steps(name)
+        if "StaleDataError" in answer.details:  # an error page may read more after the flush
+            steps = [own for own in steps if own.verb in ("UPDATE", "DELETE")] or steps
         step = next((own for own in reversed(steps) if own.error), steps[-1] if steps else None)
         if step and step.error == model.DUPLICATE:
             table = "".join(step.tables[:1])
@@ -163,7 +167,9 @@ def _find_overwrite(race: Race, name: str) -> Cause | None:
         if is_undone and (write := _find_assignment(race.run.list_steps(name), cell)):
             columns = tuple(column for *row, column in own if tuple(row) == cell[:2])
             read = _find_loading(race.run, write, cell[0])
-            return Cause(Kind.FULL_ROW_SAVE, write, read, cell[0], columns)
+            cause = Cause(Kind.FULL_ROW_SAVE, write, read, cell[0], columns, undone=cell[2])
+            theirs = {(step.path, step.line) for step in race.run.list_steps(name_other(name))}
+            return cause._replace(is_shared=(write.path, write.line) in theirs)
     return None
 
 
@@ -216,6 +222,11 @@ def _find_assignment(steps: Iterable[Step], cell: Cell) -> Step | None:
 
 def _find_loading(run: Run, write: Step, table: str) -> Step | None:
     """Return the stale read that has loaded a row. A later one may only join or count its table."""
+    if write.loaded_before:
+        end = next(number for number, step in enumerate(run.steps) if step is write)
+        read = run.steps[end - write.loaded_before]
+        if read.action in (model.READ, model.LOCK) and table in read.tables:
+            return read
     steps = tuple(
         step
         for step in run.steps

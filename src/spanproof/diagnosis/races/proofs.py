@@ -146,7 +146,9 @@ def _write_gist(
         return "they deadlock, and the database aborts one"
     if code == replays.GUARD_PASSED_TWICE:
         refusal = _describe(race.serial[name_other(name)].outcome.answers, name, race)
-        check = f"the check that stops the second with {refusal.removeprefix('answers ')}"
+        check = "the check that stops the second"
+        if not refusal.startswith("answers 2"):  # as a form with errors does; it reads as success
+            check += f" with {refusal.removeprefix('answers ')}"
         return f"both get past {check}" + f"; {wrong}" * bool(wrong)
     if code == replays.OVERWRITTEN_COLUMN:
         return f"it writes an old value back; {wrong}"

@@ -63,7 +63,7 @@ def _list_gaps(visits: tuple[Visit, Visit], rows: list[str]) -> Iterator[str]:
         filter(re.compile("(?!.*[cx]srf).*(authorization|key|token)").match, headers)
     ):
         yield f"Fill in: let the client send the header {' and '.join(keys)}."
-    elif "cookie" in headers:
+    if "cookie" in headers:
         yield "Fill in: log the client in, and get a page, since a first visit may add rows."
 
 

@@ -30,6 +30,9 @@ class Gate:
         self.crash: BaseException | None = None  # behind a 500
         self.has_request = self.has_written = False
         self.n_steps = 0
+        # Steps, by their place in the log: its last, and the one that loaded what it now saves.
+        self.last_step: int | None = None
+        self.loading_step: int | None = None
         self.connections: set[int] = set()  # for `warming.connect_early`
         self.before_request: list[Callable[[], None]] = []  # called once, if there is one
         self._channel, self._locks, self._talking = channel, locks, threading.RLock()
@@ -77,6 +80,7 @@ class Gate:
         held = {number for number, lock in enumerate(self._locks) if is_locked(lock)}
         (number, action), error = self.ask(*what, read_stack(), held), ""
         self.n_steps += 1
+        self.last_step = number
         self.has_written |= action in (WRITE, LOCK)
         try:
             yield
@@ -84,7 +88,8 @@ class Gate:
             error = name_error(raised)
             raise
         finally:
-            self.send("done", number, error)
+            loaded_before = 0 if self.loading_step is None else number - self.loading_step
+            self.send("done", number, error, max(loaded_before, 0))
 
 
 def is_locked(lock: Any) -> bool:

@@ -151,9 +151,9 @@ class Handle:
             values[0].load()
             self._setting.connections.update(values[1])
         elif kind == "done":
-            number, error = values
+            number, error, n_steps = values
             self.running.discard(number)
-            self.steps[number] = self.steps[number]._replace(error=error)
+            self.steps[number] = self.steps[number]._replace(error=error, loaded_before=n_steps)
         elif kind == "connect":
             self._connect(*values)
         elif kind == "connected" and self._guard and values[0]:

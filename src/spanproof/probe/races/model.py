@@ -52,6 +52,7 @@ class Step(NamedTuple):
     has_waited: bool = False  # for the other worker
     was_blocked: bool = False  # it has waited in the database
     error: str = ""
+    loaded_before: int = 0  # if it saves a Django object: so many steps earlier, that was loaded
 
 
 class Answer(NamedTuple):

@@ -30,6 +30,10 @@ _STATIC: Final = re.compile(
 _FOLD_S_MIN: Final = 1.0
 _FOLD_S_MAX: Final = 60.0
 _RECENT_MAX: Final = 3  # lines that a request may repeat, as when a page polls several routes
+_SEE_THE_PAGE: Final = "for races that get only one line here, see the fix on the page"
+_SEND_AGAIN: Final = (
+    "to confirm the fix of a race, let the server reload and send its request again"
+)
 _STYLES: Final = {
     "fixed": "bold green",
     "better": "bold green",
@@ -54,6 +58,7 @@ class Terminal:
         self._write, self._find_card, self._lists_requests = write, find_card, lists_requests
         self._lock = threading.RLock()
         self._advice: dict[str, str] = {}  # that was printed, by fault
+        self._hints: set[str] = set()  # likewise
         self._recent: list[tuple[object, ...]] = []
         self._repeats: Counter[str] = Counter()  # not printed yet, by request
         self._files: Counter[int] = Counter()  # likewise, by status
@@ -134,7 +139,16 @@ class Terminal:
             advice = re.sub(r":\d+", "", card.advice)
             if is_wanted or self._advice.get(fault) != advice:
                 self._advice[fault] = advice
-                self._write([*write_finding(restore_finding(card)), Line(0)])
+                self._write(
+                    [*write_finding(restore_finding(card)), *self._list_hints(card), Line(0)]
+                )
+
+    def _list_hints(self, card: Card) -> list[Line]:
+        """What to do next about a race. Each is said once."""
+        hints = [_SEE_THE_PAGE, _SEND_AGAIN] if card.is_brief else [_SEND_AGAIN]
+        hints = [hint for hint in hints if card.test and hint not in self._hints]
+        self._hints.update(hints)
+        return [Line(2, ("help: ", "bold"), hint) for hint in hints]
 
 
 def _describe_request(served: Served) -> Line:
@@ -178,7 +192,8 @@ def summarise_card(card: Card, *, is_of_edit: bool = True) -> Line:
         *filter(None, (parse_place(card.fix.removeprefix("fix at ").partition(", where ")[0]),))
     ]
     if BUILT_IN.about(card.code).measure == "replay":  # its first frame is the read
-        places += filter(None, [parse_place(card.location)])
+        own = (one.place for one in card.frames if card.location.endswith(str(one.place)))
+        places += filter(None, [next(own, None) or parse_place(card.location)])
     places += (frame.place for frame in card.frames)
     place = f" at {places[0]}" if places and card.change != "ignored" else ""
     head = word.lower(), _STYLES.get(word.lower(), "bold")

@@ -42,7 +42,11 @@ def follow_replays(
                 "ignored", f"by the comment at {printable(str(accepted[sign].source))}"
             )
         elif old and old.is_settled:
-            outcome = Outcome("back", "it has occurred again")
+            is_elsewhere = route not in old.cases
+            how = (
+                "another route reaches the same write" if is_elsewhere else "it has occurred again"
+            )
+            outcome = Outcome("back", how)
         elif old and record.version > old.newest.request.version:
             outcome = Outcome("same", "the edit did not remove it")
         request = Request(route, route, 0, False, 0, 0, record.version, {}, {})

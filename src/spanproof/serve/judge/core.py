@@ -254,7 +254,7 @@ class Judge:
             for visit in follower.visits:
                 self._send(describe_visit(visit, matters))
             for fault, change in (one for one in follower.replayed if matters(one[0])):
-                faults = [fault] * (change == "back")
+                faults = [fault] if change in ("back", "same") else []  # its advice may be new
                 self._send(Served("", "", 0, False, 0, 0, 0, "", "", faults, {fault: change}))
             follower.visits.clear()
             follower.replayed.clear()

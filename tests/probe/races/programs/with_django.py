@@ -1,129 +1,29 @@
-"""A gym in Django. Each bug is raced, and then the fix that its message gives."""
+"""Each bug of the gym is raced, and then the fix that its message gives."""
 
 import os
 import random
 import threading
 import time
 import uuid
-from contextlib import nullcontext
-from datetime import UTC, datetime, timedelta
+from contextlib import suppress
+from datetime import timedelta
 from unittest import mock
 
-import django
 from common import IS_SQLITE, on_postgres, on_sqlite, race, refusal
-from django.conf import settings
-
-from spanproof.testing import assert_no_race
-
-SQLITE = {"ENGINE": "django.db.backends.sqlite3", "NAME": "file:gym?mode=memory&cache=shared"}
-POSTGRES = {"ENGINE": "django.db.backends.postgresql", "NAME": os.environ.get("PGDATABASE")}
-settings.configure(
-    DATABASES={"default": SQLITE if IS_SQLITE else POSTGRES | {"OPTIONS": {"pool": True}}},
-    ROOT_URLCONF=__name__,
-    ALLOWED_HOSTS=["*"],
-    SECRET_KEY="none",
-    MEDIA_ROOT="media",
-    TIME_ZONE="UTC",
-    EMAIL_BACKEND="django.core.mail.backends.locmem.EmailBackend",
-)
-django.setup()
-
 from django.core.cache import cache
 from django.core.files.base import ContentFile
 from django.core.files.storage import default_storage
-from django.core.mail import send_mail
-from django.db import connection, models, transaction
+from django.db import IntegrityError, transaction
 from django.db.models import F
+from django.forms import modelform_factory
 from django.http import HttpResponse
 from django.test import SimpleTestCase, TestCase
-from django.urls import path
+from gym import Badge, Course, Locker, Member, greet_by_mail, locking, visit, visit_safely, welcome
 
-
-class Model(models.Model):
-    class Meta:
-        abstract, app_label = True, "gym"
-
-
-class Member(Model):
-    name = models.TextField(default="first")
-    visits = models.IntegerField(default=3)
-    is_welcomed = models.BooleanField(default=False)
-    password = models.TextField(default="old secret")
-    paid_until = models.DateTimeField(default=datetime(2040, 1, 1, tzinfo=UTC))
-    history = models.JSONField(default=list)
-
-    def save(self, **options):
-        super().save(**options)
-
-
-class Locker(Model):
-    member = models.ForeignKey(Member, models.CASCADE)
-    note = models.TextField(default="")
-    made = models.DateTimeField(auto_now_add=True)
-
-
-class Badge(Model):
-    member = models.OneToOneField(Member, models.CASCADE)
-
-
-with connection.schema_editor() as editor:
-    for model in (Member, Locker, Badge):
-        editor.create_model(model)
-
-
-def visit(members=Member.objects):
-    member = members.get(pk=1)
-    member.visits += 1
-    member.save(update_fields=["visits"])
-
-
-def visit_safely(pk=1):
-    member = Member.objects.get(pk=pk)
-    member.visits = F("visits") + 1
-    member.save(update_fields=["visits"])
-
-
-def check_in(request):
-    visit()
-    return HttpResponse()
-
-
-async def check_in_later(request):
-    member = await Member.objects.aget(pk=1)
-    await Member.objects.filter(pk=1).aupdate(visits=member.visits + 1)
-    return HttpResponse()
-
-
-def welcome(greet):
-    if not Member.objects.get(pk=1).is_welcomed:
-        Member.objects.filter(pk=1).update(is_welcomed=True)
-        greet()
-
-
-def greet_by_mail():
-    send_mail("Welcome", "", "gym@example.org", ["member@example.org"])
+from spanproof.testing import assert_no_race
 
 
 def charge_card(): ...
-
-
-def locking():
-    """The setting that the advice for SQLite needs."""
-    options = connection.settings_dict["OPTIONS"]
-    return mock.patch.dict(options, transaction_mode="IMMEDIATE") if IS_SQLITE else nullcontext()
-
-
-def set_visits(request):
-    Member.objects.filter(pk=1).update(visits=request.POST["visits"])
-    return HttpResponse()
-
-
-urlpatterns = [
-    path("form", lambda _: HttpResponse(Member.objects.count())),
-    path("set", set_visits),
-    path("in", check_in),
-    path("later", check_in_later),
-]
 
 
 class Case(TestCase):
@@ -140,8 +40,8 @@ class Kinds(Case):
     def test_lost_update(self):
         message = race(lambda: self.client.post("/in"), kind="lost update")
         line = visit.__code__.co_firstlineno
-        assert f"A SELECT gym_member (stale) with_django.py:{line + 1} member = members" in message
-        assert f"A UPDATE gym_member with_django.py:{line + 3} member.save" in message
+        assert f"A SELECT gym_member (stale) gym.py:{line + 1} member = members" in message
+        assert f"A UPDATE gym_member gym.py:{line + 3} member.save" in message
         assert "gym_member.visits (id 1) 3 5 5 4" in message
         assert 'F("visits")' in message
         assert "transaction.atomic() alone does not cure" in message
@@ -175,6 +75,43 @@ class Kinds(Case):
         assert "REDACTED (value 2) REDACTED (value 1)" in message
         assert "old secret" not in message
         assert_no_race(reset, lambda: rename(update_fields=["name"]))
+
+    def test_a_form_gets_a_lock_at_the_read_that_it_saves(self):
+        def edit(members=Member.objects):
+            member = members.get(pk=1)
+            Member.objects.get(pk=1)  # as if to compare with the old values
+            form = modelform_factory(Member, fields=["name", "visits"])
+            form({"name": "second", "visits": 3}, instance=member).save()
+
+        def reset():
+            Member.objects.filter(pk=1).update(password="new")
+
+        message = race(edit, reset, kind="full-row save")
+        assert f"(stale) with_django.py:{edit.__code__.co_firstlineno + 1} " in message
+        assert "update_fields=" not in message
+        assert ("IMMEDIATE" if IS_SQLITE else "select_for_update()") in message
+        with locking():
+            locked = transaction.atomic(lambda: edit(Member.objects.select_for_update()))
+            assert_no_race(locked, reset)
+
+    def test_a_statement_that_waits_is_shown_where_it_goes_on(self):
+        @transaction.atomic
+        def pay():
+            Member.objects.filter(pk=1).update(visits=F("visits") + 1)
+            Locker.objects.create(member_id=2)
+
+        message = race(pay, visit, kind="lost update")
+        assert "A COMMIT B UPDATE gym_member (after waiting for A)" in message
+
+    def test_a_check_that_ignores_case(self):
+        def add(model, note, **rest):
+            if not model.objects.filter(note__iexact=note).exists():
+                with suppress(IntegrityError), transaction.atomic():
+                    model.objects.create(note=note, **rest)
+
+        message = race(lambda: add(Locker, "Yoga", member_id=1), kind="check, then insert")
+        assert '(Lower("note"))' in message
+        assert_no_race(lambda: add(Course, "Yoga"), lambda: add(Course, "yoga"))
 
     def test_check_then_update(self):
         message = race(lambda: welcome(greet_by_mail), kind="check, then update")

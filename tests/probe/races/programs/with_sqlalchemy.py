@@ -159,6 +159,29 @@ def test_version_column(session):
     assert_no_race(lambda: app.test_client().post("/"))
 
 
+def test_a_conflict_is_at_its_write_although_the_error_page_reads(session):
+    from flask import Flask
+
+    from spanproof.diagnosis.races.kinds import find_cause
+    from spanproof.probe.races.replaying import replay
+
+    session.add(Tariff(id=1))
+    session.commit()
+    app = Flask(__name__)
+    app.errorhandler(500)(lambda _: (session.rollback() or str(session.get(Tariff, 2)), 500))
+
+    @app.post("/")
+    def raise_price():
+        session.get(Tariff, 1).cents += 10
+        session.commit()
+        return ""
+
+    def send():
+        return app.test_client().post("/")
+
+    assert find_cause(replay(send, send)).write.verb == "UPDATE"
+
+
 @on_postgres
 def test_isolation_level_of_the_database(engine, session):
     def retry():

@@ -1,4 +1,4 @@
-"""Django's connections and statements. Source: Django 4.2 to 6.1, `db/backends/`."""
+"""Django's statements and objects. Source: Django 4.2 to 6.1, `db/backends/` and `db/models/`."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager, suppress
 from importlib import import_module
 from typing import Any, Final
+from weakref import WeakKeyDictionary
 
 from ..copies.base import Route
 from ..gate import Gate, replace
@@ -79,4 +80,28 @@ def _hook_databases(module: Any, gate: Gate) -> None:
                 original(wrapper)
 
 
-HOOKS: Final = {_BASE: _hook_databases}
+def _hook_models(module: Any, gate: Gate) -> None:
+    """A request may read a row several times. A lock helps only at the read that is then saved."""
+    loadings: WeakKeyDictionary[object, int | None] = WeakKeyDictionary()  # by an object's `_state`
+
+    @replace(module.ModelState, "__init__")
+    def load(original: Callable[..., Any], state: object) -> None:
+        original(state)
+        loadings[state] = gate.last_step
+
+    @replace(module.Model, "refresh_from_db")
+    def reload(original: Callable[..., Any], instance: Any, *args: Any, **kw: Any) -> None:
+        original(instance, *args, **kw)
+        if not (any(args[1:2]) or kw.get("fields")):
+            loadings[instance._state] = gate.last_step
+
+    @replace(module.Model, "_save_table")
+    def save(original: Callable[..., Any], instance: Any, *args: Any, **kw: Any) -> Any:
+        gate.loading_step = loadings.get(instance._state)
+        try:
+            return original(instance, *args, **kw)
+        finally:
+            gate.loading_step = None
+
+
+HOOKS: Final = {_BASE: _hook_databases, "django.db.models.base": _hook_models}

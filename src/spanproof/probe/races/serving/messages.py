@@ -11,7 +11,7 @@ import pickle
 from typing import Any, Final, NamedTuple
 
 from .. import model
-from ..model import Change, NotReplayedError, Race, Step
+from ..model import Change, NotReplayedError, Race
 from ..processes import Channel
 
 PROCESS_NAME: Final = "spanproof-race"  # by which the supervisor of `dev` knows a parked fork
@@ -93,7 +93,8 @@ class Failure(NamedTuple):
 class Result(NamedTuple):
     """`races` are proven, also if an `error` has ended the search for more.
 
-    changes, steps  those of the first request alone
+    changes         those of the first request alone
+    changes_second  those of the second request alone
     does_apply      whether both requests get as far as their writes on this data
     has_guard       whether the second of a serial order gets another answer than the first
     n_places        how often the first succeeds in a row, if it is then refused; or else 0
@@ -101,7 +102,7 @@ class Result(NamedTuple):
 
     races: tuple[tuple[Race, Failure | None], ...] = ()
     changes: tuple[Change, ...] = ()
-    steps: tuple[Step, ...] = ()
+    changes_second: tuple[Change, ...] = ()
     n_schedules: int = 0
     does_apply: bool = True
     has_guard: bool = False

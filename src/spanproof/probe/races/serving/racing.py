@@ -114,9 +114,10 @@ def _do_job(site: Site, stage: Stage, job: Job) -> Result:
     search = Search(stage.play)
     first, second = search.serial[:2]
     assert first.alone
+    assert second.alone
     result = Result(
         changes=first.alone.changes,
-        steps=tuple(first.list_steps(NAMES[0])),
+        changes_second=second.alone.changes,
         has_guard=first.outcome.answers["A"][:2] != second.outcome.answers["A"][:2],
     )
     if obstacle := _find_obstacle(job, first, second):

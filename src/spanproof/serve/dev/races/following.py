@@ -2,19 +2,22 @@
 
 A fix is tried on the data on which the race was proven, with the same two requests. Only so does
 "no race" say something: the card that a double click has redeemed twice is used up by now.
+Those data also show an edit that has ended the race by dropping a write.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
 from msgspec.structs import replace
 
 from spanproof.diagnosis.races.proofs import write_proof
+from spanproof.diagnosis.races.ranking import is_incidental, is_session
+from spanproof.findings.printable import printable
 from spanproof.findings.replays import (
     BY_HARM,
     GUARD_PASSED_TWICE,
@@ -30,22 +33,27 @@ from spanproof.serve.dev.races.planning import Purpose, Task, Use
 _SAVED_BYTES_MAX: Final = 10**9
 _ALSO: Final = "This write is a full-row save too"
 _NO_RACE: Final = "the same requests no longer race"
-_IS_MINOR: Final = "the rows are right; a minor race is left, on which its test still fails"
-_NO_SIGN: Final = (
-    "its requests could not race on these data; send one that succeeds, with new values"
-)
+_IS_MINOR: Final = "the rows are right now, though assert_no_race would still see a harmless race"
+_NO_SIGN: Final = "its requests could not race on these data; send each again, with new values"
 _IS_OTHER: Final = "a newer finding describes this race"
 
 
 @dataclass(eq=False)
 class _Known:
-    """`task` has proven it. `version` is that of the newest code that it was tried for."""
+    """A race that `task` has proven.
+
+    version  that of the newest code that has decided it
+    columns  for each request of the task, those that it changes when it runs alone
+    tried    the versions and routes whose requests have started a confirmation
+    """
 
     proof: Proof
     task: Task
     data: str
     version: int
+    columns: list[set[str]]
     is_open: bool = True
+    tried: set[tuple[int, str]] = field(default_factory=set)
 
 
 class Follower:
@@ -62,12 +70,17 @@ class Follower:
         return self._name_file(use) * (n_bytes < _SAVED_BYTES_MAX)
 
     def list_confirmations(self, use: Use) -> Iterator[Task]:
-        """Yield a task for each pair that has an open race in older code of this route."""
+        """Yield a task for each pair that has an open race in older code of this route.
+
+        Either route gets a try, since after a migration only one may have data that can race.
+        """
+        attempt = use.version, use.visit.route
         by_task: dict[Task, list[_Known]] = {}
         for (service, _key), known in self._known.items():
             is_here = service == use.visit.service and use.visit.route in known.proof.routes
-            if is_here and known.is_open and known.version < use.version:
-                known.version = use.version
+            is_due = known.version < use.version and attempt not in known.tried
+            if is_here and known.is_open and is_due:
+                known.tried.add(attempt)
                 by_task.setdefault(known.task, []).append(known)
         for old, races in by_task.items():
             first, second = old.first, old.second
@@ -88,17 +101,17 @@ class Follower:
         keys = {(service, proof.key) for proof in proofs if proof.code != HARMLESS}
         has_new, data = bool(keys - self._known.keys()), task.data or self._name_file(task.host)
         for proof in _drop_echoes(sorted(proofs, key=_rank)):
-            yield from self._add(proof, task, data * Path(data).exists())
+            yield from self._add(proof, task, result, data * Path(data).exists())
         races = self._confirming.pop(task, [])
         if result.does_apply or not task.fallback:
             self._confirming.pop(task.fallback or task, None)
-            for known in races:
+            for known in (one for one in races if one.version < task.host.version):
                 if self._known[key := (service, known.proof.key)] is known and key not in keys:
                     yield self._judge(known, task, result, is_replaced=has_new)
         if not any(known.is_open and known.data == data for known in self._known.values()):
             Path(data).unlink(missing_ok=True)
 
-    def _add(self, proof: Proof, task: Task, data: str) -> Iterator[Record]:
+    def _add(self, proof: Proof, task: Task, result: Result, data: str) -> Iterator[Record]:
         """One stale write keeps the worst proof of the newest code."""
         key, version = (task.host.visit.service, proof.key), task.host.version
         if old := self._known.get(key):
@@ -112,10 +125,12 @@ class Follower:
             if version == old.task.host.version:
                 proof = _add_overwrite(proof, old.proof)
             if old.is_open and proof.code == HARMLESS != old.proof.code:
+                if old not in self._confirming.get(task, ()) or _describe_loss(old, task, result):
+                    return  # another pair says nothing of this race, and `_judge` names a loss
                 yield _decide(old, version, "fixed", _IS_MINOR)
             elif old.is_open and proof.code != old.proof.code:
                 yield _decide(old, version, "replaced", _IS_OTHER)
-        self._known[key] = _Known(proof, task, data, version)
+        self._known[key] = _Known(proof, task, data, version, _list_columns(result))
         yield Record(proof.routes[0], version, proof)
 
     def _judge(self, known: _Known, task: Task, result: Result, *, is_replaced: bool) -> Record:
@@ -123,17 +138,45 @@ class Follower:
         version = task.host.version
         has_guard = result.has_guard or known.proof.code != GUARD_PASSED_TWICE
         could_race = result.does_apply and (task.data or (has_guard and result.changes))
+        if loss := _describe_loss(known, task, result):
+            known.version = version
+            return _decide(known, version, "unconfirmed", loss)
         if result.error or not could_race:
-            known.version = known.task.host.version  # the next request tries again
+            known.tried.discard((version, task.host.visit.route))  # its next request tries again
             reason = result.error.reason if result.error else _NO_SIGN
             return _decide(known, version, "unconfirmed", reason)
-        known.is_open = False
+        known.version, known.is_open = version, False
         if is_replaced:
             return _decide(known, version, "replaced", _IS_OTHER)
         return _decide(known, version, "fixed", _NO_RACE)
 
     def _name_file(self, use: Use) -> str:
         return str(self._folder / f"{use.visit.span_id}.data")
+
+
+def _list_columns(result: Result) -> list[set[str]]:
+    return [
+        {
+            f"{change.table}.{column}"
+            for change in changes
+            if change.old and not is_session(change.table)
+            for column, value in change.new.items()
+            if value != change.old[column] and not is_incidental(change, column)
+        }
+        for changes in (result.changes, result.changes_second)
+    ]
+
+
+def _describe_loss(known: _Known, task: Task, result: Result) -> str:
+    """Name the columns that a request has stopped changing, as with too few `update_fields`."""
+    if not (task.data and result.does_apply) or result.error:  # only the proof's data compare
+        return ""
+    uses = task.first, task.second
+    for use, old, new in zip(uses, known.columns, _list_columns(result), strict=True):
+        if lost := sorted(old - new):
+            loss = f"{use.visit.route} no longer changes {printable(', '.join(lost), 200)}"
+            return f"the race is gone, but {loss}; if you meant that, resolve it on the page"
+    return ""
 
 
 def _rank(proof: Proof) -> int:
