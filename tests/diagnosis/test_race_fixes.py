@@ -2,6 +2,7 @@
 
 import pytest
 
+from spanproof.diagnosis.races.callers import place_transaction
 from spanproof.diagnosis.races.fixes import advise
 from spanproof.diagnosis.races.kinds import Cause, Kind
 from spanproof.probe.races.model import DJANGO, READ, SQLITE, WRITE, Step
@@ -15,7 +16,6 @@ def archive(note, user):
     note.save()
     note.title = ""
 """
-WHOLE = "tag that matches the whole condition of the stale read"
 
 
 def make_step(action, text, path="", line=0):
@@ -26,25 +26,46 @@ def make_step(action, text, path="", line=0):
     ("condition", "constraint"),
     [
         ('("tag"."a" = %s AND "tag"."b" = %s) ORDER BY "tag"."id" LIMIT 1', "tag (a, b)"),
+        ("tag.a = %(a_1)s::VARCHAR AND $2::INTEGER = tag.b) AS anon_1", "tag (a, b)"),
+        ('("tag"."a" = %s AND ("tag"."b" = %s OR ("tag"."b" = %s AND "tag"."c" = %s)))', None),
         ("tag.a = ? AND tag.b = :b_1", "tag (a, b)"),
-        ('("tag"."a" LIKE %s ESCAPE ? AND "tag"."b" = %s)', f'{WHOLE} (Lower("a"), b)'),
-        ('(UPPER("tag"."a"::text) = UPPER(%s) AND "tag"."b" = %s)', f'{WHOLE} (Lower("a"), b)'),
-        ('("tag"."a" = %s AND "tag"."deleted" IS NULL)', f"{WHOLE} (a, deleted)"),
-        ('("tag"."a" = %s AND "user"."name" = %s)', f"{WHOLE} (a)"),
-        ('("tag"."a" = %s AND NOT ("tag"."id" = %s))', f"{WHOLE} (a, id)"),
-        ('("tag"."a" = %s OR "tag"."b" = %s)', f"{WHOLE} (a, b)"),
+        ('("tag"."a" LIKE %s ESCAPE ? AND "tag"."b" = %s)', 'tag (Lower("a"), b)'),
+        ('(UPPER("tag"."a"::text) = UPPER(%s) AND "tag"."b" = %s)', 'tag (Lower("a"), b)'),
+        ('("tag"."a" = %s AND "tag"."deleted" IS NULL)', None),
+        ('("tag"."a" = %s AND "user"."name" = %s)', None),
+        ('("tag"."a" = %s AND NOT ("tag"."id" = %s))', None),
+        ('("tag"."a" = %s OR "tag"."b" = %s)', None),
     ],
 )
 def test_a_constraint_is_spelled_out_only_for_a_check_of_equal_values(condition, constraint):
     read = make_step(READ, "SELECT 1 FROM tag WHERE " + condition)
     cause = Cause(Kind.CHECK_THEN_INSERT, make_step(WRITE, "INSERT"), read, "tag")
-    assert advise(cause, {})[0] == f"help: add a unique constraint on {constraint}"
+    assert (f"unique constraint on {constraint}" if constraint else "IMMEDIATE") in advise(
+        cause, {}
+    )[0]
 
 
 def test_a_check_without_a_condition_gets_a_lock():
     read = make_step(READ, 'SELECT "tag"."a" FROM "tag" ORDER BY "tag"."id" LIMIT 1')
     [advice] = advise(Cause(Kind.CHECK_THEN_INSERT, make_step(WRITE, "INSERT"), read, "tag"), {})
     assert "IMMEDIATE" in advice
+
+
+VIEW, MIXIN = "/app/views.py", "/env/site-packages/rest_framework/mixins.py"
+
+
+@pytest.mark.parametrize(
+    ("read", "write", "place"),
+    [
+        ([(VIEW, 1, "edit"), (VIEW, 8, "get")], [(VIEW, 1, "edit"), (VIEW, 9, "get")], "get() in"),
+        ([(VIEW, 1, "edit"), (VIEW, 8, "get")], [(VIEW, 2, "edit"), (VIEW, 9, "get")], "edit() in"),
+        ([(MIXIN, 1, "update")], [(MIXIN, 2, "update"), (VIEW, 9, "save")], "inherited update()"),
+        ([("/app/middleware.py", 1, "__call__")], [(VIEW, 2, "edit")], "outside the view"),
+    ],
+)
+def test_a_transaction_goes_around_the_caller_of_both(read, write, place):
+    steps = (make_step(READ, "SELECT")._replace(callers=own) for own in (read, write))
+    assert place in place_transaction(*steps)
 
 
 def advise_on_save(folder, source=SOURCE, **facts):

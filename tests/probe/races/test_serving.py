@@ -18,6 +18,8 @@ from tests.support.paths import ROOT
 
 PROGRAMS = Path(__file__).parent / "programs"
 CLUB = sys.executable, "served_club.py", "runserver"
+INDEX = "CREATE UNIQUE INDEX u ON club_locker (name)"
+COLUMN = "ALTER TABLE club_seat ADD COLUMN price integer"
 pytestmark = pytest.mark.thorough
 
 
@@ -88,9 +90,9 @@ def find_line(text):
     return next(n for n, line in enumerate(lines, 1) if line.strip().startswith(text))
 
 
-def add_index(source):
-    migrate = '    connection.cursor().execute("CREATE UNIQUE INDEX u ON club_locker (name)")\n'
-    return source.replace("    connection.close()\n", migrate)
+def add_migration(source, *statements):
+    lines = (f"    connection.cursor().execute({one!r})\n" for one in statements)
+    return source.replace("    connection.close()\n", "".join(lines))
 
 
 def apply_fixes(source):
@@ -183,18 +185,59 @@ def test_after_a_migration_either_route_can_confirm_a_pair(dev):
         session.send("/members/1/name", name="second")
         session.send("/members/1/password", password="new")
         read_until(session.process, "replay.overwritten_column")
-        session.edit(lambda source: add_index(apply_fixes(source)))
+        session.edit(lambda source: add_migration(apply_fixes(source), COLUMN))
         session.send("/members/1/name", name="third")  # here the old partner changes nothing
         session.send("/members/1/password", password="newer")
         session.end()
     assert "nothing left to fix; 1 fixed" in session.out
 
 
-def test_a_migration_is_tried_on_the_new_data(dev):
+def test_requests_to_different_rows_confirm_nothing(dev):
+    with dev(*CLUB) as session:
+        session.send("/members/1/name", name="second")
+        session.send("/members/1/password", password="new")
+        read_until(session.process, "replay.overwritten_column")
+        session.send("/members/1/name", name="third")
+        session.edit(lambda source: add_migration(source, COLUMN))
+        session.send("/members/2/password", password="new")
+        assert "fix not confirmed" in read_until(
+            session.process, "^spanproof: fix.*overwritten_column"
+        )
+        session.end()
+
+
+@pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
+@pytest.mark.parametrize("do_rows_fit", [True, False])
+def test_a_new_constraint_is_tried_on_the_rows_of_the_proof(dev, driver, do_rows_fit):
+    stricter = "DELETE FROM club_member WHERE id = 2", "CREATE UNIQUE INDEX n ON club_member (name)"
+    with dev(*CLUB, driver=driver) as session:
+        session.send("/lockers", name="blue")
+        read_until(session.process, "replay.lasting_damage")
+        session.edit(lambda source: add_migration(source, INDEX, *() if do_rows_fit else stricter))
+        session.send("/lockers", name="blue" if do_rows_fit else "green")  # blue writes nothing
+        assert "fixed: " in read_until(session.process, "^spanproof: fix.*lasting_damage")
+        session.end()
+
+
+def test_any_request_confirms_a_get_that_writes_only_once(dev):
+    file = Path("served_club.py")
+    file.write_text(
+        file.read_text().replace('create(name=request.POST["name"])', 'create(name="a")')
+    )
+    with dev(*CLUB) as session:
+        session.send("/lockers", "GET")
+        read_until(session.process, "replay.lasting_damage")
+        session.edit(lambda source: add_migration(source, INDEX))
+        session.send("/members/1/password", password="new")
+        read_until(session.process, "fixed: replay.lasting_damage")
+        session.end()
+
+
+def test_a_new_column_is_tried_on_the_new_data(dev):
     with dev(*CLUB) as session:
         session.send("/lockers", name="blue")
         read_until(session.process, "replay.lasting_damage")
-        session.edit(add_index)
+        session.edit(lambda source: add_migration(source, INDEX, COLUMN))
         session.send("/lockers", name="blue")
         read_until(session.process, "fix not confirmed: replay.lasting_damage")
         session.send("/lockers", name="green")

@@ -10,6 +10,7 @@ import re
 from typing import Final
 
 from spanproof.diagnosis.races.assignments import list_update_fields
+from spanproof.diagnosis.races.callers import drops_update_fields, place_transaction
 from spanproof.diagnosis.races.kinds import Cause, Kind
 from spanproof.probe.races.model import BUSY, CACHE, DJANGO, DUPLICATE, SQLALCHEMY, SQLITE, Step
 
@@ -26,11 +27,11 @@ _LOCK_SQLITE: Final = {
 }
 _INSERT_ONCE: Final = {
     DJANGO: (
-        "put only the insert into a transaction.atomic(), catch IntegrityError outside it, and go "
+        "put only the write into a transaction.atomic(), catch IntegrityError outside it, and go "
         "on as if the check had found the row (a get_or_create() does so already)"
     ),
     SQLALCHEMY: (
-        "put only the insert, without the check, into session.begin_nested(), and on "
+        "put only the write, without the check, into session.begin_nested(), and on "
         "IntegrityError go on as if the check had found the row"
     ),
 }
@@ -103,9 +104,8 @@ def _choose_fix(cause: Cause, attributes: list[str], model: str) -> str:
 
 
 def _advise_lock(cause: Cause, model: str) -> str:
-    write, read = cause.write, cause.read
-    is_apart = read and read.path and (read.path, read.function) != (write.path, write.function)
-    where = ", for example around the whole view" if is_apart and write.orm == DJANGO else ""
+    write, read = cause.write, cause.first_read
+    where = place_transaction(read, write) if read and write.orm == DJANGO else ""
     if write.system == SQLITE:
         return _LOCK_SQLITE[write.orm] + where
     if cause.kind in (Kind.WRITE_SKEW, Kind.MIXED_WRITES, Kind.CHECK_THEN_INSERT):
@@ -123,6 +123,10 @@ def _advise_on_save(cause: Cause, changed: list[str], lock: str) -> str:
     write = cause.write
     if write.orm != DJANGO:
         return f"leave {cause.undone} out of the UPDATE unless {write.worker} changes it\nor {lock}"
+    if drops_update_fields(write):
+        return (
+            f"{lock}\nupdate_fields would do nothing, since the model's save() does not pass it on"
+        )
     if not cause.is_shared and (fields := list_update_fields(write, changed, cause.undone)):
         names = ", ".join(f'"{field}"' for field in fields)
         return (
@@ -136,32 +140,38 @@ def _advise_on_save(cause: Cause, changed: list[str], lock: str) -> str:
 
 
 def _advise_on_insert(cause: Cause, lock: str) -> str:
-    """A constraint on only some of the columns of a check would forbid rows that are allowed."""
+    """A constraint has to forbid just what the check does. Where that is in doubt, a lock does."""
     if cause.is_caught:
         return "if the row exists by the time of the insert, stop and answer as the check does"
     if cause.write.error == DUPLICATE:
         return _INSERT_ONCE[cause.write.orm]
-    condition = cause.read.text.partition(" WHERE ")[2] if cause.read else ""
-    condition = re.split(r" (?:GROUP BY|ORDER BY|LIMIT) ", condition)[0]
-    # Each has a table, a column, and a text if that column is compared with one value.
-    tests = re.findall(r'(\w+)"?\."?(\w+)"?( = [%?$:]| = \d)?', condition)
-    names = dict.fromkeys(name for table, name, _ in tests if table == cause.table)
-    if not names:  # the application decides by itself, so SQL does not show what is unique
+    if not (cause.read and (columns := _list_unique_columns(cause.read, cause.table))):
         return lock
-    columns = ", ".join(_write_unique_column(name, condition, cause.write) for name in names)
-    handling = f"in each place that adds such a row, {_INSERT_ONCE[cause.write.orm]}"
-    is_plain = all(table == cause.table and equals for table, _, equals in tests)
-    if is_plain and not re.search(r"\b(?:OR|NOT)\b", condition):
-        return f"add a unique constraint on {cause.table} ({columns})\n{handling}"
     return (
-        f"add a unique constraint on {cause.table} that matches the whole condition of the stale "
-        f"read ({columns})\n{handling}\nif no constraint can express that, {lock}"
+        f"remove any duplicates, and migrate to a unique constraint on {cause.table} "
+        f"({', '.join(columns)})\n"
+        f"then wherever these columns are set, {_INSERT_ONCE[cause.write.orm]}"
     )
 
 
-def _write_unique_column(name: str, condition: str, write: Step) -> str:
-    """If the check ignores case, as SQLite's LIKE does, the constraint has to as well."""
-    column, like = rf'"?\w+"?\."?{name}\b"?', "LIKE" if write.system == SQLITE else "ILIKE"
-    if not re.search(rf"(?i)\b(?:upper|lower)\({column}|{column} {like} ", condition):
-        return name
-    return f'Lower("{name}")' if write.orm == DJANGO else f"func.lower({name})"
+def _list_unique_columns(read: Step, table: str) -> list[str]:
+    """Return none unless each part of its condition compares a column of the table with a value.
+
+    If that ignores case, as Django's `iexact` does by LIKE on SQLite, the constraint must too.
+    """
+    condition = read.text.partition(" WHERE ")[2].replace('"', "").replace("::text", "")
+    condition = re.split(r" (?:GROUP BY|ORDER BY|LIMIT) |\) AS ", condition)[0]
+    column, value = rf"{re.escape(table)}\.(\w+)", r"(?:[%?$:]\S*|\d+)"
+    like = "LIKE" if read.system == SQLITE else "ILIKE"
+    folded = rf"(?:upper|lower)\({column}\) (?:=|LIKE) \w*\(?{value}"
+    folded += rf"|{column} {like} {value}(?: ESCAPE \S+)?"
+    columns = []
+    for part in (own.strip("() ") for own in condition.split(" AND ")):
+        if exact := re.fullmatch(rf"{column} = {value}|{value} = {column}", part):
+            columns.append(exact[1] or exact[2])
+        elif loose := re.fullmatch(folded, part, re.IGNORECASE):
+            name = loose[1] or loose[2]
+            columns.append(f'Lower("{name}")' if read.orm == DJANGO else f"func.lower({name})")
+        else:
+            return []
+    return [*dict.fromkeys(columns)]

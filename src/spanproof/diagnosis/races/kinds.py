@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from enum import Enum
 from typing import Final, NamedTuple
 
@@ -51,6 +51,7 @@ class Cause(NamedTuple):
     is_caught: bool = False  # a constraint has refused the write, and the code has gone on
     undone: str = ""  # the column that a full-row save overwrites
     is_shared: bool = False  # the other worker saves through the same line
+    first_read: Step | None = None  # of the stale reads of `table`; a lock must come before it
 
 
 def add_loading(race: Race) -> Race:
@@ -67,6 +68,15 @@ def add_loading(race: Race) -> Race:
 
 
 def find_cause(race: Race) -> Cause:
+    cause = _classify(race)
+    if cause.kind is not Kind.CHECK_THEN_INSERT:
+        return cause._replace(first_read=cause.read)
+    reads = _list_stale_reads(race.run, cause.write, cause.table)  # it may check more than once
+    checks = (read for read in reads if read.tables[0] == cause.table)
+    return cause._replace(first_read=next(checks, cause.read))
+
+
+def _classify(race: Race) -> Cause:
     run, paused = race.run, race.run.schedule.first
     if cause := _explain_error(race) or _explain_giving_up(race):
         return cause
@@ -164,7 +174,7 @@ def _find_overwrite(race: Race, name: str) -> Cause | None:
     kept = list_cells(race.serial[name_other(name)].outcome)
     for cell in list_cells(race.serial[name_other(name)].alone):
         is_undone = cell not in own and cell not in raced and cell in kept
-        if is_undone and (write := _find_assignment(race.run.list_steps(name), cell)):
+        if is_undone and (write := _find_assignment(race.run, race.run.list_steps(name), cell)):
             columns = tuple(column for *row, column in own if tuple(row) == cell[:2])
             read = _find_loading(race.run, write, cell[0])
             cause = Cause(Kind.FULL_ROW_SAVE, write, read, cell[0], columns, undone=cell[2])
@@ -180,7 +190,7 @@ def _find_lost_update(race: Race) -> Cause | None:
     for cell in alone[0]:
         builds_on_first = cell in alone[1] and serial[0].get(cell) != alone[0][cell]
         if builds_on_first and all(own.get(cell) != raced.get(cell) for own in serial):
-            write = _find_assignment(race.run.steps, cell)
+            write = _find_assignment(race.run, race.run.steps, cell)
             if write and (read := _find_loading(race.run, write, cell[0])):
                 return Cause(Kind.LOST_UPDATE, write, read, cell[0], cell[2:], _adds_up(race, cell))
     return None
@@ -213,20 +223,29 @@ def _name_check(race: Race, read: Step, write: Step, *, is_guard: bool) -> Kind:
     return Kind.CHECK_THEN_UPDATE if is_guard else Kind.STALE_READ
 
 
-def _find_assignment(steps: Iterable[Step], cell: Cell) -> Step | None:
-    """Return the last update that sets the column to a value from the application."""
+def _find_assignment(run: Run, steps: Iterable[Step], cell: Cell) -> Step | None:
+    """Return the last update that sets the column to a value from the application.
+
+    Of the saves in a loop, only those count whose object was loaded too early.
+    """
     pattern = rf'(?i)(?:SET|,) "?{re.escape(cell[2])}"? ?= ?(?:[%?$:]|NULL|CASE|\(CASE)'
     updates = (step for step in steps if step.verb == "UPDATE" and step.tables[:1] == cell[:1])
-    return next((step for step in reversed([*updates]) if re.search(pattern, step.text)), None)
+    setting = [step for step in updates if re.search(pattern, step.text)][::-1]
+    stale = (s for s in setting if not s.loaded_before or _find_saved_read(run, s, cell[0]))
+    return next(stale, setting[0] if setting else None)
+
+
+def _find_saved_read(run: Run, write: Step, table: str) -> Step | None:
+    """Return the read that has loaded the saved object, if it is known and stale."""
+    end = next(number for number, step in enumerate(run.steps) if step is write)
+    number = end - write.loaded_before
+    return run.steps[number] if _is_stale(run, number, table) else None
 
 
 def _find_loading(run: Run, write: Step, table: str) -> Step | None:
     """Return the stale read that has loaded a row. A later one may only join or count its table."""
-    if write.loaded_before:
-        end = next(number for number, step in enumerate(run.steps) if step is write)
-        read = run.steps[end - write.loaded_before]
-        if read.action in (model.READ, model.LOCK) and table in read.tables:
-            return read
+    if read := _find_saved_read(run, write, table):
+        return read
     steps = tuple(
         step
         for step in run.steps
@@ -238,22 +257,31 @@ def _find_loading(run: Run, write: Step, table: str) -> Step | None:
 
 
 def _find_stale_read(run: Run, write: Step, table: str = "") -> Step | None:
-    """Return the last read before the write that missed a write of the other worker."""
+    """Return the last one before the write."""
+    return next(_list_stale_reads(run, write, table, order=-1), None)
+
+
+def _list_stale_reads(run: Run, write: Step, table: str, order: int = 1) -> Iterator[Step]:
+    """Yield those of its worker before the write; with an `order` of −1, the last first."""
     end = next(number for number, step in enumerate(run.steps) if step is write)
-    for number in reversed(range(end)):
-        read = run.steps[number]
-        if read.worker == write.worker and read.action in (model.READ, model.LOCK):
-            missed: set[str] = set()
-            for own_number, step in enumerate(run.steps):
-                if step.worker == write.worker:
-                    continue
-                if own_number < number and step.action == model.COMMIT:
-                    missed.clear()
-                elif step.action == model.WRITE and (own_number > number or step.is_in_transaction):
-                    missed.update(step.tables[:1])
-            if missed.intersection(read.tables, [table] if table else read.tables):
-                return read
-    return None
+    for number in range(end)[::order]:
+        if run.steps[number].worker == write.worker and _is_stale(run, number, table):
+            yield run.steps[number]
+
+
+def _is_stale(run: Run, number: int, table: str) -> bool:
+    """Whether it is a read that has missed a write of the other worker, to that table or any."""
+    read, missed = run.steps[number], set[str]()
+    if read.action not in (model.READ, model.LOCK):
+        return False
+    for own_number, step in enumerate(run.steps):
+        if step.worker == read.worker:
+            continue
+        if own_number < number and step.action == model.COMMIT:
+            missed.clear()
+        elif step.action == model.WRITE and (own_number > number or step.is_in_transaction):
+            missed.update(step.tables[:1])
+    return bool(missed.intersection(read.tables, [table] if table else read.tables))
 
 
 def _is_write(step: Step) -> bool:

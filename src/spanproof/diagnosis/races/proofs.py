@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Final, Literal, cast
 
+from spanproof.diagnosis.races.callers import is_in_middleware
 from spanproof.diagnosis.races.facts import choose_steps, list_facts, name_row, shorten_values
 from spanproof.diagnosis.races.fixes import advise
 from spanproof.diagnosis.races.kinds import Cause, Kind, add_loading, find_cause, list_cells
@@ -21,6 +23,10 @@ from spanproof.probe.races.model import DJANGO, NAMES, SQLALCHEMY, Answer, Race,
 from spanproof.probe.races.serving.messages import Failure, Request, Visit
 
 _ADDING: Final = r'(?i)\bSET "?(\w+)"? ?= ?[^,]*\b\1"? [+-] '  # the database computes the new value
+_UNWATCHED: Final = (
+    "Note: dev notices edits only in the folder where you started it. To confirm a fix of this "
+    "file, also save one in that folder."
+)
 _STEPS_MAX: Final = 12
 _FACTS_MAX: Final = 3
 _ROWS_MAX: Final = 4
@@ -50,6 +56,10 @@ def write_proof(
         "",
         *(one.path for one in (cause.read, cause.write) if one),
     )
+    is_view_apart &= not (cause.write.orm == DJANGO and is_in_middleware(cause.write))
+    notes = [f"Note: {text}." for label, _, text in advice if label == "note"]
+    if Path(shorten_path(cause.write.path)).is_absolute():
+        notes.append(_UNWATCHED)
     return Proof(
         code=code,
         key=_identify(cause, own.route),
@@ -64,7 +74,7 @@ def write_proof(
         schedule=_list_rows(shown, cause),
         outcomes=[*_list_outcomes(shown, facts, lasting)],
         advice="; ".join(text for label, _, text in advice if label == "help"),
-        notes=repeats + [f"Note: {text}." for label, _, text in advice if label == "note"],
+        notes=repeats + notes,
         test=write_test(visits, rows[:_ROWS_MAX], n_before, is_django=cause.write.orm == DJANGO),
         trace_id=own.trace_id,
         span_id=own.span_id,

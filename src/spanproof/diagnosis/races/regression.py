@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from email.message import Message
 from email.parser import BytesParser
+from textwrap import wrap
 from typing import Any, Final
 from urllib.parse import parse_qsl, quote, urlencode
 
@@ -23,6 +24,7 @@ from spanproof.probe.races.serving.messages import ASGI, DJANGO_ASGI, Request, V
 
 _TO_FILL_IN: Final = "FILL IN"
 _TEXT_MAX: Final = 60  # characters of a value
+_COMMENT_MAX: Final = 70  # characters; the rest of a line that a terminal breaks has no "#"
 _ITEMS_MAX: Final = 30
 _DEPTH_MAX: Final = 5
 _FORM, _PARTS = "application/x-www-form-urlencoded", "multipart/form-data"
@@ -38,7 +40,8 @@ def write_test(
     mark = ["@pytest.mark.django_db"] * is_django
     lines = ["import pytest"] * is_django + ["from spanproof.testing import assert_no_race", "", ""]
     lines += [*mark, f"def test_{'_'.join(words[:6])}_has_no_race(client):"]
-    lines += (f"    # {printable(line, 200)}" for line in _list_gaps(visits, rows))
+    for gap in _list_gaps(visits, rows):
+        lines += (f"    # {line}" for line in wrap(printable(gap, 200), _COMMENT_MAX))
     if gaps := [text for text in (HIDDEN, _TO_FILL_IN) if text in "".join(calls)]:
         lines.append(f"    # Fill in: each value that says {' or '.join(gaps)}.")
     if n_before:

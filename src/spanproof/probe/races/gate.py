@@ -12,9 +12,9 @@ from functools import wraps
 from typing import Any, Final, NoReturn
 
 from .copies.base import Route
-from .model import LOCK, WRITE, NotReplayedError
+from .model import LOCK, WRITE, Frame, NotReplayedError
 from .processes import Channel
-from .steps import Frame, choose_place, name_error, read_stack
+from .steps import choose_place, name_error, read_stack
 
 MOCK_IT: Final = "replace that call by a mock in this test; nothing may leave a replay"
 _USE_THE_ORM: Final = "only connections that Django or SQLAlchemy open themselves reach the copy"

@@ -21,6 +21,7 @@ from .model import (
     WRITE,
     Answer,
     Change,
+    Frame,
     NotReplayedError,
     Step,
     Store,
@@ -28,7 +29,7 @@ from .model import (
 from .processes import Channel, fork, kill, read_file, read_seconds, wait_for_input
 from .sandbox.supervising import ForbiddenError, Guard, HeldCall
 from .sandbox.system_calls import call_kernel
-from .steps import Frame, choose_place, cut_stack, is_beyond_rows, is_mocked, read_sql
+from .steps import choose_place, cut_stack, is_beyond_rows, is_mocked, list_callers, read_sql
 from .worker import STACK_SIGNAL, Setting, work
 
 _FRAME: Final = r'File "(.*)", line (\d+) in (.*)'  # as faulthandler writes it
@@ -175,6 +176,7 @@ class Handle:
             *choose_place(stack),
             is_in_transaction,
             is_mocked(stack),
+            callers=list_callers(stack),
         )
         if route.system == POSTGRESQL and is_beyond_rows(step.text):
             deed = f"sends a statement ({step.verb}) that can change more than rows"

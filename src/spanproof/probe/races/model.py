@@ -16,6 +16,7 @@ BUSY, NOT_SERIALIZABLE = "database is locked", "serialization failure"
 
 Value = Optional[str]
 Row = dict[str, Value]
+Frame = tuple[str, int, str]  # a path, a line and a function
 
 
 class NotReplayedError(Exception):
@@ -53,6 +54,7 @@ class Step(NamedTuple):
     was_blocked: bool = False  # it has waited in the database
     error: str = ""
     loaded_before: int = 0  # if it saves a Django object: so many steps earlier, that was loaded
+    callers: tuple[Frame, ...] = ()  # outermost first, from its view or middleware on
 
 
 class Answer(NamedTuple):

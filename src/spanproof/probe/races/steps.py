@@ -14,7 +14,18 @@ from ..files import APPLICATION, USER, find_installed
 from ..places import rank_path, walk_frames
 from ..statements import read_statement
 from .copies.base import Route
-from .model import BUSY, COMMIT, DEADLOCK, DUPLICATE, LOCK, NEUTRAL, NOT_SERIALIZABLE, READ, WRITE
+from .model import (
+    BUSY,
+    COMMIT,
+    DEADLOCK,
+    DUPLICATE,
+    LOCK,
+    NEUTRAL,
+    NOT_SERIALIZABLE,
+    READ,
+    WRITE,
+    Frame,
+)
 
 _NEUTRAL_VERBS: Final = ("BEGIN", "START", "SAVEPOINT", "RELEASE", "ROLLBACK", "SET", "SHOW")
 _LOCKING: Final = (
@@ -31,11 +42,9 @@ _BEYOND_ROWS: Final = (
 _STATES: Final = {"40P01": DEADLOCK, "40001": NOT_SERIALIZABLE, "23505": DUPLICATE}
 _MESSAGES: Final = {"database is locked": BUSY, "UNIQUE constraint failed": DUPLICATE}  # SQLite's
 _PLUMBING: Final = ("django/db/", "sqlalchemy/", "asgiref/", "redis/", "django/core/cache/")
+_DISPATCHERS: Final = ("django/core/handlers/", "flask/app.py")
 _OF_TESTS: Final = r"/(?:unittest/mock|conftest|tests?|test_\w+|\w+_test)\.py$"
 _WORKER_FILE: Final = __file__.replace("steps.py", "worker.py")
-
-
-Frame = tuple[str, int, str]  # a path, a line and a function
 
 waiting: Final[ContextVar[tuple[Frame, ...]]] = ContextVar("spanproof.waiting", default=())
 """The stack of a coroutine that has handed its query to this thread."""
@@ -104,7 +113,7 @@ def choose_place(stack: tuple[Frame, ...]) -> Frame:
     ranked: list[tuple[int, Frame]] = []
     for frame in stack:
         rank, installed = rank_path(frame[0]), find_installed(frame[0])
-        if installed.startswith(("django/core/handlers/", "flask/app.py")) and ranked:
+        if installed.startswith(_DISPATCHERS) and ranked:
             break  # beyond the view is only middleware
         if rank <= APPLICATION:
             if not _passes_on(frame):
@@ -113,6 +122,19 @@ def choose_place(stack: tuple[Frame, ...]) -> Frame:
         elif installed and not installed.startswith((*_PLUMBING, "spanproof/")):
             ranked.append((APPLICATION + 2, frame))  # such as a generic view
     return min(ranked, key=lambda pair: pair[0], default=(0, ("", 0, "")))[1]
+
+
+@lru_cache(1024)
+def list_callers(stack: tuple[Frame, ...]) -> tuple[Frame, ...]:
+    """Outermost first, without the ORM and the standard library."""
+    callers = []
+    for frame in stack:
+        if (installed := find_installed(frame[0])).startswith(_DISPATCHERS):
+            break
+        is_library = installed and not installed.startswith((*_PLUMBING, "spanproof/"))
+        if is_library or rank_path(frame[0]) <= APPLICATION:
+            callers.append(frame)
+    return tuple(reversed(callers))
 
 
 def _passes_on(frame: Frame) -> bool:

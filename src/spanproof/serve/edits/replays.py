@@ -41,6 +41,8 @@ def follow_replays(
             outcome = Outcome(
                 "ignored", f"by the comment at {printable(str(accepted[sign].source))}"
             )
+        elif old and old.outcome.change == "replaced":  # by a milder proof that came sooner
+            outcome = Outcome("same", "the edit did not remove it")
         elif old and old.is_settled:
             is_elsewhere = route not in old.cases
             how = (

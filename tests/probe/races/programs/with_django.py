@@ -94,6 +94,27 @@ class Kinds(Case):
             locked = transaction.atomic(lambda: edit(Member.objects.select_for_update()))
             assert_no_race(locked, reset)
 
+    def test_a_loop_over_a_model_whose_save_drops_its_arguments(self):
+        def save(member, **_options):
+            super(Member, member).save()
+
+        def rename(members=Member.objects):
+            for pk in (1, 2):
+                member = members.get(pk=pk)
+                member.name = "second"
+                member.save()
+
+        with mock.patch.object(Member, "save", save):
+            message = race(rename, visit_safely, kind="full-row save")
+            assert message.index("(stale)") < message.index("B UPDATE")
+            assert "around rename() in with_django.py" in message
+            assert "does not pass it on" in message
+            with locking():
+                assert_no_race(
+                    transaction.atomic(lambda: rename(Member.objects.select_for_update())),
+                    lambda: Member.objects.filter(pk=1).update(visits=4),
+                )
+
     def test_a_statement_that_waits_is_shown_where_it_goes_on(self):
         @transaction.atomic
         def pay():
@@ -121,7 +142,7 @@ class Kinds(Case):
 
     def test_check_then_insert(self):
         message = race(lambda: Locker.objects.get_or_create(member_id=1), kind="check, then insert")
-        assert "add a unique constraint on gym_locker (member_id)" in message
+        assert "a unique constraint on gym_locker (member_id)" in message
         assert_no_race(lambda: Badge.objects.get_or_create(member_id=1))
 
     def test_a_caught_duplicate(self):

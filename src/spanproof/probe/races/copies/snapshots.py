@@ -7,15 +7,17 @@ import pickle
 import sqlite3
 from collections.abc import Callable
 from contextlib import closing
+from functools import partial
 from typing import Any
 from urllib.parse import unquote, urlsplit
 
 from ..model import POSTGRESQL, SQLITE, NotReplayedError, Store
 from ..processes import read_file, write_file
+from .migrating import migrate_postgres, migrate_sqlite
 from .postgres import Original
 from .postgres_clients import ServerError
 from .redis import read_keys
-from .sqlite import read_committed_image, read_definitions
+from .sqlite import read_committed_image
 
 Identity = tuple[object, ...]
 Ask = Callable[..., Any]  # as `read_uncommitted`, without the heap
@@ -68,22 +70,31 @@ class Snapshots:
         write_file(path, pickle.dumps(self._contents))
 
     def load_older(self, path: str) -> Snapshots | None:
-        """Return those in the file, if their databases have the same schema as ours."""
+        """Return those in the file, with the schemas of our databases, if their rows fit those."""
         older = Snapshots()
         older._contents = pickle.loads(read_file(path))  # noqa: S301 - `save` has written it
-        schemas = [_attempt(one._read_schemas) for one in (older, self)]
-        if isinstance(schemas[0], Exception) or isinstance(schemas[1], Exception):
-            return None
-        shared = schemas[0].keys() & schemas[1].keys()
-        is_same = shared and all(schemas[0][key] == schemas[1][key] for key in shared)
-        return older if is_same else None
+        databases = [key for key in older._list_databases() if key in self._list_databases()]
+        for key in databases:
+            migrated = _attempt(partial(_migrate, older._contents[key], self._contents[key]))
+            if migrated is None or isinstance(migrated, Exception):
+                return None
+            older._contents[key] = migrated
+        return older if databases else None
 
-    def _read_schemas(self) -> dict[Identity, object]:
-        return {
-            key: read_definitions(own) if key[0] == SQLITE else (own[1].schema, own[1].relations)
+    def _list_databases(self) -> list[Identity]:
+        return [
+            key
             for key, own in self._contents.items()
             if key[0] in (SQLITE, POSTGRESQL) and own and not isinstance(own, Exception)
-        }
+        ]
+
+
+def _migrate(older: Any, today: Any) -> object:
+    """A content is the image of an SQLite database, or PostgreSQL's facts and snapshot."""
+    if isinstance(today, bytes):
+        return migrate_sqlite(older, today)
+    snapshot = migrate_postgres(older[1], today[1])
+    return snapshot and (today[0], snapshot)
 
 
 def _attempt(work: Callable[[], Any]) -> Any:

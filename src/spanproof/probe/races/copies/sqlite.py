@@ -41,14 +41,6 @@ def read_committed_image(path: str, seconds: float = 5) -> bytes:
         raise NotReplayedError(f"the database {path} cannot be read: {error}") from None
 
 
-def read_definitions(image: bytes) -> list[Any]:
-    """Return the statements that have made its schema."""
-    with closing(sqlite3.Connection(":memory:")) as connection:
-        # These two bytes say that it has a write-ahead log, which an image in memory cannot have.
-        connection.deserialize(image[:18] + b"\1\1" + image[20:])
-        return query(connection, "SELECT sql FROM sqlite_master ORDER BY name")
-
-
 class SqliteCopy(Copy):
     """It keeps no connection open, since a worker would inherit SQLite's record of its locks."""
 
@@ -133,16 +125,16 @@ def _add_autoincrement(connection: sqlite3.Connection, tables: list[Table]) -> N
 
 
 def _read_rows(connection: sqlite3.Connection, table: Table) -> Counter[Any]:
-    columns = ", ".join(map(_quote_name, table.columns))
+    columns = ", ".join(map(quote_name, table.columns))
     return Counter(query(connection, f"SELECT {columns} FROM {_scan(table.name)}"))
 
 
 def _scan(table: str) -> str:
     """An index may need a collation that only the application has."""
-    return f"{_quote_name(table)} NOT INDEXED"
+    return f"{quote_name(table)} NOT INDEXED"
 
 
-def _quote_name(name: str) -> str:
+def quote_name(name: str) -> str:
     return '"' + name.replace('"', '""') + '"'
 
 

@@ -10,6 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..comparing import list_differences
+from ..copies.postgres_clients import ServerError
 from ..copies.snapshots import Snapshots, ask_nobody
 from ..heap import Heap
 from ..hooks import django
@@ -83,6 +84,8 @@ def do_jobs(site: Site, job: Job) -> None:
                 raise
             except Exception as error:  # noqa: BLE001 - `dev` shows it
                 result = result._replace(error=explain_failure(error))
+                if job.data and isinstance(error, ServerError):  # a new constraint forbids old rows
+                    result = result._replace(does_apply=False)
             site.dev.send(result)
             if result.error or job.is_separate:  # the copies may be in any state
                 return

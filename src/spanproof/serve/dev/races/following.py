@@ -16,11 +16,9 @@ from typing import Final
 from msgspec.structs import replace
 
 from spanproof.diagnosis.races.proofs import write_proof
-from spanproof.diagnosis.races.ranking import is_incidental, is_session
 from spanproof.findings.printable import printable
 from spanproof.findings.replays import (
     BY_HARM,
-    GUARD_PASSED_TWICE,
     HARMLESS,
     OVERWRITTEN_COLUMN,
     Proof,
@@ -28,13 +26,16 @@ from spanproof.findings.replays import (
     Verdict,
 )
 from spanproof.probe.races.serving.messages import Result
+from spanproof.serve.dev.races.footprints import Footprint
 from spanproof.serve.dev.races.planning import Purpose, Task, Use
 
 _SAVED_BYTES_MAX: Final = 10**9
 _ALSO: Final = "This write is a full-row save too"
 _NO_RACE: Final = "the same requests no longer race"
 _IS_MINOR: Final = "the rows are right now, though assert_no_race would still see a harmless race"
-_NO_SIGN: Final = "its requests could not race on these data; send each again, with new values"
+_NO_SIGN: Final = (
+    "its requests could not race on these data; send each again: same object, new values"
+)
 _IS_OTHER: Final = "a newer finding describes this race"
 
 
@@ -43,7 +44,6 @@ class _Known:
     """A race that `task` has proven.
 
     version  that of the newest code that has decided it
-    columns  for each request of the task, those that it changes when it runs alone
     tried    the versions and routes whose requests have started a confirmation
     """
 
@@ -51,7 +51,7 @@ class _Known:
     task: Task
     data: str
     version: int
-    columns: list[set[str]]
+    footprint: Footprint
     is_open: bool = True
     tried: set[tuple[int, str]] = field(default_factory=set)
 
@@ -74,10 +74,13 @@ class Follower:
 
         Either route gets a try, since after a migration only one may have data that can race.
         """
-        attempt = use.version, use.visit.route
         by_task: dict[Task, list[_Known]] = {}
         for (service, _key), known in self._known.items():
-            is_here = service == use.visit.service and use.visit.route in known.proof.routes
+            # A GET that has nothing left to write gets no fork, so that of any route must serve.
+            needs_any = known.data and all(own.startswith("GET ") for own in known.proof.routes)
+            route = use.visit.route if use.visit.route in known.proof.routes else ""
+            attempt = use.version, route
+            is_here = service == use.visit.service and (route or needs_any)
             is_due = known.version < use.version and attempt not in known.tried
             if is_here and known.is_open and is_due:
                 known.tried.add(attempt)
@@ -85,7 +88,8 @@ class Follower:
         for old, races in by_task.items():
             first, second = old.first, old.second
             task = None
-            if use.visit.writes:  # for data that a migration has outdated
+            # For data that a migration has outdated.
+            if use.visit.writes and use.visit.route in races[0].proof.routes:
                 partner = second if first.visit.route == use.visit.route else first
                 task = Task(Purpose.CONFIRM, use, use, use if first is second else partner)
                 self._confirming[task] = races
@@ -125,23 +129,22 @@ class Follower:
             if version == old.task.host.version:
                 proof = _add_overwrite(proof, old.proof)
             if old.is_open and proof.code == HARMLESS != old.proof.code:
-                if old not in self._confirming.get(task, ()) or _describe_loss(old, task, result):
-                    return  # another pair says nothing of this race, and `_judge` names a loss
+                is_tried = old in self._confirming.get(task, ()) and _could_race(old, task, result)
+                if not is_tried or _describe_loss(old, task, result):
+                    return  # this is no fix; of a confirmation, `_judge` says why
                 yield _decide(old, version, "fixed", _IS_MINOR)
             elif old.is_open and proof.code != old.proof.code:
                 yield _decide(old, version, "replaced", _IS_OTHER)
-        self._known[key] = _Known(proof, task, data, version, _list_columns(result))
+        self._known[key] = _Known(proof, task, data, version, Footprint.read(result))
         yield Record(proof.routes[0], version, proof)
 
     def _judge(self, known: _Known, task: Task, result: Result, *, is_replaced: bool) -> Record:
         """The pair has not shown this race again."""
         version = task.host.version
-        has_guard = result.has_guard or known.proof.code != GUARD_PASSED_TWICE
-        could_race = result.does_apply and (task.data or (has_guard and result.changes))
         if loss := _describe_loss(known, task, result):
             known.version = version
             return _decide(known, version, "unconfirmed", loss)
-        if result.error or not could_race:
+        if result.error or not _could_race(known, task, result):
             known.tried.discard((version, task.host.visit.route))  # its next request tries again
             reason = result.error.reason if result.error else _NO_SIGN
             return _decide(known, version, "unconfirmed", reason)
@@ -154,25 +157,20 @@ class Follower:
         return str(self._folder / f"{use.visit.span_id}.data")
 
 
-def _list_columns(result: Result) -> list[set[str]]:
-    return [
-        {
-            f"{change.table}.{column}"
-            for change in changes
-            if change.old and not is_session(change.table)
-            for column, value in change.new.items()
-            if value != change.old[column] and not is_incidental(change, column)
-        }
-        for changes in (result.changes, result.changes_second)
-    ]
+def _could_race(known: _Known, task: Task, result: Result) -> bool:
+    """Whether the old code would have shown the race in this task."""
+    if task.data or not result.does_apply:
+        return result.does_apply
+    now, is_double = Footprint.read(result), task.first is task.second
+    return now.covers(known.footprint, known.proof.table, is_double=is_double)
 
 
 def _describe_loss(known: _Known, task: Task, result: Result) -> str:
     """Name the columns that a request has stopped changing, as with too few `update_fields`."""
     if not (task.data and result.does_apply) or result.error:  # only the proof's data compare
         return ""
-    uses = task.first, task.second
-    for use, old, new in zip(uses, known.columns, _list_columns(result), strict=True):
+    uses, now = (task.first, task.second), Footprint.read(result)
+    for use, old, new in zip(uses, known.footprint.columns, now.columns, strict=True):
         if lost := sorted(old - new):
             loss = f"{use.visit.route} no longer changes {printable(', '.join(lost), 200)}"
             return f"the race is gone, but {loss}; if you meant that, resolve it on the page"
