@@ -192,6 +192,21 @@ def test_after_a_migration_either_route_can_confirm_a_pair(dev):
     assert "nothing left to fix; 1 fixed" in session.out
 
 
+def test_a_fix_says_that_its_pair_has_another_race(dev):
+    update = 'Member.objects.filter(pk=pk).update(password=request.POST["password"])'
+    save = 'member = Member.objects.get(pk=pk); member.password = "new"; member.save()'
+    file = Path("served_club.py")
+    file.write_text(file.read_text().replace(update, save))
+    with dev(*CLUB) as session:
+        session.send("/members/1/name", name="second")
+        session.send("/members/1/password")
+        read_until(session.process, "replay.overwritten_column")
+        session.edit(apply_fixes)
+        session.send("/members/1/name", name="third")
+        assert "still have another" in read_until(session.process, "fixed: ")
+        session.end()
+
+
 def test_requests_to_different_rows_confirm_nothing(dev):
     with dev(*CLUB) as session:
         session.send("/members/1/name", name="second")

@@ -18,6 +18,10 @@ _LOCK_ROWS: Final = {
     DJANGO: "select_for_update(), in one transaction.atomic() with the write",
     SQLALCHEMY: "with_for_update(of={}), and commit only after the write",
 }
+_LOCK_IN_ORDER: Final = {
+    DJANGO: 'list(….order_by("pk").select_for_update()), in one transaction.atomic() with the loop',
+    SQLALCHEMY: "order_by() on the key and with_for_update(of={}), and commit only after the loop",
+}
 _LOCK_SQLITE: Final = {
     DJANGO: (
         'set "transaction_mode": "IMMEDIATE" in the OPTIONS of the database (Django 5.1), and put '
@@ -114,6 +118,12 @@ def _advise_lock(cause: Cause, model: str) -> str:
             f"{_LOCK_ROWS[write.orm].format('Parent')}\n"
             "without such a row, use pg_advisory_xact_lock()"
         )
+    if cause.is_in_loop:
+        return (
+            f"before the loop, lock all its rows of {cause.table} in one query, using "
+            f"{_LOCK_IN_ORDER[write.orm].format(model)}{where}\n"
+            "locking them one by one could deadlock"
+        )
     how = _LOCK_ROWS[write.orm].format(model)
     return f"lock the row of {cause.table} at the stale read, using {how}{where}"
 
@@ -131,7 +141,7 @@ def _advise_on_save(cause: Cause, changed: list[str], lock: str) -> str:
         names = ", ".join(f'"{field}"' for field in fields)
         return (
             f"write only the columns that {write.worker} changes: save(update_fields=[{names}])\n"
-            "if another function sets a field for this save, add that too"
+            "add any field that a caller has set on the object and not yet saved"
         )
     return (
         f"{lock}\ndo the same in other views that reach this save\n"

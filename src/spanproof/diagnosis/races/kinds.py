@@ -52,6 +52,7 @@ class Cause(NamedTuple):
     undone: str = ""  # the column that a full-row save overwrites
     is_shared: bool = False  # the other worker saves through the same line
     first_read: Step | None = None  # of the stale reads of `table`; a lock must come before it
+    is_in_loop: bool = False  # its worker repeats the write, by the same callers
 
 
 def add_loading(race: Race) -> Race:
@@ -69,6 +70,9 @@ def add_loading(race: Race) -> Race:
 
 def find_cause(race: Race) -> Cause:
     cause = _classify(race)
+    write, steps = cause.write, race.run.list_steps(cause.write.worker)
+    n_alike = sum((step.callers, step.text) == (write.callers, write.text) for step in steps)
+    cause = cause._replace(is_in_loop=n_alike > 1)
     if cause.kind is not Kind.CHECK_THEN_INSERT:
         return cause._replace(first_read=cause.read)
     reads = _list_stale_reads(race.run, cause.write, cause.table)  # it may check more than once

@@ -115,6 +115,22 @@ class Kinds(Case):
                     lambda: Member.objects.filter(pk=1).update(visits=4),
                 )
 
+    @on_postgres
+    def test_the_lock_for_a_loop_cannot_deadlock(self):
+        def visit_all(pks):
+            for pk in pks:
+                member = Member.objects.get(pk=pk)
+                member.visits += 1
+                member.save()
+
+        @transaction.atomic
+        def visit_locked(pks):
+            list(Member.objects.filter(pk__in=pks).order_by("pk").select_for_update())
+            visit_all(pks)
+
+        assert "before the loop, lock all" in race(lambda: visit_all([1, 2]), kind="lost update")
+        assert_no_race(lambda: visit_locked([1, 2]), lambda: visit_locked([2, 1]))
+
     def test_a_statement_that_waits_is_shown_where_it_goes_on(self):
         @transaction.atomic
         def pay():

@@ -82,6 +82,23 @@ def test_lost_update(session):
     assert_no_race(lambda: lock(session) or ride(session))
 
 
+@on_postgres
+def test_the_lock_for_a_loop_cannot_deadlock(session):
+    session.add(Bicycle(id=2))
+    session.commit()
+
+    def ride_all(keys, is_fixed=True):
+        if is_fixed:
+            session.scalars(select(Bicycle).order_by(Bicycle.id).with_for_update(of=Bicycle)).all()
+        for key in keys:
+            session.get(Bicycle, key).rides += 1
+            session.flush()
+        session.commit()
+
+    assert "before the loop" in race(lambda: ride_all([1, 2], False), kind="lost update")
+    assert_no_race(lambda: ride_all([1, 2]), lambda: ride_all([2, 1]))
+
+
 def test_next_number(session):
     def add():
         session.add(Ride(bicycle_id=1, number=(session.scalar(func.max(Ride.number)) or 0) + 1))

@@ -96,6 +96,8 @@ def _choose_data(site: Site, job: Job) -> Snapshots | None:
     """Return None if the older data do not fit today's schema."""
     if not job.data:
         return site.snapshots
+    if not os.path.exists(job.data):
+        raise NotReplayedError("another request has confirmed the fix meanwhile")
     for store in site.stores:  # a request that has not written has no snapshot yet
         site.snapshots.begin(store, ask_nobody)
     site.snapshots.finish()

@@ -32,6 +32,7 @@ from spanproof.serve.dev.races.planning import Purpose, Task, Use
 _SAVED_BYTES_MAX: Final = 10**9
 _ALSO: Final = "This write is a full-row save too"
 _NO_RACE: Final = "the same requests no longer race"
+_ONE_OF_SEVERAL: Final = "this race is gone, but the same requests still have another"
 _IS_MINOR: Final = "the rows are right now, though assert_no_race would still see a harmless race"
 _NO_SIGN: Final = (
     "its requests could not race on these data; send each again: same object, new values"
@@ -103,7 +104,11 @@ class Follower:
         service, visits = task.host.visit.service, (task.first.visit, task.second.visit)
         proofs = [write_proof(race, after, visits, task.n_before) for race, after in result.races]
         keys = {(service, proof.key) for proof in proofs if proof.code != HARMLESS}
-        has_new, data = bool(keys - self._known.keys()), task.data or self._name_file(task.host)
+        data = task.data or self._name_file(task.host)
+        # What it means if this pair does not show a race again.
+        absence: tuple[Verdict, str] = "fixed", _ONE_OF_SEVERAL if keys else _NO_RACE
+        if keys - self._known.keys():
+            absence = "replaced", _IS_OTHER
         for proof in _drop_echoes(sorted(proofs, key=_rank)):
             yield from self._add(proof, task, result, data * Path(data).exists())
         races = self._confirming.pop(task, [])
@@ -111,7 +116,7 @@ class Follower:
             self._confirming.pop(task.fallback or task, None)
             for known in (one for one in races if one.version < task.host.version):
                 if self._known[key := (service, known.proof.key)] is known and key not in keys:
-                    yield self._judge(known, task, result, is_replaced=has_new)
+                    yield self._judge(known, task, result, absence)
         if not any(known.is_open and known.data == data for known in self._known.values()):
             Path(data).unlink(missing_ok=True)
 
@@ -138,20 +143,20 @@ class Follower:
         self._known[key] = _Known(proof, task, data, version, Footprint.read(result))
         yield Record(proof.routes[0], version, proof)
 
-    def _judge(self, known: _Known, task: Task, result: Result, *, is_replaced: bool) -> Record:
+    def _judge(
+        self, known: _Known, task: Task, result: Result, absence: tuple[Verdict, str]
+    ) -> Record:
         """The pair has not shown this race again."""
         version = task.host.version
         if loss := _describe_loss(known, task, result):
             known.version = version
             return _decide(known, version, "unconfirmed", loss)
-        if result.error or not _could_race(known, task, result):
+        if not _could_race(known, task, result):
             known.tried.discard((version, task.host.visit.route))  # its next request tries again
             reason = result.error.reason if result.error else _NO_SIGN
             return _decide(known, version, "unconfirmed", reason)
         known.version, known.is_open = version, False
-        if is_replaced:
-            return _decide(known, version, "replaced", _IS_OTHER)
-        return _decide(known, version, "fixed", _NO_RACE)
+        return _decide(known, version, *absence)
 
     def _name_file(self, use: Use) -> str:
         return str(self._folder / f"{use.visit.span_id}.data")
@@ -159,8 +164,10 @@ class Follower:
 
 def _could_race(known: _Known, task: Task, result: Result) -> bool:
     """Whether the old code would have shown the race in this task."""
-    if task.data or not result.does_apply:
-        return result.does_apply
+    if result.error or not result.does_apply:
+        return False
+    if task.data:
+        return True
     now, is_double = Footprint.read(result), task.first is task.second
     return now.covers(known.footprint, known.proof.table, is_double=is_double)
 
