@@ -300,8 +300,10 @@ SECTIONS: Final = (
         "The times of `assert_no_race` include creating and dropping the copy, on a PostgreSQL "
         "with default settings. It is the worst case: the requests have no race and no "
         "transaction, and all their statements conflict, so every pause is tried. django-helpdesk "
-        "runs on SQLite, under `runserver` with its reloader. Its user waits half a second before "
-        "each request, and each request's time is the median of three runs.",
+        "runs on SQLite, under `runserver` with its reloader. Its user logs in first, and waits "
+        "0.1 to 0.9 s before each request. Each request's time is the median of five runs. "
+        "Python's full garbage collection is set to come in the same writing request with and "
+        "without `--races`. Differences of 10 ms are within the noise.",
     ),
 )  # fmt: skip
 
