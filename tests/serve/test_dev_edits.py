@@ -213,3 +213,17 @@ def test_without_request_lines_a_change_has_its_own_and_all_fit_the_terminal(tmp
     assert "/board 200" not in dev.text
     assert max(map(len, dev.text.splitlines())) <= 60
     assert b"\x1b[1;32mfixed" in dev.screen
+
+
+def test_other_values_do_not_fix_a_duplicate_query(dev):
+    def list_changes(ids):
+        dev.visit(f"/export?format=csv&ids={ids}")
+        return [card["change"] for card in dev.list_cards()]
+
+    reads = [f'\n    Author.objects.get(pk=request.GET["ids"][{n}])' for n in range(3)]
+    dev.edit("manage.py", "def export(request):", "def export(request):" + "".join(reads))
+    assert list_changes("111") == [""]
+    dev.edit(*UNRELATED)
+    assert list_changes("112") == ["unconfirmed"]
+    dev.edit("manage.py", "".join(reads), reads[0])
+    assert list_changes("111") == ["fixed"]

@@ -7,6 +7,7 @@ login. So a fix needs a sign of its own, and without one it stays unconfirmed.
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Collection
 from pathlib import Path
 from typing import Final, Literal
@@ -89,6 +90,9 @@ def judge_absence(about: Code, old: Case, now: Request, project: Path) -> Outcom
     if has_fewer_rows(before, now) and statements <= {call.statement for call in before.calls}:
         return _FEWER_ROWS
     if measure == "repeats":
+        # On other data, the same queries may just have different values.
+        if before.calls and _count_statements(before) <= _count_statements(now):
+            return Outcome("unconfirmed", "every query runs at least as often as before")
         return Outcome("fixed", count_queries(before.n_queries, now.n_queries))
     if measure != "time":
         return Outcome("fixed", f"no {about.noun} any more")
@@ -105,6 +109,10 @@ def is_alike(call: Call, other: Call) -> bool:
     """Whether an edit may have turned the one into the other."""
     has_table = bool(call.tables) and call.tables[:1] == other.tables[:1]
     return call.statement == other.statement or has_table
+
+
+def _count_statements(request: Request) -> Counter[int]:
+    return Counter(call.statement for call in Counter(request.calls).elements())
 
 
 def _write_times(before: Request, now: Request) -> str:
