@@ -31,6 +31,7 @@ def make_step(action, text, path="", line=0):
         ("tag.a = ? AND tag.b = :b_1", "tag (a, b)"),
         ('("tag"."a" LIKE %s ESCAPE ? AND "tag"."b" = %s)', 'tag (Lower("a"), b)'),
         ('(UPPER("tag"."a"::text) = UPPER(%s) AND "tag"."b" = %s)', 'tag (Lower("a"), b)'),
+        ('UPPER("tag"."a"::text) LIKE UPPER(%s)', None),
         ('("tag"."a" = %s AND "tag"."deleted" IS NULL)', None),
         ('("tag"."a" = %s AND "user"."name" = %s)', None),
         ('("tag"."a" = %s AND NOT ("tag"."id" = %s))', None),

@@ -173,7 +173,9 @@ def _list_unique_columns(read: Step, table: str) -> list[str]:
     condition = re.split(r" (?:GROUP BY|ORDER BY|LIMIT) |\) AS ", condition)[0]
     column, value = rf"{re.escape(table)}\.(\w+)", r"(?:[%?$:]\S*|\d+)"
     like = "LIKE" if read.system == SQLITE else "ILIKE"
-    folded = rf"(?:upper|lower)\({column}\) (?:=|LIKE) \w*\(?{value}"
+    # Between two UPPERs, Django's LIKE is `icontains` or its kin. SQLAlchemy's is `ilike`.
+    equals = "=" if read.orm == DJANGO else "(?:=|LIKE)"
+    folded = rf"(?:upper|lower)\({column}\) {equals} \w*\(?{value}"
     folded += rf"|{column} {like} {value}(?: ESCAPE \S+)?"
     columns = []
     for part in (own.strip("() ") for own in condition.split(" AND ")):
