@@ -3,12 +3,14 @@ import shutil
 import subprocess
 import sys
 import uuid
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
+from tests.support.dev_runs import find_port, get, running
 from tests.support.paths import ROOT
+from tests.support.race_sessions import PROGRAMS, Session
 
-PROGRAMS = Path(__file__).parent / "programs"
 collect_ignore_glob = ["*"] if sys.platform != "linux" else ["programs/*"]
 
 
@@ -49,3 +51,26 @@ def run_suite(tmp_path, request):
         assert result.returncode == 0, result.stdout + result.stderr
 
     return run
+
+
+@pytest.fixture
+def dev(tmp_path, monkeypatch, request):
+    shutil.copytree(PROGRAMS, tmp_path / "app")
+    (tmp_path / "temporary").mkdir()
+    monkeypatch.chdir(tmp_path / "app")
+
+    @contextmanager
+    def start(*command, driver="sqlite", options=(), is_server=True, **variables):
+        variables |= {"DRIVER": driver, "TMPDIR": str(tmp_path / "temporary")}
+        variables |= {"XDG_STATE_HOME": str(tmp_path), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+        variables |= {"PYTEST_CURRENT_TEST": ""}
+        variables |= {} if "sqlite" in driver else request.getfixturevalue("postgres")
+        port = find_port()
+        words = "--races", "--also", "json=report.json", *options, "--", *command
+        with running(*words, *[str(port)] * is_server, **variables) as process:
+            if is_server:
+                get(process, port, "/process")
+            yield Session(process, port)
+        assert not [*(tmp_path / "temporary").glob("spanproof-*")]
+
+    return start

@@ -2,101 +2,23 @@
 
 import json
 import os
-import re
 import shutil
 import signal
 import subprocess
 import sys
-from contextlib import contextmanager
-from http.client import HTTPConnection
 from pathlib import Path
-from urllib.parse import urlencode
 
 import pytest
-from tests.support.dev_runs import find_port, get, read_until, running
+from tests.support.dev_runs import find_port, read_until
 from tests.support.paths import ROOT
+from tests.support.race_sessions import CLUB, PROGRAMS, apply_fixes
 
-PROGRAMS = Path(__file__).parent / "programs"
-CLUB = sys.executable, "served_club.py", "runserver"
-INDEX = "CREATE UNIQUE INDEX u ON club_locker (name)"
-COLUMN = "ALTER TABLE club_seat ADD COLUMN price integer"
 pytestmark = pytest.mark.thorough
-
-
-class Session:
-    def __init__(self, process, port):
-        self.process, self.port = process, port
-
-    def send(self, path, method="POST", json_body=None, **form):
-        kind = "application/json" if json_body else "application/x-www-form-urlencoded"
-        body = json.dumps(json_body) if json_body else urlencode(form, True)
-        connection = HTTPConnection("127.0.0.1", self.port)
-        try:
-            connection.request(method, path, body, {"Content-Type": kind})
-            response = connection.getresponse()
-            self.text = response.read().decode()
-            return response.status
-        finally:
-            connection.close()
-
-    def edit(self, change):
-        """Returns when the reloaded server answers."""
-        before, file = get(self.process, self.port, "/process"), Path("served_club.py")
-        file.write_text(change(file.read_text()))
-        while get(self.process, self.port, "/process") in (before, ""):
-            with pytest.raises(subprocess.TimeoutExpired):
-                self.process.wait(0.2)
-
-    def end(self):
-        self.process.send_signal(signal.SIGTERM)
-        return self.read_report()
-
-    def read_report(self):
-        self.out, self.err = self.process.communicate()
-        self.report = json.loads(Path("report.json").read_text())
-        [self.check] = (one for one in self.report["checks"] if one["check"] == "replay")
-        return {
-            (one["code"].removeprefix("replay."), one["evidence"]["operation"]): one
-            for one in self.report["findings"]
-            if one["check"] == "replay"
-        }
-
-
-@pytest.fixture
-def dev(tmp_path, monkeypatch, request):
-    shutil.copytree(PROGRAMS, tmp_path / "app")
-    (tmp_path / "temporary").mkdir()
-    monkeypatch.chdir(tmp_path / "app")
-
-    @contextmanager
-    def start(*command, driver="sqlite", options=(), is_server=True, **variables):
-        variables |= {"DRIVER": driver, "TMPDIR": str(tmp_path / "temporary")}
-        variables |= {"XDG_STATE_HOME": str(tmp_path), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
-        variables |= {"PYTEST_CURRENT_TEST": ""}
-        variables |= {} if "sqlite" in driver else request.getfixturevalue("postgres")
-        port = find_port()
-        words = "--races", "--also", "json=report.json", *options, "--", *command
-        with running(*words, *[str(port)] * is_server, **variables) as process:
-            if is_server:
-                get(process, port, "/process")
-            yield Session(process, port)
-        assert not [*(tmp_path / "temporary").glob("spanproof-*")]
-
-    return start
 
 
 def find_line(text):
     lines = (PROGRAMS / "served_club.py").read_text().splitlines()
     return next(n for n, line in enumerate(lines, 1) if line.strip().startswith(text))
-
-
-def add_migration(source, *statements):
-    lines = (f"    connection.cursor().execute({one!r})\n" for one in statements)
-    return source.replace("    connection.close()\n", "".join(lines))
-
-
-def apply_fixes(source):
-    return re.sub(r"(?m)^( +).*  # fix: ", r"\1", source)
 
 
 @pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
@@ -143,122 +65,6 @@ def test_the_last_place_is_found_by_repeating_and_by_a_refused_request(dev):
     assert {*found} == {("guard_passed_twice", route) for route in ("POST /seats", "POST /guests")}
     test = found["guard_passed_twice", "POST /seats"]["evidence"]["regression_test"]
     assert "for _ in range(3):" in test
-
-
-def test_an_edit_is_tried_on_the_data_of_the_proof(dev):
-    with dev(*CLUB) as session:
-        session.send("/vouchers/1/redeem")
-        read_until(session.process, "replay.guard_passed_twice")
-        session.send("/members/1/name", name="second")
-        session.send("/members/1/password", password="new")
-        read_until(session.process, "replay.overwritten_column")
-        session.edit(lambda source: f"# another first line\n{source}")
-        assert session.send("/vouchers/1/redeem") == 409  # it is used up, and writes nothing
-        read_until(session.process, "unchanged: replay.guard_passed_twice")
-        session.edit(apply_fixes)
-        assert session.send("/vouchers/1/redeem") == 409
-        read_until(session.process, "fixed: replay.guard_passed_twice.*no longer race")
-        session.send("/members/1/name", name="third")
-        read_until(session.process, "fixed: replay.overwritten_column")
-        session.end()
-    assert "nothing left to fix; 2 fixed" in session.out
-
-
-def test_an_edit_that_drops_a_write_is_no_fix(dev):
-    with dev(*CLUB) as session:
-        session.send("/members/1/name", name="second")
-        session.send("/members/1/password", password="new")
-        read_until(session.process, "to confirm the fix of a race")
-        session.edit(
-            lambda source: apply_fixes(source).replace('fields=["name"]', 'fields=["fee"]')
-        )
-        session.send("/members/1/name", name="third")
-        read_until(session.process, "fix not confirmed: .*/name no longer changes club_member.name")
-        session.edit(lambda source: source.replace('fields=["fee"]', 'fields=["name"]', 1))
-        session.send("/members/1/name", name="third")
-        read_until(session.process, "fixed: replay.overwritten_column at served_club.py")
-        session.end()
-
-
-def test_after_a_migration_either_route_can_confirm_a_pair(dev):
-    with dev(*CLUB) as session:
-        session.send("/members/1/name", name="second")
-        session.send("/members/1/password", password="new")
-        read_until(session.process, "replay.overwritten_column")
-        session.edit(lambda source: add_migration(apply_fixes(source), COLUMN))
-        session.send("/members/1/name", name="third")  # here the old partner changes nothing
-        session.send("/members/1/password", password="newer")
-        session.end()
-    assert "nothing left to fix; 1 fixed" in session.out
-
-
-def test_a_fix_says_that_its_pair_has_another_race(dev):
-    update = 'Member.objects.filter(pk=pk).update(password=request.POST["password"])'
-    save = 'member = Member.objects.get(pk=pk); member.password = "new"; member.save()'
-    file = Path("served_club.py")
-    file.write_text(file.read_text().replace(update, save))
-    with dev(*CLUB) as session:
-        session.send("/members/1/name", name="second")
-        session.send("/members/1/password")
-        read_until(session.process, "replay.overwritten_column")
-        session.edit(apply_fixes)
-        session.send("/members/1/name", name="third")
-        assert "still have another" in read_until(session.process, "fixed: ")
-        session.end()
-
-
-def test_requests_to_different_rows_confirm_nothing(dev):
-    with dev(*CLUB) as session:
-        session.send("/members/1/name", name="second")
-        session.send("/members/1/password", password="new")
-        read_until(session.process, "replay.overwritten_column")
-        session.send("/members/1/name", name="third")
-        session.edit(lambda source: add_migration(source, COLUMN))
-        session.send("/members/2/password", password="new")
-        assert "fix not confirmed" in read_until(
-            session.process, "^spanproof: fix.*overwritten_column"
-        )
-        session.end()
-
-
-@pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
-@pytest.mark.parametrize("do_rows_fit", [True, False])
-def test_a_new_constraint_is_tried_on_the_rows_of_the_proof(dev, driver, do_rows_fit):
-    stricter = "DELETE FROM club_member WHERE id = 2", "CREATE UNIQUE INDEX n ON club_member (name)"
-    with dev(*CLUB, driver=driver) as session:
-        session.send("/lockers", name="blue")
-        read_until(session.process, "replay.lasting_damage")
-        session.edit(lambda source: add_migration(source, INDEX, *() if do_rows_fit else stricter))
-        session.send("/lockers", name="blue" if do_rows_fit else "green")  # blue writes nothing
-        assert "fixed: " in read_until(session.process, "^spanproof: fix.*lasting_damage")
-        session.end()
-
-
-def test_any_request_confirms_a_get_that_writes_only_once(dev):
-    file = Path("served_club.py")
-    file.write_text(
-        file.read_text().replace('create(name=request.POST["name"])', 'create(name="a")')
-    )
-    with dev(*CLUB) as session:
-        session.send("/lockers", "GET")
-        read_until(session.process, "replay.lasting_damage")
-        session.edit(lambda source: add_migration(source, INDEX))
-        session.send("/members/1/password", password="new")
-        read_until(session.process, "fixed: replay.lasting_damage")
-        session.end()
-
-
-def test_a_new_column_is_tried_on_the_new_data(dev):
-    with dev(*CLUB) as session:
-        session.send("/lockers", name="blue")
-        read_until(session.process, "replay.lasting_damage")
-        session.edit(lambda source: add_migration(source, INDEX, COLUMN))
-        session.send("/lockers", name="blue")
-        read_until(session.process, "fix not confirmed: replay.lasting_damage")
-        session.send("/lockers", name="green")
-        read_until(session.process, "fixed: replay.lasting_damage")
-        session.end()
-    assert "fixed: replay.lasting_damage" in session.out  # the closing report lists it too
 
 
 def test_a_baseline_and_a_comment_accept_a_race(dev):
