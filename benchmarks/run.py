@@ -13,7 +13,8 @@ cspm_large, conformance, collector, consensus, simulation, exploration, guided, 
 probe, replays, growth.
 Only when named, since they take long: engines, real_engine, hundred_million, serve, serve_latency,
 serve_large, serve_queries, serve_fetching, serve_checks, serve_indexing, serve_memory,
-page, mcp, web, backends, why_large, why_simulated, cspm_scripts, installing, ci, dev_races.
+page, mcp, web, backends, why_large, why_simulated, cspm_scripts, installing, ci, dev_races,
+node_probe.
 
 A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
@@ -188,6 +189,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import linearizable
     import locks
     import mcp_tools
+    import node_probe
     import nodes
     import page
     import parallel
@@ -241,6 +243,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         races,
         plugin,
         probe,
+        node_probe,
         recorder,
         replays,
         rules,
@@ -295,6 +298,7 @@ LONG = (
     "installing",
     "ci",
     "dev_races",
+    "node_probe",
 )
 DEFAULT = [name for name in PARTS if name not in LONG]
 

@@ -141,7 +141,8 @@ def test_the_recipe_for_pytest_fails_on_a_loop_until_it_is_in_the_baseline(capfd
         (["./mvnw"], 3, "JAVA_TOOL_OPTIONS=-javaagent"),
         (["python", "-c", "raise SystemExit(1)"], 1, "no spans arrived: the command failed"),
         (["nothing"], 2, "cannot run nothing"),
-        (["npm", "start"], 2, "spanproof dev --install"),
+        (["./npm", "start"], 3, "tracing mongodb needs OpenTelemetry's packages; to allow"),
+        (["./bun"], 3, "Bun and Deno, which `dev` does not trace"),
     ],
 )
 def test_nothing_passes_that_was_not_seen(words, status, text, capfd):
@@ -150,6 +151,9 @@ def test_nothing_passes_that_was_not_seen(words, status, text, capfd):
         '#!/bin/sh\ntest "$OTEL_SERVICE_NAME" -a "$OTEL_EXPORTER_OTLP_ENDPOINT"'
     )
     Path("mvnw").chmod(0o700)
+    Path("package.json").write_text('{"dependencies": {"mongodb": "6", "pg": "8"}}')
+    for name in ("npm", "bun"):
+        Path(name).symlink_to(shutil.which("true"))
     assert cli.main(["dev", "--", *words]) == status
     printed = "".join(capfd.readouterr())
     assert text in printed
@@ -163,8 +167,14 @@ def test_a_report_of_nothing_is_unknown(capfd):
     assert capfd.readouterr().out == "own\n"
 
 
-@pytest.mark.parametrize(("answer", "error"), [("", "nothing was installed"), ("y", "status 9")])
-def test_packages_for_node_are_installed_only_with_consent(answer, error, tmp_path):
+@pytest.mark.parametrize(
+    ("library", "answer", "status"), [("pg", "y", 9), ("redis", "", 9), ("redis", "y", 2)]
+)
+def test_packages_for_node_are_installed_only_with_need_and_consent(
+    library, answer, status, tmp_path
+):
+    """The status 9 is the command's, and 2 that of a failed installation."""
+    (tmp_path / "package.json").write_text(json.dumps({"dependencies": {library: "*"}}))
     (tmp_path / "npm").write_text("#!/bin/sh\nexit 9")
     (tmp_path / "npm").chmod(0o700)
     outer, inner = pty.openpty()
@@ -178,8 +188,8 @@ def test_packages_for_node_are_installed_only_with_consent(answer, error, tmp_pa
     with suppress(OSError), open(outer, "rb", buffering=0) as terminal:  # noqa: PTH123 - a number
         while part := terminal.read(1000):
             text += part
-    assert done.returncode == 2
-    assert re.search(rf"about 80 MB.*Go on\?.*{error}", " ".join(text.decode().split()))
+    question = re.search(r"redis needs.*80 MB.*Install them\?", " ".join(text.decode().split()))
+    assert (done.returncode, bool(question)) == (status, library == "redis")
 
 
 WAITING = """

@@ -56,6 +56,9 @@ class Spool:
             if not {"resourceSpans", "resourceLogs", "rows", "model"} & {*line}
         ]
 
+    def read_unseen(self):
+        return [line["unseen"] for line in self.read_notices() if "unseen" in line]
+
     def read_logs(self):
         """With their attributes, `logger` and `text` as further keys."""
         return [
@@ -110,9 +113,6 @@ class PythonSpool(Spool):
         )
         return done.returncode, done.stdout, done.stderr
 
-    def read_unseen(self):
-        return [line["unseen"] for line in self.read_notices() if "unseen" in line]
-
     def follow(self, program, *arguments, also=(), **options):
         """Run a program. Its calls must be those that the `# calls:` of its lines and `also` list.
 
@@ -152,7 +152,7 @@ def _forget_end(call):
 def read_marks(*files):
     for file in files:
         for number, line in enumerate((PROGRAMS / file).read_text("utf-8").splitlines(), 1):
-            mark = re.search(r"# calls: (.*?)( #})?$", line)
+            mark = re.search(r"(?:#|//) calls: (.*?)( #})?$", line)
             for n, call in re.findall(r"(?:(\d+) × )?([^; ][^;]*)", mark[1] if mark else ""):
                 yield from [((str(PROGRAMS / file), number), call)] * int(n or 1)
 

@@ -35,8 +35,9 @@ _CATCH_UP_S: Final = 20
 _PAGE_PORTS: Final = range(23000, 24000)  # no usual server's, and below the ephemeral ones
 
 _EPILOG: Final = """\
-Python needs nothing in the application's environment. For Node, `dev` asks before it installs \
-OpenTelemetry's packages into your cache. Other languages need an SDK of their own.
+Python and Node need nothing in the application's environment. Only for some Node libraries, such \
+as those of MongoDB and Redis, `dev` offers to install OpenTelemetry's packages into your cache. \
+Other languages need an SDK of their own.
 
 Exit status: the command's if it failed; else 0 passed, 1 failed, 2 usage, 3 unknown, such as when \
 nothing was traced.
@@ -57,7 +58,8 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--install",
         action="store_true",
-        help="install OpenTelemetry's packages for Node without asking, if they are missing",
+        help="install OpenTelemetry's packages without asking; Node needs them for MongoDB, "
+        "Redis and message brokers",
     )
     parser.add_argument(
         "--no-requests",
@@ -272,27 +274,28 @@ def choose_port() -> int:
 
 def _provide_packages(args: argparse.Namespace) -> Path | None:
     """The folder with OpenTelemetry's packages for Node. They are installed only with consent."""
-    from spanproof.errors import UsageError
     from spanproof.serve.dev import node
 
     if args.races and node.is_node_command(args.command):
         warning = "--races covers only Python applications, not those in Node"
         complain(f"spanproof: {command_runs.format_warning(warning)}")
     packages = node.find_packages(Path.cwd())
-    if packages or not (args.install or node.is_node_command(args.command)):
+    names = node.list_unhooked(Path.cwd()) if node.is_node_command(args.command) else []
+    if packages or not (args.install or names):
         return packages
-    needs = f"Node needs OpenTelemetry's instrumentations. {node.describe_installation()}"
-    hint = "to allow the installation, run `spanproof dev --install -- …`"
+    needs = f"tracing {', '.join(names)} needs OpenTelemetry's packages"
     if args.install:
-        complain(f"spanproof: {needs}\n")
-    elif not (sys.stdin.isatty() and sys.stderr.isatty()):
-        raise UsageError(needs, hint)
-    else:
-        complain(f"spanproof: {needs} Your project stays as it is.\n")
-        sys.stderr.write("Go on? [y/N] ")
+        complain(f"spanproof: {node.describe_installation()}\n")
+    elif sys.stdin.isatty() and sys.stderr.isatty():
+        complain(f"spanproof: {needs}. {node.describe_installation()} Your project stays as is.\n")
+        sys.stderr.write("Install them? [y/N] ")
         sys.stderr.flush()
         if sys.stdin.readline().strip().lower() not in ("y", "yes"):
-            raise UsageError("nothing was installed, and the command was not run", hint)
+            return None
+    else:
+        warning = f"{needs}; to allow their installation, run `spanproof dev --install -- …`"
+        complain(f"spanproof: {command_runs.format_warning(warning)}")
+        return None
     return node.install_packages()
 
 
@@ -340,5 +343,5 @@ def _explain_silence(words: list[str], languages: set[str]) -> tuple[str, str]:
         )
     return "no probe started", (
         "run Node, or Python 3.9 or later without -I, -E and -S; keep PYTHONPATH, NODE_OPTIONS "
-        "and SPANPROOF_* in its environment"
+        "and SPANPROOF_* in its environment; `dev` does not trace Bun and Deno"
     )

@@ -1,107 +1,114 @@
-// Notes the application's line where it enters a library that makes its calls later.
+// An *entry* is where the application called a library, as stacks.cjs describes it.
+//
+// ORMs and pools reach the driver later, on a stack without the application. A stack for every
+// promise would bridge that, but would cost more than the query. So the hooks take one stack where
+// the application enters the library, and the context carries it to the driver.
 
-const { AsyncResource } = require("node:async_hooks");
-const { words } = require("./libraries.cjs");
-const places = require("./places.cjs");
-const { guarded } = require("./spool.cjs");
+const { findParent } = require("./spans.cjs");
+const { captureStack, readStack } = require("./stacks.cjs");
+const { getContext, isObject, wrap } = require("./wrapping.cjs");
 
-const findPlace = guarded("finding the calling line", places.findPlace);
-const builtAt = new WeakMap();
+const N_FRAMES = 60;
+const N_FRAMES_NEAR = 4;
 
-/** Replaces those of the methods that exist by `around(call, self, values)`. */
-function wrap(owner, names, around) {
-  for (const name of words(names)) {
-    const original = owner?.[name];
-    if (typeof original !== "function") continue;
-    const wrapper = function (...values) {
-      return around(() => original.apply(this, values), this, values);
-    };
-    Object.defineProperty(wrapper, "name", { value: original.name });
-    Object.defineProperty(wrapper, "length", { value: original.length });
-    const enumerable = Object.prototype.propertyIsEnumerable.call(owner, name);
-    const property = { value: wrapper, enumerable, writable: true, configurable: true };
-    Object.defineProperty(owner, name, property);
+const remembered = new WeakMap();
+const settled = Promise.resolve();
+let turn;
+
+/** An object that stays the same until the running code returns or awaits. */
+function findTurn() {
+  if (!turn) {
+    turn = {};
+    settled.then(() => {
+      turn = undefined;
+    });
   }
+  return turn;
 }
 
-/** The calls that `library` makes for these methods get the line of their caller. */
-function enter(library, owner, names) {
-  wrap(owner, names, (call) => places.entries.run({ library, place: findPlace() }, call));
+/**
+ * The entry of the running call of the function `above`.
+ *
+ * Within a library, that is the context's. But the library may have called the application back,
+ * which a few frames show. An entry that `isOuter`, such as a transaction's, is only a last resort.
+ */
+function findEntry(above, orm) {
+  const context = getContext();
+  const known = context.entry;
+  if (known && !known.isOuter && known.places.length > 0) {
+    if (readStack(captureStack(N_FRAMES_NEAR, above)).nRunning === 0) return known;
+  }
+  const entry = readStack(captureStack(N_FRAMES, above));
+  entry.orm = orm ?? entry.orm ?? (entry.nRunning > 0 ? undefined : known?.orm);
+  entry.outer = known?.isOuter ? known : known?.outer;
+  entry.turn = findParent(context) ? undefined : findTurn();
+  if (known && entry.places.length === 0) entry.places = known.places;
+  if (known?.isTool) entry.isTool = true;
+  return entry;
 }
 
-/** These methods return a query that runs when it is awaited, on an empty stack. */
-function build(owner, names) {
-  wrap(owner, names, (call) => {
-    const query = call();
-    if (query instanceof Object && !builtAt.has(query)) builtAt.set(query, findPlace());
-    return query;
+function createContext(entry) {
+  const { span, official } = getContext();
+  return { span, official, entry };
+}
+
+/** The context for the application's callback, which is outside the library again. */
+function leave() {
+  const { entry } = getContext();
+  return createContext(entry?.isOuter ? entry : entry?.outer);
+}
+
+/** The calls that a library makes for these methods get the line of their caller. */
+function enter(owner, names, orm) {
+  wrap(owner, names, (_self, _values, above) => ({
+    context: createContext(findEntry(above, orm)),
+  }));
+}
+
+/** Likewise for methods that run a function of the application, as in a transaction. */
+function enterAround(owner, names, orm) {
+  wrap(owner, names, (self, _values, above) => {
+    const entry = recall(self, above, orm);
+    if (entry === getContext().entry) return undefined; // the ORM's own, as around a save
+    entry.isOuter = true;
+    return { context: createContext(entry) };
   });
 }
 
-/** These methods run such a query. */
-function run(library, owner, names, getQuery) {
-  wrap(owner, names, (call, self) => {
-    const place = builtAt.get(getQuery(self)) ?? findPlace();
-    return places.entries.run({ library, place }, call);
-  });
+/** Notes where a query is built. It runs when it is awaited, on an empty stack. */
+function remember(query, above, orm) {
+  if (isObject(query) && !remembered.has(query)) remembered.set(query, findEntry(above, orm));
 }
 
-/** A caller that waits for a connection keeps its line and its request, whoever releases one. */
-function wait(owner, names) {
-  wrap(owner, names, (call, _, values) => {
-    if (typeof values[0] === "function") values[0] = AsyncResource.bind(values[0]);
-    return call();
-  });
+/** The entry for a run of that query. */
+function recall(query, above, orm) {
+  const entry = remembered.get(query);
+  remembered.delete(query); // a second run is another call
+  return entry ?? findEntry(above, orm);
 }
 
-// By package and file; each gets the file's exports. A file that has moved only costs the line.
-const PATCHES = {
-  "pg/lib/index.js": ({ Pool }) => {
-    enter("pg-pool", Pool?.prototype, "query");
-    wait(Pool?.prototype, "connect");
-  },
-  "mysql2/lib/pool.js": patchMysqlPool,
-  "mysql2/lib/base/pool.js": patchMysqlPool,
-  "knex/lib/client.js": (Client) => build(Client.prototype, "queryBuilder raw schemaBuilder"),
-  "knex/lib/execution/runner.js": (Runner) =>
-    run("knex", Runner.prototype, "run stream", (runner) => runner.builder),
-  "mongoose/lib/query.js": (Query) => {
-    const names = `countDocuments deleteMany deleteOne distinct find findOne findOneAndDelete
-      findOneAndUpdate updateMany updateOne`;
-    build(Query.prototype, names);
-    run("mongoose", Query.prototype, "then catch", (query) => query); // `exec` starts the span
-  },
-  "sequelize/lib/model.js": (Model) => {
-    const names = `aggregate bulkCreate count create destroy findAll findAndCountAll findOne
-      findOrCreate increment update upsert`;
-    enter("sequelize", Model, names);
-    enter("sequelize", Model.prototype, "destroy increment reload save update");
-  },
-  "sequelize/lib/sequelize.js": (Sequelize) => enter("sequelize", Sequelize.prototype, "query"),
-  "typeorm/entity-manager/EntityManager.js": ({ EntityManager }) => {
-    const names = `count countBy delete exists existsBy find findAndCount findBy findOne findOneBy
-      findOneByOrFail findOneOrFail insert query remove save update upsert`;
-    enter("typeorm", EntityManager?.prototype, names);
-  },
-  "typeorm/query-builder/SelectQueryBuilder.js": ({ SelectQueryBuilder }) => {
-    const names = "getCount getMany getManyAndCount getOne getRawMany getRawOne";
-    enter("typeorm", SelectQueryBuilder?.prototype, names);
-  },
-  "axios/dist/node/axios.cjs": ({ Axios }) => enter("axios", Axios?.prototype, "request"),
+/** These methods return such a query. */
+function build(owner, names, orm) {
+  wrap(owner, names, (_self, _values, above) => ({
+    returned: (query) => remember(query, above, orm),
+  }));
+}
+
+/** These methods run one. */
+function run(owner, names, orm, getQuery = (self) => self) {
+  wrap(owner, names, (self, _values, above) => ({
+    context: createContext(recall(getQuery(self), above, orm)),
+  }));
+}
+
+module.exports = {
+  build,
+  createContext,
+  enter,
+  enterAround,
+  findEntry,
+  leave,
+  recall,
+  remember,
+  run,
 };
-
-function patchMysqlPool(Pool) {
-  if (!Object.hasOwn(Pool.prototype, "getConnection")) return; // it is in the base class
-  enter("mysql2", Pool.prototype, "query execute");
-  wait(Pool.prototype, "getConnection");
-}
-
-function patchFile(file, exports) {
-  PATCHES[file]?.(exports);
-}
-
-function patchFetch() {
-  enter("fetch", globalThis, "fetch");
-}
-
-module.exports = { findPlace, patchFetch, patchFile, wrap };

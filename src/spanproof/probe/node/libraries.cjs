@@ -2,31 +2,25 @@
 
 const words = (text) => text.trim().split(/\s+/);
 
-// Package: the X of @opentelemetry/instrumentation-X. Without an entry, nothing is loaded. Left
-// out: fs, dns, net, metrics and loggers; and `router`, which doubles the spans of Express 5.
-const TRACED_DRIVERS = new Map([
-  ...words("cassandra-driver ioredis memcached mongodb mysql mysql2 oracledb pg redis tedious").map(
-    (name) => [name, name],
-  ),
-  ["@node-redis/client", "redis"],
-  ["@redis/client", "redis"],
-]);
-const INSTRUMENTATIONS = new Map([
-  ...TRACED_DRIVERS,
-  ...words(`amqplib connect dataloader express generic-pool graphql kafkajs knex koa lru-memoizer
-    mongoose restify socket.io`).map((name) => [name, name]),
-  ["@grpc/grpc-js", "grpc"],
-  ["@hapi/hapi", "hapi"],
-  ["@nestjs/core", "nestjs-core"],
-  ["pg-pool", "pg"],
-]);
+// For what our hooks lack: the X of @opentelemetry/instrumentation-X. `dev` reads the file too.
+const OFFICIAL = require("./official/libraries.json");
+const INSTRUMENTATIONS = new Map(Object.values(OFFICIAL).flatMap(Object.entries));
 
-// Drivers that have no instrumentation and do not use HTTP.
+// Drivers that have no hook, and whose traffic sockets.cjs would not recognise.
 const UNTRACED_DRIVERS = new Set(
-  words(`@duckdb/node-api @electric-sql/pglite @sap/hana-client @valkey/valkey-glide aerospike
-    better-sqlite3 couchbase duckdb ibm_db iovalkey libsql mariadb memjs msnodesqlv8 neo4j-driver
-    neo4j-driver-bolt-connection node-firebird odbc postgres rethinkdb sql.js sqlite3`),
+  words(`@duckdb/node-api @electric-sql/pglite @neondatabase/serverless @sap/hana-client
+    @sqlite.org/sqlite-wasm @tursodatabase/database @valkey/valkey-glide @vscode/sqlite3 aerospike
+    couchbase duckdb ibm_db libsql memjs msnodesqlv8 neo4j-driver neo4j-driver-bolt-connection
+    node-firebird node-sqlite3-wasm odbc rethinkdb sql.js sqlite3`),
 );
+
+// What shows that a bundle has a package, also if it is minified.
+const BUNDLED = [
+  [/\b(?:pglite|postgres)\.wasm/, "@electric-sql/pglite"],
+  [/sql-wasm\.wasm/, "sql.js"],
+  [/Neon-Connection-String/, "@neondatabase/serverless"],
+  [/OTLPExporterBase|@vercel\/otel\/otlp/, "@opentelemetry/exporter-trace-otlp-http"],
+];
 
 // These run the work of one caller on the stack of another: the next middleware inside `next()`,
 // a waiting query inside `release()`. A line beyond them did not make the call.
@@ -37,19 +31,24 @@ const DISPATCHERS = new Set(
 
 // Other code between an application and its calls, and programs that run an application.
 const HELPERS = new Set(
-  words(`ava axios bluebird bookshelf cross-fetch denque drizzle-orm follow-redirects got jest
-    jest-cli jest-worker kareem ky kysely lodash lodash-es mocha mquery mssql next node-fetch nuxt
-    objection p-limit p-map p-queue p-retry pg-promise pm2 retry-as-promised rxjs sequelize
-    sequelize-pool slonik standard-as-callback superagent supertest tarn tinypool ts-node
-    ts-node-dev tslib tsx typeorm undici vite vitest async request require-in-the-middle`),
+  words(`astro async ava axios better-sqlite3 bluebird bookshelf cross-fetch denque drizzle-kit
+    drizzle-orm follow-redirects got jasmine jest jiti kareem knex ky kysely lodash lodash-es mocha
+    mquery mssql mysql2 next node-fetch nuxi nuxt objection p-limit p-map p-queue p-retry pg
+    playwright pm2 postgres prisma request require-in-the-middle retry-as-promised rxjs sequelize
+    slonik standard-as-callback superagent supertest tap tarn tinypool ts-node ts-node-dev tslib tsx
+    typeorm typescript undici vite vite-node vitest webpack`),
 );
 const HELPER_FAMILIES =
-  /^(@(aws-sdk|fastify|jest|mikro-orm|nestjs|opentelemetry|prisma|sequelize|smithy|vitest)\/|bookshelf-|pg-)/;
+  /^(@(aws-sdk|babel|fastify|jest|mikro-orm|nestjs|nuxt|opentelemetry|playwright|prisma|react-router|remix-run|sequelize|smithy|vitest)\/|(bookshelf|jest|pg|sequelize)-)/;
 
-/** `[package, path inside it]` for a file in node_modules, else `[]`. */
-function splitPath(file) {
-  const match = /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\/(.*)/.exec(file.replace(/\\/g, "/"));
-  return match ? match.slice(1) : [];
+/** The package of a file in node_modules. A hidden folder there has a tool's output. */
+function findPackage(file) {
+  const name = /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(file.replace(/\\/g, "/"))?.[1];
+  return name?.startsWith(".") ? undefined : name;
+}
+
+function listBundled(text) {
+  return BUNDLED.filter(([mark]) => mark.test(text)).map(([, name]) => name);
 }
 
 /** Whether a package is a driver, ORM, framework or tool, and so never the application. */
@@ -61,9 +60,8 @@ function isInfrastructure(name) {
 module.exports = {
   DISPATCHERS,
   INSTRUMENTATIONS,
-  TRACED_DRIVERS,
   UNTRACED_DRIVERS,
+  findPackage,
   isInfrastructure,
-  splitPath,
-  words,
+  listBundled,
 };

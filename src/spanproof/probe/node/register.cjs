@@ -1,8 +1,14 @@
 // The start-up file of `spanproof dev` for Node, loaded by NODE_OPTIONS=--require.
 //
-// It writes the spans of the official instrumentations into the folder SPANPROOF_SPOOL. It prints
-// nothing, throws nothing, handles no signal and keeps no process alive. The official `register`
-// does not serve: it loses spans at process.exit, survives SIGTERM and asks cloud metadata servers.
+// The probe writes spans into the folder SPANPROOF_SPOOL. It prints nothing, throws nothing,
+// handles no signal and keeps no process alive. Its parts are:
+//
+//   loading, imports, rewriting   find the classes of libraries in any code that Node compiles
+//   hooks/                        wrap their methods, and start calls and requests
+//   entries, stacks, jobs         say which line made a call, and which trace it belongs to
+//   blocking                      finds the line that blocks the event loop
+//   unseen, sockets               report what no hook records
+//   official/                     runs OpenTelemetry's instrumentations for further libraries
 
 const fs = require("node:fs");
 const { isMainThread } = require("node:worker_threads");
@@ -22,13 +28,21 @@ function findScript() {
 }
 
 function start(script) {
-  const { guarded, write } = require("./spool.cjs");
+  const { guarded, report, reportUnseen } = require("./spool.cjs");
   guarded("the probe", () => {
-    const tracing = require("./tracing.cjs");
-    require("./places.cjs").noteScript(script);
-    require("./watch.cjs").watch();
-    // Most threads are module loaders or log writers: they wait for a library worth tracing.
-    if (isMainThread && tracing.start()) write({ started: "Node" });
+    if (process.versions.bun || process.versions.deno) {
+      return reportUnseen("`dev` does not trace Bun and Deno");
+    }
+    // All files are loaded now, since a loader such as tsx would later compile them.
+    require("./scripts.cjs").noteMainScript(script);
+    require("./hooks/http_server.cjs").watchServers();
+    require("./hooks/http_client.cjs").watchClients();
+    require("./sockets.cjs").watchSockets();
+    require("./unseen.cjs").watchProcess();
+    require("./imports.cjs").watchImports();
+    require("./loading.cjs").watchLoading(script);
+    require("node:module").syncBuiltinESMExports();
+    if (isMainThread) report({ started: "Node" });
   })();
 }
 

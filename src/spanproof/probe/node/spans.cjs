@@ -1,106 +1,223 @@
-// The span processor: it times spans, adds their line, and writes each at its start and its end,
-// since a kill may follow.
+// Spans, and the request that they belong to. Each is written at once, since a kill may follow.
+// The lines and their states are described in serve/dev/spool.py and requests.py.
 
+const { randomBytes } = require("node:crypto");
 const { performance } = require("node:perf_hooks");
-const { findPlace } = require("./entries.cjs");
+const { isNativeError } = require("node:util").types;
+const { maskText } = require("./masks.cjs");
 const { encode } = require("./otlp.cjs");
-const { guarded, write } = require("./spool.cjs");
+const { mapStack } = require("./source_maps.cjs");
+const { reportUnseen, writeLine } = require("./spool.cjs");
+const { getContext, peek } = require("./wrapping.cjs");
 
-const [INTERNAL, SERVER, CLIENT, PRODUCER] = [0, 1, 2, 3]; // SpanKind
-const ERROR = 2; // SpanStatusCode
-const CHECKOUT_NS_MIN = 1_000_000n;
-const CLOCK_STEP_NS_MIN = 100_000_000n;
-const CONNECTS = new Set(["pg-pool.connect", "pg.connect", "redis-connect", "connect"]);
+const [INTERNAL, SERVER, CLIENT, PRODUCER] = [1, 2, 3, 4]; // SpanKind in OTLP
+const MS = 1_000_000n;
+const CLOCK_STEP_MIN = 100n * MS;
+const LOADING_MIN = 100n * MS;
+const [PAUSE, LATE_MAX] = [250n * MS, 10_000n * MS];
+const QUICK = 10n * MS;
+const N_QUICK_MAX = 2000;
+const N_SPANS_MAX = 50_000;
+const N_LISTS_MAX = 200;
+const [MESSAGE_MAX, STACK_MAX] = [1000, 8000];
 
-// The SDK rounds starts down to the millisecond (Date.now in sdk-trace/build/src/Span.js), which
-// makes consecutive queries overlap. These are taken now, before a test can fake them.
+// These are taken now, before a test can fake them.
 const readTicks = process.hrtime.bigint;
 const readDate = Date.now;
 let epoch = BigInt(Math.round((performance.timeOrigin + performance.now()) * 1e6)) - readTicks();
 
-const records = new WeakMap();
+// The statements that were quick the last time. To save a write, they are written only at their end.
+const quick = new Set();
+let digits = "";
 
 /** What to add to the ticks for the time of day. Ticks stand still while a laptop sleeps. */
 function findEpoch() {
-  const step = BigInt(readDate()) * 1_000_000n - readTicks() - epoch;
-  if (step > CLOCK_STEP_NS_MIN || -step > CLOCK_STEP_NS_MIN) epoch += step;
+  const step = BigInt(readDate()) * MS - readTicks() - epoch;
+  if (step > CLOCK_STEP_MIN || -step > CLOCK_STEP_MIN) epoch += step;
   return epoch;
 }
 
-/** A request is the spans under one root in this process. See serve/dev/requests.py for states. */
-function report(record, state) {
-  const [request, span] = [record.request.root, record.span].map((one) => one.spanContext().spanId);
-  write({ request, span, state, ...encode(record) });
+function makeId(nDigits) {
+  if (digits.length < nDigits) digits = randomBytes(2048).toString("hex");
+  const id = digits.slice(0, nDigits);
+  digits = digits.slice(nDigits);
+  return id;
 }
 
-/** Writes a running request again if it has got a route, or another one. */
-function noteRoute(request, route) {
-  if (!route || route === request.route || request.root.kind !== SERVER) return;
-  request.route = route;
-  const record = records.get(request.root);
-  if (record.end === undefined) report({ ...record, route }, "running");
+function readText(object, ...keys) {
+  const value = peek(object, ...keys);
+  return typeof value === "string" ? value : undefined;
 }
 
-function start(span, parentSpan, route) {
-  const parent = records.get(parentSpan);
-  const request = parent?.request ?? { root: span, epoch: findEpoch(), open: new Set() };
-  if (parent) parent.hasChildren = true;
-  if (parent) noteRoute(request, route);
-  const record = { span, request, kind: span.kind };
-  if (span.kind === CLIENT || span.kind === PRODUCER) {
-    // A driver's span inside that of knex or Mongoose is the same call.
-    const isNested = parent?.kind === CLIENT && parent.end === undefined;
-    record.place = findPlace() ?? (isNested ? parent.place : undefined);
+class Span {
+  scope = "spanproof.probe";
+  id = makeId(16);
+  start = 0n;
+  end = 0n;
+  events = [];
+  error = undefined; // a message, which may be empty
+
+  constructor(name, kind, attributes, parent) {
+    this.name = name;
+    this.kind = kind;
+    this.attributes = attributes;
+    this.work = parent?.work;
+    this.traceId = parent?.traceId ?? makeId(32);
+    this.parentId = parent?.id;
   }
-  record.start = request.epoch + readTicks();
-  request.open.add(span);
-  records.set(span, record);
-  // A call outside requests is never unfinished, and a brief checkout is never written.
-  const isInRequest = request.open.has(request.root) && request.root.kind !== CLIENT;
-  if (isInRequest && !CONNECTS.has(span.name)) report(record, "running");
-  if (span.kind === CLIENT) record.start = request.epoch + readTicks(); // without that writing
-}
 
-function end(span) {
-  const record = records.get(span);
-  if (!record || record.end !== undefined || record.isAbandoned?.()) return;
-  const { request } = record;
-  record.end = request.epoch + readTicks();
-  request.open.delete(span);
-  // Getting a connection is no second call of a query, but a wait for one explains time.
-  const hasConnected = CONNECTS.has(span.name) && span.status.code !== ERROR;
-  if (hasConnected) record.kind = INTERNAL;
-  const isBrief = record.end - record.start < CHECKOUT_NS_MIN;
-  if (!(span.name === "pg-pool.connect" && hasConnected && isBrief && !record.hasChildren)) {
-    report(record, "ended");
+  begin() {
+    this.start = this.work.readClock();
+    this.work.open(this);
+    return this;
+  }
+
+  /** Only the first call counts. */
+  finish(error, end = this.work.readClock()) {
+    if (this.end) return;
+    this.end = end;
+    if (error) this.fail(error);
+    this.work.add(this);
+  }
+
+  fail(error) {
+    const message = readText(error) ?? readText(error, "message") ?? "";
+    this.error = maskText(message).slice(0, MESSAGE_MAX);
+    this.attributes["error.type"] =
+      readText(error, "code") ?? readText(error, "constructor", "name");
+  }
+
+  /** As `fail`, and adds the event with the stack. */
+  recordException(error) {
+    this.fail(error);
+    const stack = isNativeError(error) ? readText(error.stack) : undefined;
+    const attributes = {
+      "exception.type": readText(error, "constructor", "name") ?? "Error",
+      "exception.message": this.error,
+      "exception.stacktrace": stack && mapStack(maskText(stack).slice(0, STACK_MAX)),
+    };
+    this.events.push({ name: "exception", time: this.work.readClock(), attributes });
+  }
+
+  /** For a client every status from 400 is an error, and for a server from 500. */
+  noteStatus(status) {
+    this.attributes["http.response.status_code"] = status;
+    if (status < (this.kind === CLIENT ? 400 : 500)) return;
+    this.attributes["error.type"] ??= String(status);
+    this.error ??= "";
   }
 }
 
-/** Ends a server span, after the spans of its handlers, which would wait for the socket. */
-function endRequest(root) {
-  const open = [...(records.get(root)?.request.open ?? [])];
-  for (const span of open.reverse()) if (span.kind === INTERNAL) span.end();
-  if (records.has(root)) records.get(root).isAbandoned = undefined;
-  if (root.isRecording()) root.end();
-  else end(root);
+/** The spans under one root in this process. */
+class Work {
+  epoch = findEpoch();
+  series = new Set(); // the places that have been given their callers
+
+  constructor(root) {
+    this.root = root;
+    root.work = this;
+  }
+
+  readClock() {
+    return this.epoch + readTicks();
+  }
+
+  open(_span) {}
+  noteRows(_table, _nRows) {}
+  noteLoading() {}
 }
 
-/** The instrumentation ends a request when its client gives up. Its handler goes on, and so do we. */
-function followResponse(root, response) {
-  const { socket } = response.req;
-  const isAbandoned = () => !response.headersSent && (socket?.readableEnded || socket?.errored);
-  if (records.has(root)) records.get(root).isAbandoned = isAbandoned;
+class Request extends Work {
+  running = new Set();
+  #sizes = new Set();
+  #nSpans = 0;
+  #idleSince = 0n;
+  #hasLoaded = false;
+
+  /** What goes on right after the answer is still its work. A timer that it has set is not. */
+  isOver() {
+    if (!this.root.end) return false;
+    const now = this.readClock();
+    return (
+      now > this.root.end + LATE_MAX || (this.running.size === 0 && now > this.#idleSince + PAUSE)
+    );
+  }
+
+  write(span, state) {
+    if (this.#nSpans < N_SPANS_MAX || span === this.root) {
+      writeLine(
+        `{"request":"${this.root.id}","span":"${span.id}","state":"${state}",${encode(span)}}`,
+      );
+    } else {
+      reportUnseen("a request made more than 50,000 calls, and the later ones are not recorded");
+    }
+  }
+
+  open(span) {
+    this.#explainTime(span.start);
+    if (span !== this.root) this.running.add(span);
+    if (quick.has(span.attributes["db.query.text"])) return;
+    this.write(span, "running");
+    if (span.kind === CLIENT) span.start = this.readClock(); // the writing is no part of the call
+  }
+
+  add(span) {
+    const statement = span.attributes["db.query.text"];
+    if (quick.size > N_QUICK_MAX) quick.clear();
+    if (statement) quick[span.end - span.start < QUICK ? "add" : "delete"](statement);
+    if (span === this.root) {
+      this.#explainTime(span.end);
+      span.attributes["spanproof.request.rows"] = [...this.#sizes].sort().join(" ") || undefined;
+    } else if (!this.running.delete(span)) {
+      this.#explainTime(span.start);
+    }
+    this.write(span, "ended");
+    this.#nSpans += 1;
+    this.#idleSince = span.end;
+  }
+
+  /** The sizes of its lists keep `dev` from taking fewer rows for a fix. */
+  noteRows(table, nRows) {
+    if (table && this.#sizes.size < N_LISTS_MAX) this.#sizes.add(`${table}=${nRows}`);
+  }
+
+  /** Code is being compiled or loaded, or an ORM is starting. That is no fault of this request. */
+  noteLoading() {
+    this.#hasLoaded = true;
+  }
+
+  #explainTime(until) {
+    const since = this.#idleSince || this.root.start;
+    const isLate = this.root.end && until > this.root.end;
+    if (this.#hasLoaded && !isLate && this.running.size === 0 && until - since >= LOADING_MIN) {
+      const span = new Span(
+        "loading code",
+        INTERNAL,
+        { "spanproof.sampled": "expected" },
+        this.root,
+      );
+      this.write(Object.assign(span, { start: since, end: until }), "ended");
+    }
+    this.#hasLoaded = false;
+  }
 }
 
-function createProcessor(api, core) {
-  const onStart = (span, context) =>
-    start(span, api.trace.getSpan(context), core.getRPCMetadata(context)?.route);
-  return {
-    onStart: guarded("recording spans", onStart),
-    onEnd: guarded("writing spans", end),
-    forceFlush: async () => {},
-    shutdown: async () => {},
-  };
+/** The span that the running code works for. Timers and sockets can outlive their request. */
+function findParent({ span } = getContext()) {
+  if (!span || span.work.isOver()) return undefined;
+  return span.end ? span.work.root : span;
 }
 
-module.exports = { createProcessor, endRequest, followResponse };
+module.exports = {
+  CLIENT,
+  INTERNAL,
+  MS,
+  PRODUCER,
+  Request,
+  SERVER,
+  Span,
+  Work,
+  findParent,
+  readText,
+  readTicks,
+};

@@ -1,24 +1,38 @@
 // This process's file in the spool folder: a line is OTLP/JSON, or a notice.
 
-const { appendFileSync, unlinkSync } = require("node:fs");
+// Taken now, before a test can mock them. `appendFileSync` would look them up for each call.
+const { closeSync, openSync, unlinkSync, writeSync } = require("node:fs");
 const path = require("node:path");
 
-const random = Math.floor(Math.random() * 2 ** 48).toString(16);
-const file = path.resolve(process.env.SPANPROOF_SPOOL, `${process.pid}-${random}.jsonl`);
+const run = process.hrtime.bigint().toString(16);
+const file = path.resolve(process.env.SPANPROOF_SPOOL, `${process.pid}-${run}.jsonl`);
 const reported = new Set();
 const failures = new Map(); // the writes that failed and are not reported yet, by cause
 
+function append(text) {
+  const bytes = Buffer.from(text);
+  const descriptor = openSync(file, "a");
+  try {
+    for (let at = 0; at < bytes.length; ) at += writeSync(descriptor, bytes, at);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
 /**
- * Appends one line. The file is opened anew, since `dev` renames it and deletes it.
+ * Appends one line of JSON. The file is opened anew, since `dev` renames it and deletes it.
  * A failure is reported at once by deleting a file, which needs no space and no descriptor.
  */
-function write(value) {
-  const notices = [...failures].map(([cause, unwritten]) => ({ unwritten, cause }));
-  const lines = [...notices, value].map((line) => `${JSON.stringify(line)}\n`).join("");
+function writeLine(line) {
+  let notices = ""; // they begin a new line, since the last one may have been cut
+  for (const [cause, unwritten] of failures)
+    notices += `\n${JSON.stringify({ unwritten, cause })}\n`;
   try {
-    appendFileSync(file, notices.length > 0 ? `\n${lines}` : lines); // a line may have been cut
+    append(`${notices}${line}\n`);
     failures.clear();
   } catch (error) {
+    // A test may have mocked the file system, and then the deletion fails too.
+    if (!process.listeners("exit").includes(reportFailures)) process.on("exit", reportFailures);
     const cause = describe(error).split(",")[0];
     failures.set(cause, (failures.get(cause) ?? 0) + 1);
     try {
@@ -29,11 +43,20 @@ function write(value) {
   }
 }
 
-/** Says once that something was not traced, which makes the verdict unknown. */
+function reportFailures() {
+  if (failures.size > 0) writeLine("");
+}
+
+/** Writes a notice, unless it has been written before. */
+function report(notice) {
+  const line = JSON.stringify(notice);
+  if (!reported.has(line)) writeLine(line);
+  reported.add(line);
+}
+
+/** Says that something was not traced, which makes the verdict unknown. */
 function reportUnseen(sentence) {
-  if (reported.has(sentence)) return;
-  reported.add(sentence);
-  write({ unseen: sentence });
+  report({ unseen: sentence });
 }
 
 /** The first line of an error's message. */
@@ -56,4 +79,4 @@ function guarded(subject, action) {
   };
 }
 
-module.exports = { describe, guarded, reportUnseen, write };
+module.exports = { describe, guarded, report, reportUnseen, writeLine };

@@ -19,8 +19,10 @@ _ADVICE: Final = {  # by the programs that start it
     "instrumentations, and call AddOpenTelemetry()",
     "go air": "Go: set up the SDK with the exporter otlptracehttp, and wrap your handlers with "
     "otelhttp",
-    "php composer symfony cargo mix iex deno bun": "this language: set up OpenTelemetry's SDK with "
-    "an OTLP exporter",
+    "bun bunx deno": "Bun and Deno, which `dev` does not trace: run the application with Node, or "
+    "set up OpenTelemetry's SDK with an OTLP exporter",
+    "php composer symfony cargo mix iex": "this language: set up OpenTelemetry's SDK with an OTLP "
+    "exporter",
     "docker docker-compose podman": "a container: run `spanproof serve`, and point the "
     "container's SDK at it",
 }

@@ -65,7 +65,7 @@ class Marker:
 
 
 def _count_queries(spans: Iterable[bytes]) -> int:
-    """In Node, a query builder and its driver have a span each."""
+    """In Node, Mongoose and its driver have a span each."""
     own = (span for span in spans if _STATEMENT.search(span) and not _SET_UP.search(span))
     queries = [msgspec.json.decode(span, type=_Ids) for span in own]
     return len({one.span_id for one in queries} - {one.parent_span_id for one in queries})

@@ -1,4 +1,7 @@
-"""Prepares a Node command for `dev`: finds or installs the official packages, adds the probe."""
+"""Adds the probe to a Node command, and finds or installs OpenTelemetry's official packages.
+
+The probe needs those only for libraries that it has no hook for, such as MongoDB's and Redis's.
+"""
 
 from __future__ import annotations
 
@@ -65,6 +68,16 @@ def find_packages(project: Path) -> Path | None:
     return next(filter(_has_packages, [project, *project.parents, _find_cache()]), None)
 
 
+def list_unhooked(project: Path) -> list[str]:
+    """The project's own dependencies that only the official packages trace."""
+    official = json.loads((_START_UP_FILE.parent / "official" / "libraries.json").read_bytes())
+    try:
+        dependencies = {*json.loads((project / "package.json").read_bytes())["dependencies"]}
+    except (OSError, ValueError, LookupError, TypeError):
+        return []
+    return sorted(dependencies & {*official["clients"], *official["frameworks"]})
+
+
 def describe_installation() -> str:
     """One sentence that says what `install_packages` would do."""
     return (
@@ -107,7 +120,7 @@ def add_probe(environment: Mapping[str, str], packages: Path | None) -> dict[str
     """A copy of the environment in which Node loads the probe, before the user's own options."""
     # In NODE_OPTIONS only double quotes group, and inside them a backslash escapes.
     escaped = re.sub(r'(["\\])', r"\\\1", str(_START_UP_FILE))
-    option = f'--require "{escaped}"'
+    option = f'--require="{escaped}"'  # without `=`, Next.js would join it with the user's own
     options = environment.get("NODE_OPTIONS", "")
     changed = dict(environment)
     changed["NODE_OPTIONS"] = options if option in options else f"{option} {options}".rstrip()

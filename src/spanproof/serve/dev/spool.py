@@ -10,6 +10,7 @@ Each process appends whole lines to a file `PID-RUN.jsonl`, which it opens anew 
     {"request": ID, "rows": {ID: N, …}}     the rows that its queries have returned from SQLite
     {"table": NAME, "model": {…}}           an ORM's model (`calls/catalog.py`)
     {"started": LANGUAGE}                   a probe has started
+    {"reloads": true}                       this process loads edited code without a restart
     {"unseen": SENTENCE, "library": NAME}   something is not traced; the library is optional
     {"seen": BY, "library": NAME}           that library is traced after all
     {"unwritten": N, "cause": TEXT}         so many earlier writes have failed
@@ -58,6 +59,7 @@ class _Line(msgspec.Struct, rename="camel"):
     resource_logs: list[msgspec.Raw] = []
     open: str = ""
     started: str = ""
+    reloads: bool = False
     unseen: str = ""
     seen: str = ""
     library: str = ""
@@ -187,7 +189,7 @@ class Spool:
         last_seen_ns, self._last_read_ns = self._last_read_ns, time.time_ns()
         for writer, line in self._list_lines(now):
             if self._code:
-                self._code.note_process(writer)
+                self._code.note_process(writer, reloads=line.reloads)
             if not line.request:
                 line.resource_spans = [
                     self._requests.attach_catalog(writer, part) for part in line.resource_spans

@@ -1,7 +1,8 @@
 """The version of the code that serves a request: the time of the last edit that it has.
 
 A process has the code that was on the disk when it started. Templates are read again while it
-runs. A restart without an edit keeps the version, and so does an edit without a restart.
+runs, and so is all code under the development servers of Next.js and Vite.
+Otherwise a restart without an edit keeps the version, and so does an edit without a restart.
 A migration that changes an index counts as an edit, which all processes have at once.
 """
 
@@ -44,14 +45,20 @@ class CodeVersions:
         self._writers: dict[str, int] = {}
         self._migration = 0
         self._templates: list[str] = []
+        self._reloading: set[str] = set()  # writers
+        self._sources: list[str] = []
+        self._source_times: list[int] | None = None
+        self._scanned_ns = 0
         self._code_ns: int | None = None
         self._template_times: list[int] | None = None
 
     def expire(self) -> None:
-        self._code_ns = self._template_times = None
+        self._code_ns = self._template_times = self._source_times = None
 
-    def note_process(self, writer: str) -> None:
+    def note_process(self, writer: str, *, reloads: bool = False) -> None:
         """Call it for each line that a process writes."""
+        if reloads:
+            self._reloading.add(writer)
         if writer not in self._writers:
             if self._code_ns is None:
                 self._code_ns = self._scan()
@@ -68,10 +75,8 @@ class CodeVersions:
         return None if version is None else version - is_certain(version)
 
     def find_version(self, writer: str, start_ns: int) -> int:
-        if self._template_times is None:
-            self._template_times = [*_read_times(self._templates)]
         known = self._writers.get(writer, 0)
-        edited = max((at for at in self._template_times if at <= start_ns), default=0)
+        edited = max((at for at in self._list_edits(writer) if at <= start_ns), default=0)
         self._writers[writer] = max(
             known, _make_version(edited, is_sure=start_ns > edited + _RELOAD_NS)
         )
@@ -85,11 +90,24 @@ class CodeVersions:
             self._kept[1].add(path)
             read_source(self._project, os.fsdecode(path))
 
+    def _list_edits(self, writer: str) -> list[int]:
+        """When each file was edited that this process reads again."""
+        if writer not in self._reloading:
+            if self._template_times is None:
+                self._template_times = [*_read_times(self._templates)]
+            return self._template_times
+        if self._source_times is None:
+            if time.time_ns() > self._scanned_ns + _RELOAD_NS:  # for new files
+                self._code_ns = self._scan()
+            self._source_times = [*_read_times(self._sources)]
+        return self._source_times
+
     def _scan(self) -> int:
         """In a folder that is too large to search, each new process counts as an edit."""
         paths = [*islice(self._list_entries(), _ENTRIES_MAX)]
         prefix = f"{self._project}{os.sep}"
         sources = [one for one in paths if is_source(one.removeprefix(prefix).replace(os.sep, "/"))]
+        self._sources, self._scanned_ns = sources, time.time_ns()
         self._templates = [path for path in sources if not path.endswith(CODE)]
         latest = time.time_ns() if len(paths) == _ENTRIES_MAX else 0
         return _make_version(max([latest, *_read_times(sources)]), is_sure=True)

@@ -85,9 +85,10 @@ def _describe(total: Total) -> Finding:
     if facts["has_limit"]:
         advice = "ask for smaller pages, or lower the default of that limit"
     if facts["joins"] >= 2:
+        loaders = " (selectinload, prefetch_related)" * (total.language != "nodejs")
         advice = (
             "if it joins several collections, their rows multiply, so load each with a query of "
-            f"its own (selectinload, prefetch_related); otherwise {advice}"
+            f"its own{loaders}; otherwise {advice}"
         )
     return total.finding(
         CODES,

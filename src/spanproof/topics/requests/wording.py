@@ -10,7 +10,10 @@ from spanproof.rules.tallies import Total
 
 PAGES: Final = {
     "django": "slice the queryset, as in [:50], or use a Paginator",
-    "sqlalchemy": "add .limit(50)",
+    **dict.fromkeys(("sqlalchemy", "kysely", "knex"), "add .limit(50)"),
+    "drizzle": "add .limit(50), or limit: 50 in findMany()",
+    **dict.fromkeys(("prisma", "typeorm"), "add take: 50"),
+    "sequelize": "add limit: 50",
 }
 
 

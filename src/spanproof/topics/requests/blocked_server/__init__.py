@@ -94,9 +94,10 @@ def list_blockers(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[F
 
 def _describe_probed(total: Total, lines: list[Total]) -> Finding:
     facts, n = total.worst.facts, total.n_cases
+    function = facts["function"].removeprefix("<anonymous>")
     message = (
         f"{name_place(total)} blocks the event loop for {'up to ' * (n > 1)}"
-        f"{roughly(facts['held_ns'])}, in {facts['function'] or 'its own code'}"
+        f"{roughly(facts['held_ns'])}, in {function or 'its own code'}"
         f"{f' (seen {n:,} times)' * (n > 1)}"
     )
     others = (
@@ -105,9 +106,11 @@ def _describe_probed(total: Total, lines: list[Total]) -> Finding:
         for one in lines[1:_NAMED_MAX]
     )
     advice = (
-        f"move the blocking work in {facts['function'] or 'that code'} to a thread with "
+        f"move the blocking work in {function or 'that code'} to a thread with "
         f"{_OFF_THE_LOOP['python']}, or use an asynchronous client"
     )
+    if total.language == "nodejs":
+        advice = f"take this work off the event loop: use {_OFF_THE_LOOP['nodejs']}"
     return total.finding(
         CODES,
         "pattern.blocked_server",

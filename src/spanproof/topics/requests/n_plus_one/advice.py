@@ -7,6 +7,7 @@ from itertools import islice
 from typing import Final
 
 from spanproof.rules.tallies import Total
+from spanproof.topics.requests.n_plus_one.node_advice import advise_in_node
 from spanproof.topics.requests.n_plus_one.rewrites import EXPIRED
 from spanproof.topics.requests.n_plus_one.series import CALLS
 
@@ -107,8 +108,11 @@ def _advise_series(lead: Total) -> str:
         advice = "send all items in one call, or make the calls at the same time"
     elif facts.get("has_origin") and kind in ("lookup", "select"):
         advice = "no eager load is sure to help; load the rows of all items before the loop"
+    elif lead.language == "nodejs" and facts.keys() & {"orm", "has_no_orm"}:
+        special = advise_in_node(facts.get("orm", ""), kind, is_in_graphql="in_graphql" in facts)
+        advice = special or _GENERAL[kind]
     elif not (advice := _BY_ORM.get(facts.get("orm", ""), {}).get(kind, "")):
-        special = "" if "loop" in facts else _BY_LANGUAGE.get(kind, {}).get(lead.language)
+        special = "" if "loop" in facts else _BY_LANGUAGE.get(kind, {}).get(lead.language, "")
         advice = ": ".join(filter(None, (_GENERAL[kind], special)))
     if facts.get("has_writes") or not has_few_values(lead):  # a kept result would go stale
         return advice

@@ -168,6 +168,9 @@ def _read_code(requests: Requests, row: int) -> dict[str, Any]:
         "relation": fix and relation,
         "fix": fix,
     }
+    if not loop and attributes.identify_connections(np.array([row]))[0] >= 0:  # a probe saw it
+        facts["has_no_orm"] = not facts["orm"]
+        facts["in_graphql"] = bool(attributes.graphql_operation.at(requests.entry[row]))
     if facts["orm"]:
         from spanproof.topics.requests.n_plus_one.loads import has_place
 

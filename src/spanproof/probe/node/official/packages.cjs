@@ -6,9 +6,9 @@
 
 const { createRequire } = require("node:module");
 const path = require("node:path");
+const { API_KEY } = require("../own_sdk.cjs");
 
 const BUNDLE = "@opentelemetry/auto-instrumentations-node";
-const API_KEY = "opentelemetry.js.api.1";
 const STATEFUL = /[\\/]node_modules[\\/](@opentelemetry|(require|import)-in-the-middle)[\\/]/;
 
 const folder = path.resolve(process.env.SPANPROOF_NODE_PACKAGES || ".");
@@ -58,9 +58,4 @@ function load(...names) {
   }
 }
 
-/** Whether the application has registered a tracer provider. */
-function hasOwnSdk() {
-  return Boolean(globalThis[Symbol.for(API_KEY)]?.trace);
-}
-
-module.exports = { BUNDLE, areInstalled, hasOwnSdk, isLoading: () => isLoading, load };
+module.exports = { areInstalled, isLoading: () => isLoading, load };

@@ -1,0 +1,135 @@
+// Finds the line at which a request keeps the event loop from turning.
+//
+// While requests run, a timer counts the turns of the loop. When the count stands still, the thread
+// of watchdog.cjs has the inspector interrupt this one, which then copies its own stack. V8 takes
+// an interrupt only in JavaScript, so the sample of a native function comes just after its return.
+
+const path = require("node:path");
+const { clearInterval, setInterval } = require("node:timers");
+const vm = require("node:vm");
+const { Worker, isMainThread } = require("node:worker_threads");
+const { PROBE, describeCode, describeSite } = require("./scripts.cjs");
+const { MS, readTicks } = require("./spans.cjs");
+const { guarded } = require("./spool.cjs");
+const { captureStack, readStack } = require("./stacks.cjs");
+const { getContext, peek, wrap } = require("./wrapping.cjs");
+
+const PERIOD_MS = 20;
+const BLOCKED = 100n * MS;
+const N_FRAMES = 100;
+const N_SAMPLES_MAX = 3000;
+const SAMPLE = "__spanproofSample";
+// These wait without using the processor. Any other such time is a busy machine's, or a debugger's.
+const WAITING = /^node:(internal\/)?child_process$/;
+
+const [TURNS, N_REQUESTS, N_SAMPLES, N_PAUSES] = [0, 1, 2, 3];
+const shared = new Int32Array(new SharedArrayBuffer(16));
+const readUsage = (process.threadCpuUsage ?? process.cpuUsage).bind(process);
+let samples = [];
+let last; // the clocks at the last turn
+let timer;
+let isWatched = false;
+
+function readClocks() {
+  const { user, system } = readUsage();
+  return { ticks: readTicks(), cpu: BigInt(Math.round(user + system)) * 1000n };
+}
+
+/** It runs in the middle of any code, so it only copies. */
+function takeSample() {
+  const request = getContext().span?.work;
+  if (timer && samples.length < N_SAMPLES_MAX) {
+    samples.push({
+      request,
+      holder: request && captureStack(N_FRAMES, takeSample),
+      ...readClocks(),
+    });
+  }
+  Atomics.add(shared, N_SAMPLES, 1);
+}
+
+/** `[place, time]` for the time up to a sample, or `[]` if the application did not spend it. */
+function weigh(sample, before) {
+  const { places, nRunning } = readStack(sample.holder);
+  if (nRunning === 0) return [];
+  const running = sample.holder.stack.filter((site) => !site.isAsync()).map(describeSite);
+  if (running.some((code) => code.isLoader)) return [];
+  const [wall, cpu] = [sample.ticks - before.ticks, sample.cpu - before.cpu];
+  const inner = running.slice(0, running.indexOf(places[0]));
+  const time = wall < cpu || inner.some(({ file }) => WAITING.test(file)) ? wall : cpu;
+  // The probe's own time does not count. But its hook is also the first code after a long query.
+  if (time < BLOCKED && inner.some(({ rank }) => rank === PROBE)) return [];
+  return [places[0], time];
+}
+
+/** Gives each request that has blocked this turn an event, with the line that took longest. */
+function judgeSamples() {
+  const taken = samples;
+  const byRequest = new Map();
+  samples = [];
+  taken.forEach((sample, at) => {
+    const [{ request }, before] = [sample, taken[at - 1] ?? last];
+    if (!request || request.root.end) return;
+    const [place, time] = weigh(sample, before);
+    if (!place) return;
+    if (!byRequest.has(request)) byRequest.set(request, { since: before.ticks, times: new Map() });
+    const { times } = byRequest.get(request);
+    times.set(place, (times.get(place) ?? 0n) + time);
+  });
+  for (const [{ root, epoch }, { since, times }] of byRequest) {
+    const total = [...times.values()].reduce((sum, time) => sum + time);
+    if (total < BLOCKED) continue;
+    const [place] = [...times].reduce((longest, one) => (one[1] > longest[1] ? one : longest));
+    const attributes = { "spanproof.blocked_loop.ms": Number(total / MS), ...describeCode(place) };
+    root.events.push({ name: "spanproof.blocked_loop", time: epoch + since, attributes });
+  }
+}
+
+const noteTurn = guarded("watching the event loop", () => {
+  if (samples.length > 0) judgeSamples();
+  last = readClocks();
+  Atomics.add(shared, TURNS, 1);
+});
+
+function tick() {
+  noteTurn();
+  if (Atomics.load(shared, N_REQUESTS) === 0) timer = clearInterval(timer);
+}
+
+/** If `vm` ended a script during a sample, only the sample would end. So none is taken meanwhile. */
+function pauseForTimeout(_script, values) {
+  if (!values.some((one) => peek(one, "timeout") || peek(one, "breakOnSigint"))) return undefined;
+  const resume = () => {
+    noteTurn();
+    Atomics.sub(shared, N_PAUSES, 1);
+  };
+  Atomics.add(shared, N_PAUSES, 1);
+  return { returned: resume, threw: resume };
+}
+
+/** Call it when a server starts to listen. The inspector can interrupt only the main thread. */
+function startWatchdog() {
+  if (isWatched || !isMainThread || !process.features.inspector || process.permission) return;
+  isWatched = true;
+  wrap(vm.Script.prototype, "runInContext runInThisContext", pauseForTimeout);
+  wrap(vm.Module?.prototype, "evaluate", pauseForTimeout);
+  captureStack(0); // its realm is not made within an interrupt
+  Object.defineProperty(process, SAMPLE, { value: takeSample, configurable: true });
+  const workerData = { shared, expression: `process.${SAMPLE}()`, period: PERIOD_MS };
+  const options = { workerData, env: {}, execArgv: [], stdout: true, stderr: true };
+  const report = guarded("watching the event loop", (error) => {
+    throw error;
+  });
+  new Worker(path.join(__dirname, "watchdog.cjs"), options).on("error", report).unref();
+}
+
+/** Call it with 1 when a request begins, and with -1 just before it ends. */
+function countRequests(change) {
+  if (!isWatched) return;
+  noteTurn();
+  Atomics.add(shared, N_REQUESTS, change);
+  timer ??= setInterval(tick, PERIOD_MS).unref();
+  if (change > 0) Atomics.notify(shared, N_REQUESTS);
+}
+
+module.exports = { countRequests, startWatchdog };

@@ -1,0 +1,123 @@
+// Starts the spans of calls. Each function returns undefined for a call that is not recorded.
+// Source: OpenTelemetry semantic conventions 1.37, for database and HTTP client spans.
+
+const { createContext, findEntry } = require("./entries.cjs");
+const { findJob } = require("./jobs.cjs");
+const ownSdk = require("./own_sdk.cjs");
+const { describeCode } = require("./scripts.cjs");
+const { CLIENT, INTERNAL, MS, Span, findParent } = require("./spans.cjs");
+const { reportUnseen } = require("./spool.cjs");
+const { hashValues, readStatement } = require("./statements.cjs");
+const { bind, follow, wrap } = require("./wrapping.cjs");
+
+const N_CALLERS_MAX = 8;
+
+const numbers = new WeakMap();
+let nConnections = 0;
+
+/** The innermost ones, and the outermost, as `file:line function`. */
+function describeCallers([place, ...others]) {
+  const callers = others.filter(({ file, line }) => file !== place.file || line !== place.line);
+  callers.splice(N_CALLERS_MAX - 1, callers.length - N_CALLERS_MAX);
+  return callers.map(({ file, line, name }) => `${file}:${line} ${name}`).join("\n") || undefined;
+}
+
+/** A span with its place in the program, which has not begun yet. */
+function createCall(name, attributes, entry, kind = CLIENT) {
+  const [place] = entry.places;
+  if (ownSdk.isExporting()) return undefined;
+  const parent = findParent() ?? findJob(entry);
+  if (!parent) return undefined;
+  if (entry.isTool && entry.nRunning === 0) {
+    parent.work.noteLoading();
+    return undefined;
+  }
+  Object.assign(attributes, describeCode(place));
+  if (place && !parent.work.series.has(place)) {
+    parent.work.series.add(place); // only the first call of a loop
+    attributes["spanproof.code.callers"] = describeCallers(entry.places);
+  }
+  return new Span(name, kind, attributes, parent);
+}
+
+/** The attributes of a database. `connection` is any object that stands for one connection. */
+function describeDatabase(system, connection, { database, host, port } = {}) {
+  if (connection && !numbers.has(connection)) numbers.set(connection, ++nConnections);
+  return {
+    "db.system.name": system,
+    "db.namespace": typeof database === "string" ? database : undefined,
+    "server.address": typeof host === "string" ? host : undefined,
+    "server.port": Number(port) || undefined,
+    "spanproof.db.connection": numbers.get(connection),
+  };
+}
+
+/** Gives a span its statement. `values` count only for the hash by which duplicates are found. */
+function noteStatement(span, statement, values) {
+  const { attributes } = span;
+  const { operation, text, literals, table } = readStatement(
+    statement,
+    attributes["db.system.name"],
+  );
+  span.name = operation;
+  span.table = table;
+  attributes["db.query.text"] = text;
+  attributes["spanproof.query.values_hash"] = hashValues(literals, values);
+}
+
+function startQuery(driver, database, statement, values, entry) {
+  if (ownSdk.isExporting() && !ownSdk.instruments(driver) && !ownSdk.instruments(entry.orm)) {
+    const reason = "the application's own OpenTelemetry SDK does not instrument it";
+    reportUnseen(`${driver} is loaded, but its queries are not traced: ${reason}`);
+  }
+  if (typeof statement !== "string") return undefined;
+  const { isAboutSchema, isSetUp } = readStatement(statement, database["db.system.name"]);
+  if (entry.nRunning === 0 || !findParent() ? isAboutSchema || isSetUp : isSetUp && entry.orm) {
+    findParent()?.work.noteLoading(); // an ORM connects, or inspects or changes the schema
+    return undefined;
+  }
+  database["spanproof.orm.name"] = entry.orm;
+  const span = createCall("query", database, entry);
+  if (span) noteStatement(span, statement, values);
+  return span?.begin();
+}
+
+function finishQuery(span, error, nRows) {
+  if (!span || span.end) return;
+  if (!error && typeof nRows === "number" && (span.name === "SELECT" || span.name === "WITH")) {
+    span.attributes["db.response.returned_rows"] = nRows;
+    span.work.noteRows(span.table, nRows);
+  }
+  span.finish(error);
+}
+
+/**
+ * Follows the method that takes a connection from a pool. A caller that waits keeps its line and
+ * its request, whoever releases one. The wait is no call unless it fails, but it explains time.
+ */
+function watchPool(prototype, method, name, system) {
+  wrap(prototype, method, (_pool, values, above) => {
+    const parent = findParent();
+    const hasCallback = typeof values[0] === "function";
+    const context = hasCallback && createContext(findEntry(above));
+    const start = parent?.work.readClock();
+    const noteEnd = (error) => {
+      if (!parent || (!error && parent.work.readClock() - start < MS)) return;
+      const failure = { "db.system.name": system, ...describeCode(context.entry?.places[0]) };
+      const span = new Span(name, error ? CLIENT : INTERNAL, error ? failure : {}, parent);
+      span.start = start;
+      span.finish(error);
+    };
+    if (hasCallback) values[0] = bind(values[0], context, noteEnd);
+    return parent && !hasCallback && { returned: (promise) => promise && follow(promise, noteEnd) };
+  });
+}
+
+module.exports = {
+  createCall,
+  describeDatabase,
+  finishQuery,
+  noteStatement,
+  startQuery,
+  watchPool,
+};

@@ -1,0 +1,160 @@
+// Where applications enter ORMs and HTTP clients. The drivers' hooks record the calls themselves.
+//
+// In a bundle, a rule of rewriting.cjs may also match another class with a method of that name.
+// So a hook first asks for a second method. Source: the libraries' classes, as named here.
+
+const { describeDatabase, finishQuery, startQuery } = require("../calls.cjs");
+const {
+  build,
+  createContext,
+  enter,
+  enterAround,
+  findEntry,
+  remember,
+  run,
+} = require("../entries.cjs");
+const { hasPatched } = require("../official/instrumentations.cjs");
+const { bind, follow, getContext, isObject, peek, wrap } = require("../wrapping.cjs");
+
+const DRIZZLE_KIND = Symbol.for("drizzle:entityKind");
+const HOOKED_BY_KNEX = /^(better-sqlite3|cockroachdb|mysql2|pg.*)$/; // its names for our drivers
+
+const batched = new WeakMap(); // the context of a Prisma query that waits for its batch
+
+function prismaPromise(action, above) {
+  const entry = findEntry(above, "prisma");
+  return (...values) => bind(action, createContext(entry))(...values);
+}
+
+/** PrismaClient, DataLoader and the engines. All batches of a tick start in the first's context. */
+function prisma({ prototype }) {
+  if (prototype._transactionWithCallback) {
+    enterAround(prototype, "$transaction", "prisma");
+  } else if (prototype.dispatchBatches) {
+    wrap(prototype, "request", (_, [{ protocolQuery }]) => {
+      if (isObject(protocolQuery)) batched.set(protocolQuery, getContext());
+    });
+  } else {
+    wrap(prototype, "request requestBatch", (_, [queries]) => ({
+      context: batched.get(Array.isArray(queries) ? queries[0] : queries),
+    }));
+  }
+}
+
+/** QueryPromise, whose methods the selects copy; their TypedQueryBuilder; and the builder of counts. */
+function drizzleQuery(subject, above) {
+  if (typeof subject !== "function") {
+    if (peek(subject, "constructor", DRIZZLE_KIND)) remember(subject, above, "drizzle");
+  } else if (peek(subject, DRIZZLE_KIND)) {
+    run(subject.prototype, "then", "drizzle");
+  }
+}
+
+function drizzleDatabase({ prototype }) {
+  enterAround(prototype, "transaction", "drizzle");
+}
+
+/** QueryExecutorBase, and the builders of transactions. */
+function kysely({ prototype }) {
+  if (prototype.transformQuery) enter(prototype, "executeQuery", "kysely");
+  else enterAround(prototype, "execute", "kysely");
+}
+
+/** EntityManager and SelectQueryBuilder. */
+function typeorm({ prototype }) {
+  enter(
+    prototype,
+    "getCount getExists getMany getManyAndCount getOne getRawAndEntities getRawMany",
+    "typeorm",
+  );
+  if (!prototype.getRepository) return;
+  enter(prototype, "preload recover remove save softRemove", "typeorm");
+  enterAround(prototype, "transaction", "typeorm");
+}
+
+function typeormWrite({ prototype }) {
+  if (prototype.output) enter(prototype, "execute", "typeorm");
+}
+
+function typeormSource({ prototype }) {
+  enter(prototype, "query", "typeorm");
+}
+
+function sequelizeModel(Model) {
+  const names = `aggregate bulkCreate count create destroy findAll findAndCountAll findCreateFind
+    findOne findOrCreate increment update upsert`;
+  enter(Model, names, "sequelize");
+  enter(Model.prototype, "destroy increment reload save update", "sequelize");
+}
+
+function sequelize({ prototype }) {
+  enter(prototype, "query", "sequelize");
+  enterAround(prototype, "transaction", "sequelize");
+}
+
+/** A driver without a hook, such as sqlite3, gets its spans here. */
+function traceKnex({ driverName, dialect }, [connection, query], above) {
+  const official = driverName === "mssql" ? "tedious" : driverName;
+  if (HOOKED_BY_KNEX.test(driverName) || hasPatched(official)) return undefined;
+  const system = dialect === "sqlite3" ? "sqlite" : dialect;
+  const database = describeDatabase(system, isObject(connection) ? connection : undefined);
+  const span = startQuery(
+    "knex",
+    database,
+    query.sql ?? query,
+    query.bindings,
+    findEntry(above, "knex"),
+  );
+  const finish = (error, done) =>
+    finishQuery(span, error, system === "sqlite" && done?.response?.length);
+  return span && { returned: (promise) => follow(promise, finish) };
+}
+
+function knexClient({ prototype }) {
+  build(prototype, "raw", "knex");
+  wrap(prototype, "query", traceKnex);
+}
+
+function knexBuilder(subject, above) {
+  if (typeof subject !== "function") remember(subject, above, "knex");
+}
+
+function knexTransaction(subject, above) {
+  if (typeof subject !== "function") remember(subject, above, "knex");
+  else enterAround(subject.prototype, "_evaluateContainer", "knex");
+}
+
+function knexRunner({ prototype }) {
+  run(prototype, "run stream", "knex", (runner) => runner.builder);
+}
+
+function mongoose({ prototype }) {
+  if (!Object.hasOwn(prototype, "toConstructor")) return; // it is not Query
+  const names = `countDocuments deleteMany deleteOne distinct find findOne findOneAndDelete
+    findOneAndUpdate updateMany updateOne`;
+  build(prototype, names);
+  run(prototype, "then catch"); // the official instrumentation starts its span in `exec`
+}
+
+function axios({ prototype }) {
+  enter(prototype, "request");
+}
+
+module.exports = {
+  axios,
+  drizzleDatabase,
+  drizzleQuery,
+  knexBuilder,
+  knexClient,
+  knexRunner,
+  knexTransaction,
+  kysely,
+  mongoose,
+  prisma,
+  prismaPromise,
+  sequelize,
+  sequelizeModel,
+  typeorm,
+  typeormSource,
+  typeormWrite,
+};

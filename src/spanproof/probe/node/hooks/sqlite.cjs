@@ -1,0 +1,93 @@
+// better-sqlite3 and node:sqlite. Both are native classes that answer at once, with like methods.
+
+const Module = require("node:module");
+const { describeDatabase, finishQuery, startQuery } = require("../calls.cjs");
+const { findEntry } = require("../entries.cjs");
+const { guarded } = require("../spool.cjs");
+const { peek, wrap } = require("../wrapping.cjs");
+
+const BUILT_IN = "node:sqlite";
+const { getBuiltinModule } = process;
+
+// How many rows each method has returned. An iterator is counted as a query, but not timed.
+const ROWS = {
+  all: (rows) => rows.length,
+  get: (row) => Number(row !== undefined),
+  iterate: () => undefined,
+  run: () => undefined,
+};
+
+const patched = new WeakSet();
+const prepared = new WeakMap(); // by statement: `{ connection, text }`
+
+function trace(driver, { connection, text }, values, above, countRows) {
+  const database = describeDatabase("sqlite", connection, { database: peek(connection, "name") });
+  const span = startQuery(driver, database, text, values, findEntry(above));
+  return (
+    span && {
+      returned: (result) => finishQuery(span, undefined, countRows?.(result)),
+      threw: (error) => finishQuery(span, error),
+    }
+  );
+}
+
+function patchStatements(driver, prototype) {
+  patched.add(prototype);
+  wrap(prototype, "bind", (statement, values) => {
+    if (prepared.has(statement)) prepared.get(statement).bound = values;
+  });
+  for (const [name, countRows] of Object.entries(ROWS)) {
+    wrap(prototype, name, (statement, values, above) => {
+      const known = prepared.get(statement);
+      if (!known) return undefined;
+      // A tag store gets its statement with each call, as a template.
+      const text = known.text ?? (Array.isArray(values[0]) && values[0].join("?"));
+      return trace(driver, { ...known, text }, known.bound ?? values, above, countRows);
+    });
+  }
+}
+
+function patchDatabase(driver, { prototype }) {
+  if (patched.has(prototype)) return;
+  patched.add(prototype);
+  wrap(prototype, "exec", (connection, [text], above) =>
+    trace(driver, { connection, text }, [], above),
+  );
+  wrap(prototype, "prepare createTagStore", (connection, [first], above) => {
+    const known = { connection, text: typeof first === "string" ? first : undefined };
+    return {
+      returned(statement) {
+        const methods = Object.getPrototypeOf(statement);
+        if (!patched.has(methods)) patchStatements(driver, methods);
+        prepared.set(statement, known);
+      },
+      threw: (error) => trace(driver, known, [], above)?.threw(error),
+    };
+  });
+}
+
+function patchAddon({ Database }) {
+  if (Database) patchDatabase("better-sqlite3", Database);
+}
+
+const patchBuiltIn = guarded(`tracing ${BUILT_IN}`, () => {
+  patchDatabase(BUILT_IN, getBuiltinModule(BUILT_IN).DatabaseSync);
+});
+
+/** It is loaded only when the application loads it, since Node 22 then prints a warning. */
+function watchBuiltIn() {
+  if (!Module.isBuiltin(BUILT_IN)) return;
+  const observe = (_, [name]) => name === BUILT_IN && { returned: patchBuiltIn };
+  wrap(Module, "_load", observe);
+  wrap(process, "getBuiltinModule", observe);
+}
+
+/** Without a hook for `import`, that warning is the only sign. It comes while the module loads. */
+function watchWarning() {
+  if (!Module.isBuiltin(BUILT_IN)) return;
+  wrap(process, "emitWarning", (_, [text]) => {
+    if (typeof text === "string" && text.startsWith("SQLite is")) queueMicrotask(patchBuiltIn);
+  });
+}
+
+module.exports = { BUILT_IN, patchAddon, patchBuiltIn, watchBuiltIn, watchWarning };

@@ -1,0 +1,7 @@
+// Rewrites ES modules on Node's thread for loaders, if the application has started that (imports.cjs).
+
+import imports from "./imports.cjs";
+
+export async function load(url, context, loadNext) {
+  return imports.prepareModule(url, await loadNext(url, context));
+}

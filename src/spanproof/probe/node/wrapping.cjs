@@ -1,0 +1,114 @@
+// Wraps the methods of libraries, and reads their objects without running their code.
+
+const { AsyncLocalStorage } = require("node:async_hooks");
+const { isProxy } = require("node:util").types;
+const { guarded } = require("./spool.cjs");
+
+const { apply, defineProperty, getOwnPropertyDescriptor, getPrototypeOf, ownKeys } = Reflect;
+const FUNCTION_KEYS = new Set(["arguments", "caller", "prototype"]);
+
+const contexts = new AsyncLocalStorage();
+const NO_CONTEXT = Object.freeze({});
+
+/** What the running code works for: `{ span, entry }`, and the official packages' `official`. */
+function getContext() {
+  return contexts.getStore()?.() ?? NO_CONTEXT;
+}
+
+/** Before Node 24, a promise that is printed shows its store. That of a function shows nothing. */
+function runIn(context, action, self, values) {
+  return contexts.run(() => context, apply, action, self, values);
+}
+
+function isObject(value) {
+  return Object(value) === value;
+}
+
+/** A stored property, which may be inherited. That of a getter or a proxy is undefined. */
+function peek(object, ...keys) {
+  let value = object;
+  for (const key of keys) {
+    let property;
+    for (; !property && isObject(value) && !isProxy(value); value = getPrototypeOf(value)) {
+      property = getOwnPropertyDescriptor(value, key);
+    }
+    value = property?.value;
+  }
+  return value;
+}
+
+/**
+ * Has `observe(self, values)` run before each call of those of the named methods that exist.
+ *
+ * It may replace a callback in `values`, and return a plan. The method then runs in the plan's
+ * `context`, and is followed by `returned(result)`, which may return another result, or by
+ * `threw(error)`. The method runs exactly once, even if the probe's code fails.
+ */
+function wrap(owner, names, observe) {
+  for (const name of names.trim().split(/\s+/)) {
+    const original = peek(owner, name);
+    if (typeof original !== "function") continue;
+    const before = guarded(`tracing ${name}`, observe);
+    const after = guarded(`tracing ${name}`, (step, value) => step(value));
+    const own = getOwnPropertyDescriptor(owner, name);
+    const { [name]: wrapper } = {
+      [name](...values) {
+        const plan = before(this, values, wrapper);
+        // An inherited method may be replaced later, as `emit` is by the module `domain`.
+        const method = own ? original : getPrototypeOf(owner)[name];
+        if (!plan) return apply(method, this, values);
+        if (plan.threw) return runCatching(plan, after, method, this, values);
+        const result = plan.context
+          ? runIn(plan.context, method, this, values)
+          : apply(method, this, values);
+        return plan.returned ? (after(plan.returned, result) ?? result) : result;
+      },
+    };
+    for (const key of ownKeys(original).filter((key) => !FUNCTION_KEYS.has(key))) {
+      defineProperty(wrapper, key, getOwnPropertyDescriptor(original, key));
+    }
+    defineProperty(owner, name, { writable: true, configurable: true, ...own, value: wrapper });
+  }
+}
+
+/** Only a plan that asks for errors catches them: Node shows the line that threw one last. */
+function runCatching(plan, after, method, self, values) {
+  let result;
+  try {
+    result = apply(method, self, values);
+  } catch (error) {
+    after(plan.threw, error);
+    throw error;
+  }
+  after(plan.returned, result);
+  return result;
+}
+
+const notify = guarded("following a callback", (observe, values) => observe?.(...values));
+
+/** A callback that runs in this context, after `observe`. The application's contexts stay as is. */
+function bind(callback, context, observe) {
+  return function (...values) {
+    notify(observe, values);
+    return runIn(context, callback, this, values);
+  };
+}
+
+/**
+ * A promise that settles as the given one does, after `observe(error, result)`.
+ * Merely listening would hide an unhandled rejection, and cut V8's stacks of async functions.
+ */
+function follow(promise, observe) {
+  return promise.then(
+    (result) => {
+      notify(observe, [undefined, result]);
+      return result;
+    },
+    (error) => {
+      notify(observe, [error]);
+      throw error;
+    },
+  );
+}
+
+module.exports = { bind, follow, getContext, isObject, peek, runIn, wrap };

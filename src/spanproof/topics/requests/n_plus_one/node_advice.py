@@ -1,0 +1,86 @@
+"""How each ORM of Node does in one query what a loop does row by row.
+
+tests/probe/node/orms applies each of these, in the ORM's oldest supported and newest release.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+_SENTENCES: Final = {
+    "select": "load the relation in the query before the loop, with {relation}; "
+    "or load all rows at once, with {keys}",
+    "count": "count for all items before the loop, with {count}",
+    "insert": "collect the rows, and call {insert} after the loop",
+    "update": "if all rows get the same values, call {update} once, with {keys}",
+    "delete": "call {delete} once, with {keys}",
+}
+_WORDS: Final = {
+    "prisma": {
+        "relation": "include: { … }",
+        "keys": "where: { …: { in: ids } }",
+        "count": "groupBy({ by: …, _count: true })",
+        "insert": "createMany({ data: rows })",
+        "update": "updateMany(…)",
+        "delete": "deleteMany(…)",
+    },
+    "drizzle": {
+        "relation": "leftJoin(…) or findMany({ with: … })",
+        "keys": "where(inArray(…, ids))",
+        "count": "count() and groupBy(…)",
+        "insert": "insert(…).values(rows)",
+        "update": "update(…)",
+        "delete": "delete(…)",
+    },
+    "kysely": {
+        "relation": "leftJoin(…)",
+        "keys": 'where(…, "in", ids)',
+        "count": "fn.countAll() and groupBy(…)",
+        "insert": "insertInto(…).values(rows)",
+        "update": "updateTable(…)",
+        "delete": "deleteFrom(…)",
+    },
+    "typeorm": {
+        "relation": "relations: { … }",
+        "keys": "In(ids)",
+        "count": "createQueryBuilder() and groupBy(…)",
+        "insert": "insert(rows)",
+        "update": "update(…)",
+        "delete": "delete(…)",
+    },
+    "sequelize": {
+        "relation": "include: …",
+        "keys": "where: { …: ids }",
+        "count": "count({ group: … })",
+        "insert": "bulkCreate(rows)",
+        "update": "update(…)",
+        "delete": "destroy(…)",
+    },
+    "knex": {
+        "relation": "leftJoin(…)",
+        "keys": "whereIn(…, ids)",
+        "count": "count() and groupBy(…)",
+        "insert": "insert(rows)",
+        "update": "update(…)",
+        "delete": "delete()",
+    },
+}
+_SKIPPED: Final = {  # by a write of many rows
+    "typeorm": "; this skips the cascades of save() and remove()",
+    "sequelize": "; this skips the hooks of each row",
+}
+
+
+def advise_in_node(orm: str, kind: str, *, is_in_graphql: bool) -> str:
+    """Return "" if the general advice is all that is known. `kind` is that of the statement."""
+    kind, words = "select" if kind == "lookup" else kind, _WORDS.get(orm, {})
+    if is_in_graphql and kind == "select":  # a resolver has no loop, and no query before it
+        keys = words.get("keys", "IN (…)")
+        return (
+            f"load all rows at once, with {keys}; in a resolver, let a DataLoader collect the ids"
+        )
+    if not words or kind not in _SENTENCES:
+        return ""
+    return _SENTENCES[kind].format(**words) + _SKIPPED.get(orm, "") * (
+        kind not in ("select", "count")
+    )

@@ -1,1 +1,0 @@
-require("../routes.cjs")(require("express"));

@@ -1,4 +1,0 @@
-import express from "express";
-import serve from "../routes.cjs";
-
-serve(express);

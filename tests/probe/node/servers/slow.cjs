@@ -1,0 +1,1 @@
+require("./blocking.cjs").spin(400);
