@@ -277,8 +277,14 @@ SECTIONS: Final = (
                 "{0}, or {2} more"),
             Row("probe", 5, "From a request to its finding, with two busy processes for each core",
                 "on an idle machine: {1}", LONGER),
+            Row("node_probe", 0, "Processor time added to an Express request of 21 queries by pg",
+                "by the official instrumentations and exporter: {1}", LONGER, "{0}, to {2}"),
+            Row("node_probe", 1, "The same by Kysely", "likewise: {1}", LONGER, "{0}, to {2}"),
+            Row("node_probe", 2, "A page of 21 queries by Drizzle, under `next dev`",
+                "without the probe: {1}", LONGER),
         ),
-        "The request is that of `examples/dev`, on SQLite. Processor time is that of the "
+        "The Django request is that of `examples/dev`, on SQLite. The last three rows are for "
+        "Node 24 and PostgreSQL, after 20 requests. Processor time is that of the "
         "application's process; `dev` receives and checks the spans in others. The compared "
         "processes take turns of five requests. The times of a start are the best of 101.",
     ),

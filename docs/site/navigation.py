@@ -83,6 +83,7 @@ GROUPS: Final = {
         "docs/reference/python": "Python API",
         "docs/reference/speed": "Speed",
         "docs/reference/probe": "The probe of dev",
+        "docs/reference/node-probe": "The probe for Node",
         "docs/reference/replay": "Replays of races",
         "docs/reference/record": "What record sees",
         "docs/reference/why": "The evidence of why",

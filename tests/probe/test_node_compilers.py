@@ -1,6 +1,8 @@
 """The user's line under test runners, compilers and bundlers for Node."""
 
 import json
+import re
+import shutil
 import signal
 from collections import Counter
 
@@ -8,6 +10,7 @@ import pytest
 from tests.support.dev_runs import find_port, get, read_until, running
 from tests.support.node_packages import write_package
 from tests.support.node_runs import OFFLINE, needs_node, serve_registry
+from tests.support.paths import ROOT
 from tests.support.spools import CLIENT, INTERNAL, flatten, get_place
 
 from spanproof import cli
@@ -94,3 +97,22 @@ def test_next_has_lines_and_routes_and_follows_an_edit(node_probe, bundler, monk
     places = {get_place(flatten(span["attributes"])) for span in spans if span["kind"] == CLIENT}
     pay = node_probe.find_mark("next/app/api/pay/route.js", "pay")
     assert places == {pay, *((str(page), line) for line in (4, 8, 9))}
+
+
+@pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
+def test_the_example_shows_its_loop_and_then_its_fix(node_probe, monkeypatch, tmp_path):
+    node_probe.require_node_22()
+    monkeypatch.chdir(shutil.copytree(ROOT / "examples/node", tmp_path / "books"))
+    port, server = find_port(), tmp_path / "books/server.mjs"
+    command = "--", "node", "--watch", server.name
+    with running(*command, PORT=str(port), **node_probe.variables) as process:
+        get(process, port, "/books")
+        assert "--> server.mjs:16: 20 queries" in read_until(process, r"one JOIN or IN \(…\)$")
+        joined = server.read_text().replace(
+            "* FROM book", "* FROM book JOIN author ON id = author_id"
+        )
+        server.write_text(re.sub(r"book\.name = .*", "", joined))
+        assert any("Restarting" in line for line in process.stdout)
+        while '"id"' not in get(process, port, "/books"):
+            pass  # until the new process answers
+        read_until(process, "fixed.*21 → 1 query")

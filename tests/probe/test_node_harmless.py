@@ -36,7 +36,8 @@ def test_es_modules_are_traced_beside_a_loader_of_the_application(node_probe, wa
 
 def test_a_script_that_runs_too_long_is_still_ended(node_probe):
     source = """const vm = await load("node:vm");
-        for (let n = 0; n < 1000; n++) try { vm.runInThisContext("for(;;);", { timeout: 2 }); } catch {}
+        for (let n = 0; n < 1000; n++)
+          try { vm.runInThisContext("for(;;);", { timeout: 2 }); } catch {}
         print("ended");"""
     assert run_in_request(node_probe, source) == '"ended"\n'
 

@@ -123,6 +123,15 @@ def test_an_orm_has_lines_and_its_advice_removes_each_loop(node_probe, orm, tmp_
         assert_is_applied(advice, source)
 
 
+@pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
+def test_prisma_8_has_lines(node_probe):
+    node_probe.require_node_22()
+    node_probe.compare("orms/prisma8.mjs")
+    requests = {span["spanId"] for span in node_probe.read_spans(SERVER)}
+    calls = [span for span in node_probe.read_spans(CLIENT) if span["parentSpanId"] in requests]
+    node_probe.check_calls("orms/prisma8.mjs", calls)
+
+
 @pytest.mark.parametrize("framework", ["express", "fastify", "hono", "nest", "koa"])
 def test_a_request_has_its_route_its_operation_and_its_exception(node_probe, framework):
     program, packages = "servers/frameworks.mjs", APPS if framework == "koa" else None

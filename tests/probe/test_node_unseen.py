@@ -116,7 +116,10 @@ def test_a_query_that_an_own_sdk_misses_is_reported(spool, postgres_folder):
 
 
 def test_a_hook_that_fails_is_reported_and_changes_nothing(spool, tmp_path):
-    client = "exports.Client = class { query() { return this._pulseQueryQueue(); } _pulseQueryQueue() { return 7; } }"
+    client = """exports.Client = class {
+        query() { return this._pulseQueryQueue(); }
+        _pulseQueryQueue() { return 7; }
+    }"""
     write_package(tmp_path, "pg", client)
     assert spool.run("-p", "new (require('pg').Client)().query()", cwd=tmp_path) == (0, "7\n", "")
     assert ["is switched off" in one for one in spool.read_unseen()] == [True]

@@ -97,7 +97,7 @@ class NodeSpool(spools.Spool):
         return str(self.project / name), number
 
     def check_calls(self, name, calls=None):
-        """The calls must be those that the `// calls:` of this file's lines list, without values."""
+        """The calls must be those that the `// calls:` in this file list, without values."""
         assert self.read_unseen() == []
         calls = self.read_spans(CLIENT) if calls is None else calls
         made = Counter(

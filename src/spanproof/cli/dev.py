@@ -339,7 +339,7 @@ def _explain_silence(words: list[str], languages: set[str]) -> tuple[str, str]:
     if languages:
         return (
             "the application served no request and made no call that is traced",
-            "use the application while it runs; docs/reference/probe.md lists what is traced",
+            "use the application while it runs; docs/dev.md lists what is traced",
         )
     return "no probe started", (
         "run Node, or Python 3.9 or later without -I, -E and -S; keep PYTHONPATH, NODE_OPTIONS "

@@ -56,6 +56,10 @@ function weigh(sample, before) {
   if (running.some((code) => code.isLoader)) return [];
   const [wall, cpu] = [sample.ticks - before.ticks, sample.cpu - before.cpu];
   const inner = running.slice(0, running.indexOf(places[0]));
+  // The asynchronous functions of bcrypt.js yield after 100 ms, so they would be found by chance.
+  const names = sample.holder.stack.map((site) => site.getFunctionName());
+  if (inner.some(({ file }) => /bcryptjs/.test(file)) && !names.some((one) => /Sync$/.test(one)))
+    return [];
   const time = wall < cpu || inner.some(({ file }) => WAITING.test(file)) ? wall : cpu;
   // The probe's own time does not count. But its hook is also the first code after a long query.
   if (time < BLOCKED && inner.some(({ rank }) => rank === PROBE)) return [];

@@ -1,7 +1,7 @@
 // Starts the spans of calls. Each function returns undefined for a call that is not recorded.
 // Source: OpenTelemetry semantic conventions 1.37, for database and HTTP client spans.
 
-const { createContext, findEntry } = require("./entries.cjs");
+const { createContext, findDriverEntry } = require("./entries.cjs");
 const { findJob } = require("./jobs.cjs");
 const ownSdk = require("./own_sdk.cjs");
 const { describeCode } = require("./scripts.cjs");
@@ -24,7 +24,8 @@ function describeCallers([place, ...others]) {
 
 /** A span with its place in the program, which has not begun yet. */
 function createCall(name, attributes, entry, kind = CLIENT) {
-  const [place] = entry.places;
+  const place = entry.places[0];
+  entry.awaitsCall = false;
   if (ownSdk.isExporting()) return undefined;
   const parent = findParent() ?? findJob(entry);
   if (!parent) return undefined;
@@ -99,7 +100,7 @@ function watchPool(prototype, method, name, system) {
   wrap(prototype, method, (_pool, values, above) => {
     const parent = findParent();
     const hasCallback = typeof values[0] === "function";
-    const context = hasCallback && createContext(findEntry(above));
+    const context = hasCallback && createContext(findDriverEntry(above));
     const start = parent?.work.readClock();
     const noteEnd = (error) => {
       if (!parent || (!error && parent.work.readClock() - start < MS)) return;

@@ -47,9 +47,23 @@ function findEntry(above, orm) {
   return entry;
 }
 
+/** For a driver. The first call after an entry is what it was made for, and needs no stack. */
+function findDriverEntry(above) {
+  const { entry } = getContext();
+  return entry?.awaitsCall ? entry : findEntry(above);
+}
+
+/** The context of a library that is about to make a call. */
+function expectCall(entry) {
+  entry.awaitsCall = entry.places.length > 0;
+  return createContext(entry);
+}
+
 function createContext(entry) {
-  const { span, official } = getContext();
-  return { span, official, entry };
+  const context = getContext();
+  return context.entry === entry
+    ? context
+    : { span: context.span, official: context.official, entry };
 }
 
 /** The context for the application's callback, which is outside the library again. */
@@ -61,7 +75,7 @@ function leave() {
 /** The calls that a library makes for these methods get the line of their caller. */
 function enter(owner, names, orm) {
   wrap(owner, names, (_self, _values, above) => ({
-    context: createContext(findEntry(above, orm)),
+    context: expectCall(findEntry(above, orm)),
   }));
 }
 
@@ -97,7 +111,7 @@ function build(owner, names, orm) {
 /** These methods run one. */
 function run(owner, names, orm, getQuery = (self) => self) {
   wrap(owner, names, (self, _values, above) => ({
-    context: createContext(recall(getQuery(self), above, orm)),
+    context: expectCall(recall(getQuery(self), above, orm)),
   }));
 }
 
@@ -106,6 +120,8 @@ module.exports = {
   createContext,
   enter,
   enterAround,
+  expectCall,
+  findDriverEntry,
   findEntry,
   leave,
   recall,

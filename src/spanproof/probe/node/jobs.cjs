@@ -25,7 +25,6 @@ const jobs = new Map(); // by the definition of a function: the last job that ra
 /** No hook sees its end, so each call is written at once, with the root as it is so far. */
 class Job extends Work {
   stacks = new Set();
-  #nRunning = 0;
 
   constructor({ name, file }, test, turn) {
     super(new Span(name === "<anonymous>" ? path.basename(file) : name, INTERNAL, {}));
@@ -36,15 +35,15 @@ class Job extends Work {
 
   isOver() {
     const now = this.readClock();
-    return (now > this.root.end + PAUSE && this.#nRunning === 0) || now > this.root.start + AGE;
+    return (now > this.root.end + PAUSE && this.running.size === 0) || now > this.root.start + AGE;
   }
 
   open(span) {
-    if (span.kind !== INTERNAL) this.#nRunning += 1;
+    this.running.add(span);
   }
 
   add(span) {
-    if (span.kind !== INTERNAL && this.#nRunning > 0) this.#nRunning -= 1;
+    this.running.delete(span);
     if (span.end > this.root.end) this.root.end = span.end;
     writeLine(`{${encode(span)}}\n{"open":"${this.root.id}",${encode(this.root)}}`);
   }

@@ -5,6 +5,7 @@ const path = require("node:path");
 const querystring = require("node:querystring");
 
 const { stringify } = JSON;
+const encoded = new Map(); // the last attribute of each key: the calls of a loop share most
 
 function findServiceName() {
   const { OTEL_SERVICE_NAME, OTEL_RESOURCE_ATTRIBUTES = "" } = process.env;
@@ -32,7 +33,12 @@ function encodeAttributes(attributes = {}) {
   for (const key of Object.keys(attributes)) {
     const value = attributes[key];
     if (value === undefined || value === null) continue;
-    text += `${text && ","}{"key":${stringify(key)},"value":${encodeValue(value)}}`;
+    let last = encoded.get(key);
+    if (last?.value !== value) {
+      last = { value, text: `{"key":${stringify(key)},"value":${encodeValue(value)}}` };
+      encoded.set(key, last);
+    }
+    text += text ? `,${last.text}` : last.text;
   }
   return `"attributes":[${text}]`;
 }

@@ -29,7 +29,7 @@ const PROTOCOLS = [
 
 const watched = new WeakMap(); // a socket that has written: its protocol, or null once it is judged
 /** How many calls are open by drivers that do not show their sockets, by protocol. */
-const expected = { PostgreSQL: 0, MySQL: 0 };
+const expected = { PostgreSQL: 0 };
 
 /** A hook records the queries on this socket. */
 function claim(socket) {

@@ -1,14 +1,15 @@
-// Spans, and the request that they belong to. Each is written at once, since a kill may follow.
+// Spans, and the request that they belong to. They are written soon, since a kill may follow.
 // The lines and their states are described in serve/dev/spool.py and requests.py.
 
 const { randomBytes } = require("node:crypto");
 const { performance } = require("node:perf_hooks");
+const { setTimeout } = require("node:timers");
 const { isNativeError } = require("node:util").types;
 const { maskText } = require("./masks.cjs");
 const { encode } = require("./otlp.cjs");
 const { mapStack } = require("./source_maps.cjs");
-const { reportUnseen, writeLine } = require("./spool.cjs");
-const { getContext, peek } = require("./wrapping.cjs");
+const { guarded, reportUnseen, writeLine } = require("./spool.cjs");
+const { getContext, peek, runIn } = require("./wrapping.cjs");
 
 const [INTERNAL, SERVER, CLIENT, PRODUCER] = [1, 2, 3, 4]; // SpanKind in OTLP
 const MS = 1_000_000n;
@@ -17,6 +18,7 @@ const LOADING_MIN = 100n * MS;
 const [PAUSE, LATE_MAX] = [250n * MS, 10_000n * MS];
 const QUICK = 10n * MS;
 const N_QUICK_MAX = 2000;
+const [HOLD_MS, N_HELD_MAX] = [50, 50];
 const N_SPANS_MAX = 50_000;
 const N_LISTS_MAX = 200;
 const [MESSAGE_MAX, STACK_MAX] = [1000, 8000];
@@ -26,9 +28,17 @@ const readTicks = process.hrtime.bigint;
 const readDate = Date.now;
 let epoch = BigInt(Math.round((performance.timeOrigin + performance.now()) * 1e6)) - readTicks();
 
-// The statements that were quick the last time. To save a write, they are written only at their end.
+// The statements that were quick the last time. To save writes, they are written only after their
+// end, and several at once. A kill can lose the last few, but then their request is unfinished.
 const quick = new Set();
+const holding = new Set(); // the requests that have such spans
+let timer;
 let digits = "";
+
+const flushAll = guarded("writing spans", () => {
+  timer = undefined;
+  for (const request of holding) request.flush();
+});
 
 /** What to add to the ticks for the time of day. Ticks stand still while a laptop sleeps. */
 function findEpoch() {
@@ -111,6 +121,7 @@ class Span {
 /** The spans under one root in this process. */
 class Work {
   epoch = findEpoch();
+  running = new Set();
   series = new Set(); // the places that have been given their callers
 
   constructor(root) {
@@ -122,13 +133,12 @@ class Work {
     return this.epoch + readTicks();
   }
 
-  open(_span) {}
   noteRows(_table, _nRows) {}
   noteLoading() {}
 }
 
 class Request extends Work {
-  running = new Set();
+  #held = [];
   #sizes = new Set();
   #nSpans = 0;
   #idleSince = 0n;
@@ -143,13 +153,25 @@ class Request extends Work {
     );
   }
 
-  write(span, state) {
-    if (this.#nSpans < N_SPANS_MAX || span === this.root) {
-      writeLine(
-        `{"request":"${this.root.id}","span":"${span.id}","state":"${state}",${encode(span)}}`,
-      );
-    } else {
+  #format(span, state) {
+    return `{"request":"${this.root.id}","span":"${span.id}","state":"${state}",${encode(span)}}`;
+  }
+
+  /** Writes the spans that have been held back, and then any further lines. */
+  flush(...lines) {
+    holding.delete(this);
+    writeLine([...this.#held.splice(0).map((one) => this.#format(...one)), ...lines].join("\n"));
+  }
+
+  write(span, state, mayWait = false) {
+    if (this.#nSpans >= N_SPANS_MAX && span !== this.root) {
       reportUnseen("a request made more than 50,000 calls, and the later ones are not recorded");
+    } else if (mayWait && !this.root.end && this.#held.length < N_HELD_MAX) {
+      this.#held.push([span, state]);
+      holding.add(this);
+      if (!timer) timer = runIn({}, setTimeout, undefined, [flushAll, HOLD_MS]).unref();
+    } else {
+      this.flush(this.#format(span, state));
     }
   }
 
@@ -171,7 +193,7 @@ class Request extends Work {
     } else if (!this.running.delete(span)) {
       this.#explainTime(span.start);
     }
-    this.write(span, "ended");
+    this.write(span, "ended", quick.has(statement));
     this.#nSpans += 1;
     this.#idleSince = span.end;
   }

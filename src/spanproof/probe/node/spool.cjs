@@ -10,10 +10,11 @@ const reported = new Set();
 const failures = new Map(); // the writes that failed and are not reported yet, by cause
 
 function append(text) {
-  const bytes = Buffer.from(text);
   const descriptor = openSync(file, "a");
   try {
-    for (let at = 0; at < bytes.length; ) at += writeSync(descriptor, bytes, at);
+    const size = Buffer.byteLength(text);
+    let at = writeSync(descriptor, text);
+    while (at < size) at += writeSync(descriptor, Buffer.from(text), at);
   } finally {
     closeSync(descriptor);
   }

@@ -29,30 +29,26 @@ function captureStack(nFrames, above) {
  *   isTool     whether a library that migrates, or the like, is on the stack
  */
 function readStack({ stack }) {
-  const found = [USER, INSTALLED].map(() => ({
-    places: [],
-    nRunning: 0,
-    nCalled: 0,
-    isTool: false,
-  }));
-  let [isTool, orm] = [false, undefined];
-  for (const site of Array.isArray(stack) ? stack : []) {
+  const sites = Array.isArray(stack) ? stack : [];
+  const caller = findCaller(sites, USER);
+  return caller.places.length > 0 ? caller : findCaller(sites, INSTALLED);
+}
+
+function findCaller(sites, rank) {
+  const caller = { places: [], nRunning: 0, nCalled: 0, orm: undefined, isTool: false };
+  for (const site of sites) {
     const code = describeSite(site);
     if (code.rank === PROBE) continue;
     const isRunning = !site.isAsync();
-    if (isRunning && (code.rank !== NODE || code.file === "node:internal/timers")) {
-      for (const own of found) own.nCalled = own.nRunning;
-    }
+    const isCaller = code.rank !== NODE || code.file === "node:internal/timers";
+    if (isRunning && isCaller) caller.nCalled = caller.nRunning;
     if (code.rank === DISPATCHER) break;
-    if (code.isTool && code.rank !== USER) isTool = true;
-    if (found[USER].places.length === 0) orm = code.orm ?? orm;
-    if (code.rank > INSTALLED) continue;
-    found[code.rank].places.push(code);
-    if (isRunning) found[code.rank].nRunning += 1;
+    if (code.isTool && code.rank !== USER) caller.isTool = true;
+    if (code.orm && caller.places.length === 0) caller.orm = code.orm;
+    if (code.rank !== rank) continue;
+    caller.places.push(code);
+    if (isRunning) caller.nRunning += 1;
   }
-  const caller = found[found[USER].places.length > 0 ? USER : INSTALLED];
-  caller.isTool = isTool;
-  caller.orm = orm;
   return caller;
 }
 

@@ -1,6 +1,6 @@
 // Keeps a query's values out of its span: literals are masked, and only a keyed hash is left.
 
-const { createHash, randomBytes } = require("node:crypto");
+const { createHash, hash, randomBytes } = require("node:crypto");
 const { isDate, isProxy, isUint8Array } = require("node:util").types;
 const { isObject } = require("./wrapping.cjs");
 
@@ -8,6 +8,7 @@ const TEXT_MAX = 16_000;
 const DEPTH_MAX = 4;
 const N_REMEMBERED_MAX = 1000;
 const KEY = randomBytes(16).toString("hex"); // it never leaves the process, so no value is guessed
+const digest = hash ?? ((name, data) => createHash(name).update(data).digest("hex")); // before 20.12
 const { getTime } = Date.prototype;
 
 const COMMENT = /--.*|\/\*[\s\S]*?(?:\*\/|$)/.source;
@@ -55,11 +56,13 @@ function parse(statement, tokens) {
 
 /** Its `operation`, its `text` with `?` for each of its `literals`, and its first `table`. */
 function readStatement(statement, system) {
-  const { tokens, remembered } = /mysql|maria/.test(system) ? mysql : standard;
-  if (statement.length > TEXT_MAX) return parse(statement, tokens);
+  const { tokens, remembered } = system === "mysql" || system === "mariadb" ? mysql : standard;
+  let parsed = remembered.get(statement);
+  if (parsed) return parsed;
+  parsed = parse(statement, tokens);
   if (remembered.size > N_REMEMBERED_MAX) remembered.clear();
-  if (!remembered.has(statement)) remembered.set(statement, parse(statement, tokens));
-  return remembered.get(statement);
+  if (statement.length <= TEXT_MAX) remembered.set(statement, parsed);
+  return parsed;
 }
 
 /** Undefined for an object of a class: only its own code, such as `toPostgres`, knows its value. */
@@ -68,7 +71,7 @@ function show(value, depth) {
   if (!isObject(value)) return String(value);
   if (depth === 0 || isProxy(value) || typeof value === "function") return undefined;
   if (isDate(value)) return `@${getTime.call(value)}`;
-  if (isUint8Array(value)) return `#${createHash("sha256").update(value).digest("hex")}`;
+  if (isUint8Array(value)) return `#${digest("sha256", value)}`;
   const prototype = Object.getPrototypeOf(value); // under Jest, it is not our Object.prototype
   if (!Array.isArray(value) && prototype && Object.getPrototypeOf(prototype)) return undefined;
   let text = "";
@@ -84,9 +87,7 @@ function show(value, depth) {
 /** A text that is equal for equal values, or undefined if they cannot be compared. */
 function hashValues(literals, values) {
   const shown = show(values ?? [], DEPTH_MAX);
-  return (
-    shown && createHash("sha256").update(`${KEY}${literals}\0${shown}`).digest("hex").slice(48)
-  );
+  return shown && digest("sha256", `${KEY}${literals}\0${shown}`).slice(48);
 }
 
 module.exports = { hashValues, readStatement };

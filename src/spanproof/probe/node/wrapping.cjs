@@ -17,6 +17,7 @@ function getContext() {
 
 /** Before Node 24, a promise that is printed shows its store. That of a function shows nothing. */
 function runIn(context, action, self, values) {
+  if (context === getContext()) return apply(action, self, values);
   return contexts.run(() => context, apply, action, self, values);
 }
 
@@ -25,16 +26,16 @@ function isObject(value) {
 }
 
 /** A stored property, which may be inherited. That of a getter or a proxy is undefined. */
-function peek(object, ...keys) {
-  let value = object;
-  for (const key of keys) {
-    let property;
-    for (; !property && isObject(value) && !isProxy(value); value = getPrototypeOf(value)) {
-      property = getOwnPropertyDescriptor(value, key);
-    }
-    value = property?.value;
+function peekOne(object, key) {
+  for (let owner = object; isObject(owner) && !isProxy(owner); owner = getPrototypeOf(owner)) {
+    const property = getOwnPropertyDescriptor(owner, key);
+    if (property) return property.value;
   }
-  return value;
+  return undefined;
+}
+
+function peek(object, ...keys) {
+  return keys.reduce(peekOne, object);
 }
 
 /**

@@ -53,9 +53,10 @@ class HttpRequest extends Request {
   noteRoute(route) {
     const { root } = this;
     if (typeof route !== "string" || route === root.attributes["http.route"] || root.end) return;
+    if (/\/trpc\/[[:*{]/.test(route)) return; // all procedures have it, and the path tells them apart
     root.attributes["http.route"] = route;
     root.name = `${root.attributes["http.request.method"]} ${route}`;
-    this.write(root, "running");
+    this.write(root, "running", true);
   }
 
   #nameOperation() {

@@ -4,7 +4,7 @@
 // and with a subscriber, an error that the application does not listen for is no longer thrown.
 
 const { describeDatabase, finishQuery, startQuery, watchPool } = require("../calls.cjs");
-const { findEntry, leave } = require("../entries.cjs");
+const { enter, findDriverEntry, leave } = require("../entries.cjs");
 const { claim } = require("../sockets.cjs");
 const { bind, wrap } = require("../wrapping.cjs");
 
@@ -43,7 +43,7 @@ function start(connection, [command], above) {
   const { database, host, port, socketPath } = connection.config;
   const address = socketPath ? { database, host: socketPath } : { database, host, port };
   const attributes = describeDatabase("mysql", connection, address);
-  const span = startQuery("mysql2", attributes, text, command.parameters, findEntry(above));
+  const span = startQuery("mysql2", attributes, text, command.parameters, findDriverEntry(above));
   calls.set(command, {
     span,
     context,
@@ -58,7 +58,9 @@ function mysqlConnection({ prototype }) {
 }
 
 function mysqlPool({ prototype }) {
-  if (prototype._removeConnection) watchPool(prototype, "getConnection", "mysql2.connect", "mysql");
+  if (!prototype._removeConnection) return;
+  enter(prototype, "query execute");
+  watchPool(prototype, "getConnection", "mysql2.connect", "mysql");
 }
 
 module.exports = { mysqlConnection, mysqlPool };

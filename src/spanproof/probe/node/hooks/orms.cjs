@@ -6,9 +6,9 @@
 const { describeDatabase, finishQuery, startQuery } = require("../calls.cjs");
 const {
   build,
-  createContext,
   enter,
   enterAround,
+  expectCall,
   findEntry,
   remember,
   run,
@@ -19,11 +19,12 @@ const { bind, follow, getContext, isObject, peek, wrap } = require("../wrapping.
 const DRIZZLE_KIND = Symbol.for("drizzle:entityKind");
 const HOOKED_BY_KNEX = /^(better-sqlite3|cockroachdb|mysql2|pg.*)$/; // its names for our drivers
 
+const patched = new WeakSet();
 const batched = new WeakMap(); // the context of a Prisma query that waits for its batch
 
 function prismaPromise(action, above) {
   const entry = findEntry(above, "prisma");
-  return (...values) => bind(action, createContext(entry))(...values);
+  return (...values) => bind(action, expectCall(entry))(...values);
 }
 
 /** PrismaClient, DataLoader and the engines. All batches of a tick start in the first's context. */
@@ -41,6 +42,19 @@ function prisma({ prototype }) {
   }
 }
 
+/** Prisma 8 has other methods than the advice for "prisma" names, so its queries name no ORM. */
+function prismaCollection({ prototype }) {
+  const names = `aggregate create createAndCount deleteAndCount deleteFirst first firstOrThrow
+    updateAndCount updateFirst upsert`;
+  enter(prototype, names);
+}
+
+/** Its AsyncIterableResult, which methods such as `all` return. */
+function prismaRows(subject, above) {
+  if (peek(subject, "firstOrThrow")) remember(subject, above);
+  else if (peek(subject, "prototype", "firstOrThrow")) run(subject.prototype, "toArray");
+}
+
 /** QueryPromise, whose methods the selects copy; their TypedQueryBuilder; and the builder of counts. */
 function drizzleQuery(subject, above) {
   if (typeof subject !== "function") {
@@ -50,8 +64,12 @@ function drizzleQuery(subject, above) {
   }
 }
 
-function drizzleDatabase({ prototype }) {
-  enterAround(prototype, "transaction", "drizzle");
+/** A database, or the builder of relational queries. In version 1, these are no QueryPromise. */
+function drizzleDatabase(Class) {
+  if (!/Database|QueryBuilder/.test(peek(Class, DRIZZLE_KIND)) || patched.has(Class)) return;
+  patched.add(Class);
+  build(Class.prototype, "$count execute findFirst findMany", "drizzle");
+  enterAround(Class.prototype, "transaction", "drizzle");
 }
 
 /** QueryExecutorBase, and the builders of transactions. */
@@ -151,7 +169,9 @@ module.exports = {
   kysely,
   mongoose,
   prisma,
+  prismaCollection,
   prismaPromise,
+  prismaRows,
   sequelize,
   sequelizeModel,
   typeorm,

@@ -1,7 +1,7 @@
 // node-postgres, which has no diagnostics channel. Source: pg's lib/client.js and lib/query.js.
 
 const { describeDatabase, finishQuery, startQuery, watchPool } = require("../calls.cjs");
-const { enter, findEntry, leave } = require("../entries.cjs");
+const { enter, findDriverEntry, leave } = require("../entries.cjs");
 const { claim } = require("../sockets.cjs");
 const { bind, peek, wrap } = require("../wrapping.cjs");
 
@@ -57,7 +57,7 @@ function pgClient(Client) {
     sending = undefined;
   };
   wrap(prototype, "query", (_client, _values, above) => {
-    sending = findEntry(above);
+    sending = findDriverEntry(above);
     return { returned };
   });
   wrap(prototype, "_pulseQueryQueue", (client) => {

@@ -2,7 +2,7 @@
 
 const Module = require("node:module");
 const { describeDatabase, finishQuery, startQuery } = require("../calls.cjs");
-const { findEntry } = require("../entries.cjs");
+const { findDriverEntry } = require("../entries.cjs");
 const { guarded } = require("../spool.cjs");
 const { peek, wrap } = require("../wrapping.cjs");
 
@@ -22,7 +22,7 @@ const prepared = new WeakMap(); // by statement: `{ connection, text }`
 
 function trace(driver, { connection, text }, values, above, countRows) {
   const database = describeDatabase("sqlite", connection, { database: peek(connection, "name") });
-  const span = startQuery(driver, database, text, values, findEntry(above));
+  const span = startQuery(driver, database, text, values, findDriverEntry(above));
   return (
     span && {
       returned: (result) => finishQuery(span, undefined, countRows?.(result)),

@@ -15,6 +15,7 @@ const packages = require("./packages.cjs");
 const [NOT_RECORD, RECORD_AND_SAMPLED] = [0, 2]; // SamplingDecision
 const ERROR = 2; // SpanStatusCode
 const SQL_SYSTEMS = /sql|maria|oracle|cassandra|cockroach|redshift/;
+const COLLECTION = "db.collection.name";
 const CONNECTS = new Set(["redis-connect", "connect"]);
 
 const copies = new WeakMap(); // by the SDK's span
@@ -45,8 +46,21 @@ function createCopy(original, parent) {
   return root;
 }
 
-function start(original, parent) {
-  const span = createCopy(original, findParent({ span: copies.get(parent) }));
+/** The span of Mongoose is not made the parent of its driver's, so the call would count twice. */
+function findMongooseCall({ instrumentationScope, attributes }, parent) {
+  if (!instrumentationScope.name.endsWith("-mongodb")) return undefined;
+  const calls = [...(parent?.work.running ?? [])].filter(
+    (span) =>
+      span.scope.endsWith("-mongoose") && span.attributes[COLLECTION] === attributes[COLLECTION],
+  );
+  const call = calls.find((span) => !span.hasDriver) ?? calls[0];
+  if (call) call.hasDriver = true;
+  return call;
+}
+
+function start(original, outer) {
+  const parent = findParent({ span: copies.get(outer) });
+  const span = createCopy(original, findMongooseCall(original, parent) ?? parent);
   if (!span) {
     original.spanContext().traceFlags = 0;
     return;
