@@ -132,6 +132,15 @@ def call_probe(spool, module, expression):
     return json.loads(output)
 
 
+def test_the_stack_of_an_exception_follows_its_source_map(spool, tmp_path):
+    mappings = {"version": 3, "sources": ["%5Bid%5D.ts"], "names": [], "mappings": ";;AASA"}
+    (tmp_path / "app.js.map").write_text(json.dumps(mappings))
+    (tmp_path / "app.js").write_text("//# sourceMappingURL=app.js.map")
+    stack = f"Error\n    at run ({tmp_path}/app.js:3:1)\n    at {tmp_path}/other.js:3:1"
+    mapped = call_probe(spool, "source_maps.cjs", f"own.mapStack({json.dumps(stack)})")
+    assert mapped == stack.replace("app.js:3", "[id].ts:10")
+
+
 def test_literals_are_masked_and_names_are_kept(spool):
     cases = [
         (

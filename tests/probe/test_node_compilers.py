@@ -35,9 +35,15 @@ def test_each_call_of_a_function_by_a_test_is_a_trace(node_probe, command):
     n_calls = Counter(call["parentSpanId"] for call in calls)
     assert Counter(
         (job["name"], n_calls[job["spanId"]]) for job in node_probe.read_spans(INTERNAL)
-    ) == {("findBook", 1): 6, ("findLater", 1): 12, ("listBooks", 7): 2, ("listAtOnce", 6): 1}
+    ) == {
+        ("findBook", 1): 6,
+        ("findLater", 1): 12,
+        ("listBooks", 7): 2,
+        ("listAtOnce", 6): 1,
+        ("listInTurn", 6): 1,
+    }
     assert {*map(get_place, calls)} == {
-        node_probe.find_mark("runners/shop.cjs", mark) for mark in ("book", "shelf")
+        node_probe.find_mark("runners/shop.cjs", mark) for mark in ("book", "shelf", "turn")
     }
 
 
@@ -75,7 +81,8 @@ def test_next_has_lines_and_routes_and_follows_an_edit(node_probe, bundler, monk
             source = (node_probe.project / "next/offline.cjs").read_text()
             variables["NODE_OPTIONS"] = f'--import "{write_package(tmp_path, "offline", source)}"'
         with running(*command, **variables) as process:
-            get(process, port, "/api/pay")
+            for path in ("/api/pay", "/late", "/api/old/1"):
+                get(process, port, path)
             assert "20 found" in get(process, port, "/shelves/1")
             live = read_until(process, "help: load the relation")
             assert "GET /shelves/[shelf]: one line makes 20 queries" in live
@@ -90,7 +97,9 @@ def test_next_has_lines_and_routes_and_follows_an_edit(node_probe, bundler, monk
             report = process.communicate()[0]
     assert "crashed with status 500: not paid" in report
     assert "--> app/api/pay/route.js:5" in report
-    assert "not checked" not in report
+    assert "--> app/late/page.js:2" in report  # although its status is 200
+    assert "GET /api/old/[id] crashed" in report
+    assert "checked" not in report
     assert cli.main(["convert", str(tmp_path / "data"), str(tmp_path / "spans.json")]) == 0
     resources = json.loads((tmp_path / "spans.json").read_text())["resourceSpans"]
     spans = [span for one in resources for scope in one["scopeSpans"] for span in scope["spans"]]

@@ -1,8 +1,9 @@
-"""Programs that use Node in ways which could clash with the probe."""
+"""Programs that use Node in ways which could clash with the probe, or mislead it."""
 
 import json
 
 import pytest
+from tests.support.node_packages import write_package
 from tests.support.node_runs import needs_node
 from tests.support.spools import CLIENT, SERVER, get_place
 
@@ -87,3 +88,24 @@ def test_a_response_that_is_dropped_after_its_client_has_left_ends_its_request(n
         });"""
     node_probe.compare("-e", source)
     assert ["spanproof.unfinished" in span for span in node_probe.read_spans(SERVER)] == [False]
+
+
+@pytest.mark.parametrize(("error", "status"), [("TypeError", 2), ("Error", 0)])
+def test_a_resolver_fails_its_request_by_a_bug_but_not_by_a_refusal(node_probe, error, status):
+    source = """const { buildSchema, graphql } = await import("graphql");
+        const rootValue = { a() { throw new globalThis[process.env.ERROR]("no"); } };
+        const schema = buildSchema("type Query { a: ID }");
+        print(await graphql({ schema, source: "{a}", rootValue }));"""
+    run_in_request(node_probe, source, ERROR=error)
+    assert [span["status"]["code"] for span in node_probe.read_spans(SERVER)] == [status]
+
+
+def test_the_batch_of_a_library_has_the_line_that_asked_for_it(node_probe):
+    library = """module.exports = (pool) =>
+        new (require("dataloader"))(async () => (await pool.query("SELECT 1")).rows);"""
+    write_package(node_probe.project, "cms", library)
+    source = """const pool = new (await load("pg")).Pool(POSTGRES);
+        print(await (await load("cms"))(pool).load(1));
+        await pool.end();"""
+    run_in_request(node_probe, source)
+    assert [get_place(call)[1] for call in node_probe.read_spans(CLIENT)] == [2]

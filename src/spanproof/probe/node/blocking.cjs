@@ -100,7 +100,7 @@ function tick() {
   if (Atomics.load(shared, N_REQUESTS) === 0) timer = clearInterval(timer);
 }
 
-/** If `vm` ended a script during a sample, only the sample would end. So none is taken meanwhile. */
+/** If `vm` ended a script during a sample, only the sample would end. So none is taken. */
 function pauseForTimeout(_script, values) {
   if (!values.some((one) => peek(one, "timeout") || peek(one, "breakOnSigint"))) return undefined;
   const resume = () => {

@@ -39,7 +39,8 @@ function findEntry(above, orm) {
     if (readStack(captureStack(N_FRAMES_NEAR, above)).nRunning === 0) return known;
   }
   const entry = readStack(captureStack(N_FRAMES, above));
-  entry.orm = orm ?? entry.orm ?? (entry.nRunning > 0 ? undefined : known?.orm);
+  // If only a library uses the ORM, as Payload does, the ORM's words would not help.
+  entry.orm = entry.nRunning > 0 ? (orm ?? entry.orm) : known?.orm;
   entry.outer = known?.isOuter ? known : known?.outer;
   entry.turn = findParent(context) ? undefined : findTurn();
   if (known && entry.places.length === 0) entry.places = known.places;
@@ -66,8 +67,9 @@ function createContext(entry) {
     : { span: context.span, official: context.official, entry };
 }
 
-/** The context for the application's callback, which is outside the library again. */
-function leave() {
+/** The context for the callback of a call: outside the library again, but still in its job. */
+function leave({ job } = {}) {
+  if (job) return createContext({ job, isOuter: true, places: [] });
   const { entry } = getContext();
   return createContext(entry?.isOuter ? entry : entry?.outer);
 }

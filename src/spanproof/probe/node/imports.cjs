@@ -1,6 +1,6 @@
 // Gets at the source of ES modules.
 //
-// `module.registerHooks` is made for that. But before Node 24.11.1, a program crashes if it has both
+// `module.registerHooks` is made for that. But before Node 24.11.1, a program crashes with both
 // such a hook and an asynchronous one (nodejs/node, issue 57327), and the application may bring
 // either kind. So there the probe edits what Node's loader reads from the disk (getSource in
 // lib/internal/modules/esm/load.js), and adds an asynchronous hook only beside another one.

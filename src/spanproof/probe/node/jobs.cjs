@@ -101,6 +101,7 @@ function chooseJob(entry) {
 
 /** The root of the job that makes the calls of this entry. It begins now if necessary. */
 function findJob(entry) {
+  if (entry.places[0]?.isTest) return undefined;
   if (!entry.job || entry.job.isOver()) {
     entry.job = (entry.outer && findJob(entry.outer)?.work) ?? chooseJob(entry);
   }

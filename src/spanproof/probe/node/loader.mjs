@@ -1,4 +1,4 @@
-// Rewrites ES modules on Node's thread for loaders, if the application has started that (imports.cjs).
+// Rewrites ES modules on Node's thread for loaders, if the application has one (imports.cjs).
 
 import imports from "./imports.cjs";
 

@@ -24,8 +24,8 @@ function isExporting() {
 
 /** Whether the application has loaded @opentelemetry/instrumentation-NAME, or Prisma's. */
 function instruments(name) {
-  const prefix = name === "prisma" ? "@prisma/instrumentation" : "@opentelemetry/instrumentation";
-  return packages.has(name === "prisma" ? prefix : `${prefix}-${name}`);
+  if (name === "prisma") return packages.has("@prisma/instrumentation");
+  return packages.has(`@opentelemetry/instrumentation-${name}`);
 }
 
 module.exports = { API_KEY, hasProvider, instruments, isExporting, notePackage };

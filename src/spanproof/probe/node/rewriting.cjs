@@ -50,6 +50,16 @@ const HONO_ROUTES = {
   pattern: /(?<=this\.#?[\w$]+ ?= ?)[\w$]+\.matchResult(?=[;,}])/g,
   insert: (call, routes) => `(${call(`this,${routes}`)},${routes})`,
 };
+// DataLoader is published with its class compiled to assignments.
+const DATA_LOADER = {
+  pattern: /(?<=\s)_proto(?=\.loadMany = function)/g,
+  insert: (call, prototype) => `Object(${prototype},${call(prototype)})`,
+};
+// GraphQL passes the errors of resolvers through this (src/error/locatedError.ts).
+const RESOLVER_ERROR = {
+  pattern: /function locatedError\((\w+), nodes, path\) \{/g,
+  insert: (call, head, error) => `${head}${call(error)};`,
+};
 // Next.js wraps `fetch` in a function that awaits its cache first (server/lib/patch-fetch.ts).
 const NEXT_FETCH = {
   pattern: /(?<=[\s;,])globalThis(?=\.fetch ?=[^=])/g,
@@ -92,11 +102,14 @@ const RULES = [
   ["knexTransaction", "knex", "_evaluateContainer", inClass("_evaluateContainer", true)],
   ["knexRunner", "knex", "ensureConnection", inClass("queryArray")],
   ["mongoose", "mongoose", "_mongooseOptions", inPrototype("populate")],
+  ["dataLoader", "dataloader", "_batchLoadFn", DATA_LOADER],
   ["axios", "axios", "paramsSerializer", inClass("getUri")],
   ["expressLayer", "express router", "Failed to decode param", inPrototype("match")],
   ["honoContext", "hono", "no FetchEvent", HONO_ROUTES],
+  ["resolverError", "graphql", "function locatedError(", RESOLVER_ERROR],
   ["nestErrors", "@nestjs/core", "invokeCustomFilters", inClass("setCustomFilters")],
   ["nextServer", "next", "logErrorWithOriginalStack", inClass("getCompilationError")],
+  ["nextRequests", "next", "handleRequestImpl", inClass("handleRequestImpl")],
   ["nextRoute", "next", "instrumentationOnRequestError", inClass("onRequestError")],
   ["nextFetch", "next", ".__nextPatched", NEXT_FETCH],
   ["viteModules", "vite", "runInlinedModule", inClass("runExternalModule")],

@@ -2,9 +2,7 @@
 //
 // The first bytes that a client writes show its protocol; those of a TLS socket are seen before
 // they are encrypted. By its first query, a hook must have claimed the socket.
-// Sources: PostgreSQL's "Message Formats"; MySQL's "HandshakeResponse41" and "Command Phase"; Redis's
-// "serialization protocol"; "MongoDB Wire Protocol"; MS-TDS 2.2.3; Cassandra's native_protocol_v4;
-// AMQP 0-9-1, 4.2.2; Kafka's "Protocol Guide".
+// The patterns are those of the messages that the usual Node client of each protocol sends.
 
 const net = require("node:net");
 const { explainUntraced } = require("./official/instrumentations.cjs");

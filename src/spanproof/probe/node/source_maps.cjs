@@ -7,6 +7,7 @@
 const { existsSync, readFileSync } = require("node:fs");
 const { SourceMap, findSourceMap } = require("node:module");
 const path = require("node:path");
+const querystring = require("node:querystring");
 const { fileURLToPath } = require("node:url");
 const { listEdits, restorePosition } = require("./rewriting.cjs");
 
@@ -14,8 +15,7 @@ const COLUMN_MAX = 200; // beyond it, code is minified, and our own edits may ha
 const LINK = "# sourceMappingURL=";
 const PROJECT = process.cwd();
 const IN_PROJECT = /^(?:webpack(?:-internal)?:\/\/[^.]*?\/(?=\.)|turbopack:\/+\[project\]\/)/;
-const BUNDLED_FRAME =
-  /(?<=at (?:async )?| \()(webpack-internal:.*|(?:file:|\/).*\/\.next\/.*):(\d+):(\d+)/g;
+const FRAME = /(?<=at (?:async )?| \()(webpack-internal:.*|(?:file:|\/).*\.[cm]?js):(\d+):(\d+)/g;
 const prepareByDefault = Error.prepareStackTrace;
 
 const links = new Map(); // by file: the URL of the map of its last version
@@ -56,7 +56,10 @@ function readMap(name, file) {
 }
 
 function resolveSource(source, folder) {
-  const name = toPath(source).replace(/\?.*/, "");
+  const name = (source.startsWith("file:") ? toPath(source) : querystring.unescape(source)).replace(
+    /\?.*/,
+    "",
+  );
   return path.resolve(IN_PROJECT.test(name) ? PROJECT : folder, name.replace(IN_PROJECT, ""));
 }
 
@@ -65,12 +68,12 @@ function findOriginal(map, folder, line, column) {
   return originalSource ? [resolveSource(originalSource, folder), originalLine + 1] : [];
 }
 
-/** Next.js leaves the positions of its bundles in the stack of an error. */
+/** For the stack of an error. A loader that compiles a file in place has mapped it already. */
 function mapStack(stack) {
-  return stack.replace(BUNDLED_FRAME, (frame, name, line, column) => {
+  return stack.replace(FRAME, (frame, name, line, column) => {
     const [map, folder] = readMap(name, toPath(name));
     const original = map ? findOriginal(map, folder, Number(line), Number(column)) : [];
-    return original.length > 0 ? `${original.join(":")}:1` : frame;
+    return original.length > 0 && original[0] !== toPath(name) ? `${original.join(":")}:1` : frame;
   });
 }
 

@@ -9,7 +9,7 @@ const { maskText } = require("./masks.cjs");
 const { encode } = require("./otlp.cjs");
 const { mapStack } = require("./source_maps.cjs");
 const { guarded, reportUnseen, writeLine } = require("./spool.cjs");
-const { getContext, peek, runIn } = require("./wrapping.cjs");
+const { getContext, isObject, peek, runIn } = require("./wrapping.cjs");
 
 const [INTERNAL, SERVER, CLIENT, PRODUCER] = [1, 2, 3, 4]; // SpanKind in OTLP
 const MS = 1_000_000n;
@@ -32,6 +32,7 @@ let epoch = BigInt(Math.round((performance.timeOrigin + performance.now()) * 1e6
 // end, and several at once. A kill can lose the last few, but then their request is unfinished.
 const quick = new Set();
 const holding = new Set(); // the requests that have such spans
+const errors = new WeakSet(); // with which a span has failed
 let timer;
 let digits = "";
 
@@ -91,6 +92,7 @@ class Span {
   }
 
   fail(error) {
+    if (isObject(error)) errors.add(error);
     const message = readText(error) ?? readText(error, "message") ?? "";
     this.error = maskText(message).slice(0, MESSAGE_MAX);
     this.attributes["error.type"] =
@@ -240,6 +242,7 @@ module.exports = {
   Span,
   Work,
   findParent,
+  hasFailedCall: (error) => errors.has(error),
   readText,
   readTicks,
 };

@@ -39,13 +39,8 @@ const notePackage = guarded("watching libraries", (name) => {
 });
 
 function noteFile(file) {
-  if (PRISMA_ENGINE.test(file)) {
-    if (!ownSdk.instruments("prisma")) {
-      reportUntraced(
-        "Prisma",
-        "its own engine sends them; a driver adapter, as in Prisma 7, is traced",
-      );
-    }
+  if (PRISMA_ENGINE.test(file) && !(ownSdk.isExporting() && ownSdk.instruments("prisma"))) {
+    reportUntraced("Prisma", 'its Rust engine sends them; use engineType = "client", or Prisma 7');
   }
   notePackage(ADDON.exec(file)?.slice(1).find(Boolean) ?? findPackage(file));
 }

@@ -1,4 +1,4 @@
-// The thread that asks the main thread for a sample while its event loop stands still (blocking.cjs).
+// Asks the main thread for a sample while its event loop stands still (blocking.cjs).
 
 const { Session } = require("node:inspector");
 const { setTimeout: sleep } = require("node:timers/promises");

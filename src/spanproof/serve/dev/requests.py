@@ -85,7 +85,7 @@ class RunningRequests:
         decoded = msgspec.json.decode(part, type=_Resource)
         scope = decoded.scope_spans[0]
         text = bytes(scope.spans[0])
-        if self._catalogs and state == "ended" and not is_root:
+        if self._catalogs and state == "ended" and not is_root and _has_catalog(decoded):
             text = self._catalogs.attach(
                 writer, text, request.statements, request.spans[root_id].text
             )
@@ -113,6 +113,8 @@ class RunningRequests:
         if not self._catalogs or CONNECTION[0].encode() not in bytes(part):
             return part
         decoded = msgspec.json.decode(part, type=_Resource)
+        if not _has_catalog(decoded):
+            return part
         spans = decoded.scope_spans[0].spans
         spans[0] = msgspec.Raw(self._catalogs.attach(writer, bytes(spans[0]), set()))
         return msgspec.Raw(msgspec.json.encode(decoded))
@@ -141,6 +143,11 @@ class RunningRequests:
             if self.unfinished[name] == 1:
                 self._warn(f"{name} is unfinished, and is checked as far as it got")
         return span._replace(text=msgspec.json.encode(fields))
+
+
+def _has_catalog(part: _Resource) -> bool:
+    """The probe for Node hands over no login, so its indexes are never checked."""
+    return b'language","value":{"stringValue":"nodejs"' not in bytes(part.resource)
 
 
 def _take_ended(request: _Request) -> list[msgspec.Raw]:

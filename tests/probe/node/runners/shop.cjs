@@ -22,4 +22,9 @@ async function findLater(id) {
   await findBook(id);
 }
 
-module.exports = { findBook, findLater, listAtOnce, listBooks, pool };
+function listInTurn([id, ...others], done) {
+  if (!id) return done();
+  pool.query("SELECT $1::int AS book", [id], () => listInTurn(others, done)); // turn
+}
+
+module.exports = { findBook, findLater, listAtOnce, listBooks, listInTurn, pool };

@@ -10,5 +10,6 @@ test("the shop", async () => {
   await Promise.all(ids.map(shop.findLater));
   for (const some of [ids, ids]) await shop.listBooks(some);
   await shop.listAtOnce(ids);
+  await new Promise((done) => shop.listInTurn(ids, done));
   await shop.pool.end();
 }, 60_000);

@@ -4,13 +4,20 @@
 const { subscribe } = require("node:diagnostics_channel");
 const { enter } = require("../entries.cjs");
 const { noteCompiled } = require("../source_maps.cjs");
-const { findParent, readText } = require("../spans.cjs");
+const { findParent, hasFailedCall, readText } = require("../spans.cjs");
 const { guarded, report } = require("../spool.cjs");
 const { bind, follow, getContext, isObject, peek, wrap } = require("../wrapping.cjs");
 const { findRequest, finishAbandoned } = require("./http_server.cjs");
 
 function noteException(error, request = findParent()?.work) {
   if (request) request.exception ??= error;
+}
+
+/** As `noteException`, but the request fails whatever its status is. */
+function noteCrash(error) {
+  const request = findParent()?.work;
+  noteException(error, request);
+  if (request) request.hasCrashed = true;
 }
 
 /** Express forgets the pattern of a mounted router, so it is restored from what it has matched. */
@@ -28,7 +35,7 @@ function restorePattern(path, params) {
   return path.replace(/[^/]+/g, restore);
 }
 
-/** Source: lib/layer.js of `router`. With a subscriber, its channel would mark each failed request. */
+/** Source: lib/layer.js of `router`. With a subscriber, its channel would mark failed requests. */
 function expressLayer({ prototype }) {
   wrap(prototype, "handle_error handleError", (_, [error, message]) =>
     noteException(error, findRequest(message)),
@@ -84,19 +91,39 @@ function nestErrors({ prototype }) {
   wrap(prototype, "next", (_, [error]) => noteException(error));
 }
 
+/** The answer has the status 200. Resolvers also throw to refuse a request, which is no crash. */
+function resolverError(error) {
+  const isBug = /^(Range|Reference|Type)Error$/.test(readText(error, "name"));
+  if (isBug || hasFailedCall(error) || hasFailedCall(peek(error, "cause"))) noteCrash(error);
+}
+
+/** A page that streams has sent its status by now. An error page would replace the route. */
+function noteNextError(error, details) {
+  if (/^(AbortError|ResponseAborted)$/.test(readText(error, "name"))) return;
+  noteCrash(error);
+  findParent()?.work.noteRoute?.(readText(details, "routePath"));
+}
+
 /** DevServer, in server/dev/next-dev-server.ts. */
 function nextServer({ prototype }) {
-  wrap(prototype, "handleRequest", (_, [, response]) => {
-    report({ reloads: true });
-    const own = peek(response, "_res") ?? response;
-    return { returned: (promise) => follow(promise, () => finishAbandoned(own)) };
-  });
-  wrap(prototype, "instrumentationOnRequestError", (_, [error]) => noteException(error));
+  wrap(prototype, "handleRequest", () => report({ reloads: true }));
+}
+
+/** Server, in server/base-server.ts. */
+function nextRequests({ prototype }) {
+  wrap(prototype, "handleRequest", (_, [, response]) => ({
+    returned: (promise) => follow(promise, () => finishAbandoned(peek(response, "_res"))),
+  }));
+  wrap(prototype, "instrumentationOnRequestError", (_, [error, , details]) =>
+    noteNextError(error, details),
+  );
 }
 
 /** RouteModule, in server/route-modules/route-module.ts. */
 function nextRoute({ prototype }) {
-  wrap(prototype, "onRequestError", (_, [, error]) => noteException(error));
+  wrap(prototype, "instrumentationOnRequestError", (_, [, error, , details]) =>
+    noteNextError(error, details),
+  );
 }
 
 /** Next.js assigns its own `fetch` to what this returns. */
@@ -109,7 +136,7 @@ function nextFetch(realm) {
   };
 }
 
-/** Vite's ESModulesEvaluator runs server code by `new AsyncFunction`, which no hook of Node sees. */
+/** Vite's ESModulesEvaluator runs server code by `new AsyncFunction`, which no other hook sees. */
 function viteModules({ prototype }) {
   wrap(prototype, "runInlinedModule", (_, [, code]) => {
     const name = /\/\/# sourceURL=(.*)/.exec(code.slice(code.lastIndexOf("//# sourceURL=")))?.[1];
@@ -124,7 +151,9 @@ module.exports = {
   honoContext,
   nestErrors,
   nextFetch,
+  nextRequests,
   nextRoute,
   nextServer,
+  resolverError,
   viteModules,
 };

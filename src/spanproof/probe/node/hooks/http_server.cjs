@@ -29,6 +29,7 @@ function readHeader({ rawHeaders }, name) {
 
 class HttpRequest extends Request {
   exception = undefined; // the first that its framework has caught
+  hasCrashed = false;
   beforeEnd = undefined; // for a framework whose route is known only then
 
   constructor(message) {
@@ -72,11 +73,13 @@ class HttpRequest extends Request {
   finish({ req: message, statusCode }) {
     if (this.root.end) return;
     countRequests(-1);
-    this.noteRoute(peek(message, NEXT_META, "match", "definition", "pathname"));
+    const page = peek(message, NEXT_META, "match", "definition", "pathname");
+    if (page !== "/_error" && page !== "/500") this.noteRoute(page);
     this.beforeEnd?.();
     this.#nameOperation();
     for (const span of [...this.running].reverse()) span.endEarly?.();
-    if (this.exception && statusCode >= 500) this.root.recordException(this.exception);
+    if (this.exception && (this.hasCrashed || statusCode >= 500))
+      this.root.recordException(this.exception);
     this.root.noteStatus(statusCode);
     this.root.finish();
     this.body = this.exception = this.beforeEnd = undefined; // a socket may keep its context

@@ -25,14 +25,14 @@ function followEvent(command, [event, error]) {
 }
 
 function start(connection, [command], above) {
-  const [context, preparation] = [leave(), preparations.get(connection)];
+  const preparation = preparations.get(connection);
   const text = command.sql ?? command.statement?.query;
   preparations.delete(connection);
   if (typeof text !== "string") {
     // If `execute` cannot prepare its statement, the next command ends without an error.
     const outcome = {};
     if (typeof command.query === "string") preparations.set(connection, outcome);
-    command.onResult &&= bind(command.onResult, context, (error) =>
+    command.onResult &&= bind(command.onResult, leave(), (error) =>
       Object.assign(outcome, { error }),
     );
     return;
@@ -43,7 +43,9 @@ function start(connection, [command], above) {
   const { database, host, port, socketPath } = connection.config;
   const address = socketPath ? { database, host: socketPath } : { database, host, port };
   const attributes = describeDatabase("mysql", connection, address);
-  const span = startQuery("mysql2", attributes, text, command.parameters, findDriverEntry(above));
+  const entry = findDriverEntry(above);
+  const span = startQuery("mysql2", attributes, text, command.parameters, entry);
+  const context = leave(entry);
   calls.set(command, {
     span,
     context,

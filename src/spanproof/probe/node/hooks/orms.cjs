@@ -55,7 +55,7 @@ function prismaRows(subject, above) {
   else if (peek(subject, "prototype", "firstOrThrow")) run(subject.prototype, "toArray");
 }
 
-/** QueryPromise, whose methods the selects copy; their TypedQueryBuilder; and the builder of counts. */
+/** QueryPromise, whose methods the selects copy; their TypedQueryBuilder; and CountBuilder. */
 function drizzleQuery(subject, above) {
   if (typeof subject !== "function") {
     if (peek(subject, "constructor", DRIZZLE_KIND)) remember(subject, above, "drizzle");
@@ -154,12 +154,18 @@ function mongoose({ prototype }) {
   run(prototype, "then catch"); // the official instrumentation starts its span in `exec`
 }
 
+/** A batch runs in the context of its first key. That counts if its function is a library's. */
+function dataLoader(prototype) {
+  enterAround(prototype, "load");
+}
+
 function axios({ prototype }) {
   enter(prototype, "request");
 }
 
 module.exports = {
   axios,
+  dataLoader,
   drizzleDatabase,
   drizzleQuery,
   knexBuilder,

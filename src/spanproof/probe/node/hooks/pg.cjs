@@ -43,7 +43,7 @@ function start(client, Query, entry) {
     peek(own, "text") ?? peek(client, "connection", "parsedStatements", peek(own, "name"));
   const database = describeDatabase("postgresql", client, client);
   const span = startQuery("pg", database, text, peek(own, "values"), entry);
-  calls.set(query, { span, context: leave() });
+  calls.set(query, { span, context: leave(entry) });
   if (query instanceof Query) return;
   finishQuery(span); // a cursor is counted, but not timed
   patchCursor(Object.getPrototypeOf(own));

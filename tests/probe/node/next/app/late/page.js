@@ -1,0 +1,3 @@
+export default async function Late() {
+  throw new TypeError("too late");
+}

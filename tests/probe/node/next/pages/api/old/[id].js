@@ -1,0 +1,3 @@
+export default function answer() {
+  throw new TypeError("too old");
+}
