@@ -192,6 +192,23 @@ def attempts() -> None:
         get("web", "http://rates/today", (10 + 500 * nth, 40 + 500 * nth), request, 429)
 
 
+def timeout() -> None:
+    """The caller allows 100 ms for work of 150 ms, and tries three times."""
+    failed: Attributes = {"http.request.method": "GET", "http.response.status_code": 500}
+    request = span("web", "GET /quote", SpanKind.SERVER, (0, 310), None, failed)
+    for start in (2, 104, 206):
+        call = tracer_of("web").start_span(
+            "GET",
+            trace.set_span_in_context(request),
+            SpanKind.CLIENT,
+            {"http.request.method": "GET", "url.full": "http://stock/shipping"},
+            start_time=START_NS + start * 10**6,
+        )
+        call.set_status(trace.StatusCode.ERROR, "ReadTimeout")
+        call.end(START_NS + (start + 100) * 10**6)
+        serve("stock", "/shipping", (start + 1, start + 151), call)
+
+
 def redirect() -> None:
     """The URL lacks its trailing slash."""
     for start in range(0, 600, 100):
@@ -301,6 +318,7 @@ EXAMPLES = (
         transaction,
         blocked,
         attempts,
+        timeout,
         redirect,
         connections,
         agent,

@@ -79,6 +79,8 @@ DOTNET = """System.InvalidOperationException: no total\r
         (GO % "", ("/go/src/shop/cart/cart.go", 88, "shop/cart.(*Cart).Total")),
         (GO % RECOVERED, ("/go/src/shop/cart/cart.go", 88, "shop/cart.(*Cart).Total")),
         (DOTNET, ("C:\\My Shop\\Cart.cs", 12, "Shop.Cart.Total")),
+        ("Error\n    at mainFetch (ext:deno_fetch/26_fetch.js:437:9)", None),
+        ("Error\n    at run (bun:sqlite:185:20)\n    at tick (native:7:39)", None),
         ("Error\n    at connect (node:net:1595:16)", None),
         ("main.main()\n\t/src/main.go:1", None),  # Go's SDK cuts the text, here within a number
         ("cart.rb:23:in `total'", None),

@@ -105,7 +105,7 @@ def test_a_note_is_green_and_the_title_names_what_failed():
 def test_an_error_is_drawn_from_its_root():
     above = (span(n, "web", (n + 0.1, 20 - n), n - 1) for n in range(1, 9))
     page = show(*above, span(9, "cart", (9.1, 10), 8, **FAILED)).document
-    assert (page.tone, page.title) == ("warning", "Errors in cart")
+    assert (page.tone, page.title) == ("warning", "Errors in cart: no such host")
     (sketch,) = page.cards[0].sketches
     assert read(sketch) == ["op1", "… 4 spans in between", "op6", "op7", "op8", "op9"]
     assert [bar.failed for line in sketch.lines for bar in line.bars] == [False] * 4 + [True]

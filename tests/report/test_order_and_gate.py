@@ -76,7 +76,7 @@ def test_all_forms_and_the_server_show_the_same_faults_worst_first(tmp_path):
     ]  # fmt: skip
     messages, text = [one["message"] for one in listed], report.text()
     assert re.findall(r"(?m)^note [\w.]+: (.*)", text) == messages[:-1]
-    assert text.startswith("2 % of 50 requests fail in calls to cart; N+1 calls in web; ")
+    assert text.startswith("2 % of 50 requests fail in calls to cart: HTTP 503; N+1 calls in web; ")
     assert f"1 minor finding ({ORIGIN}): --all lists them" in text.splitlines()
     assert re.findall(r"(?m)^  - (.*)", report.text(every=True)) == messages
     assert re.findall(r"### note `(.*?)`", report.markdown()) == [

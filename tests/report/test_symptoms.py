@@ -31,7 +31,8 @@ def test_failed_calls_lead_and_the_verdict_stays():
     report = spanproof.check(refused().table)
     assert (
         first_line(refused())
-        == f"1 request fails in calls to cart; this does not fail the check ({AMOUNTS})"
+        == "1 request fails in calls to cart: ECONNREFUSED, with 2 attempts for each call; "
+        f"this does not fail the check ({AMOUNTS})"
     )
     assert report.verdict is Verdict.HOLDS
     assert read_documents(report.html()).findings.tone == "warning"
@@ -40,11 +41,12 @@ def test_failed_calls_lead_and_the_verdict_stays():
 def test_warnings_of_other_checks_are_counted():
     assert (
         first_line(refused(), only="status")
-        == f"1 request fails in calls to cart; this does not fail the check ({AMOUNTS})"
+        == "1 request fails in calls to cart: ECONNREFUSED, with 2 attempts for each call; "
+        f"this does not fail the check ({AMOUNTS})"
     )
     world = refused()
     del world.spans[0]
-    assert first_line(world).startswith("2 of 2 requests fail in calls to cart; 1 warning (")
+    assert first_line(world).startswith("2 of 2 requests fail in calls to cart: ECONNREFUSED; 1 w")
     assert "this does not fail the check" in first_line(world, ignore="structure")
 
 
@@ -76,7 +78,7 @@ def test_a_request_that_fails_for_two_reasons_counts_once():
         WEB, "GET", CLIENT, 400, 5, world.spans[0], asks("mail/x", None), error="ECONNREFUSED"
     )
     assert first_line(world, only="status").startswith(
-        "1 request fails in calls to cart and mail; "
+        "1 request fails in calls to cart and mail, mostly: ECONNREFUSED"
     )
 
 

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections import Counter
+from functools import cached_property
 
 import numpy as np
 
 from spanproof.arrays import Int32, Integers, distinct
-from spanproof.calls.requests import Requests
+from spanproof.calls.requests import Requests, find_tops
 from spanproof.calls.routes import name_requests
 from spanproof.findings.harm import Receiver
 from spanproof.table.grouping import Groups
+from spanproof.vocabulary.otlp import SpanKind
 
 
 def count_received(requests: Requests) -> Counter[Receiver]:
@@ -31,10 +33,20 @@ def count_in_routes(
     return RequestCounter(requests, entries).count(np.arange(entries.size))
 
 
+def _find_entering(requests: Requests) -> Int32:
+    """By row: the highest served request or delivery at or above the span, else its own entry."""
+    is_received = requests.is_served | requests.of_kind(SpanKind.CONSUMER)
+    nearest = find_tops(np.where(is_received, np.int32(-1), requests.parent))[0]
+    is_inside = is_received[nearest]  # at or below a received span
+    top = find_tops(np.where(requests.under(is_inside), requests.parent, np.int32(-1)))[0]
+    return requests.entry[top]
+
+
 class RequestCounter:
     """Counts the requests of any of these spans, by receiver and route."""
 
     def __init__(self, requests: Requests, spans: Integers) -> None:
+        self._requests, self._spans = requests, spans
         entries, self._request = np.unique(requests.entry[spans], return_inverse=True)
         route = name_requests(requests, entries)
         alike, receivers = _group(requests, entries, route.codes)
@@ -46,6 +58,17 @@ class RequestCounter:
         """Count the requests of the spans at these places of `spans`, each request once."""
         numbers = self._numbers[distinct(self._request[places])] if places.size else places
         return Counter(map(self._keys.__getitem__, numbers.tolist()))
+
+    def count_entered(self, places: Integers) -> Counter[tuple[Receiver, str]]:
+        """The same for the requests by which those entered the system."""
+        return (self._outer or self).count(places)
+
+    @cached_property
+    def _outer(self) -> RequestCounter | None:
+        requests = self._requests
+        if (requests.parent[requests.entry[self._spans]] < 0).all():
+            return None
+        return RequestCounter(requests, requests.remember(_find_entering)[self._spans])
 
 
 def _group(requests: Requests, entries: Int32, *keys: Int32) -> tuple[Groups, list[Receiver]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+TIMEOUT: Final = re.compile(r"(?i)time[ d-]{0,2}out|deadline")
 _READ_MAX: Final = 1000  # characters of a message
 # Why a callee was not reached, in the words of the C library, Go, Node, Python, Java and gRPC.
 _REASONS: Final = {
@@ -51,6 +52,11 @@ def reason_of(message: str) -> str:
     """Why a call did not reach its callee, or "" where the message does not say that."""
     text = _WORD_START.sub(" ", message[:_READ_MAX]).lower()
     return next((why for why, signs in _SIGNS.items() if signs.search(text)), "")
+
+
+def is_timeout(message: str) -> bool:
+    """Whether it says that time ran out. One that gives another reason only quotes a setting."""
+    return bool(TIMEOUT.search(message[:_READ_MAX])) and not reason_of(message)
 
 
 def released_reason_of(message: str) -> str:

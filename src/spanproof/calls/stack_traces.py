@@ -132,7 +132,9 @@ _FORMATS: Final = (
     _Format(  # JavaScript: `at function (place)` or `at place`
         r"^ +at (?:async )?(?:(?P<function>[^(\n]+) \()?(?:file://)?"
         rf"(?P<file>[^\n]+):{_LINE}:[0-9]+\)?$",
-        r"node_modules/|^node:|^internal/|^eval at |<anonymous>",
+        r"node_modules/|^internal/|^eval at |<anonymous>|^(?:native|unknown)$"
+        r"|^(?:node|node-internal|internal|ext|deno|bun|wasm|npm|jsr):"  # runtimes, and packages
+        r"|/deno/npm/|^https://(?:jsr\.io|deno\.land|esm\.sh)/",
         _NEVER,
         _order_as_written,
     ),

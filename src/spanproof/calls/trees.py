@@ -7,7 +7,8 @@ A child is a *call* of its parent if all of these hold:
 - it does not extend beyond the parent on both sides;
 - it is not the CONSUMER of a PRODUCER.
 
-A SERVER span with the wrong parent counts as a child of the call that reached it (parents.py).
+A SERVER span with the wrong parent counts as a child of the call that reached it (parents.py), and
+a consumer as a call of the span that waits for its reply (messages.py).
 
 We assume that the parent waited for a call, although a fire-and-forget task looks the same. Every
 other child is asynchronous and never delays its parent.
@@ -32,6 +33,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask, Nanoseconds
 from spanproof.calls.attributes import CallAttributes
+from spanproof.calls.messages import present_as_calls
 from spanproof.calls.parents import find_true_callers
 from spanproof.calls.requests import Requests
 from spanproof.order.recorded import followers
@@ -165,10 +167,11 @@ def find_waited_calls(requests: Requests) -> Calls:
     parents = identity.parent.copy()
     servers, true_callers = find_true_callers(requests)
     parents[servers] = true_callers
+    parents, kind = present_as_calls(requests, parents)
     cycle, _count = parent_cycles(parents)
     above, parent = np.empty(usable.size, np.int32), np.empty(usable.size, np.int32)
     rank = np.empty(usable.size, np.int64)
-    kinds = table.numbers("spans", "kind"), MISSING, int(SpanKind.PRODUCER), int(SpanKind.CONSUMER)
+    kinds = kind, MISSING, int(SpanKind.PRODUCER), int(SpanKind.CONSUMER)
     callers(
         parents, cycle, usable.view(np.uint8), start, end, *kinds, above, parent, rank
     )  # every edge of a cycle is cut: none of them is to be preferred

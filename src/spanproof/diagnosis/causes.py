@@ -19,6 +19,7 @@ from spanproof.findings.verdicts import find_harm
 from spanproof.topics.registry import BUILT_IN, Registry
 
 _ORIGIN: Final = "status.origin"
+_ABANDONED: Final = "pattern.abandoned_work"
 _POISON: Final = "pattern.poison_message"
 _DEADLOCK: Final = "pattern.database_deadlock"
 _NO_CONNECTION: Final = "pattern.pool_timeout"
@@ -42,7 +43,7 @@ _EFFECTS: Final = {  # each with its possible causes, the best first
         _DEADLOCK,
         "pattern.n_plus_one",
         "pattern.queue",
-        "pattern.abandoned_work",
+        _ABANDONED,
         _LARGE,
         "pattern.multiplied_rows",
         "pattern.missing_index",
@@ -51,9 +52,9 @@ _EFFECTS: Final = {  # each with its possible causes, the best first
     "pattern.duplicate_query": ("pattern.n_plus_one",),
     "pattern.queue": ("pattern.n_plus_one", "pattern.blocked_server", "pattern.backlog"),
     "pattern.many_attempts": ("pattern.retry_storm",),
-    "status.mismatch": ("pattern.abandoned_work",),
+    "status.mismatch": (_ABANDONED,),
     # Abandoned work explains only the timeouts that fail no request.
-    _ORIGIN: (_DEADLOCK, _NO_CONNECTION, "pattern.abandoned_work"),
+    _ORIGIN: (_DEADLOCK, _NO_CONNECTION, _ABANDONED),
     _NO_CONNECTION: ("pattern.held_connection", "pattern.second_connection"),
 }
 _AFTER_NS: Final = 60 * 10**9  # calls that begin to fail later have another cause
@@ -109,6 +110,9 @@ def fold_causes(
             why = _add_error(why, findings[free[0]])
         elif why.code == _NO_CONNECTION and code == _ORIGIN and _ORIGIN not in why.explains:
             why = replace(why, details=(*why.details, f"The error: {findings[free[0]].message}"))
+        elif why.code == _ABANDONED and code == _ORIGIN and _ORIGIN not in why.explains:
+            timeouts = findings[free[0]]
+            why = replace(why, details=(*why.details, *timeouts.details), brief=timeouts.brief)
         elif code in _EFFECTS:
             why = _add_cost(why, findings[free[0]])
         findings[place] = replace(
@@ -268,7 +272,9 @@ def _retries(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[
 
 def _add_error(poison: Finding, origin: Finding) -> Finding:
     details = (*poison.details, f"The error: {origin.message}", *origin.details)
-    return replace(poison, details=details, source=origin.source or poison.source)
+    return replace(
+        poison, details=details, source=origin.source or poison.source, brief=origin.brief
+    )
 
 
 def _add_cost(cause: Finding, effect: Finding) -> Finding:

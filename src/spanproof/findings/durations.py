@@ -80,6 +80,11 @@ def count(n: float) -> str:
     return f"{n:,}" if isinstance(n, int) else f"{n:,.6g}"
 
 
+def time_of_day(time_ns: int) -> str:
+    """To the second, as in "05:43:53 UTC"."""
+    return moment(time_ns - time_ns % 10**9).partition("T")[2].removesuffix("Z") + " UTC"
+
+
 def plural(n: int, noun: str) -> str:
     """ "1 span", "2 spans", "3 queries", "4 keys", "5 processes"."""
     if n == 1:

@@ -59,6 +59,8 @@ class NamedFinding:
     input: str = field(default="", compare=False, repr=False)  # of its first span, among several
     common_identity: str = field(default="", compare=False, repr=False)
     template: Template | None = field(default=None, compare=False, repr=False)
+    brief: str = field(default="", compare=False, repr=False)
+    share: str = field(default="", compare=False, repr=False)  # of what entered the system
 
     def __post_init__(self) -> None:
         if len(self.trace_ids) != len(self.spans):

@@ -11,6 +11,7 @@ from enum import IntEnum
 from typing import Final, NamedTuple, TypeVar
 
 from spanproof.findings.durations import plural
+from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import Threshold
 
 K = TypeVar("K")
@@ -75,6 +76,7 @@ class Impact(NamedTuple):
     is_rare     whether that is so; only the whole input shows it, so the report sets it
     revision    the first revision of its rule that finds it (report/revisions.py)
     is_later    whether the baseline is older than that revision; the report sets it
+    entered     how many of the requests that entered the system lead to `requests`, if known
     """
 
     harm: Harm | None = None
@@ -84,6 +86,7 @@ class Impact(NamedTuple):
     is_rare: bool = False
     revision: int = 1
     is_later: bool = False
+    entered: Affected = ()
 
 
 class Standing(NamedTuple):
@@ -111,15 +114,42 @@ class Rate(NamedTuple):
         return Rate(sum(affected.values()), sum(received.get(one, 0) for one in receivers))
 
     def __str__(self) -> str:
+        return self.spell("request")
+
+    def spell(self, noun: str) -> str:
         """ "3 % of 2,400 requests", "2 of 5 requests". Only all of them are 100 %."""
         n, whole = self
         if whole < _PERCENT_FROM:
-            return plural(n, "request") if whole == 1 else f"{n} of {whole} requests"
+            return plural(n, noun) if whole == 1 else f"{n} of {plural(whole, noun)}"
         percent = 100 * n / whole
-        if percent < 1:
-            return (
-                f"{percent:.1g} % of {whole:,} requests"
-                if percent >= 0.01
-                else (f"{n:,} of {whole:,} requests")
-            )
-        return f"{min(round(percent), 99 + (n == whole))} % of {whole:,} requests"
+        if percent >= 1:
+            return f"{min(round(percent), 99 + (n == whole))} % of {plural(whole, noun)}"
+        return f"{f'{percent:.1g} %' if percent >= 0.01 else f'{n:,}'} of {plural(whole, noun)}"
+
+
+def find_share(
+    entered: Mapping[tuple[Receiver, str], int], received: Mapping[Receiver, int]
+) -> tuple[Rate, str]:
+    """Return the rate among the users' requests if any is affected, and a noun for what it counts.
+
+    What a server begins by itself is no request. Without a server, the roots are all there is.
+    """
+
+    def name(receiver: Receiver) -> str:
+        service, kind, _is_root = receiver
+        if kind == SpanKind.CONSUMER:
+            return "delivery"
+        is_own = kind != SpanKind.SERVER and (service, SpanKind.SERVER, True) in received
+        return "background task" if is_own else "request"
+
+    nouns = {name(receiver) for receiver, _route in entered}
+    noun = "request" if "request" in nouns else min(nouns, default="request")
+    return Rate.of({key: n for key, n in entered.items() if name(key[0]) == noun}, received), noun
+
+
+def describe_share(
+    entered: Mapping[tuple[Receiver, str], int], received: Mapping[Receiver, int]
+) -> str:
+    """ "3 % of 2,400 requests", or "" unless there are several."""
+    rate, noun = find_share(entered, received)
+    return rate.spell(noun) if rate.n_requests > 1 else ""

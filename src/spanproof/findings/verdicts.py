@@ -91,6 +91,7 @@ class Finding:
     - `services`: internal; those at fault, if its spans do not show that.
     - `calls`: internal; pairs of caller and callee at fault, if its spans do not show them.
     - `place`: internal; where it happens, for the first line of a report.
+    - `brief`: internal; what happens there, for the same line.
     - `culprit`: internal; the index of the span at fault, if not the first of `services`.
     - `roles`: internal; a word for each span, where their times do not show the point.
     - `operations`: internal; names of what its spans do. A cause and its effect share one.
@@ -120,6 +121,7 @@ class Finding:
     services: tuple[str, ...] = field(default=(), repr=False)
     calls: tuple[tuple[str, str], ...] = field(default=(), repr=False)
     place: str = field(default="", repr=False)
+    brief: str = field(default="", repr=False)
     culprit: int | None = field(default=None, repr=False)
     roles: tuple[str, ...] = field(default=(), repr=False)
     operations: frozenset[tuple[str, ...]] = field(default=frozenset(), repr=False)

@@ -12,7 +12,7 @@ from spanproof.findings import Finding, Harm, Judgement, Severity, Verdict
 from spanproof.findings.credentials import hide_credentials, hide_in_data
 from spanproof.findings.faults import CasesByFinding, NamedFinding
 from spanproof.findings.frames import CodeFrame, parse_callers
-from spanproof.findings.harm import RARE_REQUESTS, Rate
+from spanproof.findings.harm import RARE_REQUESTS, Rate, describe_share
 from spanproof.findings.spans import NamedSpan
 from spanproof.report.fingerprints import subject
 from spanproof.report.judging import Judged
@@ -194,6 +194,8 @@ def _name(
         blamed=finding.services,
         calls=finding.calls,
         place=finding.place,
+        brief=hide_credentials(finding.brief),
+        share=describe_share(dict(impact.entered) or affected, judged.requests),
         culprit=min(culprit, max(len(own) - 1, 0)),
         roles=finding.roles,
         is_of_worst_case=finding.is_of_worst_case,

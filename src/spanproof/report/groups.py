@@ -20,6 +20,12 @@ from spanproof.topics.requests.codes import CODES
 _HEADLINE_MAX: Final = 200
 _NAMED_MAX: Final = 2  # undecided properties in a headline
 _CLUSTERS_MAX: Final = 3
+_UNCHECKED: Final = {
+    "crowded_roots",
+    "selected_traces",
+    "indexes_not_checked",
+    "unprocessed_messages",
+}
 _OF_REQUESTS: Final = ("propagation", "pattern")
 
 
@@ -313,11 +319,7 @@ def partly_checked(report: Report) -> tuple[list[str], str]:
             )
         if n := covered["without_times"]:
             reasons.append(f"{plural(n, 'span')} without a usable start or end skipped")
-    checks = [
-        r.check
-        for r in results
-        if reasons or r.covered.keys() & {"crowded_roots", "selected_traces", "indexes_not_checked"}
-    ]
+    checks = [r.check for r in results if reasons or r.covered.keys() & _UNCHECKED]
     if any("selected_traces" in result.covered for result in results):
         reasons.append("lost context and queues do not show in one trace")
     if n := sum(result.covered.get("crowded_roots", 0) for result in results):
@@ -326,6 +328,12 @@ def partly_checked(report: Report) -> tuple[list[str], str]:
         n_queries, most = plural(sum(why.values()), "query"), sorted(why, key=why.get, reverse=True)
         reasons.append(
             f"indexes were not checked for {n_queries}: {printable('; '.join(most[:3]), 600)}"
+        )
+    for sent in filter(None, (result.covered.get("unprocessed_messages") for result in results)):
+        queues = ", ".join(sorted(sent, key=sent.get, reverse=True)[:3]) + ", …" * (len(sent) > 3)
+        reasons.append(
+            f"no span processes the {plural(sum(sent.values()), 'message')} to "
+            f"{printable(queues, 200)}, so the consumer has stopped or is not traced"
         )
     return checks, "; ".join(reasons)
 

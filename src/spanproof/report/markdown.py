@@ -117,8 +117,8 @@ def _write_places(finding: NamedFinding, root: Path | None) -> Iterator[str]:
         yield from (code_span(change, LINE_MAX) for change in list_changes(fix.diff))
     elif source := find_source(finding, root) or finding.source:
         yield "at " + code_span(str(source), _TEXT_MAX)
-    if finding.rate and finding.rate.n_requests > 1:
-        yield f"affects {finding.rate}"
+    if finding.share:
+        yield f"affects {finding.share}"
     for span in finding.spans[:1]:
         names = (
             " · ".join(filter(None, (span.service, span.name))),

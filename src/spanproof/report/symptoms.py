@@ -8,11 +8,13 @@ from typing import Final
 
 from spanproof.findings import Harm
 from spanproof.findings.faults import Fault, NamedFinding
-from spanproof.findings.harm import Rate, unite
+from spanproof.findings.harm import Receiver, describe_share, find_share, unite
 from spanproof.findings.printable import printable
 from spanproof.report.model import Report
+from spanproof.vocabulary.otlp import SpanKind
 
 _NAME_MAX: Final = 50
+_BRIEF_MAX: Final = 200
 _SYMPTOMS_MAX: Final = 4
 
 
@@ -25,29 +27,50 @@ def describe_symptoms(faults: Sequence[Fault], report: Report) -> str:
             alike = by_code.setdefault(example.code, [])
             if not alike or alike[0].harm is example.harm:
                 alike += fault.own
+    # What users see comes first, although the retries around a failure do more harm.
+    kinds = sorted(by_code.values(), key=lambda alike: not _count_failed_requests(alike))
     named = [
         _describe(findings, report, is_first=not nth)
-        for nth, findings in enumerate([*by_code.values()][:_SYMPTOMS_MAX])
+        for nth, findings in enumerate(kinds[:_SYMPTOMS_MAX])
     ]
     return "; ".join(named) + ("; …" if len(by_code) > _SYMPTOMS_MAX else "")
 
 
+def _count_failed_requests(findings: list[NamedFinding]) -> dict[tuple[Receiver, str], int]:
+    """Without queued work, for which no user waits. Each request counts for one finding."""
+    failed = unite((dict(f.impact.requests) for f in findings if f.harm is Harm.FAILURE), add)
+    return {key: n for key, n in failed.items() if key[0][2] and key[0][1] != SpanKind.CONSUMER}
+
+
 def _describe(findings: list[NamedFinding], report: Report, *, is_first: bool) -> str:
-    worst, places = findings[0], _name_places(findings)
-    requests, listed = dict(report.requests), [f for f in report.findings if f.code == worst.code]
+    worst = findings[0]
+    received, listed = dict(report.requests), [f for f in report.findings if f.code == worst.code]
     is_cut = len(listed) < report.counts.get(worst.code, 0) and listed[-1].harm is worst.harm
-    affected = [dict(finding.impact.requests) for finding in findings]
-    if worst.harm is Harm.FAILURE and not any(affected):
-        return f"requests fail in {places}"
-    if worst.harm is Harm.FAILURE:  # each request counts for one finding
-        rate = Rate.of(unite(affected, add), requests)
-        is_one = rate.n_affected == 1 and "%" not in str(rate)
-        return f"{'at least ' * is_cut}{rate} fail{'s' * is_one} in {places}"
-    symptom, united = worst.about.symptom.format(places), unite(affected)
-    rate, services = Rate.of(united, requests), {receiver[0] for receiver, _route in united}
-    # A request that passes through two services would count twice.
-    has_rate = is_first and all(affected) and len(services) == 1 and rate.n_requests > 1
-    return f"{symptom}, in {'at least ' * is_cut}{rate}" if has_rate else symptom
+    if failed := _count_failed_requests(findings):
+        of_jobs = [f for f in findings if f.impact.requests and not _count_failed_requests([f])]
+        of_users = [f for f in findings if not f.impact.requests or _count_failed_requests([f])]
+        rate, noun = find_share(failed, received)
+        verb = "fails" if rate.n_affected == 1 and "%" not in str(rate) else "fail"
+        symptom = f"{'at least ' * is_cut}{rate.spell(noun)} {verb} in {_name_places(of_users)}"
+        jobs = [f"jobs fail in {_name_places(of_jobs)}"] if of_jobs else []
+        return "; ".join([symptom + _add_brief(of_users), *jobs])
+    symptom = worst.about.symptom.format(_name_places(findings))
+    if worst.harm is Harm.FAILURE:
+        what = "jobs" if any(one.impact.requests for one in findings) else "requests"
+        symptom = f"{what} fail in {_name_places(findings)}"
+    entered = [dict(one.impact.entered or one.impact.requests) for one in findings]
+    if is_first and all(entered) and (share := describe_share(unite(entered), received)):
+        symptom += f", in {'at least ' * is_cut}{share}"
+    return symptom + _add_brief(findings) * is_first
+
+
+def _add_brief(findings: list[NamedFinding]) -> str:
+    """What happens in the first of them, if that stands for most of their cases."""
+    brief = findings[0].brief
+    n_others = sum(one.n_cases for one in findings if one.brief != brief)
+    if not brief or 2 * n_others >= sum(one.n_cases for one in findings):
+        return ""
+    return f"{', mostly' * bool(n_others)}: {printable(brief, _BRIEF_MAX)}"
 
 
 def _name_places(findings: list[NamedFinding]) -> str:

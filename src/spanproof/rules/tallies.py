@@ -73,6 +73,7 @@ class Total(NamedTuple):
     `partners` are keys of other groups that belong to the same finding. `requests` are those with a
     case, if the rule can count them. `n_expected` of the cases do no harm. `revision` is the first
     revision of the rule that finds any of them. `lines` has the cost of the cases at each line.
+    `entered` are the requests by which `requests` entered the system.
     """
 
     n_cases: int
@@ -87,6 +88,7 @@ class Total(NamedTuple):
     n_expected: int = 0
     revision: int = 1
     lines: Counter[SourceLine] = Counter()  # noqa: RUF012 - never changed
+    entered: Counter[tuple[Receiver, str]] = Counter()  # noqa: RUF012 - never changed
 
     @property
     def source(self) -> SourceLine | None:
@@ -105,6 +107,7 @@ class Total(NamedTuple):
             cases=add_cases((self.cases, other.cases)),
             partners=self.partners | other.partners,
             requests=self.requests + other.requests,
+            entered=self.entered + other.entered,
             n_expected=self.n_expected + other.n_expected,
             revision=min(self.revision, other.revision),
             lines=self.lines + other.lines,
@@ -125,6 +128,7 @@ class Total(NamedTuple):
         impact = more.pop("impact", Impact())._replace(
             cost_ns=self.cost_ns,
             requests=tuple(sorted(self.requests.items())),
+            entered=tuple(sorted(self.entered.items())) if self.requests else (),
             revision=self.revision,
         )
         if worst.source and worst.source != self.source:
@@ -156,6 +160,15 @@ def join_names(names: Iterable[str]) -> str:
     return _ADDRESS.sub("#", " ".join(names)).strip()
 
 
+def unite_totals(totals: Sequence[Total]) -> Total:
+    """Their sum, if one request may have cases in several of them."""
+    bare = (total._replace(requests=Counter(), entered=Counter()) for total in totals)
+    return reduce(Total.plus, bare)._replace(
+        requests=unite(total.requests for total in totals),
+        entered=unite(total.entered for total in totals),
+    )
+
+
 def join_routes(
     found: Tally, describe: Callable[[Total], Finding], n_names: int | None = None
 ) -> Iterator[Finding]:
@@ -164,8 +177,7 @@ def join_routes(
     for total in found.values():
         by_key.setdefault(total.worst.key[:n_names], []).append(total)
     for key, totals in by_key.items():
-        whole = reduce(Total.plus, (total._replace(requests=Counter()) for total in totals))
-        whole = whole._replace(requests=unite(total.requests for total in totals))
+        whole = unite_totals(totals)
         finding = describe_with_template(describe, whole, key if whole.worst.route else ())
         if len(totals) > 1:
             totals.sort(key=lambda total: total.rank, reverse=True)
@@ -271,7 +283,7 @@ def tally(
         n_spans=n_spans,
         cost_ns=cost_ns,
         revisions=revisions,
-        count_requests=RequestCounter(requests, spans).count,
+        counter=RequestCounter(requests, spans),
         sum_lines=partial(_sum_lines, requests, located, cost_ns),
     )
 
@@ -310,12 +322,12 @@ def sum_cases(
     n_spans: Numbers | None = None,
     cost_ns: Numbers | None = None,
     revisions: Integers | None = None,
-    count_requests: Callable[[Int32], Counter[tuple[Receiver, str]]] = lambda _members: Counter(),
+    counter: RequestCounter | None = None,
     sum_lines: Callable[[Int32], Counter[SourceLine]] = lambda _members: Counter(),
 ) -> Tally:
     """Of grouped cases, each of which may stand for `n_cases`. `describe` also gives a language.
 
-    `gather`, `count_requests` and `sum_lines` are given the members of a group.
+    `gather`, `counter` and `sum_lines` are given the members of a group.
     """
     if not len(groups):
         return {}
@@ -338,10 +350,14 @@ def sum_cases(
     members: dict[tuple[str, ...], list[Int32]] = {}
     for k, total in enumerate(totals):
         members.setdefault(total.worst.name, []).append(groups.members(k))
-    return {
-        name: total._replace(requests=count_requests(np.concatenate(members[name])))
-        for name, total in add_tallies({total.worst.name: total} for total in totals).items()
-    }
+    found = add_tallies({total.worst.name: total} for total in totals)
+    if counter:
+        for name, total in found.items():
+            own = np.concatenate(members[name])
+            found[name] = total._replace(
+                requests=counter.count(own), entered=counter.count_entered(own)
+            )
+    return found
 
 
 def find_worst(groups: Groups, ranks: Sequence[Numbers | Mask]) -> Int32:

@@ -334,6 +334,8 @@ CHECKS: Final = {
 REVISIONS: Final = {
     # 2: 10 fast calls instead of 30, queries at once, short IN lists. 3: inserts of a few rows.
     "pattern.n_plus_one": 3,
+    "pattern.backlog": 2,  # a consumer that has stopped
+    "status.origin": 2,  # an error that nearly every request handles
 }
 """The current revision of each rule that has grown (report/revisions.py). All others have 1."""
 

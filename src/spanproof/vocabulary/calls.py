@@ -84,6 +84,10 @@ DESTINATION: Final = (
     "messaging.destination",
     "messaging.source.name",
 )
+ROUTING_KEY: Final = (
+    "messaging.rabbitmq.destination.routing_key",
+    "messaging.rabbitmq.routing_key",
+)
 MESSAGE_ID: Final = ("messaging.message.id", "messaging.message_id")
 PARTITION: Final = (
     "messaging.destination.partition.id",

@@ -71,7 +71,7 @@ def tallies(world):
         for code in CODES
         if code != "status.origin"
         for name, tally in recording.run(apply_rule(load_rule(code), LOW)).found.items()
-        if name not in {"first", "unchecked", "reused", "probed"}  # no cases, or the probe's
+        if name not in {"first", "unchecked", "reused", "probed", "stopped"}  # without a twin
     }
 
 

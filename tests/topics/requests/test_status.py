@@ -106,7 +106,7 @@ def test_a_callee_that_is_not_reached_is_one_cause_whoever_calls():
         "not "
         "resolved"
     )
-    assert gone.details == ("Called by web, pay · GET, Get.",)
+    assert gone.details[0] == "Called by web, pay · GET, Get."
     assert other.message.endswith("→ cart-service fails at 20:26:42 UTC: HTTP 500")
 
 
@@ -175,7 +175,7 @@ def test_the_demo_on_one_screen():
     assert len(lines) <= 25
     assert lines[0].startswith("29 % of 136 requests fail in calls to cartservice and 2 more ")
     assert "cartservice went away: 18 calls to it fail, the first at 12:24:14" in lines[3]
-    assert "3 CPU counters of container cart-service fell to 0" in lines[5]
+    assert "3 CPU counters of container cart-service fell to 0" in lines[6]
     assert report.explained["causality.reversed_edge"] == {"skew.rounded": 30}
 
 

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from typing import Final
 
+from spanproof.calls.accounts import advise_by_message
 from spanproof.diagnosis.why.attributes import RELEASE
 from spanproof.diagnosis.why.blame import Cause
 from spanproof.diagnosis.why.changes import DURING, Change, Split
-from spanproof.diagnosis.why.failures import read_message
+from spanproof.diagnosis.why.failures import find_account, read_message
 from spanproof.diagnosis.why.model import Attribute, Kind
 
 _STEADY_SHARE: Final = 0.75  # of a place's spans, that are slow
@@ -22,40 +22,6 @@ _BY_KIND: Final = {
     Kind.RESOURCE: "raise the limit, or find out what uses the resource",
     Kind.FINDING: "run spanproof check on the second period",
 }
-_BY_MESSAGE: Final = (
-    (r"certificate|x509|\b(?:ssl|tls)", "check its certificates: their dates, names and issuer"),
-    (
-        r"resolv|getaddrinfo|ENOTFOUND|no such host|name or service|\bdns",
-        "check the host's name in its settings, and DNS",
-    ),
-    (
-        r"too many (?:conn|clients|open files)|pool|EMFILE",
-        "look for connections or files that are not released, and at their limit",
-    ),
-    (
-        r"deadlock|lock wait|lock timeout|serializ",
-        "shorten the transactions, and lock rows in one order",
-    ),
-    (
-        r"no space|disk|read-?only|is full",
-        "check the disk of the store, and whether it accepts writes",
-    ),
-    (
-        r"(?:no such|unknown|undefined) ?(?:column|table)|does(?:n't| not) exist",
-        "check that the schema and the code are of the same release",
-    ),
-    (
-        r"\b40[13]\b|denied|unauth|forbidden|password",
-        "check the credentials of these calls: a key or secret may have changed",
-    ),
-    (r"\b429\b|exhausted|rate limit|quota", "check the rate limit or quota, and what uses it up"),
-    (
-        r"refused|reset|aborted|broken pipe|unreachable|closed|unavailable",
-        "check that the other end runs, its address, and any proxy or firewall on the way",
-    ),
-    (r"time(?:d)? ?out|deadline", "compare the timeout with the time that these calls need"),
-    (r"\b503\b", "check why it sheds load: its limits, its readiness and its dependencies"),
-)
 
 
 def advise(split: Split, cause: Cause, attributes: Sequence[Attribute]) -> str:
@@ -67,7 +33,8 @@ def advise(split: Split, cause: Cause, attributes: Sequence[Attribute]) -> str:
         else:
             parts.insert(0, f"look at the requests with {key}={value}, or limit them")
     if spreader := cause.spreader:  # retries come first, since they can keep an overload going
-        parts.insert(0 if spreader.fails else len(parts), spreader.advice)
+        is_urgent = spreader.fails and not (cause.lead.fails and cause.lead.advice)
+        parts.insert(0 if is_urgent else len(parts), spreader.advice)
     return "; ".join(filter(None, parts))
 
 
@@ -76,10 +43,13 @@ def _advise_change(split: Split, cause: Cause, *, is_set_apart: bool) -> str:
     change = cause.lead
     if change.fails and change.kind in (Kind.ERRORS, Kind.SILENT):
         message = read_message(split.scene, change.rows)
-        for pattern, advice in _BY_MESSAGE:
-            if re.search(pattern, message, re.IGNORECASE):
-                return advice
-        return _BY_KIND.get(change.kind, "read the status and the logs of the bad example's span")
+        account = find_account(split.scene, change.rows)
+        is_of_call = account and (change.waits or account.call.timed_out)
+        return (
+            (account.advise_on_cause(message) if account and is_of_call else "")
+            or advise_by_message(message)
+            or _BY_KIND.get(change.kind, "read the status and the logs of the bad example's span")
+        )
     if change.kind is Kind.CALLS:
         what = "skips this call" if change.stops else "makes these calls"
         advice = f"compare the two example traces, and find the change by which it {what}"

@@ -12,6 +12,7 @@ from urllib.parse import unquote_plus
 import numpy as np
 
 from spanproof.arrays import Int32, Integers
+from spanproof.calls.failing import read_attempt_numbers
 from spanproof.diagnosis.why.changes import BEFORE, DURING, Change, Split
 from spanproof.diagnosis.why.model import Attribute
 from spanproof.diagnosis.why.scene import Scene
@@ -62,7 +63,9 @@ def find_attributes(split: Split, change: Change) -> list[Attribute]:
     """
     scene, side = split.scene, split.side[change.peers]
     is_harmed = np.isin(scene.trace[change.peers], scene.trace[change.rows])
-    places = _sample(scene, change.rows)
+    # What is sent again and again has the same values each time, which is no evidence for them.
+    fresh = rows_where(read_attempt_numbers(scene.requests, change.rows) <= 1)
+    places = fresh[_sample(scene, change.rows[fresh])]
     weights = change.excess_ns[places] + 1.0 if change.excess_ns.size else np.ones(places.size)
     bad = _list_values(scene, change.rows[places])
     heavy = [c for c, own in bad.items() if weights[own].sum() >= _BAD_SHARE_MIN * weights.sum()]

@@ -86,8 +86,8 @@ def measure_waits(scene: Scene) -> Int64:
 
 
 def _pair_messages(scene: Scene, eligible: Mask) -> tuple[Int32, Int32]:
-    """Return the rows of the consumers, and of their senders: the parent, else the first link."""
-    sender = np.full(len(scene), -1, np.int32)
+    """Return the rows of the consumers, and of their senders: the parent, a link, or by id."""
+    sender = np.where(scene.kind == SpanKind.CONSUMER, scene.sender, np.int32(-1))
     owner = scene.table.numbers("links", "parent_id")
     if owner.size:
         target = scene.identity.target

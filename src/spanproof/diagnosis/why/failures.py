@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Final
 
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
+from spanproof.calls.accounts import Account
 from spanproof.calls.errors import read_errors
+from spanproof.calls.failing import OUTLASTS, sample_failing_calls
 from spanproof.calls.requests import subtree_maxima
 from spanproof.diagnosis.why.changes import (
     BEFORE,
@@ -37,6 +40,7 @@ _MISSING_WEIGHT: Final = 0.05
 _UNDONE_WEIGHT: Final = 0.7  # of a request whose message is not worked on
 _CONSUMER_ADVICE: Final = "check that it runs and reads this queue, and how long the queue is"
 _AS_USUAL: Final = 3.0  # times the median
+_LONGER_MIN: Final = 3
 _UNKNOWN: Final = 2  # gRPC's status for any exception
 _MESSAGE_MAX: Final = 100
 _SAMPLE_MAX: Final = 200
@@ -81,7 +85,7 @@ def _find_errors(split: Split, rows: Int32, begins: Mask) -> Iterator[Change]:
             where = f" in calls to {system}"
             peers = peers[(np.array(scene.operations.systems) == system)[scene.operation[peers]]]
         where = f" in {scene.operations.name(operation)}" if operation >= 0 else where
-        yield Change(
+        change = Change(
             kind=Kind.ERRORS,
             service=int(scene.service[bad[0]]),
             instance=find_only(scene.instance[peers[split.side[peers] == DURING]]),
@@ -95,6 +99,7 @@ def _find_errors(split: Split, rows: Int32, begins: Mask) -> Iterator[Change]:
             fails=True,
             weight=_ABSORBED_WEIGHT,
         )
+        yield _add_account(split, change)
 
 
 def _find_failed_calls(split: Split, rows: Int32, begins: Mask) -> Iterator[Change]:
@@ -107,7 +112,7 @@ def _find_failed_calls(split: Split, rows: Int32, begins: Mask) -> Iterator[Chan
     families = [[cells.place], [instances], [scene.places.service_of(instances)]]
     for hit in scan(split, cells, begins[rows].view(np.int8), [_FAILING], families):
         bad, peers = rows[hit.bad], rows[hit.members]
-        yield Change(
+        change = Change(
             kind=Kind.ERRORS,
             service=int(scene.service[scene.answer[bad[0]]]),
             instance=find_only(callee[hit.members][split.side[peers] == DURING]),
@@ -123,6 +128,45 @@ def _find_failed_calls(split: Split, rows: Int32, begins: Mask) -> Iterator[Chan
             weight=_ABSORBED_WEIGHT,
             waits=True,
         )
+        yield _add_account(split, change)
+
+
+def find_account(scene: Scene, rows: Int32) -> Account | None:
+    return Account.of(*sample_failing_calls(scene.requests, [rows]))
+
+
+def _add_account(split: Split, change: Change) -> Change:
+    """Add the limit and the attempts. A limit that earlier calls exceeded unharmed is the cause."""
+    scene = split.scene
+    if not (account := find_account(scene, change.rows)):
+        return change
+    call, timeout = account.call, account.describe_timeout()
+    told = replace(
+        change, text="; ".join(filter(None, (change.text, timeout, account.describe_attempts())))
+    )
+    if not timeout or scene.places.services[scene.service[change.rows[0]]] != call.caller:
+        return told
+    before = split.divide(change.peers)[0]
+    before = before[
+        ~scene.failed[before] & np.isin(scene.operation[before], scene.operation[change.rows])
+    ]
+    longer = before[scene.duration[before] > OUTLASTS * np.median(scene.duration[change.rows])]
+    during = split.divide(change.peers)[1]
+    n_during = np.isin(scene.operation[during], scene.operation[change.rows]).sum()
+    # The new limit must account for the failures: a similar share of calls took longer before.
+    if longer.size < max(_LONGER_MIN, MOST * before.size * change.rows.size / n_during):
+        return replace(told, waits=change.waits or not scene.requests.is_call[change.rows[0]])
+    needed = roughly(int(scene.duration[longer].max()))
+    return replace(
+        change,
+        service=int(scene.service[change.rows[0]]),
+        instance=find_only(scene.instance[during]),
+        operation=find_dominant(scene.operation[change.rows]),
+        text=f"its time limit got shorter, so {timeout}",
+        waits=False,
+        advice=f"raise the timeout in {call.caller} again: these calls took up to {needed} before, "
+        "and succeeded",
+    )
 
 
 def _drop_pending(split: Split, calls: Int32) -> Int32:
@@ -191,7 +235,7 @@ def _find_silence(split: Split, rows: Int32) -> Iterator[Change]:
             text = f"{what} are sent to it without error, but it has no span for them: {counts}"
             if is_sent and bad.size > MOST * split.divide(peers)[1].size:
                 weight, advice = _UNDONE_WEIGHT, _CONSUMER_ADVICE
-        yield Change(
+        change = Change(
             kind=Kind.SILENT,
             service=service,
             instance=instance,
@@ -207,6 +251,7 @@ def _find_silence(split: Split, rows: Int32) -> Iterator[Change]:
             waits=instance < 0 or _still_answers(split, instance, bad.size),
             advice=advice,
         )
+        yield _add_account(split, change) if fails else change
 
 
 def _still_answers(split: Split, instance: int, n_missed: int) -> bool:

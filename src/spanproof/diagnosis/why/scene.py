@@ -17,8 +17,9 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Float64, Int32, Int64, Integers, Mask
+from spanproof.arrays import Float64, Int32, Int64, Integers, Mask, is_among
 from spanproof.calls.deliveries import find_deliveries
+from spanproof.calls.messages import are_replies, pair_messages, present_as_calls
 from spanproof.calls.paths import paths_without_waits
 from spanproof.calls.requests import find_tops
 from spanproof.calls.routes import find_own_routes, find_routes
@@ -48,6 +49,7 @@ class Scene:
     is_answer  bool   it is an answer, or the SERVER of a CLIENT or the CONSUMER of a PRODUCER
     is_entry   bool   it is such an answer, or has no parent
     is_message bool   it is such an answer, and its parent does not wait for it
+    sender     int32  of queued work that nobody waits for: the span that sent it
     operation  int32  numbers a service and a label; `operations` has their names
     answer     int32  of a call or a producer: the row of its longest answer
     callee     int32  of the same: the answer's operation, or the usual one if there is no answer
@@ -64,14 +66,13 @@ class Scene:
         self.places = Places()
         self.instance = self.places.register(self.table, of_spans=True)[self.identity.resource]
         self.service = self.places.service_of(self.instance)
-        self.kind = self.table.numbers("spans", "kind")
         # ASGI's `http send` span only repeats the status of its parent.
         self.failed = self.attributes.failed & ~self.attributes.is_asgi_event
         self.recorded_start = self.table.numbers("spans", "start_time_unix_nano")
         self.requests = requests = recording.requests
         self.is_timed = requests.timed & (self.trace >= 0)
         self.duration = np.where(self.is_timed, requests.duration, 0)
-        self.parent = np.where(self.is_timed, requests.parent, np.int32(-1))
+        self._pair_messages()
         self.n_children = np.bincount(self.parent + 1, minlength=len(self) + 1)[1:]
         self.operation = number_keys(self.service, recording.labels.code)
         example = np.zeros(int(self.operation.max(initial=-1)) + 1, np.int32)
@@ -85,6 +86,24 @@ class Scene:
 
     def __len__(self) -> int:
         return len(self.table)
+
+    def _pair_messages(self) -> None:
+        """Set `parent` and `kind` so that a consumer is below its send, and replies are calls."""
+        requests = self.requests
+        parent, self.kind = present_as_calls(requests, requests.parent)
+        self.parent = np.where(self.is_timed, parent, np.int32(-1))
+        consumer, send, waiter = requests.remember(pair_messages)
+        above = self.parent[consumer]
+        is_near = (above >= 0) & (requests.entry[above] == requests.entry[send])
+        self.parent[consumer[is_near & (waiter < 0)]] = send[is_near & (waiter < 0)]
+        self.sender = requests.scheduler.copy()
+        self.sender[consumer] = np.where(waiter < 0, send, -1)
+        # A reply is the end of its call, and often has a name that never repeats.
+        rows = rows_where(is_among(self.kind, (SpanKind.PRODUCER, SpanKind.CONSUMER)))
+        rows = rows[are_replies(requests, rows) & (requests.n_children[rows] == 0)]
+        self._replies = rows[~self.failed[rows]] if (waiter >= 0).any() else rows[:0]
+        if self._replies.size:
+            self.kind[self._replies], self.sender[self._replies] = SpanKind.INTERNAL, -1
 
     def _find_calls(self) -> None:
         """Pair the calls with their answers, and find the calls whose answer is missing."""
@@ -108,10 +127,9 @@ class Scene:
         self.answer = np.full(len(self), -1, np.int32)
         self.answer[parent[answers]] = answers  # the last one stays, which is the longest
         self.callee = np.where(self.answer >= 0, self.operation[self.answer], np.int32(-1))
-        # A consumer that only links to its producer is no answer, but shows that the message
-        # arrived.
-        linked = rows_where((self.requests.scheduler >= 0) & (self.requests.scheduler != parent))
-        self.callee[self.requests.scheduler[linked]] = self.operation[linked]
+        # A consumer with only a link or the message's id is no answer, but shows that it arrived.
+        linked = rows_where((self.sender >= 0) & (self.sender != parent))
+        self.callee[self.sender[linked]] = self.operation[linked]
         # A producer's children carry its message to the broker, or are a second span for it.
         sends = kind == SpanKind.PRODUCER
         sends &= ~mask_of(parent[sends & (parent >= 0)], len(self))
@@ -126,7 +144,8 @@ class Scene:
         """In a sample: a consumer that runs in a trace of its own may just not have been chosen."""
         owner = self.table.numbers("links", "parent_id")
         owner = owner[self.identity.link_trace != self.trace[owner]]
-        consumers = self.operation[owner[self.kind[owner] == SpanKind.CONSUMER]]
+        by_id = rows_where((self.sender >= 0) & (self.trace[self.sender] != self.trace))
+        consumers = self.operation[np.append(owner[self.kind[owner] == SpanKind.CONSUMER], by_id)]
         self.is_missed &= ~np.isin(self.callee, consumers)
 
     def _find_proxies(self) -> Mask:
@@ -197,6 +216,7 @@ class Scene:
             paths, waits, _n_waiting = paths_without_waits(calls, keep_waits=True)
         self.root, self.is_work = paths.begin, self.is_timed & (waits.reason < 0)
         self.is_work[self.requests.remember(find_deliveries)] = True  # pika names them `receive`
+        self.is_work[self._replies] = False
         self.path_ns = np.bincount(paths.row, paths.high - paths.low, len(self)).astype(np.int64)
         self.own_ns = self.duration - self._cover_children()
         self.own_ns[wrappers] -= beside_ns

@@ -12,7 +12,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int32, Mask
-from spanproof.calls.outgoing import find_attempts
+from spanproof.calls.failing import find_retried
 from spanproof.calls.requests import Requests
 from spanproof.diagnosis.why.changes import (
     DURING,
@@ -44,7 +44,7 @@ _EFFECT_ADVICE: Final = (
 
 def find_retries(requests: Requests) -> Mask:
     """By row: the attempts after the first."""
-    runs = find_attempts(requests, leniently=True)
+    runs = requests.remember(find_retried)
     return mask_of(runs.rows[runs.position > 0], len(requests))
 
 

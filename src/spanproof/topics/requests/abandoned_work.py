@@ -12,8 +12,9 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask, is_among
+from spanproof.arrays import Int32, Int64
 from spanproof.calls.costs import are_long_polls
+from spanproof.calls.failing import are_answered
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import find_attempts, find_real_ends
 from spanproof.calls.requests import Requests
@@ -34,8 +35,6 @@ SHARE: Final = Threshold(
 )
 
 _CLIENT_CLOSED, _GATEWAY_TIMEOUT = 499, 504
-_HTTP_TIMEOUTS: Final = (408, _CLIENT_CLOSED, _GATEWAY_TIMEOUT)
-_RPC_UNANSWERED: Final = ("0", "1", "4")  # OK, CANCELLED and DEADLINE_EXCEEDED
 _CANCELLATION: Final = {
     "python": "a timeout on each of its queries and calls, or asyncio.timeout()",
     "java": "a timeout on each query and call; with gRPC, Context.current().isCancelled()",
@@ -124,21 +123,8 @@ def _find_abandoned(requests: Requests, limits: Thresholds) -> tuple[Int32, Int6
     remote = is_client[callers] | (requests.process[callers] != requests.process[servers])
     chosen = (worked - waited >= least) & remote
     chosen[chosen] = ~are_long_polls(requests, servers[chosen])
-    chosen[chosen] = ~_are_answered(requests, callers[chosen], servers[chosen])
+    chosen[chosen] = ~are_answered(requests, callers[chosen], servers[chosen])
     return servers[chosen], worked[chosen]
-
-
-def _are_answered(requests: Requests, callers: Int32, servers: Int32) -> Mask:
-    """Calls that got the server's own answer; what it did afterwards was its business."""
-    if not callers.size:
-        return np.zeros(0, np.bool_)
-    http, both = requests.attributes.http_status, np.concatenate([callers, servers])
-    got = http[callers]
-    answered = (got > 0) & ((got < 300) | ((got == http[servers]) & ~is_among(got, _HTTP_TIMEOUTS)))
-    rpc = requests.attributes.read_rpc_statuses(both)
-    received, sent = rpc.codes.reshape(2, -1)
-    is_error = rpc.matches(lambda status: status not in _RPC_UNANSWERED)[: callers.size]
-    return np.asarray(answered | (is_error & (received == sent)))
 
 
 def _describe(total: Total) -> Finding:

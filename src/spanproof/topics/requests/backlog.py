@@ -23,16 +23,16 @@ from spanproof.findings.cases import CaseColumns, Cases
 from spanproof.findings.durations import roughly
 from spanproof.recording.steps import Columns
 from spanproof.rules.cases import Description, Facts, group_rows, number_rows, take_rows, tally_rows
-from spanproof.rules.searches import Rule, describe_each
+from spanproof.rules.searches import Across, Rule, describe_each
 from spanproof.rules.tallies import Tally, Total
 from spanproof.table.grouping import Groups, rows_where
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.consumers import describe_consumer, group_messages, search_deliveries
 from spanproof.topics.requests.queue.sizes import count_overlap
+from spanproof.topics.requests.stopped_consumers import MESSAGES, describe_stopped, search_stopped
 from spanproof.topics.requests.wording import advise, name_place
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
-MESSAGES: Final = Threshold("backlog-messages", 10, "messages of one queue that wait", 1)
 TIME: Final = Threshold("backlog-ms", 1000.0, "time that they wait longer than the fastest one")
 BUSY: Final = Threshold(
     "backlog-busy-share", 0.5, "share of that period in which the consumer works", most=1
@@ -120,6 +120,8 @@ def _describe_queue(requests: Requests, span: Operation, facts: Facts) -> Descri
 
 def _describe(total: Total) -> Finding:
     facts = total.worst.facts
+    if "stopped_unix_ns" in facts:
+        return describe_stopped(total)
     message = (
         f"{total.n_cases:,} messages wait in a backlog for {name_place(total)}, up to "
         f"{roughly(facts['wait_ns'])}; they lose {roughly(total.cost_ns)} in all"
@@ -140,7 +142,12 @@ def _describe(total: Total) -> Finding:
 
 
 RULE: Final = Rule(
-    {"messages": search_deliveries("backlogs", find_backlogs, _describe_queue, with_senders=True)},
+    {
+        "messages": search_deliveries(
+            "backlogs", find_backlogs, _describe_queue, with_senders=True
+        ),
+        "stopped": Across("stopped consumers", search_stopped),
+    },
     describe_each(_describe),
     (MESSAGES, TIME, BUSY),
 )

@@ -217,7 +217,7 @@ LATER_CODES: Final[dict[str, Code]] = {
     ),
     "pattern.backlog": Code(
         Severity.NOTE,
-        "messages wait for a busy consumer",
+        "messages wait for a busy or stopped consumer",
         "Work arrives faster than it is done, so each message waits longer than the last.",
         "Make the work faster, or do more of it at once.",
         symptom="a backlog in {}",

@@ -14,9 +14,10 @@ import numpy as np
 
 from spanproof.arrays import Mask
 from spanproof.calls.database_errors import INTEGRITY, are_errors_of
+from spanproof.calls.failing import find_retried
 from spanproof.calls.keys import may_be_probes
 from spanproof.calls.operation import Operation
-from spanproof.calls.outgoing import LONG_POLL_NS, find_attempts
+from spanproof.calls.outgoing import LONG_POLL_NS
 from spanproof.calls.requests import Requests
 from spanproof.findings import Finding
 from spanproof.findings.durations import roughly
@@ -44,7 +45,7 @@ def tally_attempts(part: Recording) -> Tally:
     requests, least = part.requests, part.thresholds[ATTEMPTS]
     if requests.n_children.max(initial=0) < least:
         return {}
-    runs = find_attempts(requests, leniently=True)
+    runs = requests.remember(find_retried)
     runs = runs.keep((runs.sizes >= least) & requests.is_call[runs.first])
     if not len(runs):
         return {}

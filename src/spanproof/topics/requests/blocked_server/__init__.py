@@ -17,7 +17,6 @@ from typing import Final
 from spanproof.calls.operation import Operation
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural, roughly
-from spanproof.findings.harm import unite
 from spanproof.findings.spans import SourceLine
 from spanproof.recording import Recording
 from spanproof.rules.searches import Across, Rule
@@ -28,6 +27,7 @@ from spanproof.rules.tallies import (
     describe_with_template,
     number_operations,
     tally,
+    unite_totals,
 )
 from spanproof.topics.requests.blocked_server.holds import HOLDS, TIME, search_holds
 from spanproof.topics.requests.codes import CODES
@@ -78,9 +78,9 @@ def list_blockers(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[F
         probed = [one for one in totals if one.worst.facts["how"] == "probe"]
         whole = reduce(Total.plus, probed or totals)
         if probed:  # the line that costs most comes first, and one request may block at several
-            requests = unite(one.requests for one in probed)
+            whole = unite_totals(probed)
             facts = probed[0].worst.facts | {"held_ns": whole.worst.facts["held_ns"]}
-            whole = whole._replace(worst=probed[0].worst._replace(facts=facts), requests=requests)
+            whole = whole._replace(worst=probed[0].worst._replace(facts=facts))
         operations = frozenset().union(*(one.worst.operations for one in totals))
         whole = whole._replace(worst=whole.worst._replace(key=key, operations=operations))
         victims = [one.worst.facts["victim"] for one in totals[len(probed) :]]

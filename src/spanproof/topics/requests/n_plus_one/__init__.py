@@ -126,6 +126,7 @@ def _describe_loop(series: list[Total], names: tuple[str, ...]) -> Finding:
     whole = lead._replace(
         n_cases=sum(one.n_cases for one in busiest.values()),
         requests=unite(one.requests for one in series),
+        entered=unite(one.entered for one in series),
         n_spans=sum(one.n_spans for one in series),
         cost_ns=sum(one.cost_ns for one in series),
         cases=add_cases(

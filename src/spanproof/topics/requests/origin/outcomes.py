@@ -18,19 +18,19 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Mask, is_among
 from spanproof.calls.costs import are_long_polls
 from spanproof.calls.database_errors import INTEGRITY, are_errors_of
-from spanproof.calls.reasons import reason_of
+from spanproof.calls.reasons import TIMEOUT, reason_of
 from spanproof.calls.requests import Requests, find_tops
 from spanproof.calls.transactions import Role, find_control
 from spanproof.findings import Harm
 from spanproof.table.facts import parent_cycles
 from spanproof.table.grouping import Groups, rows_where
+from spanproof.table.hashes import hash_columns
 from spanproof.table.identity import MISSING
 from spanproof.table.texts import Texts
 from spanproof.vocabulary.habits import CONNECTS, PROBE
 from spanproof.vocabulary.otlp import SpanKind
 
 CANCELLED: Final = re.compile(r"(?i)(?<![a-z])cancel|(?-i:(?<=[a-z])Cancel)")
-TIMEOUT: Final = re.compile(r"(?i)time[ d-]{0,2}out|deadline")
 _PARAMETER: Final = re.compile("[{<:]")
 _SERVING: Final = (SpanKind.SERVER, SpanKind.CONSUMER)
 _OVERLOAD: Final = (408, 429)  # client errors for which the server may be to blame
@@ -39,6 +39,18 @@ _RPC_CANCELLED: Final = "1"
 _REFUSAL: Final = re.compile(
     r"\b(?:NOT_FOUND|INVALID_ARGUMENT|ALREADY_EXISTS)\b"
     r"|\bcode = (?:NotFound|InvalidArgument|AlreadyExists)\b"
+)
+# Errors by which programs ask whether something exists, or leave a function early.
+_EXPECTED: Final = re.compile(
+    r"(?i)not[ _]?found|DoesNotExist|already[ _]?exists|duplicate|unique|no ?(?:rows|result)"
+    r"|ENOENT|EEXIST|no ?such ?(?:key|file)|cache ?miss|redis: nil|\bEOF$|redirect|interrupt"
+    r"|Stop(?:Async)?Iteration|GeneratorExit|suspend|bail ?out|dynamic server usage"
+)
+_EXPECTED_STATUSES: Final = (404, 409, 410, 412, 416)
+_EXPECTED_OF_RPC: Final = ("5", "6")
+CONSTANT: Final = (
+    Harm.HYGIENE,
+    "Nearly every request of its route handles this error, so a fallback may hide a fault.",
 )
 UNKNOWN: Final = Harm.HYGIENE, "The span of its request is missing, so that may have failed too."
 OUTCOMES: Final = (  # the first that fits counts
@@ -50,16 +62,21 @@ OUTCOMES: Final = (  # the first that fits counts
     (Harm.MINOR, "The work was cancelled, and its request succeeded."),
     (Harm.MINOR, "The error stays inside a request that succeeds."),
     (Harm.HYGIENE, "No request fails because of it."),
+    CONSTANT,  # constant.py decides that
 )
 
 
 class Outcomes(NamedTuple):
-    """By origin. Each failed root counts for its first origin, which has it as `failed_root`."""
+    """By origin. Each failed root counts for its first origin, which has it as `failed_root`.
+
+    An error `is_hidden` if it is minor only as long as it is not the rule.
+    """
 
     outcome: Int64  # its place in OUTCOMES
     harm: Int64
     is_lone_call: Mask
     failed_root: Int32
+    is_hidden: Mask
 
 
 def find_outcomes(requests: Requests, failed: Mask, rows: Int32, message: Texts) -> Outcomes:
@@ -93,9 +110,26 @@ def find_outcomes(requests: Requests, failed: Mask, rows: Int32, message: Texts)
     firsts = Groups.by(failing, root[failing]).first
     failed_root = np.full(rows.size, -1, np.int32)
     failed_root[firsts] = root[firsts]
-    return Outcomes(
-        outcome, harm, (root == rows) & (requests.kind[rows] == SpanKind.CLIENT), failed_root
+    is_hidden = (harm == Harm.MINOR) & ~(is_probe | is_poll | has_failed)
+    is_hidden &= ~_are_refusals(requests, root) & (~is_cancelled | message.matches(TIMEOUT.search))
+    if is_hidden.any():
+        is_hidden[is_hidden] = ~_are_expected(
+            requests, rows[is_hidden], message.take(rows_where(is_hidden))
+        )
+    return Outcomes(outcome, harm, (root == rows) & is_call, failed_root, is_hidden)
+
+
+def _are_expected(requests: Requests, rows: Int32, message: Texts) -> Mask:
+    """Errors that are answers, such as "not found", or a challenge that another call then meets."""
+    attributes, is_expected = requests.attributes, message.matches(_EXPECTED.search)
+    for spans in (rows, requests.entry[rows]):
+        is_expected |= is_among(attributes.http_status[spans], _EXPECTED_STATUSES)
+        is_expected |= attributes.read_rpc_statuses(spans).matches(_EXPECTED_OF_RPC.__contains__)
+    good = rows_where(requests.is_call & (attributes.http_status // 100 == 2))
+    asked, answered = (
+        hash_columns(requests.entry[own], attributes.url.codes[own]) for own in (rows, good)
     )
+    return np.asarray(is_expected | (attributes.url.present[rows] & np.isin(asked, answered)))
 
 
 def are_handled_violations(requests: Requests, failed: Mask, rows: Int32) -> Mask:

@@ -9,9 +9,11 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Integers, Mask
+from spanproof.calls.accounts import merge_samples
 from spanproof.calls.attributes import SERVER_ERROR
 from spanproof.calls.database_errors import DEADLOCK, are_errors_of
 from spanproof.calls.errors import Logged, read_callees, read_errors, select_logged
+from spanproof.calls.failing import FailingCall, sample_failing_calls
 from spanproof.calls.operation import Operation
 from spanproof.calls.rates import RequestCounter
 from spanproof.calls.reasons import reason_of, released_reason_of, without_particulars
@@ -53,7 +55,8 @@ class Origin(NamedTuple):
     requests that fail or handle the error. With `is_lone`, each span that fails its root is a call
     that is that root. `crash` is the route and status of the worst span's request, if an exception
     in the application made that answer with 500 or more. With `is_deadlock`, all are queries that
-    a deadlock aborted.
+    a deadlock aborted. `entered` counts as `requests` does, where those entered the system. `calls`
+    is a sample of the failing calls, and `entries` has the span names of the jobs that they fail.
     """
 
     failure: Failure
@@ -68,6 +71,9 @@ class Origin(NamedTuple):
     worst: tuple[int, int, int, int]
     n_by_harm: Counter[int]
     requests: Counter[tuple[int, tuple[Receiver, str]]]
+    entered: Counter[tuple[int, tuple[Receiver, str]]]
+    calls: tuple[FailingCall, ...]
+    entries: frozenset[str]
     is_lone: bool
     crash: tuple[str, int] | None = None
     is_deadlock: bool = False
@@ -89,6 +95,9 @@ class Origin(NamedTuple):
             worst=min(self.worst, other.worst),
             n_by_harm=self.n_by_harm + other.n_by_harm,
             requests=self.requests + other.requests,
+            entered=self.entered + other.entered,
+            calls=merge_samples((*self.calls, *other.calls)),
+            entries=self.entries | other.entries,
             is_deadlock=self.is_deadlock and other.is_deadlock,
             is_lone=self.is_lone and other.is_lone,
             cases=add_cases((self.cases, other.cases)),
@@ -191,7 +200,14 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
     is_deadlock = are_errors_of(DEADLOCK, requests, rows)
     is_first = outcomes.failed_root >= 0
     counter = RequestCounter(requests, np.where(is_first, outcomes.failed_root, rows))
-    for own in map(alike.members, range(len(alike))):
+    members = [*map(alike.members, range(len(alike)))]
+    matters = (outcomes.harm < Harm.MINOR) | outcomes.is_hidden
+    calls = sample_failing_calls(requests, [rows[own[matters[own]]] for own in members])
+    entry = requests.entry[rows]
+    job = requests.attributes.name.take(entry).only(
+        failed[entry] & (requests.kind[entry] == SpanKind.CONSUMER)
+    )
+    for own, sample in zip(members, calls, strict=True):
         at, first = int(own[0]), int(own[start[own].argmin()])
         span = Operation(requests, rows[at])
         is_call = requests.kind[span.row] in (SpanKind.CLIENT, SpanKind.PRODUCER)
@@ -210,7 +226,15 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
         )
         harm = outcomes.harm[own]
         worst = int(own[np.lexsort((start[own], harm))[0]])
-        affected = ((Harm.FAILURE, own[is_first[own]]), (Harm.HYGIENE, own[harm == Harm.HYGIENE]))
+        affected = (
+            (Harm.FAILURE, own[is_first[own]]),
+            (Harm.HYGIENE, own[harm == Harm.HYGIENE]),
+            (Harm.MINOR, own[outcomes.is_hidden[own]]),
+        )
+        n_requests, n_entered = (
+            Counter({(int(kind), key): n for kind, at in affected for key, n in count(at).items()})
+            for count in (counter.count, counter.count_entered)
+        )
         yield Origin(
             failure=failure,
             released=as_released,
@@ -228,13 +252,10 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
                 int(outcomes.outcome[worst]),
             ),
             n_by_harm=Counter(harm.tolist()),
-            requests=Counter(
-                {
-                    (int(kind), receiver): n
-                    for kind, places in affected
-                    for receiver, n in counter.count(places).items()
-                }
-            ),
+            requests=n_requests,
+            entered=n_entered,
+            calls=sample,
+            entries=frozenset(filter(None, job.take(own).to_list())),
             is_lone=bool(outcomes.is_lone_call[own[harm == Harm.FAILURE]].all()),
             is_deadlock=bool(is_deadlock[own].all()),
             crash=_find_crash(requests, rows[worst]) if errors.stack_trace.at(worst) else None,

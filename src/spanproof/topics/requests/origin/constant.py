@@ -1,0 +1,71 @@
+"""Errors that nearly every request handles, so that a fallback hides a feature that is broken.
+
+One such error is minor. Only all parts together show that it is the rule, so a further pass counts
+the requests of its routes, from the first that has it to the last.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from functools import partial
+from operator import add
+from typing import Final
+
+import numpy as np
+
+from spanproof.calls.rates import RequestCounter
+from spanproof.findings import Harm
+from spanproof.findings.harm import Receiver
+from spanproof.recording import Recording
+from spanproof.recording.steps import Steps, collect
+from spanproof.table.grouping import rows_where
+from spanproof.topics.requests.origin.outcomes import CONSTANT, OUTCOMES
+from spanproof.topics.requests.origin.search import Origin, Origins
+
+_REQUESTS_MIN: Final = 10
+_SHARE_MIN: Final = 0.8
+
+_Route = tuple[Receiver, str]
+_Periods = dict[tuple[str, ...], tuple[int, int]]  # by the key of an origin
+
+
+def raise_constant_errors(found: Origins) -> Steps[Origins]:
+    """Return the origins, of which these are no longer minor."""
+    periods = {
+        key: (one.earliest[0], one.last_ns)
+        for key, one in found.items()
+        if one.worst[0] == Harm.MINOR and one.requests.total() >= _REQUESTS_MIN
+    }
+    if not periods:
+        return found
+    n_all = yield from collect(partial(_count_requests, periods), add)
+    for key in periods:
+        counts = ((n, n_all[key, route]) for (_harm, route), n in found[key].requests.items())
+        if sum(n for n, whole in counts if n > 1 and n >= _SHARE_MIN * whole) >= _REQUESTS_MIN:
+            found[key] = _raise(found[key])
+    return found
+
+
+def _count_requests(periods: _Periods, part: Recording) -> Counter[tuple[tuple[str, ...], _Route]]:
+    requests = part.requests
+    entries = requests.list_entries()
+    counter, start, end = RequestCounter(requests, entries), requests.start, requests.end
+    counts = Counter[tuple[tuple[str, ...], _Route]]()
+    for key, (first, last) in periods.items():
+        places = rows_where(np.asarray((end[entries] >= first) & (start[entries] <= last)))
+        counts.update({(key, route): n for route, n in counter.count(places).items()})
+    return counts
+
+
+def _raise(origin: Origin) -> Origin:
+    harm = int(CONSTANT[0])
+    requests, entered = (
+        Counter({(harm, route): n for (_harm, route), n in counts.items()})
+        for counts in (origin.requests, origin.entered)
+    )
+    return origin._replace(
+        worst=(harm, *origin.worst[1:3], OUTCOMES.index(CONSTANT)),
+        n_by_harm=Counter({harm: origin.n_spans}),
+        requests=requests,
+        entered=entered,
+    )

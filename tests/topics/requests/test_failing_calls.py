@@ -1,0 +1,259 @@
+"""The account of a failing call, messages as calls, and what a rate counts."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL, MS, PRODUCER, SERVER, host
+from tests.support.parts import differences
+from tests.support.request_worlds import Script, asks, moved
+
+import spanproof
+from spanproof import Harm
+from spanproof.report.known import baseline_of
+from spanproof.report.text import render
+
+WEB, API, MAILER = host("web"), host("api"), host("mailer")
+QUERY = {"db.system": "postgresql", "db.query.text": "SELECT a FROM rates"}
+
+
+def serves(route, status=200):
+    return {"http.request.method": "GET", "http.route": route, "http.response.status_code": status}
+
+
+def first_line(world, only="status"):
+    return render(spanproof.check(world.table, only=only)).partition("; this does not")[0]
+
+
+def origin(world):
+    assert differences(world.table, 3, only="status") == []
+    (finding,) = spanproof.check(world.table, only="status.origin").findings
+    return finding
+
+
+def why(before, during):
+    return spanproof.why(before=before.table, during=during.table, names=False).suspects[0]
+
+
+def quotes(limit=100, work=150, pauses=(), error="timed out", lag=1, seed=0):
+    """Forty requests call `api`, which begins `lag` ms later. Without `work`, it is not traced."""
+    world, fails = Script(seed), not work or lag + work > limit
+    waited = limit if fails else lag + work + 1
+    for nth in range(40):
+        at, tries = 10_000 * (nth + 40 * seed), (*pauses, 0) if fails else (0,)
+        length = waited * len(tries) + sum(tries) + 1
+        entry = world.add(WEB, "GET", SERVER, at, length, None, serves("/quote", 200 + 300 * fails))
+        for pause in tries:
+            asked = asks("api/rate", 200 * (not fails))
+            call = world.add(
+                WEB, "GET", CLIENT, at, waited, entry, asked, error=error if fails else None
+            )
+            if work:
+                answer = world.add(API, "GET", SERVER, at + lag, work, call, serves("/rate"))
+                world.add(API, "SELECT", CLIENT, at + lag, work - 2, answer, QUERY)
+            at += waited + pause
+    return world
+
+
+def test_a_timeout_has_its_path_limit_callee_and_attempts():
+    world = quotes(pauses=(20, 40, 80))
+    finding = origin(world)
+    assert finding.evidence["account"] == {
+        "path": ["web · GET /quote", "api · GET /rate"],
+        "timeout_ns": 100 * MS,
+        "callee_ns": 150 * MS,
+        "attempts": 4,
+        "first_pause_ns": 20 * MS,
+        "last_pause_ns": 80 * MS,
+    }
+    assert "148 ms in api · SELECT a FROM rates" in finding.details[2]
+    assert "grow from 20 ms to 80 ms, and none succeeds" in finding.details[3]
+    assert first_line(world) == (
+        "100 % of 40 requests fail in calls to api: web hits a timeout after 100 ms, "
+        "but api · GET /rate takes 150 ms, with 4 attempts for each call"
+    )
+    assert origin(moved(world, {"api": 7000 * MS})).details == finding.details
+
+
+@pytest.mark.parametrize(
+    ("fault", "advice"),
+    [
+        ({}, "raise the timeout in web to well over 150 ms"),
+        ({"error": "socket hang up"}, "raise the timeout in web to well over 150 ms"),
+        ({"work": 900}, "make api · SELECT a FROM rates faster"),
+        ({"work": 10, "lag": 300}, "the time passes outside the span of api"),
+        ({"work": 10, "lag": 95, "error": "ECONNRESET"}, "api gets these calls and completes them"),
+        ({"work": 0}, "find out why api needs over 100 ms"),
+        ({"work": 0, "error": "connect ETIMEDOUT"}, "check that the other end runs"),
+        ({"work": 0, "error": "Connection refused (timeout=5)"}, "check that api runs"),
+    ],
+)
+def test_the_advice_follows_from_the_spans(fault, advice):
+    assert origin(quotes(**fault)).advice.startswith(advice)
+
+
+def test_a_limit_around_a_call_is_that_of_the_call():
+    """As with asyncio.wait_for, the call is cancelled and has no status."""
+    world = Script()
+    entry = world.add(WEB, "GET", SERVER, 0, 102, None, serves("/a", 500), error="TimeoutError")
+    call = world.add(WEB, "GET", CLIENT, 1, 100, entry, asks("api/rate", 0))
+    world.add(API, "GET", SERVER, 2, 400, call, serves("/rate"))
+    assert "in calls to api: web hits a timeout after 100 ms, but api" in first_line(world)
+
+
+def test_a_callee_that_answers_504_in_time_is_no_timeout_of_its_caller():
+    world = Script()
+    entry = world.add(WEB, "GET", SERVER, 0, 102, None, serves("/a", 500))
+    call = world.add(WEB, "GET", CLIENT, 1, 100, entry, asks("api/rate", 504))
+    world.add(API, "GET", SERVER, 2, 98, call, serves("/rate", 504))
+    assert first_line(world) == "1 request fails in api: HTTP 504"
+
+
+def test_why_tells_a_shorter_limit_from_a_slower_callee():
+    shorter = why(quotes(limit=1000), quotes(seed=1))
+    assert shorter.service == "web"
+    assert shorter.advice.startswith("raise the timeout in web again")
+    slower = why(quotes(work=20), quotes(seed=1))
+    assert slower.service == "api"
+    assert "web hits a timeout after 100 ms" in " ".join(slower.consequences)
+
+
+# -- messages
+
+SHAPES = ("parent", "created", "beside", "link", "id")
+
+
+def send(world, entry, at, length, shape, **more):
+    """Return a function that adds the consumer of this message."""
+    named = {"messaging.destination.name": "mails"}
+    named |= {"messaging.message.id": f"m{at}"} if shape == "id" else {}
+    above = world.add(WEB, "create", PRODUCER, at, 0, entry, named) if shape == "created" else entry
+    sent = world.add(WEB, "publish", PRODUCER, at, length, above, named, **more)
+    parent = {"parent": sent, "created": above, "beside": above}.get(shape)
+    link = sent if shape == "link" else None
+    return lambda on, lag, work: world.add(
+        on, "process", CONSUMER, at + lag, work, parent, named, link=link
+    )
+
+
+def replies(shape, work, *, send_waits, seed=0):
+    world, waited = Script(seed), min(work + 2, 500)
+    for nth in range(40):
+        at, error = 2000 * (nth + 40 * seed), "timeout" if work > 500 else None
+        entry = world.add(WEB, "GET /plan", SERVER, at, waited + 1, error=error)
+        sent = (waited, error) if send_waits else (1, None)
+        job = send(world, entry, at, sent[0], shape, error=sent[1])(API, 1, work)
+        inbox = {"messaging.destination.name": f"_INBOX.x{at}y"}
+        world.add(API, "publish", PRODUCER, at + work, 1, job, inbox)
+    return world
+
+
+@pytest.mark.parametrize(
+    ("shape", "send_waits"), [*((shape, True) for shape in SHAPES[:3]), ("parent", False)]
+)
+def test_a_message_that_awaits_a_reply_is_a_call(shape, send_waits):
+    slow = replies(shape, 800, send_waits=send_waits, seed=1)
+    assert origin(slow).evidence["account"]["callee_ns"] == 800 * MS
+    assert "fail in calls to api: web hits a timeout" in first_line(slow)
+    healthy = replies(shape, 20, send_waits=send_waits)
+    for during in (slow, replies(shape, 300, send_waits=send_waits, seed=1)):
+        assert why(healthy, during).service == "api"
+
+
+def mails(shape, consumer_of, lag=3, seed=0):
+    """Sixty messages in 30 s."""
+    world = Script(seed)
+    for nth in range(60):
+        at = 500 * (nth + 60 * seed)
+        process = send(world, world.add(WEB, "POST /signup", SERVER, at, 5), at + 1, 2, shape)
+        if consumer := consumer_of(nth):
+            process(consumer, lag, 40)
+    return world
+
+
+@pytest.mark.parametrize("shape", SHAPES)
+def test_a_consumer_that_stops_is_named(shape):
+    world = mails(shape, lambda nth: nth < 20 and MAILER)
+    assert differences(world.table, 3, only="pattern") == []
+    (finding,) = world.findings("pattern")
+    assert (finding.code, finding.evidence["messages"]) == ("pattern.backlog", 40)
+    assert finding.message.startswith("mailer stopped processing mails at ")
+    dead = mails(shape, lambda _nth: None, seed=1)
+    assert why(mails(shape, lambda _nth: MAILER), dead).service == "mailer"
+    assert "no span processes the 60 messages to mails" in render(spanproof.check(dead.table))
+
+
+@pytest.mark.parametrize(
+    "world",
+    [
+        pytest.param(mails("parent", lambda nth: nth < 49 and MAILER), id="not yet exported"),
+        pytest.param(mails("parent", lambda nth: MAILER if nth < 20 else API), id="taken over"),
+        pytest.param(mails("link", lambda n: n < 40 and n % 5 == 0 and MAILER), id="sampled"),
+        pytest.param(mails("parent", lambda nth: nth < 20 and MAILER, lag=20_000), id="delayed"),
+        pytest.param(mails("parent", lambda _nth: MAILER, lag=-20_000), id="a slow clock"),
+    ],
+)
+def test_a_consumer_that_only_seems_to_stop(world):
+    assert not world.findings("pattern.backlog")
+    assert "no span processes" not in render(spanproof.check(world.table, only="pattern"))
+
+
+# -- rates
+
+
+def test_a_rate_counts_the_requests_that_entered():
+    world = Script()
+    for nth in range(40):
+        entry = world.add(WEB, "GET", SERVER, at := 1000 * nth, 900, None, serves("/a"))
+        for k in range(3 * (nth < 10)):
+            call = world.add(WEB, "GET", CLIENT, at + 100 * k, 90, entry, asks(f"api/{k}"))
+            answer = world.add(API, "GET", SERVER, at + 100 * k, 80, call, serves("/b"))
+            world.add(API, "GET", CLIENT, at + 100 * k, 9, answer, asks("ads/x", 503))
+    assert first_line(world) == "errors in calls to ads, in 25 % of 40 requests: HTTP 503"
+    assert origin(world).rate == (30, 30)
+
+
+@pytest.mark.parametrize(("shape", "share"), [("parent", "requests"), ("link", "deliveries")])
+def test_a_job_that_fails_is_no_request_that_fails(shape, share):
+    world = mails(shape, lambda _nth: MAILER)
+    for job in [span for span in world.spans if span.kind == CONSUMER][:6]:
+        job.error = "no address"
+    assert first_line(world) == f"jobs fail in mailer, in 10 % of 60 {share}: no address"
+
+
+def fallbacks(has_error, error="bad template", status=0):
+    world = Script()
+    for nth in range(60):
+        entry = world.add(WEB, "GET", SERVER, at := 100 * nth, 20, None, serves("/a"))
+        world.add(WEB, "GET", SERVER, at + 50, 20, None, serves("/other"))
+        if has_error(nth):
+            kind, asked = (CLIENT, asks("ads/x", status)) if status else (INTERNAL, {})
+            world.add(WEB, "ads", kind, at + 1, 5, entry, asked, error=error)
+    return world
+
+
+@pytest.mark.parametrize(
+    ("world", "harm"),
+    [
+        (fallbacks(lambda nth: nth % 10), Harm.HYGIENE),
+        (fallbacks(lambda nth: nth > 40), Harm.HYGIENE),
+        (fallbacks(lambda nth: nth % 2), Harm.MINOR),
+        (fallbacks(bool, "Profile.DoesNotExist"), Harm.MINOR),
+        (fallbacks(bool, "NEXT_REDIRECT"), Harm.MINOR),
+        (fallbacks(bool, "context canceled"), Harm.MINOR),
+        (fallbacks(bool, "", 401), Harm.HYGIENE),
+        (fallbacks(bool, "", 404), Harm.MINOR),
+    ],
+)
+def test_an_error_in_nearly_every_request_is_minor_only_if_expected(world, harm):
+    assert origin(world).harm is harm
+
+
+@pytest.mark.parametrize("world", [fallbacks(bool), mails("parent", lambda n: n < 20 and MAILER)])
+def test_what_a_release_did_not_find_fails_no_older_baseline(world, tmp_path):
+    known, written = tmp_path / "known.json", json.loads(baseline_of([])[0])
+    for revisions, status in ((written["revisions"], 1), ({}, 0)):
+        known.write_text(json.dumps(written | {"revisions": revisions}))
+        report = spanproof.check(world.table, baseline=known, fail_on="bug")
+        assert report.verdict.exit_status == status
