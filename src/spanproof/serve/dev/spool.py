@@ -13,6 +13,7 @@ Each process appends whole lines to a file `PID-RUN.jsonl`, which it opens anew 
     {"reloads": true}                       this process loads edited code without a restart
     {"unseen": SENTENCE, "library": NAME}   something is not traced; the library is optional
     {"seen": BY, "library": NAME}           that library is traced after all
+    {"remark": SENTENCE}                    worth a warning, but no reason for an unknown verdict
     {"unwritten": N, "cause": TEXT}         so many earlier writes have failed
 
 A probe whose write fails also deletes the file `complete`, since it may never write again.
@@ -62,6 +63,7 @@ class _Line(msgspec.Struct, rename="camel"):
     reloads: bool = False
     unseen: str = ""
     seen: str = ""
+    remark: str = ""
     library: str = ""
     request: str = ""
     span: str = ""
@@ -104,6 +106,7 @@ class Spool:
         self._closed: dict[str, None] = {}
         self._unseen: dict[str, str] = {}  # a sentence, and its library
         self._seen: set[str] = set()
+        self._remarks: set[str] = set()
         self.versions: Counter[int] = Counter()  # the stored requests of each
         self._code = CodeVersions(project) if project else None
         folder.mkdir(exist_ok=True)
@@ -210,6 +213,9 @@ class Spool:
                 gone |= {one for one in others if _read_pid(one) == _read_pid(writer)}
             elif line.seen:
                 self._seen |= {line.library} - {""}
+            elif line.remark and line.remark not in self._remarks:
+                self._remarks.add(line.remark)
+                self._warn(line.remark)
             elif line.unseen:
                 self._note_loss(line.unseen, line.library)
             elif not line.open:
