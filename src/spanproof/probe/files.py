@@ -16,14 +16,21 @@ _INSTALLED_FOLDERS: Final = ("site-packages", "dist-packages")
 _SPANPROOF: Final = __file__.rsplit(os.sep, 2)[0] + os.sep
 _ANY_PROBE: Final = "/spanproof/probe/".replace("/", os.sep)  # the pytest plugin has a copy
 
+QUEUES: Final = """apscheduler arq celery django_apscheduler django_dramatiq django_q django_rq
+    dramatiq flask_apscheduler huey kombu procrastinate rq rq_scheduler saq taskiq taskiq_redis"""
+UNHOOKED_WORKERS: Final = """apscheduler/_schedulers/ arq/worker.py django_q/cluster.py
+    django_q/monitor.py django_q/pusher.py django_q/worker.py huey/consumer.py
+    procrastinate/worker.py saq/worker.py taskiq/receiver/"""
+
 # By the start of a path within the installed packages or the standard library.
 _PREFIXES: Final = {
     # These call the program's handlers. Beyond them are only middleware and the server's start.
-    DISPATCHER: """aiohttp/web_protocol.py asgiref/current_thread_executor.py asyncio/events.py
+    DISPATCHER: f"""aiohttp/web_protocol.py asgiref/current_thread_executor.py asyncio/events.py
         asyncio/runners.py celery/app/trace.py django/core/handlers/ falcon/app.py
         falcon/asgi/app.py fastapi/middleware/ fastapi/routing.py flask/app.py pyramid/router.py
         socketserver.py starlette/middleware/ starlette/routing.py twisted/internet/
-        wsgiref/handlers.py""",
+        wsgiref/handlers.py apscheduler/executors/ apscheduler/schedulers/blocking.py
+        dramatiq/worker.py rq/cron.py rq/scheduler.py rq/worker {UNHOOKED_WORKERS}""",
     # Their calls are not the program's work: they run tests, prepare data or connections,
     # or report.
     TOOL: """_pytest/ alembic/ celery/beat.py celery/events/ celery/worker/ coverage/sql
@@ -36,13 +43,13 @@ _PREFIXES: Final = {
         unittest/loader.py unittest/suite.py""",
     APPLICATION: "django/contrib/",
 }
-_LIBRARIES: Final = """aiohttp aiosqlite amqp anyio asgiref asyncpg billiard bottle.py cachalot
-    celery cheroot click coverage daphne databases debug_toolbar django eventlet falcon fastapi
+_LIBRARIES: Final = f"""aiohttp aiosqlite amqp anyio asgiref asyncpg billiard bottle.py cachalot
+    cheroot click coverage daphne databases debug_toolbar django eventlet falcon fastapi
     flask flask_sqlalchemy gevent granian greenlet gunicorn httpcore httpcore2 httpx httpx2
-    hypercorn jinja2 kombu litestar marshmallow opentelemetry peewee.py playhouse pluggy psycopg
+    hypercorn jinja2 litestar marshmallow opentelemetry peewee.py playhouse pluggy psycopg
     psycopg2 psycopg_pool pydantic pymysql pyramid pytest quart redis requests rest_framework
     sentry_sdk sqlalchemy sqlmodel starlette tornado tortoise typer urllib3 uvicorn uvloop valkey
-    waitress webob webtest werkzeug wrapt"""
+    waitress webob webtest werkzeug wrapt {QUEUES}"""
 
 
 def find_installed(path: str) -> str:

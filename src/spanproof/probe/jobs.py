@@ -10,12 +10,14 @@ from __future__ import annotations
 
 import os
 import sys
+from functools import cache
 from types import FrameType
 from typing import Final
 
-from . import otlp
-from .files import APPLICATION, DISPATCHER, LIBRARY, USER
+from . import otlp, spool
+from .files import APPLICATION, DISPATCHER, LIBRARY, UNHOOKED_WORKERS, USER, find_installed
 from .frame_notes import get_notes
+from .libraries import UNHOOKED_QUEUES
 from .places import Place, rank_path, walk_frames
 from .spans import INTERNAL, Span, Work
 from .system import read_clock
@@ -68,6 +70,7 @@ def find_job(place: Place, *, is_lazy_load: bool = False) -> Span | None:
     job = notes.get(Job)
     if job is None or job.is_over():
         job = notes[Job] = Job(Span(_name_job(frame), INTERNAL, {}))
+        job.spare_ids = iter(())  # a job goes on in a fork, which would use the same ones
         job.root.begin()
     return job.root
 
@@ -98,6 +101,7 @@ def _find_outermost() -> tuple[FrameType | None, FrameType | None]:
         elif rank >= LIBRARY and code.co_name in _STARTERS:
             return None, None
         elif rank == DISPATCHER:
+            _report_worker(code.co_filename)
             break
         elif rank > DISPATCHER:
             if code.co_name not in _TEST_CALLERS or not frames[USER]:
@@ -110,6 +114,15 @@ def _find_outermost() -> tuple[FrameType | None, FrameType | None]:
                 break
             frames[rank].append(frame)
     return next(reversed(frames[USER] or frames[APPLICATION]), None), test
+
+
+@cache
+def _report_worker(path: str) -> None:
+    """Say so if this dispatcher is the worker of a queue that has no hook."""
+    if (within := find_installed(path)).startswith(tuple(UNHOOKED_WORKERS.split())):
+        module = within.replace("/", ".")
+        name = next(name for key, name in UNHOOKED_QUEUES.items() if module.startswith(key))
+        spool.notify("unseen", f"a worker of {name} runs, but its jobs are not traced")
 
 
 def _is_test_code(path: str) -> bool:

@@ -1,4 +1,4 @@
-"""Which libraries have a hook, and which database libraries have none.
+"""Which libraries have a hook, and which libraries for databases and queues have none.
 
 A library is hooked after the program has imported it, never before: Django, for one, would read
 its settings too early.
@@ -52,6 +52,8 @@ HOOKS = {  # a module: the file in hooks/ and its function
     "aiohttp.client": "aiohttp.trace_calls",
     "aiohttp.web": "aiohttp.trace_requests",
     "aiosqlite": "aiosqlite.trace_queries",
+    "apscheduler.executors.base": "apscheduler.trace_jobs",
+    "apscheduler.executors.base_py3": "apscheduler.trace_jobs",
     "asyncpg.connection": "asyncpg.trace_queries",
     "asyncpg.pool": "pools.follow_asyncpg",
     "bottle": "frameworks.trace_bottle",
@@ -68,6 +70,11 @@ HOOKS = {  # a module: the file in hooks/ and its function
     "django.forms.boundfield": "django_querysets.follow_forms",
     "django.http.response": "django.follow_streams",
     "django.template.base": "django.find_template_lines",
+    "dramatiq.actor": "dramatiq.trace_actors",
+    "dramatiq.brokers.rabbitmq": "dramatiq.trace_sending",
+    "dramatiq.brokers.redis": "dramatiq.trace_sending",
+    "dramatiq.brokers.stub": "dramatiq.trace_sending",
+    "dramatiq.worker": "dramatiq.follow_messages",
     "falcon.app": "frameworks.trace_falcon",
     "falcon.asgi.app": "frameworks.trace_async_falcon",
     "fastapi.routing": "starlette.find_included_routes",
@@ -87,6 +94,8 @@ HOOKS = {  # a module: the file in hooks/ and its function
     "redis.asyncio.cluster": "redis.trace_commands",
     "redis.client": "redis.trace_commands",
     "redis.cluster": "redis.trace_commands",
+    "rq.job": "rq.trace_jobs",
+    "rq.queue": "rq.trace_sending",
     "sqlalchemy.engine.base": "sqlalchemy.trace_queries",
     "sqlalchemy.orm": "sqlalchemy_objects.follow_objects",
     "sqlalchemy.orm.mapper": "models.follow_sqlalchemy",
@@ -144,6 +153,19 @@ UNHOOKED = {  # a module: its `db.system.name`, or "sql"
     "snowflake.connector": "sql",
     "valkey": "valkey",
 }
+UNHOOKED_QUEUES = {  # a module: its name for people
+    "apscheduler._schedulers": "APScheduler 4",
+    "arq": "arq",
+    "background_task": "django-background-tasks",
+    "django_q": "django-q",
+    "django_tasks": "django-tasks",
+    "huey": "huey",
+    "pgqueuer": "pgqueuer",
+    "procrastinate": "procrastinate",
+    "saq": "saq",
+    "taskiq": "taskiq",
+    "tasktiger": "tasktiger",
+}
 _ORMS = ("django.db.backends.", "sqlalchemy.dialects.")
 
 _started: set[int] = set()  # the ids of tables of hooks
@@ -159,6 +181,12 @@ def start() -> None:
     ImportWatcher(("_interpreters", "_xxsubinterpreters"), _watch_interpreters).start()
     install_hooks()
     _watch(SDK_HOOKS)
+    ImportWatcher(UNHOOKED_QUEUES, _report_queue).start()
+
+
+def _report_queue(name: str, _module: ModuleType) -> None:
+    """A process that only sends jobs can pass. `jobs` notices a worker, which cannot."""
+    spool.notify("remark", f"{UNHOOKED_QUEUES[name]} is loaded, but its jobs are not traced")
 
 
 def _watch_interpreters(_name: str, module: ModuleType) -> None:

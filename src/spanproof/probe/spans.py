@@ -113,9 +113,12 @@ class Span:
         if error is None or any(event[0] == "exception" for event in self.events):
             return
         if is_a(inner := unwrap_group(error), Exception):
-            self.error, described = describe_error(inner)
-            self.attributes["error.type"] = described["exception.type"]
-            self.events += (("exception", self.end or read_clock(), described),)
+            self.record_error(inner)
+
+    def record_error(self, error: BaseException) -> None:
+        self.error, described = describe_error(error)
+        self.attributes["error.type"] = described["exception.type"]
+        self.events += (("exception", self.end or read_clock(), described),)
 
     @property
     def traceparent(self) -> str:

@@ -70,7 +70,7 @@ def _write(lines: str, path: str) -> str:
 
 
 def notify(kind: str, text: str, library: str = "") -> None:
-    """Write a notice once. `kind` is "started", "unseen" or "seen"."""
+    """Write a notice once. `kind` is "started", "unseen", "seen" or "remark"."""
     if (kind, text, library) not in notices:
         notices.add((kind, text, library))
         append(f'{{"{kind}":{quote(text)},"library":{quote(library)}}}\n')

@@ -1,7 +1,4 @@
-"""Celery's tasks, when they are sent and when they run. Source: Celery 5.2 to 5.6.
-
-Source of the attributes: OpenTelemetry semantic conventions 1.37, for messaging spans.
-"""
+"""Celery's tasks, when they are sent and when they run. Source: Celery 5.2 to 5.7."""
 
 from __future__ import annotations
 
@@ -11,6 +8,7 @@ from ..calls import is_nested, start_call
 from ..guard import Call, Steps, around, wrap
 from ..objects import is_a, peek, peek_item, read_text
 from ..places import locate_definition
+from ..queues import describe_step, note_retry
 from ..requests import run_work, start_task
 from ..spans import PRODUCER
 
@@ -23,7 +21,7 @@ def trace_sending(module: Any) -> None:
         if is_nested():
             return
         name = read_text(call.get(1, "name"))
-        with start_call(f"send {name}", _describe(name, "send"), PRODUCER) as span:
+        with start_call(f"send {name}", describe_step("celery", name, "send"), PRODUCER) as span:
             headers = call.kwargs.get("headers")
             if span.work and (headers is None or type(headers) is dict):
                 call.kwargs["headers"] = {**(headers or {}), _HEADER: span.traceparent}
@@ -41,18 +39,18 @@ def trace_tasks(module: Any) -> None:
         name, task = read_text(building.get(0, "name")), building.get(1, "task")
 
         def run(call: Call) -> Steps:
-            attributes = _describe(name, "process") | {
-                "messaging.message.id": read_text(call.get(0))
-            }
+            attributes = describe_step("celery", name, "process", read_text(call.get(0)))
             span = start_task(f"process {name}", attributes, _take_header(call.get(3, "request")))
             assert span.work
             span.work.handler = locate_definition(peek(task, "run"))
             with run_work(call, span):
                 yield
             outcome = peek(call.result, "info")  # of a failure or a retry
-            if read_text(peek(outcome, "state")) in ("FAILURE", "RETRY"):
-                cause = peek(error := peek(outcome, "retval"), "exc")
-                span.fail(error if cause is None else cause)
+            state, error = read_text(peek(outcome, "state")), peek(outcome, "retval")
+            if state == "RETRY":
+                note_retry(span, error)
+            elif state == "FAILURE":
+                span.fail(error if (cause := peek(error, "exc")) is None else cause)
             span.finish(call.error)
 
         yield
@@ -66,12 +64,3 @@ def _take_header(request: Any) -> str:
     places = request, peek_item(request, "headers"), below
     found = [read_text(dict.pop(place, _HEADER, "")) for place in places if is_a(place, dict)]
     return max(found, default="")
-
-
-def _describe(task: str, operation: str) -> dict[str, Any]:
-    return {
-        "messaging.system": "celery",
-        "messaging.operation.name": operation,
-        "messaging.operation.type": operation,
-        "messaging.destination.name": task,
-    }
