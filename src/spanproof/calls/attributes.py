@@ -13,6 +13,7 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.arrays import Int64, Integers, Mask
+from spanproof.calls.postponed import find_postponed
 from spanproof.calls.query_attributes import QueryAttributes
 from spanproof.findings.spans import SourceLine
 from spanproof.probe.masks import mask_own_query
@@ -36,6 +37,15 @@ class MessageNames(NamedTuple):
     id: Texts
     partition: Texts
     offset: Texts
+
+
+class Schedules(NamedTuple):
+    """By span, for a run of a scheduled job. It has either a due time or an interval."""
+
+    library: Texts
+    key: Texts
+    due: Texts
+    interval_ms: Int64
 
 
 class BlockedLoops(NamedTuple):
@@ -102,7 +112,14 @@ class CallAttributes(QueryAttributes):
     def failed(self) -> Mask:
         """bool[n]: status ERROR, or an HTTP status of 500 or more."""
         marked = self.table.numbers("spans", "status_code") == StatusCode.ERROR
+        if marked.any():
+            marked &= ~self.is_postponed
         return np.asarray(marked | (self.http_status >= SERVER_ERROR))
+
+    @cached_property
+    def is_postponed(self) -> Mask:
+        """bool[n]: runs of a job that only ask for a later one, which is no failure."""
+        return find_postponed(self.table, self)
 
     @cached_property
     def own(self) -> Mask:
@@ -229,6 +246,11 @@ class CallAttributes(QueryAttributes):
     def read_message_names(self, rows: Integers) -> MessageNames:
         keys = names.MESSAGE_ID, names.PARTITION, names.OFFSET
         return MessageNames(*(self.identifiers(each, rows) for each in keys))
+
+    @cached_property
+    def schedules(self) -> Schedules:
+        library, key, due = map(self.texts, (names.SCHEDULER, names.JOB_KEY, names.DUE))
+        return Schedules(library, key, due, self.counts(names.INTERVAL_MS))
 
     # -- source code
 

@@ -31,6 +31,7 @@ _JOB_ID: Final = (  # a key of a job queue's own instrumentation, such as bullmq
     r"(?i)^(?:messaging\.)?(?:bull(?:mq)?|dramatiq|rq|arq|huey|taskiq|sidekiq|oban|pgboss)\."
     r"(?:job|task|message)[._]?id$"
 )
+_JOB_QUEUES: Final = ("dramatiq", "rq")  # which have no broadcasts
 _FAILURE: Final = r"(?i)exception|fail"  # in the name of an event
 
 
@@ -61,6 +62,18 @@ def read_groups(requests: Requests, rows: Int32) -> Texts:
     return requests.attributes.texts(names.CONSUMER_GROUP).take(rows)
 
 
+def read_sharing(requests: Requests, rows: Int32) -> dict[str, np.ndarray]:
+    """For these rows: whether a message is known to be for one replica, for each, and a job."""
+    system, model = (
+        requests.attributes.texts(keys).take(rows)
+        for keys in (names.MESSAGING_SYSTEM, names.CONSUMPTION_MODEL)
+    )
+    for_each = model.matches(lambda text: text.lower() == "broadcasting")
+    is_job = system.matches(_JOB_QUEUES.__contains__)
+    for_one = read_groups(requests, rows).present | is_job
+    return {"is_for_one": for_one & ~for_each, "is_for_each": for_each, "is_job": is_job}
+
+
 def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str, np.ndarray]:
     """Columns for all deliveries. `linked` has the spans of other parts that links name too.
 
@@ -68,6 +81,7 @@ def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str
     message     the same with the scheduler, or −1 if neither an id nor the scheduler is known
     job         the same, but equal for a retry that is sent as a new message
     failed      whether the span or its handler's span fails, or has an event that says so
+    is_done     whether it neither fails nor only asks for a later run
     scheduler   the position of that span, or −1; `sent_from` and `sent_until` are its times, and
                 `sender` is its process
     is_delayed  whether the message is known to wait for a given time
@@ -79,14 +93,19 @@ def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str
     position = np.where(scheduler >= 0, linked.positions[scheduler], -1)
     is_known = (own >= 0) | ((scheduler >= 0) & ~is_batch)
     place = attributes.destination.take(rows), attributes.read_message_names(rows).offset
-    message = hash_columns(own, position, *map(requests.hashes.of_texts, place))
+    # An offset is unique only in its cluster, and RQ keeps the id of a job that repeats by design.
+    # Neither is a part of `own_id`, since the sender may not record it.
+    scope = requests.hashes.of_texts(attributes.texts((*names.CLUSTER, *names.ROUND)).take(rows))
+    scoped = np.where(own >= 0, hash_columns(own, scope), -1)
+    message = hash_columns(scoped, position, *map(requests.hashes.of_texts, place))
     message = np.where(is_known, message, -1)
     first = _find_first_tries(requests, rows, failed)
     return {
         "own_id": own,
         "message": message,
-        "job": np.where((own >= 0) | ~is_known, own, message[first]),
+        "job": np.where((own >= 0) | ~is_known, scoped, message[first]),
         "failed": failed,
+        "is_done": ~failed & ~attributes.is_postponed[rows],
         "scheduler": position,
         "sent_from": linked.start[scheduler],
         "sent_until": linked.end[scheduler],
@@ -142,6 +161,11 @@ def _find_failed(requests: Requests) -> Mask:
     events = Texts(*table.codes("events", "name")).matches(re.compile(_FAILURE).search)
     failed = attributes.failed | attributes.has(names.RETRY_REASON)
     failed[table.numbers("events", "parent_id")[events]] = True
+    if attributes.is_postponed.any():
+        # Such a run has failed after all if a call of it has. A poll may well get HTTP 404 or 429.
+        calls = requests.under(attributes.is_postponed) & attributes.failed
+        failed &= ~attributes.is_postponed
+        failed[requests.parent[calls & (attributes.http_status // 100 != 4)]] = True
     steps = rows_where(failed & (requests.parent >= 0) & ~requests.of_kind(SpanKind.CLIENT))
     steps = steps[requests.process[steps] == requests.process[requests.parent[steps]]]
     failed[requests.parent[steps[requests.scheduler[steps] < 0]]] = True

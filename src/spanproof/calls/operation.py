@@ -120,7 +120,9 @@ class Operation:
         text = f"{attributes.library.at(row)} {systems.at(row)}".lower()
         for name in known:
             keys = attributes.find_keys(partial(re.match, re.escape(name)))
-            if name in text or attributes.has(keys)[row]:
+            # A name as short as "rq" must be a word, or it would be found in "arq".
+            is_named = name in (text if len(name) > 2 else re.split("[^a-z]", text))
+            if is_named or attributes.has(keys)[row]:
                 return name
         return ""
 

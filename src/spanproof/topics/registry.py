@@ -334,6 +334,7 @@ CHECKS: Final = {
 REVISIONS: Final = {
     # 2: 10 fast calls instead of 30, queries at once, short IN lists. 3: inserts of a few rows.
     "pattern.n_plus_one": 3,
+    "pattern.processed_twice": 2,  # a scheduled job that runs in several processes
 }
 """The current revision of each rule that has grown (report/revisions.py). All others have 1."""
 

@@ -79,6 +79,13 @@ TRANSACTION_MODE: Final = ("spanproof.db.transaction_mode",)
 UNFINISHED: Final = ("spanproof.unfinished",)
 SAMPLED: Final = ("spanproof.sampled",)
 BLOCKED_MS: Final = ("spanproof.blocked_loop.ms",)  # of an event
+# Of its hooks for jobs (probe/queues.py, probe/hooks/rq.py, probe/hooks/apscheduler.py).
+POSTPONED: Final = ("spanproof.job.postponed",)
+ROUND: Final = ("spanproof.job.round",)
+SCHEDULER: Final = ("spanproof.job.scheduler",)
+JOB_KEY: Final = ("spanproof.job.key",)
+DUE: Final = ("spanproof.job.due",)
+INTERVAL_MS: Final = ("spanproof.job.interval_ms",)
 DESTINATION: Final = (
     "messaging.destination.name",
     "messaging.destination",
@@ -92,6 +99,8 @@ PARTITION: Final = (
     "messaging.kafka.partition",
 )
 OFFSET: Final = ("messaging.kafka.offset", "messaging.kafka.message.offset")
+CLUSTER: Final = ("messaging.kafka.cluster.id",)
+CONSUMPTION_MODEL: Final = ("messaging.rocketmq.consumption_model",)
 MESSAGING_SYSTEM: Final = ("messaging.system",)
 MESSAGING_STEP: Final = (
     "messaging.operation.type",
@@ -107,7 +116,7 @@ CONSUMER_GROUP: Final = (
 )
 # Of opentelemetry-instrumentation-celery: a task that asked for a retry, and one that was delayed.
 RETRY_REASON: Final = ("celery.retry.reason",)
-DELAYED: Final = ("celery.eta",)
+DELAYED: Final = ("celery.eta", "spanproof.job.delayed")
 AI_OPERATION: Final = ("gen_ai.operation.name",)
 MODEL: Final = ("gen_ai.request.model", "gen_ai.response.model")
 TOOL: Final = ("gen_ai.tool.name",)

@@ -72,6 +72,7 @@ def tallies(world):
         if code != "status.origin"
         for name, tally in recording.run(apply_rule(load_rule(code), LOW)).found.items()
         if name not in {"first", "unchecked", "reused", "probed"}  # no cases, or the probe's
+        if name != "schedules"  # these worlds have none; see test_scheduled_jobs.py
     }
 
 

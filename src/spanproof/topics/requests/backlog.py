@@ -27,9 +27,14 @@ from spanproof.rules.searches import Rule, describe_each
 from spanproof.rules.tallies import Tally, Total
 from spanproof.table.grouping import Groups, rows_where
 from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.consumers import describe_consumer, group_messages, search_deliveries
+from spanproof.topics.requests.consumers import (
+    advise_consumer,
+    describe_consumer,
+    group_messages,
+    search_deliveries,
+)
 from spanproof.topics.requests.queue.sizes import count_overlap
-from spanproof.topics.requests.wording import advise, name_place
+from spanproof.topics.requests.wording import name_place
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
 MESSAGES: Final = Threshold("backlog-messages", 10, "messages of one queue that wait", 1)
@@ -42,7 +47,9 @@ _SHOWN: Final = 6  # deliveries before the one that waited longest
 _CONCURRENCY: Final = {
     "bullmq": "raise the worker's concurrency",
     "celery": "raise the worker's --concurrency",
-    "temporal": "raise the worker's max_concurrent_activities",
+    "dramatiq": "raise the worker's --processes or --threads",
+    "rq": "start more workers, as with rq worker-pool --num-workers 4",
+    "temporal": "raise the worker's limit of concurrent activities",
 }
 
 
@@ -58,6 +65,10 @@ def find_backlogs(limits: Thresholds, spans: Timeline, rows: Columns) -> Tally:
     late = fresh[wait[fresh] >= limits[TIME] * MS]
     waiting = spans.by_start(Groups.by(late, queue[late]))
     waiting = waiting.keep(waiting.sizes >= limits[MESSAGES])
+    # Jobs that are enqueued at once are a batch. They do not show that the worker falls behind.
+    sent = rows["sent_from"][waiting.rows]
+    at_once = waiting.max(sent) + waiting.max(-sent) < limits[TIME] * MS
+    waiting = waiting.keep(~(at_once & rows["is_job"][waiting.first]))
     every = spans.by_start(Groups.numbered(np.arange(len(spans)), queue, int(queue.max()) + 1))
     usual = every.median(spans.duration[every.rows])[queue[waiting.first]]
     waiting = waiting.keep(waiting.max(wait[waiting.rows]) >= usual)
@@ -135,7 +146,9 @@ def _describe(total: Total) -> Finding:
         message,
         {"messages": total.n_cases},
         details=(detail,),
-        advice=advise("make the work faster, or do more of it at once", _CONCURRENCY, total),
+        advice=advise_consumer(
+            "make the work faster, or do more of it at once", _CONCURRENCY, total
+        ),
     )
 
 

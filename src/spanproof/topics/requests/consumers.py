@@ -5,7 +5,7 @@ A *consumer* is a service, a consumer group and the name of a span.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Final
 
@@ -17,6 +17,7 @@ from spanproof.calls.deliveries import (
     describe_senders,
     find_deliveries,
     read_groups,
+    read_sharing,
 )
 from spanproof.calls.operation import Operation
 from spanproof.calls.requests import Requests
@@ -37,17 +38,40 @@ from spanproof.rules.cases import (
 )
 from spanproof.rules.searches import Across
 from spanproof.rules.stretches import Members, Stretches, survey_groups
-from spanproof.rules.tallies import Tally, merge_tallies
+from spanproof.rules.tallies import Tally, Total, merge_tallies
 from spanproof.table.grouping import Groups, number_keys, rows_where
 from spanproof.table.hashes import hash_columns, match_keys
+from spanproof.topics.requests.wording import advise
 from spanproof.vocabulary.thresholds import MS, Thresholds
 
 Find = Callable[[Thresholds, Timeline, Columns], Tally]
-"""Is given the columns of `describe_deliveries`, and "stretch", "group", "queue", "process" and
-"has_group". "group" is the consumer, and "queue" its service with the destination."""
+"""Is given the columns of `describe_deliveries` and `read_sharing`, and "stretch", "group", "queue"
+and "process". "group" is the consumer, and "queue" its service with the destination."""
 
 _AT_ONCE_NS: Final = 100 * MS  # within which the copies of a broadcast arrive
 _OVERLAP_NS: Final = 500 * MS  # between two clocks
+_SPELLINGS: Final = {  # Temporal's settings in plain words, and in each of its SDKs
+    "limit of concurrent activities": {
+        "go": "MaxConcurrentActivityExecutionSize",
+        "java": "maxConcurrentActivityExecutionSize",
+        "nodejs": "maxConcurrentActivityTaskExecutions",
+        "python": "max_concurrent_activities",
+    },
+    "the maximum attempts": {
+        **dict.fromkeys(("dotnet", "go"), "MaximumAttempts"),
+        **dict.fromkeys(("java", "nodejs"), "maximumAttempts"),
+        "python": "maximum_attempts",
+    },
+    "retry policy": {
+        **dict.fromkeys(("dotnet", "go", "python"), "RetryPolicy"),
+        "java": "RetryOptions",
+    },
+    "start-to-close timeout": {
+        **dict.fromkeys(("dotnet", "go"), "StartToCloseTimeout"),
+        **dict.fromkeys(("java", "nodejs"), "startToCloseTimeout"),
+        "python": "start_to_close_timeout",
+    },
+}
 
 
 def search_deliveries(
@@ -95,7 +119,7 @@ def _send_deliveries(stretches: Stretches, part: Recording, *, with_senders: boo
         "group": hash_columns(owner, name),
         "queue": hash_columns(owner, destination, np.where(destination < 0, name, -1)),
         "process": hashes.of_processes(rows),
-        "has_group": read_groups(requests, rows).present,
+        **read_sharing(requests, rows),
         "start": requests.start[rows],
         "end": requests.end[rows],
     }
@@ -139,7 +163,8 @@ def group_messages(spans: Timeline, rows: Columns, column: str) -> Groups:
     """The deliveries of each "message" or "job" to each consumer, by start."""
     known = rows_where(rows[column] >= 0)
     own = take_rows({name: rows[name] for name in ("stretch", "group", column)}, known)
-    alike = group_rows(*own.values())
+    # In a declared broadcast, each process has a message of its own.
+    alike = group_rows(*own.values(), np.where(rows["is_for_each"], rows["process"], -1)[known])
     return spans.by_start(Groups(known[alike.rows], alike.bounds))
 
 
@@ -171,7 +196,8 @@ def are_broadcasts(spans: Timeline, rows: Columns, messages: Groups) -> Mask:
     is_spread &= ~is_retried | (spans.start[last] - spans.start[first] < _AT_ONCE_NS)
     at_once = spans.start[last] - spans.start[first] < _AT_ONCE_NS
     at_once &= spans.start[last] < spans.end[first]
-    is_copied = (messages.sizes > 1) & (is_spread | at_once) & ~rows["has_group"][first]
+    at_once |= rows["is_for_each"][first] & ~is_retried
+    is_copied = (messages.sizes > 1) & (is_spread | at_once) & ~rows["is_for_one"][first]
     consumers = group_rows(rows["stretch"][first], rows["group"][first])
     is_usual = np.empty(len(messages), np.bool_)
     is_usual[consumers.rows] = (2 * consumers.sum(is_copied[consumers.rows]) > consumers.sizes)[
@@ -188,3 +214,11 @@ def describe_consumer(
     facts = {"service": span.service, "operation": span.label, **facts}
     facts["library"] = span.find_library(libraries)
     return Description(facts, (span.service, span.name, group))
+
+
+def advise_consumer(general: str, by_library: Mapping[str, str], total: Total) -> str:
+    """As `advise`, with each setting spelt as in the consumer's language, if that is known."""
+    advice = advise(general, by_library, total)
+    for words, by_language in _SPELLINGS.items():
+        advice = advice.replace(words, by_language.get(total.language, words))
+    return advice

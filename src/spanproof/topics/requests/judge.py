@@ -1,8 +1,8 @@
 """Runs the rules of the checks `pattern`, `propagation`, `convention` and `status`.
 
 Their findings are notes and warnings, never a verdict. Only a context that is lost between two
-services, and the search for a deadlock's second request, compare two clocks. Every other rule holds
-for any offsets.
+services, a job that runs on several hosts, and the search for a deadlock's second request compare
+two clocks. Every other rule holds for any offsets.
 """
 
 from __future__ import annotations

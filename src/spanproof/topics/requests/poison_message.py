@@ -23,12 +23,13 @@ from spanproof.rules.searches import Rule, describe_each
 from spanproof.rules.tallies import Tally, Total
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.consumers import (
+    advise_consumer,
     are_broadcasts,
     describe_consumer,
     group_messages,
     search_deliveries,
 )
-from spanproof.topics.requests.wording import advise, name_errors, name_place
+from spanproof.topics.requests.wording import name_errors, name_place
 from spanproof.vocabulary.thresholds import Threshold, Thresholds
 
 FAILURES: Final = Threshold("poison-failures", 5, "failed deliveries of one message", 2)
@@ -36,7 +37,9 @@ FAILURES: Final = Threshold("poison-failures", 5, "failed deliveries of one mess
 _GIVE_UP: Final = {
     "bullmq": "throw an UnrecoverableError, or lower the job's attempts",
     "celery": "lower the task's max_retries, or list the error in dont_autoretry_for",
-    "temporal": "set maximum_attempts in the activity's RetryPolicy",
+    "dramatiq": "set the actor's max_retries=2, or list the error in its throws",
+    "rq": "enqueue the job with retry=Retry(max=2)",
+    "temporal": "set the maximum attempts in the activity's retry policy",
     "rabbitmq": "reject it with requeue set to false, and give the queue a dead-letter exchange",
 }
 
@@ -52,7 +55,7 @@ def find_poison(limits: Thresholds, spans: Timeline, rows: Columns) -> Tally:
         own = jobs.members(case)
         return rows["position"][own[:ROWS_MAX]], {
             "failures": int(n_failed[case]),
-            "succeeds": not rows["failed"][own[-1]],
+            "succeeds": bool(rows["is_done"][own[-1]]),
             "tried_ns": int(spans.end[own].max() - spans.start[own[0]]),
         }
 
@@ -92,7 +95,9 @@ def _describe(total: Total) -> Finding:
         message,
         {"messages": n, "all_failures": total.n_spans},
         details=(detail,),
-        advice=advise("fix the error, and give up after about 3 attempts", _GIVE_UP, total),
+        advice=advise_consumer(
+            "fix the error, and give up after about 3 attempts", _GIVE_UP, total
+        ),
         is_of_worst_case=True,
     )
 
