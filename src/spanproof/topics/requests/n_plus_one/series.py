@@ -16,6 +16,7 @@ from spanproof.calls.outgoing import LONG_POLL_NS, group_calls
 from spanproof.calls.requests import Requests
 from spanproof.calls.timeline import Timeline
 from spanproof.calls.transactions import find_control
+from spanproof.calls.workers import are_bookkeeping
 from spanproof.recording import Recording
 from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
@@ -134,6 +135,7 @@ def _are_per_item(requests: Requests, series: Groups, keys: Keys, limits: Thresh
     chosen &= ~attributes.name.take(series.first).matches("PIPELINED".__eq__)  # Ruby's Redis
     chosen &= ~text.only((basis != Basis.STATEMENT) & (basis != Basis.URL)).matches(_is_bulk)
     chosen &= ~text.only(basis >= Basis.OPERATION).matches(statements.is_bookkeeping)
+    chosen &= ~are_bookkeeping(requests, series.first, text.only(basis == Basis.STATEMENT))
     doubtful = text.only(chosen & (basis == Basis.STATEMENT)).matches(statements.may_be_bulk)
     chosen[doubtful] = ~_test_statements(requests, series, keys, doubtful, _are_batches_or_pages)
     if (http := chosen & (basis == Basis.URL)).any():
