@@ -118,6 +118,7 @@ def find_failures(requests: Requests) -> Mask:
     unmarked = remote & (status == StatusCode.UNSET) & requests.attributes.failed
     failed: Mask = (status == StatusCode.ERROR) | unmarked
     if failed.any():
+        failed &= ~requests.attributes.is_postponed
         failed &= ~(requests.under(failed) & requests.attributes.sends_status)
     rows = rows_where(failed & requests.timed)
     rows = rows[Texts(*table.codes("spans", "status_message")).take(rows).matches(CANCELLED.search)]
