@@ -10,6 +10,7 @@ from tests.support.field_worlds import (
     MS,
     PRODUCER,
     SERVER,
+    Machine,
     S,
     host,
 )
@@ -21,6 +22,9 @@ from spanproof.report.known import baseline_of
 
 WEB, WORKER, SECOND = host("web"), host("worker"), host("worker", "second")
 GROUP = {"messaging.consumer.group.name": "mail"}
+BROADCAST = GROUP | {"messaging.rocketmq.consumption_model": "broadcasting"}
+RQ = {"messaging.system": "rq", "messaging.message.id": "m"}
+OFFSET = {"messaging.destination.partition.id": "0", "messaging.kafka.offset": 1}
 
 
 def send(world, at, attributes=None, parent=None):
@@ -80,6 +84,12 @@ def test_a_delivery_may_fail_without_an_error_status(sign):
         (WORKER, 2000, {"bullmq.job.id": 1}, {"bullmq.job.id": 2}, None),
         (WORKER, 2000, {"messaging.kafka.offset": 1}, {"messaging.kafka.offset": 2}, None),
         (WORKER, 2000, *({"messaging.destination.name": name} for name in "ab"), None),
+        (SECOND, 600, BROADCAST, BROADCAST, None),
+        (WORKER, 2000, BROADCAST, BROADCAST, None),
+        (WORKER, 2000, *(OFFSET | {"messaging.kafka.cluster.id": name} for name in "ab"), None),
+        (WORKER, 2000, *(OFFSET | {"messaging.kafka.cluster.id": name} for name in "aa"), "again"),
+        (SECOND, 2000, RQ, RQ, "again"),
+        (SECOND, 2000, *(RQ | {"spanproof.job.round": name} for name in "ab"), None),
     ],
 )
 def test_two_deliveries_of_one_message(second, delay, first_more, second_more, how):
@@ -90,6 +100,53 @@ def test_two_deliveries_of_one_message(second, delay, first_more, second_more, h
         world.add(second, "run", CONSUMER, at + 5 + delay, 1000, sent, second_more)
     found = [(one.code, one.evidence["how"], one.n_cases) for one in world.findings("pattern")]
     assert found == [("pattern.processed_twice", how, 4)] * bool(how)
+
+
+@pytest.mark.parametrize(
+    ("error", "attributes", "status", "fails"),
+    [
+        ("Retry: Retry in 1.0s", {}, 404, False),
+        (None, {"celery.retry.reason": "Retry at 2026-01-01 09:00:00+00:00"}, 200, False),
+        (None, {"spanproof.job.postponed": True}, 200, False),
+        (None, {"celery.retry.reason": "Retry in 1s: KeyError()"}, 200, True),
+        (None, {"celery.retry.reason": "Retry in 1s"}, 503, True),
+    ],
+)
+def test_a_retry_without_an_error_is_no_failure_and_no_repetition(error, attributes, status, fails):
+    world = Script()
+    sent = send(world, 0)
+    for at in range(100, 700, 100):
+        run = world.add(WORKER, "run", CONSUMER, at, 50, sent, attributes, error=error)
+        world.add(WORKER, "GET", CLIENT, at, 9, run, {"http.response.status_code": status})
+    assert list_codes(world) == ["pattern.poison_message"] * fails
+    assert fails or not world.findings("status.origin")
+
+
+@pytest.mark.parametrize(
+    ("system", "language", "ending"),
+    [
+        ("temporal", "python", "set maximum_attempts in the activity's RetryPolicy"),
+        ("temporal", "java", "set maximumAttempts in the activity's RetryOptions"),
+        ("temporal", "rust", "set the maximum attempts in the activity's retry policy"),
+        ("arq", "python", "after about 3 attempts"),
+    ],
+)
+def test_advice_is_for_the_library_and_its_language(system, language, ending):
+    world, on = Script(), Machine("worker", {"telemetry.sdk.language": language})
+    sent = send(world, 0)
+    for at in range(100, 600, 100):
+        world.add(on, "run", CONSUMER, at, 50, sent, {"messaging.system": system}, error="no")
+    [finding] = world.findings("pattern.poison_message")
+    assert finding.advice.endswith(ending)
+
+
+@pytest.mark.parametrize(("pause", "is_found"), [(5, False), (200, True)])
+def test_a_batch_of_jobs_is_no_backlog(pause, is_found):
+    world = Script()
+    for n in range(20):
+        sent, fork = send(world, pause * n), host("worker", f"fork-{n}")
+        world.add(fork, "run", CONSUMER, 5 + 500 * n, 490, sent, {"messaging.system": "rq"})
+    assert list_codes(world) == ["pattern.backlog"] * is_found
 
 
 def test_a_batch_and_a_second_span_are_no_repetition():
