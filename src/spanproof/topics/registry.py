@@ -336,6 +336,7 @@ REVISIONS: Final = {
     "pattern.n_plus_one": 3,
     "pattern.backlog": 2,  # a consumer that has stopped
     "status.origin": 2,  # an error that nearly every request handles
+    "pattern.processed_twice": 2,  # a scheduled job that runs in several processes
 }
 """The current revision of each rule that has grown (report/revisions.py). All others have 1."""
 
