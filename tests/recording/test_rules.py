@@ -150,11 +150,12 @@ def test_a_file_is_touched_by_these_rules_and_no_others(file: str) -> None:
 
 def test_most_rules_are_seen_at_work_on_a_file() -> None:
     seen = {rule for rules in FILES.values() for rule in rules}
-    assert {rule.name for rule in RULES} - seen == {"dashed_id", "cut_trace_id", "open_copy"}
+    unseen = {"dashed_id", "cut_trace_id", "open_copy", "span_part"}
+    assert {rule.name for rule in RULES} - seen == unseen
 
 
 def test_a_rule_is_named_once_and_says_what_it_does_in_a_sentence() -> None:
-    assert len({rule.name for rule in RULES}) == len(RULES) == 28
+    assert len({rule.name for rule in RULES}) == len(RULES) == 29
     assert all(rule.does.endswith(".") and rule.does[0].isupper() for rule in RULES)
 
 

@@ -44,6 +44,8 @@ RULES: Final = (
     Rule("duplicate_exact", "If spans are identical except for Jaeger's warnings, only one is "
     "kept.",
          "duplicate_exact:drop_copies", True),
+    Rule("span_part", "A span without times and kind is merged into the timed span that has its id "
+    "and endpoint, since Zipkin lets a span be reported in parts.", "span_part:merge_parts", True),
     Rule("shared_id", "A SERVER span that shares its CLIENT's id gets a new id and becomes the "
     "CLIENT's child. It keeps its own children.", "shared_id:split", True),
     Rule("upper_case_hex", "Ids in upper-case hex are accepted.",
