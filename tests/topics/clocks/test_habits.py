@@ -3,7 +3,18 @@
 from __future__ import annotations
 
 import pytest
-from tests.support.field_worlds import CLIENT, INTERNAL, MS, SERVER, T0, Machine, S, World, host
+from tests.support.field_worlds import (
+    CLIENT,
+    CONSUMER,
+    INTERNAL,
+    MS,
+    SERVER,
+    T0,
+    Machine,
+    S,
+    World,
+    host,
+)
 from tests.support.parts import differences
 from tests.support.request_worlds import Script
 from tests.support.steady import draw_seeds
@@ -126,3 +137,26 @@ def test_late_ends_do_not_hide_a_clock_that_is_seconds_ahead():
     for at in range(0, 3000, 100):
         world.add(api, "GET /", SERVER, at + 1, 21, world.add(web, "GET", CLIENT, at, 20))
     assert check(world, fail_on=Severity.WARNING).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(
+    ("kind", "lead_us", "length_ms", "is_habit"),
+    [
+        (SERVER, 633, 40, True),
+        (SERVER, 999, 40, True),
+        (SERVER, 1001, 40, False),
+        (SERVER, 633, 1, False),
+        (CONSUMER, 633, 1, True),
+        (CONSUMER, 1001, 1, False),
+    ],
+)
+def test_a_tracer_may_start_a_child_slightly_early(kind, lead_us, length_ms, is_habit):
+    """Beside many that are harmless, one that is not still fails the check, also in parts."""
+    world, on = Script(), host("web")
+    for nth, (lead, length) in enumerate([(lead_us, length_ms), *[(700, 50), (20, 50)] * 15]):
+        parent = world.add(on, "receive", kind, 100 * nth, length)
+        world.add(on, "process", INTERNAL, 100 * nth, length, parent).start -= lead * 1000 + 7
+    report = check(world, fail_on="bug", limit=2)
+    assert (report.verdict is Verdict.HOLDS) == is_habit
+    assert report.counts["skew.explained"] == 1
+    assert report.counts.get("skew.impossible", 0) == (not is_habit)

@@ -23,10 +23,16 @@ from spanproof.order.relations import Relation
 from spanproof.order.resolution import MILLISECOND_NS
 from spanproof.order.skew.affine import Affine
 from spanproof.order.skew.constraints import KINDS, LATE_NS, Constraints, find_worst_reversed
-from spanproof.order.skew.habits import READING_NS, outlasting_ns, start_outside
+from spanproof.order.skew.habits import (
+    READING_NS,
+    find_slightly_early,
+    outlasting_ns,
+    start_outside,
+)
 from spanproof.order.skew.offsets import tightest
 from spanproof.order.skew.summary import Detail
 from spanproof.table.hashes import hash_columns, hash_texts
+from spanproof.table.indexing import mask_of
 from spanproof.vocabulary.otlp import SpanKind
 
 
@@ -143,6 +149,7 @@ def _refine(edges: Edges, found: Constraints, traits: Traits) -> Int64:
         *(edges.face_ns < 0, edges.early_ns > 0, edges.outlasting_ns > 0),
         *(edges.slack_ns < 0, edges.slack_ns < -LATE_NS, server & (edges.face_ns > -READING_NS)),
         inner & (edges.face_ns == -MILLISECOND_NS),
+        mask_of(find_slightly_early(found), len(found)),
     ]
     return hash_columns(
         edges.group,

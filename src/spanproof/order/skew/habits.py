@@ -1,4 +1,4 @@
-"""Habits of servers that look like faults of clocks: ending late, and starting a little early."""
+"""Habits of tracers that look like faults of clocks: ending late, and starting a little early."""
 
 from __future__ import annotations
 
@@ -8,10 +8,12 @@ import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask
 from spanproof.order.relations import Relation
+from spanproof.order.resolution import MICROSECOND_NS
 from spanproof.order.skew.constraints import DRIFTS_APART, LATE_NS, Constraints
 from spanproof.vocabulary.otlp import SpanKind
 
 READING_NS: Final = 10**6  # two ways to read one clock differ by less
+_SLIGHT: Final = 4  # an early start is slight if a span lasts this many times as long
 
 
 def outlasting_ns(found: Constraints, rows: Integers) -> Int64:
@@ -55,9 +57,7 @@ def late_servers(found: Constraints, doubted: Mask) -> Integers:
 
 def find_early_servers(found: Constraints) -> Integers:
     """Rows of servers that start just before their callers on one clock."""
-    early = (found.kind == Relation.PARENT_START) & (found.source == found.target)
-    rows = np.flatnonzero(early & (found.slack_ns < 0) & (found.face_ns > -READING_NS))
-    kind = found.identity.table.numbers("spans", "kind")
+    rows, kind = _find_early(found), found.identity.table.numbers("spans", "kind")
     return rows[kind[found.effect[rows]] == SpanKind.SERVER]
 
 
@@ -80,6 +80,31 @@ def read_apart(found: Constraints) -> Integers:
     else:
         n_calls = found.summary.n_calls[rows]
     return rows[(n_early >= 2) & (4 * n_early >= 3 * n_calls)]
+
+
+def find_slightly_early(found: Constraints) -> Integers:
+    """Rows of children that start less than 1 ms before their parent on one clock, by habit.
+
+    Brave counts on from one reading of the wall clock, and reads it again for a child whose parent
+    has been reported (`PendingSpans.getOrCreate`). Such a habit is assumed if the lead is small
+    beside the longer span, or if the parent hands a message over: it is a CONSUMER, or a SERVER
+    without an end, as in Zipkin's one-way calls. Early SERVER spans are left to `read_apart`.
+    """
+    rows, table = _find_early(found), found.identity.table
+    child, parent = found.effect[rows], found.cause[rows]
+    start, end = (table.numbers("spans", f"{point}_time_unix_nano") for point in ("start", "end"))
+    longer_ns = np.maximum(end[child] - start[child], end[parent] - start[parent])
+    kind = table.numbers("spans", "kind")
+    is_one_way = (kind[parent] == SpanKind.SERVER) & (end[parent] == 0)
+    hands_over = is_one_way | (kind[parent] == SpanKind.CONSUMER)
+    is_slight = _SLIGHT * -found.face_ns[rows] <= longer_ns
+    is_measured = longer_ns >= MICROSECOND_NS  # shorter spans were written by hand
+    return rows[(hands_over | is_slight) & is_measured & (kind[child] != SpanKind.SERVER)]
+
+
+def _find_early(found: Constraints) -> Integers:
+    early = (found.kind == Relation.PARENT_START) & (found.source == found.target)
+    return np.flatnonzero(early & (found.slack_ns < 0) & (found.face_ns > -READING_NS))
 
 
 def find_inner_servers(found: Constraints) -> Int64:

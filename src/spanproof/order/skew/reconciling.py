@@ -50,6 +50,7 @@ class Why(Enum):
 
     LATE = auto()  # servers outlast the calls that they answer
     READ_APART = auto()  # callers and servers read one clock in different ways
+    SLIGHT = auto()  # a tracer starts children just before their parents
     SHARED = auto()  # several machines stand behind a name
     ONE_CLOCK = auto()  # one clock timed both spans, in the wrong order
     CYCLE = auto()  # no offsets fit
@@ -111,6 +112,7 @@ class Reconciled:
         if judged.all.constant:
             return judged.all
         self._aside(Conflict(Why.READ_APART, habits.read_apart(found)))
+        self._aside(Conflict(Why.SLIGHT, habits.find_slightly_early(found)))
         if self._is_window:
             self._excuse_slight()
         self._aside(Conflict(Why.LATE, habits.late_servers(found, self._doubted)))

@@ -200,6 +200,11 @@ class Causes:
                     for part in self._by_services(self._taken(rows)):
                         tell = partial(offsets.read_apart, scene, part)
                         yield Cause("skew.explained", part, tell, is_habit=True)
+                case Why.SLIGHT:
+                    rows = self._taken(rows)
+                    for part in self._parts(rows, found.identity.service[found.effect[rows]]):
+                        tell = partial(offsets.slightly_early, scene, part)
+                        yield Cause("skew.explained", part, tell, is_habit=True)
                 case Why.SHARED:
                     rows = self._taken(rows)
                     tell = partial(conflicts.shared, scene, conflict, rows)

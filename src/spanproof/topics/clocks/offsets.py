@@ -143,6 +143,27 @@ def read_apart(scene: Scene, rows: Integers) -> Finding:
     )
 
 
+def slightly_early(scene: Scene, rows: Integers) -> Finding:
+    """Spans of one service that start just before their parents, on one clock."""
+    row = scene.worst(rows)
+    service, n = scene.service(scene.edge(row).effect), scene.found.count(rows)
+    lead = duration(scene.early_ns(row))
+    return scene.single(
+        EXPLAINED,
+        row,
+        f"the tracer of {service} starts spans less than 1 ms before their parent",
+        {"violations": scene.by_kind(rows)},
+        details=(
+            (
+                f"That affects {plural(n, 'span')}, by {'up to ' * (n > 1)}{lead}. A tracer that "
+                "reads the clock anew for a child can do that."
+            ),
+        ),
+        advice="ignore differences below 1 ms between these spans",
+        subject=f"early starts of {service}",
+    )
+
+
 def rounded(scene: Scene, rows: Integers) -> Finding:
     """Spans of one service that start early by no more than their resolution."""
     found = scene.found
