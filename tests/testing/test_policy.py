@@ -8,7 +8,7 @@ import pytest
 
 from spanproof import Severity
 from spanproof.testing.policy import Policies
-from spanproof.topics.requests.n_plus_one.series import MANY
+from spanproof.topics.requests.n_plus_one.limits import MANY
 
 
 def choose(root, *markers, fail_on=None):

@@ -13,10 +13,12 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.arrays import Int64, Integers, Mask
+from spanproof.calls.prepared import Prepared, pair_prepared
 from spanproof.calls.query_attributes import QueryAttributes
 from spanproof.findings.spans import SourceLine
 from spanproof.probe.masks import mask_own_query
 from spanproof.table.attribute_columns import AttributeColumns
+from spanproof.table.identity import Identity
 from spanproof.table.table import Table
 from spanproof.table.texts import Style, Texts, combine_texts
 from spanproof.vocabulary import calls as names
@@ -63,11 +65,11 @@ class LazyLoads(NamedTuple):
 
 
 class CallAttributes(QueryAttributes):
-    """Columns by row of `table.spans`."""
+    """Columns by row of `table.spans`. Prepared statements are paired if `identity` is given."""
 
-    def __init__(self, table: Table) -> None:
+    def __init__(self, table: Table, identity: Identity | None = None) -> None:
         super().__init__(table, "span")
-        self.table = table
+        self.table, self._identity = table, identity
 
     @cached_property
     def name(self) -> Texts:
@@ -108,6 +110,15 @@ class CallAttributes(QueryAttributes):
     def own(self) -> Mask:
         """bool[n]: spans of spanproof's runtime and machines, which have checks of their own."""
         return self.has_prefix(names.OWN_SPANS)
+
+    @cached_property
+    def prepared(self) -> Prepared:
+        return pair_prepared(self, self.name, self._identity)
+
+    @property
+    def statement(self) -> Texts:
+        """The span's own, or the prepared statement that it executes."""
+        return self.prepared.statement
 
     # -- HTTP
 
@@ -216,6 +227,11 @@ class CallAttributes(QueryAttributes):
     @cached_property
     def is_broker_or_model(self) -> Mask:
         return self.has_prefix(names.OTHER_SYSTEMS)
+
+    @cached_property
+    def is_of_ai(self) -> Mask:
+        """bool[n]: the spans of models, agents and tools."""
+        return self.has_prefix(names.AI_SPANS)
 
     @property
     def destination(self) -> Texts:

@@ -30,6 +30,8 @@ from spanproof.table.indexing import take
 from spanproof.table.texts import MASK, Style, Texts, encode_texts, list_distinct
 from spanproof.vocabulary.habits import SCHEDULES
 
+# A part of a path: a UUID whose end was blanked out, and whose other groups may have been masked.
+REDACTED_ID: Final = re.compile(r"(?<=/)(?:[^/?-]{1,12}-){4}[Xx*]{12}(?=[/?]|$)")
 _METHODS: Final = "GET|POST|PUT|PATCH|DELETE|HEAD|OPTIONS"
 _SAYS_NOTHING: Final = (  # of what is asked for
     rf"\b(?:{_METHODS})\b|(?i:^(?:https?\W+)?(?:{_METHODS})(?: /|$)|^sql\.(?:conn|stmt|rows|tx)"
@@ -95,13 +97,14 @@ class _Fields(NamedTuple):
     peer: str
 
 
-def find_keys(requests: Requests, rows: Integers) -> Keys:
+def find_keys(requests: Requests, rows: Integers, *, as_calls: bool = False) -> Keys:
     """Return the keys of these spans. A wrapper has the key of its call.
 
+    With `as_calls`, a span of any kind gets the key that it would have as a call.
     O(rows + bytes of the distinct statements and URLs).
     """
     attributes, rows = requests.attributes, requests.wrapped[rows]
-    is_call, answer = requests.is_call[rows], requests.answer[rows]
+    is_call, answer = requests.is_call[rows] | as_calls, requests.answer[rows]
     system = np.select([attributes.is_database[rows], attributes.is_broker_or_model[rows]], [1, 2])
     route = requests.remember(find_routes).take(answer).only(answer >= 0)
     # These are the `_Fields` after `name`, in their order.
@@ -150,7 +153,7 @@ def _write_key(call: _Fields) -> tuple[Basis, str, str]:
         return Basis.BROKER_OR_MODEL, name, peer
     if call.rpc_method:  # whose service names the callee better than an address does
         return Basis.RPC, f"{call.rpc_service}/{call.rpc_method}".lstrip("/"), ""
-    path, mark, query = (slash + path).partition("?")
+    path, mark, query = REDACTED_ID.sub(MASK, slash + path).partition("?")
     if call.method and call.url and (not call.system or MASK in path):  # a document's id
         route, n_parameters = re.subn(_PARAMETER, MASK, call.route)
         # The route also masks ids that look like words. With another number of parts, it is a

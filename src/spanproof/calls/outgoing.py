@@ -13,7 +13,7 @@ callee recorded a span. Where the CLIENT span is missing, a span whose only chil
 spans of other processes takes its place, unless it is a PRODUCER span or the entry itself. No other
 span is a candidate, not even a *wrapper*: an INTERNAL span that has a call as its only child, and
 lasts about as long. The callee's span lends its route to the name of an HTTP call, but never its
-time or its outcome.
+time or its outcome. A span that only prepares a query is no candidate either (prepared.py).
 
     CLIENT GET /a             10-20           call
     └ SERVER GET /a           11-19  failed   -       the call itself did not fail
@@ -124,7 +124,7 @@ def group_calls(requests: Requests, n_min: int) -> tuple[Groups, Keys]:
     Failed calls and CLIENT spans without a parent are left out, and then the groups of fewer than
     `n_min`. Twins are dropped last, so a group can end up smaller than that.
     """
-    rows = rows_where(requests.is_call & requests.ordinary & (requests.local_parent >= 0))
+    rows = rows_where(_find_candidates(requests) & (requests.local_parent >= 0))
     entry = requests.entry[rows]
     # Keys are costly, so requests with too few candidates for any group are dropped first.
     rows = rows[np.bincount(entry)[entry] >= n_min]
@@ -141,9 +141,9 @@ def find_calls(requests: Requests, spans: Integers) -> tuple[Int32, Keys]:
 
     Failed calls count. So does a CLIENT span without a parent, which is its own request's entry.
     """
-    calls = requests.is_call & ((requests.local_parent >= 0) | requests.of_kind(SpanKind.CLIENT))
+    calls = (requests.local_parent >= 0) | requests.of_kind(SpanKind.CLIENT)
     calls &= take(mask_of(requests.entry[spans], len(requests)), requests.entry)
-    rows = rows_where(calls & requests.ordinary)
+    rows = rows_where(calls & _find_candidates(requests))
     keys = find_keys(requests, rows)
     counted = _choose_among_nested(requests, rows, keys.basis) & ~_are_late(requests, rows)
     places = rows_where(counted)
@@ -158,6 +158,10 @@ def find_real_ends(requests: Requests, entries: Int32) -> Int64:
     spans, ends = spans[~_are_late(requests, spans)], requests.end.copy()
     np.maximum.at(ends, requests.entry[spans], requests.end[spans])
     return ends[entries]
+
+
+def _find_candidates(requests: Requests) -> Mask:
+    return requests.is_call & requests.ordinary & ~requests.attributes.prepared.is_step
 
 
 def _choose_among_nested(requests: Requests, rows: Int32, basis: Integers) -> Mask:

@@ -21,10 +21,6 @@ HIDDEN_VALUE: Final = re.compile(
 class QueryAttributes(AttributeColumns):
     """Columns by span. Each `has_…` says, without a pass over the spans, whether any has it."""
 
-    @property
-    def statement(self) -> Texts:
-        return self.texts(names.STATEMENT)
-
     def hash_query_values(self, rows: Integers) -> Int64:
         """For these rows: equal for one process's queries with equal values; −1 if unrecorded."""
         keys = self.find_keys(lambda key: key.startswith((*names.PARAMETERS, *names.VALUES_HASH)))

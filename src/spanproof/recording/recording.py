@@ -368,7 +368,7 @@ class Recording:
     @cached_property
     def call_attributes(self) -> CallAttributes:
         """Internal: by row of `spans`, what its attributes say of a remote call."""
-        return CallAttributes(self.spans)
+        return CallAttributes(self.spans, self.identity)
 
     @cached_property
     def labels(self) -> Labels:

@@ -47,7 +47,7 @@ class Plan:
 
     def adapt_to_development(self, project: Path) -> Plan:
         """For tests and `dev`, whose data is small: even a fast N+1 counts. Source is read."""
-        from spanproof.topics.requests.n_plus_one.series import CALLS, MANY
+        from spanproof.topics.requests.n_plus_one.limits import CALLS, MANY
 
         thresholds = self.thresholds.with_default(MANY, self.thresholds[CALLS])
         return replace(self, thresholds=thresholds, project=project)

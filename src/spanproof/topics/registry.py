@@ -333,7 +333,11 @@ CHECKS: Final = {
 # Codes keep the order in which they were released, since SARIF numbers its rules by it.
 REVISIONS: Final = {
     # 2: 10 fast calls instead of 30, queries at once, short IN lists. 3: inserts of a few rows.
-    "pattern.n_plus_one": 3,
+    # 4: prepared statements, HTTP calls at once, operations that dominate a request.
+    "pattern.n_plus_one": 4,
+    # 2: prepared statements.
+    "pattern.slow_query": 2,
+    "pattern.duplicate_query": 2,
 }
 """The current revision of each rule that has grown (report/revisions.py). All others have 1."""
 

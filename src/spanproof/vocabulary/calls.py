@@ -159,6 +159,8 @@ GRPC_CODES: Final = (
 # Prefixes of the attributes of calls to databases, and to language models and brokers.
 DATABASES: Final = ("db.",)
 OTHER_SYSTEMS: Final = ("gen_ai.", "llm.", "messaging.")
+# Prefixes of the attributes of models, agents and tools.
+AI_SPANS: Final = ("gen_ai.", "llm.", "ai.", "tool.", "mcp.", "openinference.", "traceloop.")
 # Prefixes of an instrumentation scope's name and version, which some exporters put in the resource.
 SCOPE_KEYS: Final = ("otel.library.", "otel.scope.")
 # Prefixes that mark the spans of spanproof's own locks, channels, machines and protocols.

@@ -41,7 +41,7 @@ from spanproof.rules.tallies import (
 )
 from spanproof.table.grouping import Groups, rows_where
 from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.n_plus_one.series import POLL
+from spanproof.topics.requests.n_plus_one.limits import POLL
 from spanproof.topics.requests.wording import describe_cost, name_place
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
@@ -99,6 +99,7 @@ def tally_duplicates(part: Recording) -> Tally:
         sizes=(runs.sizes[longest],),
         n_spans=cases.sum(runs.sizes[cases.rows]),
         cost_ns=cases.sum(cost[cases.rows]),
+        revisions=np.where(requests.attributes.prepared.borrows[first], 2, 1),
         located=runs.rows[runs.bounds[longest] + 1],
     )
 

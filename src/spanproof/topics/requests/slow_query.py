@@ -62,10 +62,12 @@ def tally_slow(part: Recording) -> Tally:
         return {}
     rows = _find_queries(requests, slow)[0]
     above = requests.local_parent[requests.wrapper]
-    inner = rows_where(requests.attributes.statement.present & (above >= 0))
+    prepared = requests.attributes.prepared
+    inner = rows_where(prepared.statement.present & ~prepared.is_step & (above >= 0))
     worked = np.full(len(requests), -1, np.int64)
     np.maximum.at(worked, above[inner], requests.duration[inner])
     time = np.where(worked[rows] >= 0, worked[rows], requests.duration[rows])
+    time += prepared.preparing_ns[rows]
     least = np.maximum(limits[TIME] * MS, limits[SHARE] * requests.duration[requests.entry[rows]])
     rows, time = rows[time >= least], time[time >= least]
 
@@ -82,7 +84,19 @@ def tally_slow(part: Recording) -> Tally:
         return describe_outgoing(query, [query.row], facts)._replace(operations=operations)
 
     keys = (number_operations(requests, rows),)
-    return tally(requests, rows, keys, describe, sizes=(time,), cost_ns=time, located=rows)
+    # Revision 1 needs the statement and the time on one span, and no preparation inside it.
+    is_paired = prepared.borrows[rows] | np.isin(rows, above[prepared.is_step])
+    revisions = np.where(is_paired | ~is_slow[rows], 2, 1)
+    return tally(
+        requests,
+        rows,
+        keys,
+        describe,
+        sizes=(time,),
+        cost_ns=time,
+        revisions=revisions,
+        located=rows,
+    )
 
 
 def _find_queries(requests: Requests, near: Integers) -> tuple[Int32, Keys]:

@@ -6,7 +6,8 @@
       cover           ━   ━   ━   ━   ━     series that take turns are one *loop*
 
 A finding is one fix, with all routes that need it. Each series keeps its own identity.
-`series.py` finds the series, and `tallying.py` adds them up. This file joins them into findings:
+`series.py` finds the series, with `operations.py` for spans that have only a name, and
+`tallying.py` adds them up. This file joins them into findings:
 
 - Lazy loads are joined by their *origin*, the query that selected their objects. `places.py` finds
   its line and `loads.py` what is loaded. `eager.py` and `rewrites.py` say what to change, and
@@ -34,7 +35,7 @@ from spanproof.rules.searches import Across, Rule
 from spanproof.rules.tallies import Tally, Total, describe_with_template, join_names, join_series
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.n_plus_one.advice import advise_loop, has_few_values
-from spanproof.topics.requests.n_plus_one.series import THRESHOLDS
+from spanproof.topics.requests.n_plus_one.limits import THRESHOLDS
 from spanproof.topics.requests.n_plus_one.tallying import Loops, tally_loops
 from spanproof.topics.requests.wording import describe_cost, join_route_names, name_place
 from spanproof.vocabulary.otlp import SpanKind

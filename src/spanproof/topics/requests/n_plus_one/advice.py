@@ -7,9 +7,9 @@ from itertools import islice
 from typing import Final
 
 from spanproof.rules.tallies import Total
+from spanproof.topics.requests.n_plus_one.limits import CALLS
 from spanproof.topics.requests.n_plus_one.node_advice import advise_in_node
 from spanproof.topics.requests.n_plus_one.rewrites import EXPIRED
-from spanproof.topics.requests.n_plus_one.series import CALLS
 
 _FIXES_MAX: Final = 3
 _READ_PREFETCHED: Final = (
@@ -104,7 +104,13 @@ def advise_loop(lead: Total, *others: Total) -> str:
 def _advise_series(lead: Total) -> str:
     facts = lead.worst.facts
     kind = facts.get("query_kind", "")
-    if facts["shape"] not in ("statement", "operation"):
+    if facts.get("at_once"):
+        advice = "send all items in one call, to an endpoint that accepts a list"
+    elif facts.get("is_internal"):
+        advice = "do this work once for all items, or cache it; if it waits, trace what it calls"
+    elif facts.get("lacks_statement"):
+        advice = "send all items in one query; record db.query.text to see which statements repeat"
+    elif facts["shape"] not in ("statement", "operation"):
         advice = "send all items in one call, or make the calls at the same time"
     elif facts.get("has_origin") and kind in ("lookup", "select"):
         advice = "no eager load is sure to help; load the rows of all items before the loop"

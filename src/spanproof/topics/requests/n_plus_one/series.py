@@ -11,42 +11,29 @@ import numpy as np
 
 from spanproof.arrays import Int64, Mask
 from spanproof.calls import statements
-from spanproof.calls.keys import Basis, Keys
+from spanproof.calls.keys import Basis, Keys, find_keys
 from spanproof.calls.outgoing import LONG_POLL_NS, group_calls
+from spanproof.calls.prepared import FETCHES
 from spanproof.calls.requests import Requests
 from spanproof.calls.timeline import Timeline
 from spanproof.calls.transactions import find_control
 from spanproof.recording import Recording
 from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
-from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
-
-# 5 calls in 50 ms are the defaults of Sentry's detector (its documentation, "N+1 Queries").
-CALLS: Final = Threshold(
-    "n-plus-one-calls", 5, "sequential calls that differ only in their arguments", 2
+from spanproof.topics.requests.n_plus_one.designs import fan_out_by_design
+from spanproof.topics.requests.n_plus_one.limits import (
+    AT_ONCE,
+    CALLS,
+    MANY,
+    PAUSE,
+    POLL,
+    SHARE,
+    TIME,
 )
-TIME: Final = Threshold("n-plus-one-ms", 50.0, "total duration of those calls")
-SHARE: Final = Threshold(
-    "n-plus-one-share", 0.2, "share of the request that those calls take", most=1
-)
-MANY: Final = Threshold(
-    "n-plus-one-many", 10, "calls that are reported even if they are fast; unless it is set, it "
-    "rises with n-plus-one-calls, up to 30", 2,
-)  # fmt: skip
-AT_ONCE: Final = Threshold(
-    "n-plus-one-at-once",
-    30,
-    "queries of any kind that are reported even if they run at once",
-    2,
-)
-PAUSE: Final = Threshold(
-    "n-plus-one-pause-ms", 10.0, "time between HTTP calls that suggests polling"
-)
-POLL: Final = Threshold(
-    "n-plus-one-poll-ms", 100.0, "time between other calls that suggests polling"
-)
-THRESHOLDS: Final = (CALLS, TIME, SHARE, MANY, AT_ONCE, PAUSE, POLL)
+from spanproof.topics.requests.n_plus_one.operations import find_operations
+from spanproof.vocabulary.thresholds import MS, Thresholds
 
 _MANY_MAX: Final = 30
+_HTTP_AT_ONCE: Final = 24
 _MANY_IN_REVISION_1: Final = 30
 _BATCH_IN_REVISION_1: Final = r"(?i)\bOFFSET\b|\b(?:IN|ANY)\s*\("
 _COMPARED_MAX: Final = 20  # different statements of a series
@@ -58,14 +45,24 @@ _BULK: Final = (  # a word at the start or the end of an operation
 
 def find_series(part: Recording) -> tuple[Groups, Keys]:
     """Return the calls of each series, by their start, and its key."""
-    requests, limits = part.requests, part.thresholds
-    limits = limits.with_default(MANY, min(max(limits[CALLS], MANY.default), _MANY_MAX))
+    requests, limits = part.requests, _raise_many(part.thresholds)
     least = min(limits[CALLS], limits[MANY], limits[AT_ONCE])
     series, keys = group_calls(requests, least)
+    is_vague = keys.basis == Basis.NONE
+    operations = find_operations(requests, series.keep(is_vague).rows, limits)
+    series, keys = series.keep(~is_vague), keys.take(rows_where(~is_vague))
+    if len(operations):
+        bounds = np.append(series.bounds, series.rows.size + operations.bounds[1:])
+        series = Groups(np.append(series.rows, operations.rows), bounds)
+        keys = find_keys(requests, series.first, as_calls=True)
     for test in (_are_long, _repeat_in_one_database, _are_per_item, _are_unpaused):
         chosen = test(requests, series, keys, limits) if len(series) else np.zeros(0, np.bool_)
         series, keys = series.keep(chosen), keys.take(rows_where(chosen))
     return series, keys
+
+
+def _raise_many(limits: Thresholds) -> Thresholds:
+    return limits.with_default(MANY, min(max(limits[CALLS], MANY.default), _MANY_MAX))
 
 
 def find_revisions(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Int64:
@@ -73,15 +70,22 @@ def find_revisions(requests: Requests, series: Groups, keys: Keys, limits: Thres
 
     Revision 1 needs 30 fast calls, unless another number is set, and counts none that overlap.
     It takes every statement with a list or an offset for a batch. Revision 2 does so with every
-    insert of several rows.
+    insert of several rows. Revision 3 knows neither operations nor HTTP calls at once, and sees
+    a borrowed statement only as often and as long as it is prepared.
     """
+    current, prepared = _raise_many(limits), requests.attributes.prepared
+    in_turn = _are_many_or_slow(requests, series, _count_in_turn(requests, series), current)
+    is_new = (keys.basis == Basis.NONE) | ~requests.is_call[series.first]
+    is_new |= (keys.basis == Basis.URL) & ~in_turn
+    n_prepared = series.sum(prepared.preparing_ns[series.rows] > 0)
+    is_new |= prepared.borrows[series.first] & (n_prepared < current[MANY])
     limits = limits.with_default(MANY, _MANY_IN_REVISION_1)
     _, n_in_turn = requests.cover(series)
     statement = requests.attributes.statement.take(series.first)
     was_batch = statement.matches(lambda text: re.search(_BATCH_IN_REVISION_1, text))
     first = np.where(_are_many_or_slow(requests, series, n_in_turn, limits) & ~was_batch, 1, 2)
     has_rows = keys.text.only(keys.basis == Basis.STATEMENT).matches(statements.has_rows)
-    return np.where(has_rows | _are_marked_as_batches(requests, series), 3, first)
+    return np.select([is_new, has_rows | _are_marked_as_batches(requests, series)], [4, 3], first)
 
 
 def _are_many_or_slow(
@@ -89,6 +93,7 @@ def _are_many_or_slow(
 ) -> Mask:
     own_start, _ = requests.cover(series)
     covered = series.sum(requests.end[series.rows] - own_start)
+    covered += series.sum(requests.attributes.prepared.preparing_ns[series.rows])
     share = limits[SHARE] * requests.duration[requests.entry[series.first]]
     slow = covered >= np.maximum(limits[TIME] * MS, share)
     return np.asarray((n_in_turn >= limits[MANY]) | (slow & (n_in_turn >= limits[CALLS])))
@@ -101,6 +106,10 @@ def _are_long(requests: Requests, series: Groups, keys: Keys, limits: Thresholds
     items = keys.text.only(queries & (series.sizes >= MANY.default)).matches(
         statements.is_for_one_item
     )
+    dozens = series.sizes >= max(limits.with_default(AT_ONCE, _HTTP_AT_ONCE)[AT_ONCE], limits[MANY])
+    if (http := ~chosen & dozens & (keys.basis == Basis.URL)).any():
+        calls = series.keep(http), keys.take(rows_where(http))
+        chosen[http] = ~fan_out_by_design(requests, *calls, CALLS.default)
     return np.asarray(chosen | items | (queries & (series.sizes >= limits[AT_ONCE])))
 
 
@@ -126,7 +135,7 @@ def _count_in_turn(requests: Requests, series: Groups) -> Int64:
 def _are_per_item(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Mask:
     """Not bookkeeping, batches and pages, which repeat by design."""
     attributes, basis, text = requests.attributes, keys.basis, keys.text
-    chosen = (basis != Basis.NONE) & (basis != Basis.BROKER_OR_MODEL)
+    chosen: Mask = basis != Basis.BROKER_OR_MODEL
     if (marked := _are_marked_as_batches(requests, series)).any():
         chosen &= ~marked | _are_small_inserts(requests, series, keys, limits)
     for rows in (series.first, requests.local_parent[series.first]):  # or an ORM's span above it
@@ -213,7 +222,10 @@ def _are_unpaused(requests: Requests, series: Groups, keys: Keys, limits: Thresh
     if not polls.any():
         return ~polls
     asked = mask_of(requests.entry[series.first[polls]], len(requests))
-    calls = rows_where(requests.is_call & asked[requests.entry])
+    prepared = requests.attributes.prepared  # the other spans of a query end no pause
+    is_call = requests.is_call & ~prepared.is_step & ~requests.under(prepared.borrows)
+    is_call &= ~requests.attributes.name.matches(FETCHES.match)
+    calls = rows_where((is_call | mask_of(rows, len(requests))) & asked[requests.entry])
     # A poll that returns its connection for each pause begins and ends a transaction each time.
     resets = requests.attributes.db_operation.take(calls).matches("RESET".__eq__)
     is_control = resets | (find_control(requests, calls) > 0)

@@ -11,7 +11,7 @@ import numpy as np
 from spanproof.arrays import Int32
 from spanproof.calls import released, statements
 from spanproof.calls.costs import are_on_critical_path
-from spanproof.calls.keys import Basis, Keys
+from spanproof.calls.keys import REDACTED_ID, Basis, Keys
 from spanproof.calls.operation import SENTENCE_ROOM, Operation
 from spanproof.calls.requests import Requests
 from spanproof.calls.routes import name_requests
@@ -23,7 +23,8 @@ from spanproof.rules.tallies import Example, Tally, find_worst, merge_tallies, t
 from spanproof.table.grouping import Groups, number_keys, rows_where
 from spanproof.topics.requests.n_plus_one.advice import classify_statement
 from spanproof.topics.requests.n_plus_one.demands import Usage, Use
-from spanproof.topics.requests.n_plus_one.series import CALLS, find_revisions, find_series
+from spanproof.topics.requests.n_plus_one.limits import CALLS
+from spanproof.topics.requests.n_plus_one.series import find_revisions, find_series
 
 _SOURCES_MAX: Final = 4  # lines that a series names
 _SHARE_MIN: Final = 3  # calls of a series that give their origin a finding
@@ -94,7 +95,9 @@ def _tally_series(part: Recording, whole: Groups, keys: Keys, origins: dict[int,
     revisions = find_revisions(requests, whole, keys, part.thresholds)
     series, of_whole, parts = _split_series(whole, origins)
     keys, entries = keys.take(of_whole), requests.entry[series.first]
-    cost = series.sum(requests.duration[series.rows] * are_on_critical_path(requests, series.rows))
+    time = requests.duration[series.rows] + requests.attributes.prepared.preparing_ns[series.rows]
+    cost = series.sum(time * are_on_critical_path(requests, series.rows))
+    overlap = 2 * requests.cover(series)[1] <= series.sizes
 
     def describe(case: int) -> Example:
         calls, basis = series.members(case), Basis(keys.basis[case])
@@ -105,12 +108,18 @@ def _tally_series(part: Recording, whole: Groups, keys: Keys, origins: dict[int,
             "service": request.service,
             "operation": route.at(case),
             "call": _name_call(call, basis, keys.text.at(case)),
-            "shape": basis.name.lower(),
+            "shape": max(basis, Basis.NAME).name.lower(),
             "calls": int(calls.size),
             "worst_cost_ns": int(cost[case]),
             "request_ns": int(requests.duration[request.row]),
             **_read_code(requests, call.row),
         }
+        if basis is Basis.URL and overlap[case]:
+            facts["at_once"] = True
+        if basis is Basis.NONE and requests.attributes.is_database[call.row]:
+            facts["lacks_statement"] = True
+        if basis is Basis.NAME and not requests.is_call[call.row] and requests.answer[call.row] < 0:
+            facts["is_internal"] = True
         if basis >= Basis.OPERATION and (kind := classify_statement(keys.text.at(case))):
             facts["query_kind"] = kind
         if n_distinct := _count_distinct_reads(requests, calls, basis):
@@ -239,10 +248,12 @@ def _choose_calls(requests: Requests, calls: Int32) -> dict[Operation, int]:
 
 
 def _name_call(call: Operation, basis: Basis, text: str) -> str:
-    if basis is Basis.STATEMENT and statements.is_sql(text):
+    if basis is Basis.NONE or (basis is Basis.STATEMENT and statements.is_sql(text)):
         return call.label
     if basis is Basis.URL:
-        return call.label + "".join(text.partition("?")[1:])[:SENTENCE_ROOM]
+        return (
+            REDACTED_ID.sub("{id}", call.label) + "".join(text.partition("?")[1:])[:SENTENCE_ROOM]
+        )
     return statements.summarise_statement(text, SENTENCE_ROOM)
 
 
