@@ -333,7 +333,11 @@ CHECKS: Final = {
 # Codes keep the order in which they were released, since SARIF numbers its rules by it.
 REVISIONS: Final = {
     # 2: 10 fast calls instead of 30, queries at once, short IN lists. 3: inserts of a few rows.
-    "pattern.n_plus_one": 3,
+    # 4: prepared statements, HTTP calls at once, operations that dominate a request.
+    "pattern.n_plus_one": 4,
+    # 2: prepared statements.
+    "pattern.slow_query": 2,
+    "pattern.duplicate_query": 2,
     "pattern.backlog": 2,  # a consumer that has stopped
     "status.origin": 2,  # an error that nearly every request handles
     "pattern.processed_twice": 2,  # a scheduled job that runs in several processes
