@@ -133,11 +133,18 @@ class QueuedWork(Spans):
         return sums(cases)
 
     def blocked_server(self):
-        processes = by(self.spans, lambda span: id(span.on)).values()
+        processes = by(self.spans, lambda span: (id(span.on), self._count_tiers(span))).values()
         holds = by(
             (hold for own in processes for hold in self._find_holds(own)), lambda h: id(h[0])
         )
         return sums((own[0][0], len(own), sum(hold[2] for hold in own)) for own in holds.values())
+
+    def _count_tiers(self, span):
+        n, own, above = 0, entry(span), entry(span)
+        while call := above.parent:
+            above = entry(call)
+            n += bool(above.on is own.on and is_served(above) and self.is_call(call))
+        return n
 
     def _find_holds(self, spans):
         """(holder, victim, the time lost) for the routes that block this process."""

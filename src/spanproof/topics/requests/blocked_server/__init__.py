@@ -5,7 +5,7 @@
     GET /health          ·············━━          waits before its SERVER span
 
 The probe of `spanproof dev` sees a blocked event loop, and the function that blocks it. Other
-spans only show that the process serves one request at a time (stalls.py).
+spans only show that the process serves one request at a time (stalls.py, bursts.py).
 """
 
 from __future__ import annotations
@@ -124,10 +124,11 @@ def _describe_probed(total: Total, lines: list[Total]) -> Finding:
 
 def _describe_held(total: Total, victims: list[str]) -> Finding:
     facts, routes = total.worst.facts, [*dict.fromkeys(victims)]
+    noun, about = ("request", "about ") if facts["how"] == "bursts" else ("call", "")
     message = (
         f"{facts['service'] or 'a server'} serves requests 1 at a time while "
-        f"{facts['operation']} runs: {plural(total.n_spans, 'call')} wait for it, and lose "
-        f"{roughly(total.cost_ns)} in all"
+        f"{facts['operation']} runs: {plural(total.n_spans, noun)} wait for it, and lose "
+        f"{about}{roughly(total.cost_ns)} in all"
     )
     named = ", ".join(routes[:_NAMED_MAX]) + ", …" * (len(routes) > _NAMED_MAX)
     detail = (

@@ -1,4 +1,4 @@
-"""The search for requests that hold their process: it gathers the spans for stalls.py."""
+"""The search for requests that hold their process: it gathers the spans of each."""
 
 from __future__ import annotations
 
@@ -38,14 +38,16 @@ from spanproof.rules.tallies import Tally, add_tallies, merge_tallies
 from spanproof.table.grouping import Groups, number_keys, rows_where
 from spanproof.table.hashes import hash_columns
 from spanproof.table.indexing import search_near, take
-from spanproof.topics.requests.blocked_server.stalls import Process, find_holds
+from spanproof.topics.requests.blocked_server.bursts import find_bursts
+from spanproof.topics.requests.blocked_server.stalls import Process, Stalls, find_holds, join_holds
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
 TIME: Final = Threshold("blocked-ms", 100.0, "time for which a request holds its process", 1)
 HOLDS: Final = Threshold("blocked-requests", 3, "requests of one route that do so", 1)
 
-_LONG, _WAITS = 1, 2  # the classes of a survey: long requests; long calls and arrivals
+_LONG, _WAITS = 1, 2  # the classes of a survey: long requests; spans that may wait for them
+_HOPS_MAX: Final = 8  # requests above a request, among which its own resource is looked for
 
 
 def search_holds() -> Steps[tuple[Tally, dict[str, int]]]:
@@ -73,16 +75,41 @@ def _measure_losses(requests: Requests, least: int) -> Int64:
     return lost
 
 
+def _count_tiers(requests: Requests) -> Int32:
+    """By row: how many requests with the span's own resource called on the way to it.
+
+    Equal resources do not prove one process, and a caller waits for its callee without being
+    blocked. So each tier counts as a process of its own.
+    """
+    tier, process = np.zeros(len(requests), np.int32), requests.process
+    rows = above = rows_where((requests.local_parent < 0) & (requests.parent >= 0))
+    for _ in range(_HOPS_MAX):
+        call = take(requests.parent, above)
+        rows, call = rows[call >= 0], call[call >= 0]
+        above = take(requests.entry, call)
+        same = rows_where(take(process, above) == take(process, rows))
+        tier[rows[same]] += requests.is_call[call[same]] & requests.is_served[above[same]]
+    return take(tier, requests.entry) if tier.any() else tier
+
+
+def _are_untraced(requests: Requests) -> Mask:
+    """By row: requests whose client has no span."""
+    return requests.is_served & (requests.parent < 0)
+
+
 def _find_members(requests: Requests, least: int) -> Members:
     rows, is_long = rows_where(requests.ordinary), requests.duration >= least
     waits = (is_long & requests.is_call) | (requests.remember(_measure_losses, least) > 0)
+    waits |= _are_untraced(requests)
+    tier = _count_tiers(requests)
     role = ((is_long & requests.is_served) * np.int8(_LONG) | waits * np.int8(_WAITS))[rows]
 
     def survey(some: Int32) -> Columns:
-        group = hash_columns(requests.hashes.of_processes(some))
+        group = hash_columns(requests.hashes.of_processes(some), tier[some])
         return {"group": group, "role": role[np.searchsorted(rows, some)]}
 
-    return Members.of(rows, number_keys(requests.process[rows], role), requests.start, survey)
+    number = number_keys(requests.process[rows], role, tier[rows])
+    return Members.of(rows, number, requests.start, survey)
 
 
 def _have_long_requests(processes: Groups, classes: Columns, limits: Thresholds) -> Mask:
@@ -114,6 +141,8 @@ def _send_spans(stretches: Stretches, find_members: partial[Members], part: Reco
         "route": take(np.append(routes, -1), take(place, entry)),
         "name": hashes.of_texts(requests.masked_name.take(rows)),
         "is_call": (requests.of_kind(SpanKind.CLIENT) | requests.is_call)[rows],
+        "trace": hashes.of_traces(rows),
+        "is_untraced": take(_are_untraced(requests), rows),
         "lost_ns": take(requests.remember(_measure_losses, least), rows),
     }
     return Sent(stretch, columns)
@@ -140,25 +169,37 @@ def _tally_stretch(limits: Thresholds, rows: Columns) -> Tally:
         rows["lost_ns"] * ((request >= 0) & ~is_far),
         int(limits[TIME] * MS),
     )
-    holder, victim, lost, held = find_holds(process, route, limits[HOLDS])
+    stalls = Stalls(process)
+    seen = find_holds(process, stalls, route, limits[HOLDS])
+    bursts = find_bursts(process, stalls, route, rows["trace"], rows["is_untraced"], limits[HOLDS])
+    # Waits that were measured say more than those that are estimated.
+    others = (one for one in bursts if route[one.holder[0]] not in route[seen.holder])
+    holder, victim, lost, held = join_holds(seen, *others)
     order = np.lexsort((rows["id"][victim], holder))
     holder, victim, lost, held = (column[order] for column in (holder, victim, lost, held))
     is_first, cases = np.diff(holder, prepend=-1) != 0, take_rows(rows, holder)
     columns = CaseColumns(cases["start"], cases["position"], position[victim])
     group = hash_columns(route[holder], route[victim], rows["name"][victim])
+    is_estimate = order >= seen.holder.size
+
+    def describe(case: int) -> tuple[Int64, Facts]:
+        how = "bursts" if is_estimate[case] else "times"
+        return position[[holder[case], victim[case]]], {"how": how, "held_ns": int(held[case])}
+
     return tally_rows(
         cases | {"group": group},
-        lambda case: (position[[holder[case], victim[case]]], {"held_ns": int(held[case])}),
+        describe,
         lambda members: Cases.of(columns.take(members[is_first[members]])),
         sizes=(held, lost, rows["id"][victim]),
         n_cases=is_first.astype(np.int64),
         n_spans=np.ones(holder.size, np.int64),
         cost_ns=lost,
+        revisions=1 + is_estimate,
     )
 
 
 def _describe_holder(_requests: Requests, request: Operation, facts: Facts) -> Description:
-    facts = {"how": "times", "service": request.service, "operation": request.request, **facts}
+    facts = {"service": request.service, "operation": request.request, **facts}
     key = request.service, request.request
     return Description(facts, key, operations=frozenset({request.in_request}))
 

@@ -23,9 +23,9 @@ from spanproof.rules.cases import number_rows
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.vocabulary.thresholds import MS
 
-_MOVES: Final = 20  # a request moves within this fraction of `least` after a stall: 5 ms
-_RESUMES: Final = 2  # and those that waited for it within this one: 50 ms
-_USUAL: Final = 0.25  # of a route's requests
+MOVES: Final = 20  # a request moves within this fraction of `least` after a stall: 5 ms
+RESUMES: Final = 2  # and those that waited for it within this one: 50 ms
+USUAL: Final = 0.25  # of a route's requests
 _MOST: Final = 2 / 3  # of the stalls that hold up a request
 
 
@@ -53,12 +53,12 @@ class Process(NamedTuple):
         return rows_where(self.request == np.arange(self.request.size))
 
 
-def find_holds(process: Process, route: Int64, n_min: int) -> Holds:
+def find_holds(process: Process, stalls: Stalls, route: Int64, n_min: int) -> Holds:
     """Those of the routes that hold often enough."""
-    stalls, number = _Stalls(process), number_rows(route)
+    number = number_rows(route)
     by_calls, not_resumed = stalls.find_resumed()
     by_ends, not_ended = _find_queued(process)
-    sure, by_stalls = _join(by_calls, by_ends), stalls.find_arrivals()
+    sure, by_stalls = join_holds(by_calls, by_ends), stalls.find_arrivals()
     n_sure, n_against, n_stalls, n_all = (
         np.bincount(number[distinct(requests)], minlength=number.size)
         for requests in (
@@ -68,21 +68,21 @@ def find_holds(process: Process, route: Int64, n_min: int) -> Holds:
             process.entries,
         )
     )
-    is_no_chance = n_sure >= np.minimum(_USUAL * n_all, _MOST * stalls.count_harmful())
+    is_no_chance = n_sure >= np.minimum(USUAL * n_all, _MOST * stalls.count_harmful())
     blocks = (n_sure >= np.maximum(n_min, n_against)) & is_no_chance
-    blocks |= n_stalls >= np.maximum(n_min, _USUAL * n_all)
-    every = _join(sure, by_stalls)
+    blocks |= n_stalls >= np.maximum(n_min, USUAL * n_all)
+    every = join_holds(sure, by_stalls)
     places = rows_where(blocks[number[every.holder]])
     # An arrival waits once, however many tests find it.
     keys = every.victim[places], np.where(process.is_call[every.victim], every.holder, -1)[places]
     return Holds(*(column[Groups.by(places, *keys).first] for column in every))
 
 
-def _join(*holds: Holds) -> Holds:
+def join_holds(*holds: Holds) -> Holds:
     return Holds(*map(np.concatenate, zip(*holds, strict=True)))
 
 
-class _Stalls:
+class Stalls:
     """The stalls of a process, and the pauses of its requests."""
 
     def __init__(self, process: Process) -> None:
@@ -113,28 +113,26 @@ class _Stalls:
         process, free = self._process, rows_where(~self.has_call)
         n_working, pause = _find_open(self.begins[free], self.ends[free], self.since)
         # Of several without a call, the one that held the process moves first.
-        at, first = _find_between(self.ends[free], self.until, self.until)
+        at, first = find_between(self.ends[free], self.until, self.until)
         is_first = (np.bincount(at, minlength=pause.size) == 1) & (n_working > 1)
         pause[at[is_first[at]]] = first[is_first[at]]
         stalls = rows_where((n_working == 1) | is_first)
         pause = free[pause[stalls]]
-        moves = self.ends[pause] - self.until[stalls] <= process.least // _MOVES
+        moves = self.ends[pause] - self.until[stalls] <= process.least // MOVES
         stalls, holder = stalls[moves], self.owner[pause[moves]]
         since, until = self.since[stalls], self.until[stalls]
         n_open = _find_open(process.start[self.calls], process.end[self.calls], since)[0]
-        hold, call = _find_between(
-            process.end[self.calls], until, until + process.least // _RESUMES
-        )
+        hold, call = find_between(process.end[self.calls], until, until + process.least // RESUMES)
         is_met = np.bincount(hold, minlength=stalls.size) == n_open
         hold, call, time = hold[is_met[hold]], call[is_met[hold]], until - since
         return Holds(holder[hold], self.calls[call], time[hold], time[hold]), holder[~is_met]
 
     def count_harmful(self) -> int:
         """The stalls after which an arrival starts, or several requests all go on together."""
-        process, soon = self._process, self.until + self._process.least // _RESUMES
-        arrivals = _find_between(process.start[process.lost_ns > 0], self.until, soon)[0]
+        process, soon = self._process, self.until + self._process.least // RESUMES
+        arrivals = find_between(process.start[process.lost_ns > 0], self.until, soon)[0]
         n_open = _find_open(self.begins, self.ends, self.since)[0]
-        n_moved = np.bincount(_find_between(self.ends, self.until, soon)[0], minlength=soon.size)
+        n_moved = np.bincount(find_between(self.ends, self.until, soon)[0], minlength=soon.size)
         is_harmful = mask_of(arrivals, soon.size) | ((n_open > 1) & (n_moved == n_open))
         return int(np.count_nonzero(is_harmful))
 
@@ -148,7 +146,7 @@ class _Stalls:
         )
         pauses = pauses[np.bincount(stall[pauses])[stall[pauses]] == 1]
         since, until = self.since[stall[pauses]], self.until[stall[pauses]]
-        hold, at = _find_between(process.start[arrivals], until, until + process.least // _RESUMES)
+        hold, at = find_between(process.start[arrivals], until, until + process.least // RESUMES)
         victim = arrivals[at]
         return Holds(
             self.owner[pauses[hold]], victim, process.lost_ns[victim], (until - since)[hold]
@@ -159,7 +157,7 @@ def _find_queued(process: Process) -> tuple[Holds, Int32]:
     """(the holds in which an arrival starts as the only request ends, the requests that fail)."""
     start, end, entries = process.start, process.end, process.entries
     victim = rows_where(process.lost_ns > 0)
-    slack = np.minimum(process.least // _RESUMES, process.lost_ns[victim] // 5)
+    slack = np.minimum(process.least // RESUMES, process.lost_ns[victim] // 5)
     n_open, at = _find_open(start[entries], end[entries], start[victim] - slack)
     victim, slack, holder = victim[n_open == 1], slack[n_open == 1], entries[at[n_open == 1]]
     time = end[holder] - start[holder]
@@ -178,7 +176,7 @@ def _find_open(start: Int64, end: Int64, moments: Int64) -> tuple[Integers, Inte
     return counts[0] - counts[1], sums[0] - sums[1]
 
 
-def _find_between(times: Int64, low: Int64, high: Int64) -> tuple[Integers, Integers]:
+def find_between(times: Int64, low: Int64, high: Int64) -> tuple[Integers, Integers]:
     """(places among the bounds, places among the times), for each time within each pair."""
     order = np.argsort(times, kind="stable")
     first, last = np.searchsorted(times[order], low), np.searchsorted(times[order], high, "right")
