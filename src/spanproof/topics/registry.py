@@ -332,6 +332,8 @@ CHECKS: Final = {
 
 # Codes keep the order in which they were released, since SARIF numbers its rules by it.
 REVISIONS: Final = {
+    "pattern.blocked_server": 2,  # clients without spans
+    "pattern.queue": 2,  # waits that end when another request releases a slot
     # 2: 10 fast calls instead of 30, queries at once, short IN lists. 3: inserts of a few rows.
     "pattern.n_plus_one": 3,
     "pattern.backlog": 2,  # a consumer that has stopped

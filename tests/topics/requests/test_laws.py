@@ -72,6 +72,7 @@ def tallies(world):
         if code != "status.origin"
         for name, tally in recording.run(apply_rule(load_rule(code), LOW)).found.items()
         if name not in {"first", "unchecked", "reused", "probed", "stopped"}  # without a twin
+        if name != "slot"  # test_slots.py compares it with simulated limits
     }
 
 

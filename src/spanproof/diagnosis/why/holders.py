@@ -17,6 +17,7 @@ from spanproof.arrays import Int32, Integers
 from spanproof.diagnosis.why.changes import BEFORE, DURING, MOST, Change, Split, find_only
 from spanproof.diagnosis.why.model import Kind
 from spanproof.diagnosis.why.overlaps import Stretches, Waits
+from spanproof.diagnosis.why.slots import Slots, find_slots
 from spanproof.diagnosis.why.timing import waits_before_start
 from spanproof.findings.durations import plural, roughly
 from spanproof.table.grouping import Groups, rows_where
@@ -74,7 +75,12 @@ _STALL_ADVICE: Final = (
 
 def find_holders(split: Split, changes: list[Change]) -> Iterator[Change]:
     """The changes, with the holder of each queue. A queue without one may be a stalled process."""
+    claimed = {effect for change in changes for effect in change.explains}
     for change in changes:
+        is_plain = change.kind is Kind.OWN_TIME and not change.advice and change not in claimed
+        if is_plain and change.excess_ns.size and (slots := find_slots(split, change)):
+            yield from _explain_slots(split, change, slots)
+            continue
         if change.is_note or (queue := _read_queue(split, change)) is None:
             yield change
             continue
@@ -98,6 +104,28 @@ def find_holders(split: Split, changes: list[Change]) -> Iterator[Change]:
             yield replace(change, text=text, advice=_STALL_ADVICE)
         else:
             yield change
+
+
+def _explain_slots(split: Split, change: Change, slots: Slots) -> Iterator[Change]:
+    """Yield the change as a queue, and its holder unless the limit itself fell."""
+    k, is_before = slots.size, split.side[slots.holders] == BEFORE
+    n_before = slots.holds.take(is_before).count_peak()
+    # Recorded holds can overlap for a moment, so the peak of the second period may exceed k.
+    has_fallen = n_before > max(k, slots.holds.take(~is_before).count_peak())
+    earlier = f", against up to {n_before:,} before" * has_fallen
+    limit = f"the limit of {k:,} (a semaphore, a pool or a setting), and raise it"
+    queue = replace(
+        change,
+        kind=Kind.QUEUE,
+        text=f"requests wait for a slot, and run {k:,} at a time{earlier}; {change.text}",
+        waits=not has_fallen,
+        advice=f"find {limit if k > 1 else 'the lock or single slot, and hold it for less time'}",
+    )
+    yield queue
+    resource = _OTHER._replace(holding=f"holds the {plural(k, 'slot')}")
+    holds = Holds(slots.holders, slots.holds)
+    if not has_fallen and (holder := find_holder(split, Waits(slots.waits), holds, resource)):
+        yield replace(holder, explains=(queue,))
 
 
 def _read_queue(split: Split, change: Change) -> tuple[Waits, Holds, Resource] | None:

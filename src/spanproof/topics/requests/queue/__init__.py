@@ -5,21 +5,27 @@
              query  ·······━━━━
 
 Where the wait is *inside* the spans, they overlap but end one service time after the k-th before
-them. Where it is *before* them, at most k run at once and each starts as another ends. What the
-servers are (a lock, connections, threads) is not in the data.
+them. Where it is *before* them, at most k run at once and each starts as another ends. Where
+the spans show both the wait and the work, each wait ends as another request frees a *slot*. What
+the servers are (a lock, connections, threads) is not in the data.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from functools import partial, reduce
 from typing import Final
 
+from spanproof.calls.turns import Form
 from spanproof.findings import Finding
 from spanproof.findings.durations import roughly
-from spanproof.rules.searches import Across, Rule, describe_each
-from spanproof.rules.tallies import Total
+from spanproof.rules.searches import Across, Rule
+from spanproof.rules.tallies import Tally, Total, describe_with_template, join_routes
 from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.queue import lines, pools, sizes
-from spanproof.topics.requests.wording import advise, describe_cost, name_place
+from spanproof.topics.requests.queue import handovers, lines, pools, sizes
+from spanproof.topics.requests.wording import advise, describe_cost, join_route_names, name_place
+from spanproof.vocabulary.thresholds import Thresholds
 
 _SIDES: Final = {
     "inside": "They wait inside {0}; the spans do not show for what",
@@ -36,8 +42,96 @@ _POOLS: Final = {
 }
 
 
-def _describe(total: Total) -> Finding:
-    return (_describe_queue if total.worst.facts["how"] == "inside" else _describe_pool)(total)
+def list_queues(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[Finding]:
+    """One finding for each queue, though several searches or forms may show it."""
+    listed = [
+        *join_routes(found["inside"], _describe_queue),
+        *join_routes(found["before"], _describe_pool),
+    ]
+    for slots in _list_slots(found["slot"]):
+        same = [at for at, other in enumerate(listed) if _is_same_queue(other, slots)]
+        for at in same:
+            listed[at] = replace(listed[at], operations=listed[at].operations | slots.operations)
+        if not same:
+            listed.append(slots)
+        elif all(listed[at].evidence["servers"] != slots.evidence["servers"] for at in same):
+            listed[same[0]] = _take_over(listed[same[0]], slots)
+    yield from listed
+
+
+def _take_over(line: Finding, slots: Finding) -> Finding:
+    """The slots show the size that a line could not. Baselines know the queue by the line."""
+    return replace(
+        slots,
+        subject=line.subject,
+        identity=line.identity,
+        evidence=line.evidence | slots.evidence,
+        operations=line.operations,
+        impact=slots.impact._replace(revision=line.impact.revision),
+    )
+
+
+def _is_same_queue(listed: Finding, slots: Finding) -> bool:
+    first, second = listed.evidence, slots.evidence
+    if first.get("form") == second["form"]:
+        return False
+    has_size = first["servers"] == second["servers"] or first["how"] == "inside"
+    return has_size and bool(listed.operations & slots.operations)
+
+
+def _list_slots(found: Tally) -> Iterator[Finding]:
+    """Each with all its routes, in the order of the forms."""
+    groups: dict[tuple[str, ...], list[Total]] = {}
+    for total in sorted(found.values(), key=_read_form):
+        groups.setdefault(total.worst.key[:-1], []).append(total)
+    for (service, name, _form), totals in groups.items():
+        whole = reduce(Total.plus, totals)
+        operations = frozenset().union(*(one.worst.operations for one in totals))
+        worst = whole.worst._replace(key=(service, name, "slots"), operations=operations)
+        describe = partial(_describe_slots, routes=[one.worst.key[-1] for one in totals])
+        yield describe_with_template(describe, whole._replace(worst=worst))
+
+
+def _read_form(total: Total) -> Form:
+    return Form[total.worst.facts["form"].upper()]
+
+
+def _describe_slots(total: Total, routes: list[str]) -> Finding:
+    facts, form, k = total.worst.facts, _read_form(total), total.worst.facts["servers"]
+    service = facts["service"] or "a service"
+    if form <= Form.AFTER_WAIT:
+        waiting = f"spans of {facts['waits_in']} only wait"
+    elif form is Form.AFTER_GAP:
+        waiting = f"spans of {name_place(total)} start late, after a wait"
+    else:
+        waiting = f"{'calls from' if form is Form.CALL else 'requests to'} {service} wait"
+    message = (
+        f"{total.n_spans:,} {waiting} for a slot: the work runs {k:,} at a time; "
+        f"they lose {roughly(total.cost_ns)} in all"
+    )
+    detail = (
+        f"Each wait ends when other work does. A slot is held for {roughly(facts['served_ns'])} "
+        f"on average; the longest wait is {roughly(facts['wait_ns'])}. "
+        f"The waits belong to {join_route_names(routes)}."
+    )
+    advice = _advise_limit(total)
+    if form >= Form.REQUEST:
+        advice = f"look for a limit of {k:,} on the workers of {service}, or on connections to it"
+    return total.finding(
+        CODES,
+        "pattern.queue",
+        message,
+        {"waiting": total.n_spans},
+        details=(detail,),
+        advice=advice,
+    )
+
+
+def _advise_limit(total: Total) -> str:
+    if (k := total.worst.facts["servers"]) == 1:
+        return "look for a lock, or a single connection or worker, and hold it for less time"
+    limit = f"them to {k:,} at a time" if k else "how many run at a time"
+    return advise(f"find what limits {limit}, and raise it", _POOLS, total)
 
 
 def _describe_queue(total: Total) -> Finding:
@@ -57,17 +151,13 @@ def _describe_queue(total: Total) -> Finding:
         f"Without waiting, one takes {'about ' * (not k)}{roughly(facts['served_ns'])}; "
         f"the longest wait is {roughly(facts['wait_ns'])}{example}. {where}."
     )
-    advice = "look for a lock, or a single connection or worker, and hold it for less time"
-    if k != 1:
-        limit = f"them to {k:,} at a time" if k else "how many run at a time"
-        advice = advise(f"find what limits {limit}, and raise it", _POOLS, total)
     return total.finding(
         CODES,
         "pattern.queue",
         message,
         {"waiting": total.n_spans},
         details=(detail,),
-        advice=advice,
+        advice=_advise_limit(total),
     )
 
 
@@ -91,8 +181,12 @@ def _describe_pool(total: Total) -> Finding:
 
 
 RULE: Final = Rule(
-    {"inside": Across("queues", lines.search_queues), "before": pools.tally_pools},
-    describe_each(_describe),
+    {
+        "inside": Across("queues", lines.search_queues),
+        "before": pools.tally_pools,
+        "slot": Across("waits for a slot", handovers.search_handovers),
+    },
+    list_queues,
     (
         lines.SPANS,
         lines.WAITING,
@@ -104,5 +198,7 @@ RULE: Final = Rule(
         pools.TASKS,
         pools.ROUNDS,
         pools.DELAY_SHARE,
+        handovers.TIME,
+        handovers.SHARE,
     ),
 )
