@@ -74,8 +74,7 @@ def list_long_waits(requests: Requests, least_ns: int) -> Iterator[Turns]:
     """Yield the turns whose wait would matter. Only the children of slow spans are looked at."""
     steps = Siblings(requests, requests.under(requests.duration >= least_ns))
     for form in Form:
-        turns = steps.list_turns(form)
-        turns = turns.only(turns.wait_ns >= least_ns)
+        turns = steps.list_turns(form, least_ns)
         entry = take(requests.entry, turns.rows)
         matters = turns.wait_ns * _REQUEST_PARTS >= take(requests.duration, entry)
         matters &= turns.find_grants(requests) + MS <= take(requests.end, entry)  # work follows
@@ -96,28 +95,36 @@ class Siblings:
         # These arrays are by place among the groups.
         self._rows, self._parent = groups.rows, take(requests.parent, groups.rows)
         self._is_first = mask_of(groups.bounds[:-1], rows.size)
-        self._end = take(requests.end, self._rows)
+        self._start, self._end = take(requests.start, self._rows), take(requests.end, self._rows)
 
-    def list_turns(self, form: Form) -> Turns:
-        requests, rows = self._requests, self._rows
+    def list_turns(self, form: Form, least_ns: int = 0) -> Turns:
+        """Return the turns of a form that wait for at least so long."""
+        requests = self._requests
         if form >= Form.REQUEST:
-            return self._list_arrivals(form)
+            rows, caller, wait = self._arrivals
+            is_turn = (caller != rows) | (form is Form.REQUEST)
+            return Turns(form, rows, caller, wait).only(is_turn & (wait >= least_ns))
+        if form is Form.WAIT:
+            wait = self._awaited_ns
+        elif form is Form.AFTER_WAIT:
+            wait = np.roll(self._awaited_ns, 1) * ~self._is_first
+        else:
+            wait = self._gap
+        at = rows_where(wait >= least_ns)
+        rows, parent, wait = take(self._rows, at), take(self._parent, at), take(wait, at)
         if form is Form.WAIT:  # one that gave up got no slot
-            failed, is_last = requests.attributes.failed, np.roll(self._is_first, -1)
-            gave_up = take(failed, rows) | (is_last & take(failed, self._parent))
-            is_awaited = is_last | (np.roll(self._gap, -1) >= -MS)
-            wait = take(requests.duration, rows) * is_awaited
+            failed, is_last = requests.attributes.failed, take(np.roll(self._is_first, -1), at)
+            gave_up = take(failed, rows) | (is_last & take(failed, parent))
             return Turns(form, rows, rows, wait).only(~gave_up)
         if form is Form.AFTER_WAIT:
-            before = np.roll(rows, 1)
-            may_wait = take(requests.of_kind(SpanKind.INTERNAL), before) & ~self._is_first
-            may_wait &= (take(requests.n_children, before) == 0) & (self._gap >= -MS)
-            return Turns(form, rows, before, take(requests.duration, before) * may_wait)
-        turns = Turns(form, rows, self._parent, self._gap.clip(0))
+            before = self._rows[at - 1]
+            wait *= requests.of_kind(SpanKind.INTERNAL)[before] & (requests.n_children[before] == 0)
+            return Turns(form, rows, before, wait).only(wait >= least_ns)
+        turns = Turns(form, rows, parent, wait)
         if form is Form.CALL:
             return turns.only(take(requests.is_call, rows))
         if form is Form.FIRST_STEP:
-            return turns.only(self._is_first & (take(requests.local_parent, self._parent) < 0))
+            return turns.only(take(self._is_first, at) & (take(requests.local_parent, parent) < 0))
         return turns
 
     def list_releases(self, turns: Turns) -> list[Int64]:
@@ -138,21 +145,28 @@ class Siblings:
         granted = turns.find_grants(requests)
         return [np.maximum(end, granted) for end in ends]
 
-    def _list_arrivals(self, form: Form) -> Turns:
-        """A wait is the time that the call lost. It is a difference of durations, not of clocks."""
+    @cached_property
+    def _arrivals(self) -> tuple[Int32, Int32, Int64]:
+        """(requests, their calls or else themselves, the difference of the two durations)."""
         requests, rows = self._requests, self._served
         is_called = mask_of(requests.only_servers, len(requests))[rows]
         caller = np.where(is_called, requests.parent[rows], rows)
         lost = requests.duration[caller] - requests.duration[rows] - requests.connecting_ns[caller]
-        turns = Turns(form, rows, caller, lost.clip(0))
-        return turns.only(is_called) if form is Form.ANSWER else turns
+        return rows, caller, lost.clip(0)
+
+    @cached_property
+    def _awaited_ns(self) -> Int64:
+        """The duration, or 0 if the next sibling starts meanwhile. Starts may be rounded down."""
+        wait = self._end - self._start
+        wait[:-1] *= self._is_first[1:] | (self._start[1:] + MS >= self._end[:-1])
+        return wait
 
     @cached_property
     def _gap(self) -> Int64:
         """The time since the sibling before it ended, or else since its parent started."""
         since = np.roll(self._end, 1)
         since[self._is_first] = take(self._requests.start, self._parent[self._is_first])
-        return take(self._requests.start, self._rows) - since
+        return (self._start - since).clip(0)
 
     @cached_property
     def _place(self) -> Int32:

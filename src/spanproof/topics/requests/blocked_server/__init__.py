@@ -144,6 +144,7 @@ def _describe_held(total: Total, victims: list[str]) -> Finding:
         {"holds": total.n_cases, "waiting": total.n_spans, "servers": 1},
         details=(detail,),
         advice=f"{advice}; without an event loop, allow more workers or connections",
+        brief=f"{facts['operation']} holds up all others for up to {roughly(facts['held_ns'])}",
     )
 
 

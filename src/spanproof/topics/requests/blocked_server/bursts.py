@@ -152,9 +152,7 @@ class _Traffic:
     def _are_bursts(self, sizes: Integers, is_usual: Mask, window: int) -> bool:
         """Whether more requests begin after a hold than after any other answer."""
         start, end = self._start, self._end
-        # One client that sends a request at a time is silent too, and may then catch up.
-        n_overlaps = np.count_nonzero(start[1:] + MS < np.maximum.accumulate(end)[:-1])
-        if sizes.mean() < _BURST or n_overlaps < _OVERLAPS_MIN or not is_usual.any():
+        if sizes.mean() < _BURST or not is_usual.any():
             return False
         low, high = (np.searchsorted(start, end[is_usual] + by, "right") for by in (0, window))
         return bool(sizes.mean() >= 1 + _FACTOR * (high - low).mean())
@@ -190,7 +188,7 @@ class _Traffic:
         start, end = self._start[is_usual], self._end[is_usual]
         # They then begin in the middle of other requests, well after any start or end.
         apart, ticks = (
-            max(min(self._soon / 5, gap / 2), MS),
+            max(min(self._soon / 10, gap / 2), MS),
             np.sort([self._start, self._end], None),
         )
         is_alone = start - ticks[np.searchsorted(ticks, start, "right") - 2] >= apart
@@ -198,9 +196,15 @@ class _Traffic:
         if np.count_nonzero(is_alone & (start + MS < busy_until)) >= _OVERLAPS_MIN:
             return True
         # Requests may be too short to show that. At a steady pace, a burst is just what was due.
-        if np.mean(abs(np.diff(start, prepend=0) - gap) <= _FEW * gap) >= 1 / 2:
-            return bool(abs(sizes.sum() - n_due) <= 2 * _FEW * n_due)
+        # That is also true of one client that catches up, but its requests never overlap.
+        gaps = np.diff(start, prepend=0)
+        if np.mean(abs(gaps - np.median(gaps)) <= _FEW * np.median(gaps)) >= 1 / 2:
+            n_overlaps = np.count_nonzero(self._start[1:] + MS < self._end[:-1])
+            return bool(
+                n_overlaps >= _OVERLAPS_MIN and abs(sizes.sum() - n_due) <= 2 * _FEW * n_due
+            )
         # Random arrivals make bursts whose variance is their mean; a page fetches the same again.
+        end = np.minimum(end, start + self._usual_ns[is_usual].astype(np.int64))
         n_expected = (end - np.maximum(start, busy_until) - apart).clip(0).sum() / gap
         sizes = sizes[sizes > 0]
         return bool(n_expected < _FACTOR * _OVERLAPS_MIN and 3 * sizes.var() >= sizes.mean())

@@ -101,10 +101,13 @@ def _describe_slots(total: Total, routes: list[str]) -> Finding:
     service = facts["service"] or "a service"
     if form <= Form.AFTER_WAIT:
         waiting = f"spans of {facts['waits_in']} only wait"
+        where = f" in {facts['waits_in'].removeprefix(f'{service} · ')}"
     elif form is Form.AFTER_GAP:
         waiting = f"spans of {name_place(total)} start late, after a wait"
+        where = f" before {facts['operation']}"
     else:
         waiting = f"{'calls from' if form is Form.CALL else 'requests to'} {service} wait"
+        where = " for a slot"
     message = (
         f"{total.n_spans:,} {waiting} for a slot: the work runs {k:,} at a time; "
         f"they lose {roughly(total.cost_ns)} in all"
@@ -124,6 +127,7 @@ def _describe_slots(total: Total, routes: list[str]) -> Finding:
         {"waiting": total.n_spans},
         details=(detail,),
         advice=advice,
+        brief=f"requests wait up to {roughly(facts['wait_ns'])}{where}, and run {k:,} at a time",
     )
 
 
@@ -158,6 +162,7 @@ def _describe_queue(total: Total) -> Finding:
         {"waiting": total.n_spans},
         details=(detail,),
         advice=_advise_limit(total),
+        brief=f"{facts['example']} waits up to {roughly(facts['wait_ns'])} for its turn{size}",
     )
 
 

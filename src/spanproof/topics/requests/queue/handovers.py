@@ -115,15 +115,15 @@ def _find_members(requests: Requests, wanted: frozenset[_Group]) -> Members:
     def survey(some: Int32) -> Columns:
         return {"group": hash_columns(requests.hashes.of_processes(some))}
 
-    rows = rows_where(requests.ordinary)
-    rows = rows[np.isin(requests.hashes.of_processes(rows), [one.process for one in wanted])]
     # One span stands for all that are alike, since hashing them all is slow.
+    process = requests.hashes.of_processes(_pick_examples(requests.process))
+    has_group = np.isin(process, [one.process for one in wanted])
+    rows = rows_where(take(has_group, requests.process) & requests.ordinary)
     keys = requests.process, requests.masked_name.codes, requests.attributes.library.codes
     number = number_keys(
         *(take(key, rows) for key in keys), requests.local_parent[rows].clip(max=0)
     )
-    examples = np.empty(number.max(initial=-1) + 1, np.int32)
-    examples[number] = rows
+    examples = rows[_pick_examples(number)]
     process, is_wanted = requests.hashes.of_processes(examples), np.zeros(examples.size, np.bool_)
     for form in {one.form for one in wanted}:
         own = [one for one in wanted if one.form is form]
@@ -137,6 +137,13 @@ def _find_members(requests: Requests, wanted: frozenset[_Group]) -> Members:
     is_sibling = requests.under(mask_of(requests.local_parent[rows], n + 1)[:-1])
     rows = rows_where(mask_of(rows, n) | is_sibling)
     return Members.of(rows, number_keys(requests.process[rows]), requests.start, survey)
+
+
+def _pick_examples(number: Int32) -> Int32:
+    """A place of each number; 0 for one that does not occur."""
+    places = np.zeros(number.max(initial=-1) + 1, np.int32)
+    places[number] = np.arange(number.size, dtype=np.int32)
+    return places
 
 
 def _take_all(processes: Groups, _classes: Columns, _limits: Thresholds) -> Mask:
@@ -158,7 +165,8 @@ def _send_turns(
         turns = turns.only(chosen)
         route, is_long = np.zeros(turns.rows.size, np.int64), turns.wait_ns >= least_ns
         route[is_long] = hashes.of_texts(name_requests(requests, turns.rows[is_long]))
-        columns = identify_spans(requests, turns.rows) | {
+        columns: Columns = {
+            **identify_spans(requests, turns.rows),
             "stretch": hash_columns(stretch[turns.rows], group[chosen]),
             "group": hash_columns(group[chosen], route),
             "form": np.full(turns.rows.size, form, np.int8),
