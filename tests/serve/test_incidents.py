@@ -1,5 +1,6 @@
 """A server announces an incident once, unasked, and says when it has ended."""
 
+import re
 from collections import defaultdict
 
 import pytest
@@ -123,3 +124,19 @@ def test_a_failing_comparison_is_reported_once_and_the_checks_go_on(tmp_path, mo
         (notice,) = (one.text for one in store.messages if isinstance(one, Notice))
         assert notice.startswith("cannot look for incidents: ZeroDivisionError")
         assert "status.origin" in store.announced
+
+
+def test_the_first_announcement_has_the_figures_since_the_onset(store):
+    """Clients that wait send less, so most requests of the last half minute are still healthy."""
+    play(store, 40, traffic=4)
+    play(store, 20, orders_ns=400 * MS)
+    (incident,) = list_incidents(store)
+    assert re.match(r"GET /orders went from [\d.]+ ms to 4\d\d ms;", incident.message)
+
+
+def test_an_incident_that_hurts_a_minority_says_how_slow_those_are(store):
+    for _ in range(3):
+        play(store, BEAT, orders_ns=400 * MS)
+        play(store, BEAT, traffic=4)
+    (incident,) = list_incidents(store)
+    assert re.search(r"; \d+ of \d+ such requests take about 4\d\d ms$", incident.message)

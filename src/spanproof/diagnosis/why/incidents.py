@@ -7,24 +7,27 @@ unlikely by chance, a cause must hurt several requests, over a good part of the 
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 import numpy as np
 
 from spanproof.arrays import Int32, Int64
 from spanproof.diagnosis.why.blame import Cause, rank_causes
-from spanproof.diagnosis.why.changes import DURING
+from spanproof.diagnosis.why.changes import DURING, MOST, NEITHER
 from spanproof.diagnosis.why.comparison import find_changes
 from spanproof.diagnosis.why.coverage import REQUESTS_MIN
 from spanproof.diagnosis.why.model import Suspect
 from spanproof.diagnosis.why.summary import write_headline
 from spanproof.diagnosis.why.suspects import describe_cause, find_symptom
 from spanproof.diagnosis.why.telemetry import Division, Telemetry
+from spanproof.findings.durations import roughly
 
 _HURT_MIN: Final = 6  # requests
 _HURT_WEIGHT: Final = 10
 _SURPRISE_MIN: Final = 4.5
 _LASTING_NS: Final = 12 * 10**9  # between the starts of those requests, the first and last aside
+_STRAY_SHARE: Final = 0.2  # of the hurt requests, which may be hiccups before the onset
 _SEEN_MIN: Final = 2  # hurt requests that show that an incident goes on
 
 
@@ -83,7 +86,7 @@ def _describe(telemetry: Telemetry, division: Division, cause: Cause) -> Trouble
     starts, suspect = telemetry.start_ns[traces], describe_cause(split, cause)
     request = find_symptom(split, cause)
     return Trouble(
-        headline=write_headline(division, cause, suspect),
+        headline=_state_trouble(telemetry, division, cause, suspect, starts),
         suspect=suspect,
         places=frozenset(
             (
@@ -100,3 +103,31 @@ def _describe(telemetry: Telemetry, division: Division, cause: Cause) -> Trouble
         and int(starts[-2] - starts[1]) >= _LASTING_NS
         and max(change.surprise or 0 for change in changes) >= _SURPRISE_MIN,
     )
+
+
+def _state_trouble(
+    telemetry: Telemetry, division: Division, cause: Cause, suspect: Suspect, starts: Int64
+) -> str:
+    """Return the headline, with the figures from the onset to the last hurt request.
+
+    An incident is announced as early as possible, when much of the second period lies before it.
+    The median of that whole period would be nearly the healthy one.
+    """
+    split, scene, start = division.split, telemetry.scene, telemetry.start_ns
+    during = split.requests(DURING)
+    # The onset is where the hurt requests lag furthest behind an even share of all (CUSUM).
+    early = starts[: 1 + int(_STRAY_SHARE * starts.size)]
+    n_even = np.searchsorted(np.sort(start[during]), early) * (starts.size / during.size)
+    onset = early[np.argmax(n_even - np.arange(early.size))]
+    is_within = (start[during] >= onset) & (start[during] <= starts[-1])
+    sides = split.of_trace.copy()
+    sides[during[~is_within]] = NEITHER
+    narrowed = replace(division, split=replace(split, of_trace=sides))
+    headline = write_headline(narrowed, cause, suspect)
+    # A median also hides a fault that hurts a minority, as one slow replica does.
+    own = during[is_within & (scene.request[during] == find_symptom(split, cause))]
+    slow = own[cause.is_hurt[own] & (scene.request_ns[own] >= 2 * split.usual_request_ns[own])]
+    if suspect.failure_share or not _SEEN_MIN <= slow.size <= MOST * own.size:
+        return headline
+    usual = roughly(int(np.median(scene.request_ns[slow])))
+    return f"{headline}; {slow.size:,} of {own.size:,} such requests take about {usual}"
