@@ -26,7 +26,7 @@ from tests.support.doors import (
 )
 
 from spanproof.serve.access import Access
-from spanproof.serve.replies import PROTOBUF
+from spanproof.serve.replies import PROTOBUF, Reason
 
 NODE = Path(__file__).with_name("node")
 TOKEN = "secret"
@@ -148,3 +148,18 @@ def test_rotel_forwards_every_signal(doors, protocol):
         finally:
             rotel.kill()
     assert doors.store.spans() == spans_of(make_request())
+
+
+@pytest.mark.parametrize(("protocol", "name"), [("http", "HTTP"), ("grpc", "gRPC")])
+def test_an_exporter_that_tries_tls_is_reported_once(doors, protocol, name):
+    doors.receiver.refuse(Reason.MALFORMED, "an earlier fault")
+    module = import_module(f"opentelemetry.exporter.otlp.proto.{protocol}.trace_exporter")
+    for _ in range(2):
+        exporter = module.OTLPSpanExporter(
+            url_of(doors, protocol).replace("http", "https"), timeout=0.5
+        )
+        exporter.export([])
+        exporter.shutdown()
+    wait_until(lambda: len(doors.lines) > 1)
+    _, line = doors.lines
+    assert f"tried TLS on the plain {name} port; begin its endpoint with http://" in line

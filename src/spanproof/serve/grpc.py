@@ -22,6 +22,7 @@ from spanproof.errors import UsageError
 from spanproof.serve.access import Access, Address, Tls, join_host_port
 from spanproof.serve.limits import Limits
 from spanproof.serve.listening import listen
+from spanproof.serve.plain_ports import INNER_HOST, GrpcRelay
 from spanproof.serve.protocol import Receiver, Reply
 from spanproof.serve.replies import PROTOBUF, Reason, RefusalError
 from spanproof.serve.wrong_paths import explain_grpc_method, is_grpc_export
@@ -71,34 +72,41 @@ class GrpcDoor:
             self._server = grpc.server(
                 self._threads, [self._service], options=_list_options(receiver.limits)
             )
-        # grpcio takes no sockets, and does not say why it cannot bind. So try the address first.
-        bound = []
-        for listener in listen(address):
-            with listener:
-                bound.append(listener.getsockname()[:2])
-        self.port: int = bound[0][1]
-        for target in (join_host_port(*pair) for pair in bound):
-            try:
-                if credentials:
+        # grpcio takes no sockets, and does not say why it cannot bind. So take the address first.
+        listeners = listen(address)
+        self.port: int = listeners[0].getsockname()[1]
+        self._relay: GrpcRelay | None = None
+        target = join_host_port(INNER_HOST, 0)
+        try:
+            if credentials:
+                for listener in listeners:
+                    with listener:
+                        target = join_host_port(*listener.getsockname()[:2])
                     self._server.add_secure_port(target, credentials)
-                else:
-                    self._server.add_insecure_port(target)
-            except RuntimeError:
-                self.stop()
-                raise UsageError(
-                    f"cannot listen on {target} for gRPC", "choose another address with --grpc"
-                ) from None
+            else:
+                self._relay = GrpcRelay(listeners, self._server.add_insecure_port(target), receiver)
+        except RuntimeError:
+            for listener in listeners:
+                listener.close()
+            self.stop()
+            raise UsageError(
+                f"cannot listen on {target} for gRPC", "choose another address with --grpc"
+            ) from None
 
     def start(self) -> None:
         """Serve in threads; clients may connect from now on."""
         self._server.start()
         self._watchdog.start()
+        if self._relay:
+            self._relay.start()
 
     def stop(self) -> None:
         """Give the calls under way a few seconds to finish, and free the port."""
         if self._watchdog.ident is None:
             self.start()  # grpcio frees only the ports of a server that has started
         self._server.stop(_STOP_SECONDS).wait()
+        if self._relay:
+            self._relay.stop()
         self._service.stopped.set()
         self._watchdog.join()
         self._threads.shutdown(wait=False)

@@ -20,6 +20,7 @@ from uvicorn.server import ServerState
 from spanproof.serve.access import Access, Address
 from spanproof.serve.asgi import OVER_LIMIT, Application
 from spanproof.serve.listening import listen
+from spanproof.serve.plain_ports import refuse_tls
 from spanproof.serve.protocol import Receiver
 from spanproof.serve.replies import Reason
 from spanproof.serve.routing import Site
@@ -202,7 +203,10 @@ class _Connection(HttpToolsProtocol):
             except httptools.HttpParserUpgrade as upgrade:
                 data = self._decline_upgrade(data[upgrade.args[0] :])
             except httptools.HttpParserError:
-                self._reject("the request is not valid HTTP/1.1; is this a gRPC or TLS client?")
+                if self.scheme == "http" and refuse_tls(self._receiver, data, "HTTP"):
+                    self.send_400_response("this port has no TLS")
+                else:
+                    self._reject("the request is not valid HTTP/1.1; is this a gRPC client?")
                 return
         if self._header_bytes > _HEADER_BYTES_MAX:
             self._reject("the headers are too large")

@@ -13,6 +13,8 @@ from socketserver import BaseRequestHandler, ThreadingTCPServer
 from typing import Final
 from urllib.parse import urlsplit
 
+from spanproof.serve.plain_ports import copy_stream
+
 HOST: Final = "127.0.0.1"
 _PREFACE: Final = b"PRI "
 
@@ -46,15 +48,9 @@ class _Relay(BaseRequestHandler):
                 for end in (inner, self.request):
                     end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 inner.sendall(start)
-                answers = threading.Thread(target=_copy, args=[inner, self.request], daemon=True)
+                answers = threading.Thread(
+                    target=copy_stream, args=[inner, self.request], daemon=True
+                )
                 answers.start()
-                _copy(self.request, inner)
+                copy_stream(self.request, inner)
                 answers.join()
-
-
-def _copy(source: socket.socket, target: socket.socket) -> None:
-    with suppress(OSError):
-        while data := source.recv(1 << 18):
-            target.sendall(data)
-    with suppress(OSError):
-        target.shutdown(socket.SHUT_WR)
