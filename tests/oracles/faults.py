@@ -81,7 +81,9 @@ class Faults(Spans):
 
         is_work = re.compile("UPDATE|SELECT a").match
         queries = [s for s in self.calls() if is_work(statement(s) or "") and not failed(s)]
-        return sums((s, 1, time(s)) for s in keep_usual(filter(is_slow, queries), queries, MOST))
+        slow = [*filter(is_slow, queries)]
+        often = keep_usual(slow, queries, MOST) + keep_usual(slow, queries, 0.1, least=5)
+        return sums((s, 1, time(s)) for s in {id(s): s for s in often}.values())
 
     def duplicate_query(self):
         def identify(query):

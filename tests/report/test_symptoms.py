@@ -78,7 +78,7 @@ def test_a_request_that_fails_for_two_reasons_counts_once():
         WEB, "GET", CLIENT, 400, 5, world.spans[0], asks("mail/x", None), error="ECONNREFUSED"
     )
     assert first_line(world, only="status").startswith(
-        "1 request fails in calls to cart and mail, mostly: ECONNREFUSED"
+        "1 request fails in calls to cart and mail, for example: ECONNREFUSED"
     )
 
 

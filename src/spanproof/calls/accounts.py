@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable
+from itertools import pairwise
 from operator import attrgetter
 from statistics import median_high
 from typing import Any, Final, NamedTuple
@@ -18,11 +19,14 @@ from spanproof.findings.durations import roughly
 
 _GROWTH_MIN: Final = 1.5  # of the last pause to the first
 _NEAR: Final = 2  # times the limit, up to which raising it comes first
+_EVEN: Final = 20  # waits are even if they differ by one part in so many
+_EVEN_CALLS_MIN, _EVEN_SHARE = 3, 0.8
 _STEPS_MAX: Final = 5
 _CONNECTING: Final = re.compile(r"(?i)connect[ _]?(?:e|ion to \S+ )?timed? ?out|dial tcp")
-_FOR_POOL: Final = re.compile(r"(?i)pool ?timeout|acquir|queuepool|from (?:the )?pool")
+_FOR_POOL: Final = re.compile(
+    r"(?i)pool[ ._]?(?:timeout|connect|get)|acquir|queuepool|from (?:the )?pool"
+)
 _REACH: Final = "check that the other end runs, its address, and any proxy or firewall on the way"
-_RELEASE: Final = "look for connections or files that are not released, and at their limit"
 _BY_MESSAGE: Final = (
     (r"certificate|x509|\b(?:ssl|tls)", "check its certificates: their dates, names and issuer"),
     (
@@ -30,7 +34,10 @@ _BY_MESSAGE: Final = (
         "check the host's name in its settings, and DNS",
     ),
     # urllib3 begins every message with `HTTPConnectionPool(host=…)`.
-    (r"too many (?:conn|clients|open files)|pool(?!\(host)|EMFILE", _RELEASE),
+    (
+        r"too many (?:conn|clients|open files)|pool(?!\(host)|EMFILE",
+        "look for connections or files that are not released, and at their limit",
+    ),
     (
         r"deadlock|lock wait|lock timeout|(?<!de)serializ",
         "shorten the transactions, and lock rows in one order",
@@ -49,7 +56,7 @@ _BY_MESSAGE: Final = (
     ),
     (r"\b429\b|exhausted|rate limit|quota", "check the rate limit or quota, and what uses it up"),
     (r"\b503\b", "check why the callee sheds load: its limits, its readiness and its dependencies"),
-    (r"refused|unreachable", _REACH),
+    (r"refused|unreachable|connect call failed|connection attempts failed|cannot connect", _REACH),
     (r"time(?:d)? ?out|deadline", "compare the timeout with the time that these calls need"),
     (r"reset|aborted|hang up|broken pipe|closed|unavailable", _REACH),
 )
@@ -82,14 +89,19 @@ class Account(NamedTuple):
         every = merge_samples(calls)
         if 2 * len(sample := [one for one in every if one.path]) < max(len(every), 1):
             return None
-        alike = _keep_usual(sample, lambda one: (one.timed_out, one.callee_ns >= 0))
+        alike = _keep_usual(sample, lambda one: (one.gave_up, one.callee_ns >= 0))
         alike = _keep_usual(alike, lambda one: (one.caller, one.path[-1]))
         slow = _keep_usual(alike, attrgetter("slowest"))
         tried = _keep_usual(alike, attrgetter("retrier", "attempts", "recovers"))
         first, last = map(median_high, zip(*(one.pauses_ns for one in tried), strict=True))
+        waited = median_high(one.waited_ns for one in alike)
+        # Calls that are all cancelled after the same time have met a limit, whatever they say.
+        n_even = sum(one.gave_up and _EVEN * abs(one.waited_ns - waited) <= waited for one in alike)
+        is_even = n_even >= max(_EVEN_CALLS_MIN, _EVEN_SHARE * len(alike))
         typical = tried[0]._replace(
             path=_keep_usual(alike, attrgetter("path"))[0].path,
-            waited_ns=median_high(one.waited_ns for one in alike),
+            timed_out=is_even or median_high(one.timed_out for one in alike),
+            waited_ns=waited,
             callee_ns=median_high(one.callee_ns for one in alike),
             callee_failed=median_high(one.callee_failed for one in alike),
             slowest=slow[0].slowest,
@@ -142,7 +154,9 @@ class Account(NamedTuple):
 
     def describe_path(self) -> str:
         """A line from the user's request to the callee, or "" if there is only the call."""
-        steps = [*map(str, self.call.path)]
+        path = self.call.path
+        steps = [str(path[0])]
+        steps += (b.operation if a.service == b.service else str(b) for a, b in pairwise(path))
         if len(steps) > _STEPS_MAX:
             steps[1 : 2 - _STEPS_MAX] = ["…"]
         lead = "The most frequent path" if self.has_other_paths else "The path"
@@ -151,11 +165,11 @@ class Account(NamedTuple):
     def list_sentences(self) -> list[str]:
         call, sentences = self.call, []
         if timeout := self.describe_timeout():
-            sentences.append(f"The limit: {timeout}.")
-            if call.callee_ns < 0 and not call.is_query:
-                sentences.append(f"No span of {self.callee} shows how long it needs.")
+            if call.callee_ns < 0 and not call.database:
+                timeout += f"; no span of {self.callee} shows how long it needs"
             elif call.slowest and not self.is_delayed:
-                sentences.append(f"The slowest step: {roughly(call.slowest_ns)} in {call.slowest}")
+                timeout += f"; its slowest step is {roughly(call.slowest_ns)} in {call.slowest}"
+            sentences.append(f"The limit: {timeout}.")
         if attempts := self.describe_attempts():
             sentences.append(f"The retries: {attempts}.")
         return sentences
@@ -195,11 +209,11 @@ class Account(NamedTuple):
     def _advise_on_timeout(self, message: str) -> str:
         call, limit = self.call, roughly(self.call.waited_ns)
         if call.callee_ns < 0:
-            if _FOR_POOL.search(message):
-                return _RELEASE
+            if _FOR_POOL.search(f"{message} {call.path[-1].operation}"):
+                return "the pool is exhausted: look for connections that are held long or leaked"
             if _CONNECTING.search(message):
                 return _REACH
-            if call.is_query:
+            if call.database:
                 return (
                     f"find out why the query needs over {limit}: read its plan, and look for locks"
                 )

@@ -48,12 +48,12 @@ def find_deliveries(requests: Requests) -> Int32:
     chosen &= (requests.duration[rows] > _INSTANT_NS) | attributes.failed[rows]
     rows = rows[chosen & ~attributes.name.take(rows).matches(REPLAYED.search)]
     # A second span for the same delivery lies inside the first.
-    above, own = requests.parent[rows], requests.remember(_hash_ids)[rows]
+    above, own = requests.parent[rows], requests.remember(hash_message_ids)[rows]
     is_inner = mask_of(rows, len(requests) + 1)[above] & is_consumer[above]
     is_inner &= (requests.process[above] == requests.process[rows]) & (
         requests.start[rows] < requests.end[above]
     )
-    is_inner[is_inner] = own[is_inner] == requests.remember(_hash_ids)[above[is_inner]]
+    is_inner[is_inner] = own[is_inner] == requests.remember(hash_message_ids)[above[is_inner]]
     return rows[~is_inner]
 
 
@@ -88,7 +88,7 @@ def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str
     """
     rows, linked = requests.remember(find_deliveries), linked or requests
     attributes, scheduler = requests.attributes, linked.scheduler[rows]
-    own, failed = requests.remember(_hash_ids)[rows], _find_failed(requests)[rows]
+    own, failed = requests.remember(hash_message_ids)[rows], _find_failed(requests)[rows]
     is_batch = linked.attributes.counts(names.MESSAGE_COUNT)[scheduler] > 1
     position = np.where(scheduler >= 0, linked.positions[scheduler], -1)
     is_known = (own >= 0) | ((scheduler >= 0) & ~is_batch)
@@ -117,7 +117,7 @@ def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str
 def describe_senders(requests: Requests) -> dict[str, np.ndarray]:
     """For the PRODUCER spans that name their message: its id, and the columns of a scheduler."""
     rows = rows_where(requests.of_kind(SpanKind.PRODUCER))
-    own = requests.remember(_hash_ids)[rows]
+    own = requests.remember(hash_message_ids)[rows]
     rows = rows[own >= 0]
     return {
         "own_id": own[own >= 0],
@@ -128,7 +128,7 @@ def describe_senders(requests: Requests) -> dict[str, np.ndarray]:
     }
 
 
-def _hash_ids(requests: Requests) -> Int64:
+def hash_message_ids(requests: Requests) -> Int64:
     """Return, by row, a hash of the message's destination and name, or −1 without a name.
 
     The name is its partition and offset, else its id, else its job's id. All rows are read at once,

@@ -63,6 +63,8 @@ class FailingCall(NamedTuple):
     rank          orders calls as if at random, but alike in all parts of an input
     path          the entries above the call, and then the callee's entry, or else the call
     callee        the service that has a span for it, else the host or system that the call names
+    database      the system, if it is a call to one
+    gave_up       the caller ended it without an answer, for whatever reason
     waited_ns     how long the caller waited; if it `timed_out`, that is its limit
     callee_ns     how long the callee worked, or −1 without its span
     slowest       the deepest span that takes half of that time, if any; it takes `slowest_ns`
@@ -76,7 +78,8 @@ class FailingCall(NamedTuple):
     path: tuple[Step, ...] = ()
     caller: str = ""
     callee: str = ""
-    is_query: bool = False
+    database: str = ""
+    gave_up: bool = False
     timed_out: bool = False
     waited_ns: int = 0
     callee_ns: int = -1
@@ -218,10 +221,10 @@ def _describe_calls(requests: Requests, origins: Int32) -> dict[int, FailingCall
     # Node.js ends the SERVER span when its client hangs up, and the handler goes on.
     known = answers[answers >= 0]
     worked[answers >= 0] = find_real_ends(requests, known) - requests.start[known]
-    timed_out = _are_timeouts(requests, enders, answers, waited, worked)
+    timed_out, gave_up = _find_timeouts(requests, enders, answers, waited, worked)
     slowest = [
-        [-1, *trees.descend(row, ns / 2)][-1] if is_late and row >= 0 else -1
-        for row, ns, is_late in zip(answers.tolist(), worked.tolist(), timed_out, strict=True)
+        [-1, *trees.descend(row, ns / 2)][-1] if is_cut and row >= 0 else -1
+        for row, ns, is_cut in zip(answers.tolist(), worked.tolist(), gave_up, strict=True)
     ]
     paths = [
         [
@@ -252,7 +255,8 @@ def _describe_calls(requests: Requests, origins: Int32) -> dict[int, FailingCall
             path=tuple(steps[row] for row in dict.fromkeys(paths[at])),
             caller=requests.service.at(call),
             callee=steps[answer].service if answer >= 0 else named.at(at),
-            is_query=bool(attributes.is_database[call]),
+            database=attributes.db_system.at(call),
+            gave_up=bool(gave_up[at]),
             timed_out=bool(timed_out[at]),
             waited_ns=int(waited[at]),
             callee_ns=int(worked[at]),
@@ -280,10 +284,13 @@ def _read_endings(requests: Requests, rows: Int32) -> tuple[Mask, Mask]:
     return is_late, message.take(place).matches(_GAVE_UP.search)
 
 
-def _are_timeouts(
+def _find_timeouts(
     requests: Requests, enders: Int32, answers: Int32, waited: Int64, worked: Int64
-) -> Mask:
-    """A call that does not say so timed out too, if it got no answer and its callee went on."""
+) -> tuple[Mask, Mask]:
+    """Return which calls timed out, and which their callers gave up, those included.
+
+    A call that does not say so timed out too, if it got no answer and its callee went on.
+    """
     is_late, gave_up = _read_endings(requests, enders)
     status = requests.attributes.http_status
     goes_on = worked >= np.where(gave_up, KEEPS_UP, OUTLASTS) * waited
@@ -291,7 +298,8 @@ def _are_timeouts(
     # A callee that answers 504 in time has met a limit of its own.
     is_passed_on = (status[enders] > 0) & (status[enders] == status[answers]) & (worked <= waited)
     is_answered = (answers >= 0) & (is_passed_on | are_answered(requests, enders, answers))
-    return np.asarray(is_late & ~is_answered & (waited >= _WAIT_MIN_NS))
+    in_vain = ~is_answered & (waited >= _WAIT_MIN_NS)
+    return is_late & in_vain, (is_late | gave_up) & in_vain
 
 
 def _name_steps(requests: Requests, spans: set[int]) -> dict[int, Step]:

@@ -21,7 +21,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
-from spanproof.calls.deliveries import _hash_ids, find_deliveries
+from spanproof.calls.deliveries import find_deliveries, hash_message_ids
 from spanproof.calls.requests import Requests
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.hashes import hash_columns, match_keys
@@ -85,7 +85,7 @@ def _find_sends(requests: Requests, rows: Int32, sends: Int32) -> Int32:
     if (send >= 0).all():
         return send
     sends = sends[~mask_of(requests.parent[separate], len(requests))[sends]]
-    ids, parent = requests.remember(_hash_ids), requests.parent
+    ids, parent = requests.remember(hash_message_ids), requests.parent
     queue = requests.attributes.destination.codes
 
     def within(scope: Int32, key: Integers, own: Int32) -> Int64:

@@ -20,6 +20,8 @@ from spanproof.topics.registry import BUILT_IN, Registry
 
 _ORIGIN: Final = "status.origin"
 _ABANDONED: Final = "pattern.abandoned_work"
+_BLOCKED: Final = "pattern.blocked_server"
+_SLOW: Final = "pattern.slow_query"
 _POISON: Final = "pattern.poison_message"
 _DEADLOCK: Final = "pattern.database_deadlock"
 _NO_CONNECTION: Final = "pattern.pool_timeout"
@@ -33,13 +35,14 @@ _STALLS: Final = {
 _EFFECTS: Final = {  # each with its possible causes, the best first
     "pattern.gap": (
         "pattern.n_plus_one",
-        "pattern.blocked_server",
+        _BLOCKED,
         "pattern.queue",
         _LARGE,
         _NO_CONNECTION,
+        _ORIGIN,
     ),
     "pattern.call_in_transaction": ("pattern.sent_before_commit",),
-    "pattern.slow_query": (
+    _SLOW: (
         _DEADLOCK,
         "pattern.n_plus_one",
         "pattern.queue",
@@ -47,10 +50,11 @@ _EFFECTS: Final = {  # each with its possible causes, the best first
         _LARGE,
         "pattern.multiplied_rows",
         "pattern.missing_index",
+        _BLOCKED,
     ),
     "pattern.unbounded_result": (_LARGE,),
     "pattern.duplicate_query": ("pattern.n_plus_one",),
-    "pattern.queue": ("pattern.n_plus_one", "pattern.blocked_server", "pattern.backlog"),
+    "pattern.queue": ("pattern.n_plus_one", _BLOCKED, "pattern.backlog"),
     "pattern.many_attempts": ("pattern.retry_storm",),
     "status.mismatch": (_ABANDONED,),
     # Abandoned work explains only the timeouts that fail no request.
@@ -113,7 +117,7 @@ def fold_causes(
         elif why.code == _ABANDONED and code == _ORIGIN and _ORIGIN not in why.explains:
             timeouts = findings[free[0]]
             why = replace(why, details=(*why.details, *timeouts.details), brief=timeouts.brief)
-        elif code in _EFFECTS:
+        elif code in _EFFECTS and why.code != _ORIGIN:  # a timeout has told of its gap
             why = _add_cost(why, findings[free[0]])
         findings[place] = replace(
             why, explains=why.explains | {code: why.explains.get(code, 0) + len(free)}
@@ -257,6 +261,9 @@ def _effects(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[
                 n: at for at in reversed(places.get(code, ())) for n in findings[at].operations
             }
             for at in places[effect]:
+                # A blocked loop makes a query seem slow now and then, but not most of the time.
+                if (effect, code, findings[at].impact.revision) == (_SLOW, _BLOCKED, 1):
+                    continue
                 if shared := [owners[name] for name in findings[at].operations if name in owners]:
                     yield min(shared), [at]
 

@@ -15,6 +15,7 @@ from spanproof.vocabulary.otlp import SpanKind
 
 _NAME_MAX: Final = 50
 _BRIEF_MAX: Final = 200
+_ROOM: Final = 100  # characters after which further symptoms are only named
 _SYMPTOMS_MAX: Final = 4
 
 
@@ -29,10 +30,10 @@ def describe_symptoms(faults: Sequence[Fault], report: Report) -> str:
                 alike += fault.own
     # What users see comes first, although the retries around a failure do more harm.
     kinds = sorted(by_code.values(), key=lambda alike: not _count_failed_requests(alike))
-    named = [
-        _describe(findings, report, is_first=not nth)
-        for nth, findings in enumerate(kinds[:_SYMPTOMS_MAX])
-    ]
+    named: list[str] = []
+    for findings in kinds[:_SYMPTOMS_MAX]:
+        has_room = sum(map(len, named)) < _ROOM
+        named.append(_describe(findings, report, is_first=not named, has_room=has_room))
     return "; ".join(named) + ("; …" if len(by_code) > _SYMPTOMS_MAX else "")
 
 
@@ -42,7 +43,9 @@ def _count_failed_requests(findings: list[NamedFinding]) -> dict[tuple[Receiver,
     return {key: n for key, n in failed.items() if key[0][2] and key[0][1] != SpanKind.CONSUMER}
 
 
-def _describe(findings: list[NamedFinding], report: Report, *, is_first: bool) -> str:
+def _describe(
+    findings: list[NamedFinding], report: Report, *, is_first: bool, has_room: bool
+) -> str:
     worst = findings[0]
     received, listed = dict(report.requests), [f for f in report.findings if f.code == worst.code]
     is_cut = len(listed) < report.counts.get(worst.code, 0) and listed[-1].harm is worst.harm
@@ -61,16 +64,14 @@ def _describe(findings: list[NamedFinding], report: Report, *, is_first: bool) -
     entered = [dict(one.impact.entered or one.impact.requests) for one in findings]
     if is_first and all(entered) and (share := describe_share(unite(entered), received)):
         symptom += f", in {'at least ' * is_cut}{share}"
-    return symptom + _add_brief(findings) * is_first
+    return symptom + _add_brief(findings) * has_room
 
 
 def _add_brief(findings: list[NamedFinding]) -> str:
-    """What happens in the first of them, if that stands for most of their cases."""
+    """What happens in the first of them, which is the worst."""
     brief = findings[0].brief
-    n_others = sum(one.n_cases for one in findings if one.brief != brief)
-    if not brief or 2 * n_others >= sum(one.n_cases for one in findings):
-        return ""
-    return f"{', mostly' * bool(n_others)}: {printable(brief, _BRIEF_MAX)}"
+    is_one_of_several = any(one.brief != brief for one in findings)
+    return brief and f"{', for example' * is_one_of_several}: {printable(brief, _BRIEF_MAX)}"
 
 
 def _name_places(findings: list[NamedFinding]) -> str:

@@ -6,7 +6,7 @@ The cases are tallied first. Only if there are any does a second pass count the 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from operator import add
 
@@ -29,9 +29,12 @@ IsUsual = Callable[[int, int, Thresholds], bool]
 """Is given the spans of a key's cases in all routes, and the key's count."""
 
 
-def keep_usual(subject: str, find: Within, count: Count, is_usual: IsUsual) -> Across:
-    """A search whose result is the tally of `find`, with only the keys whose cases are usual."""
-    return Across(subject, partial(_search, find, count, is_usual))
+def keep_usual(subject: str, find: Within, count: Count, *tests: IsUsual) -> Across:
+    """A search whose result is the tally of `find`, with only the keys whose cases are usual.
+
+    The n-th test is that of the rule's n-th revision, and one of them must pass.
+    """
+    return Across(subject, partial(_search, find, count, tests))
 
 
 def are_most(n_cases: int, n_all: int, _limits: Thresholds) -> bool:
@@ -48,7 +51,9 @@ def count_calls(requests: Requests, calls: Int32, keys: Keys) -> Counter[Key]:
     return counts
 
 
-def _search(find: Within, count: Count, is_usual: IsUsual) -> Steps[tuple[Tally, dict[str, int]]]:
+def _search(
+    find: Within, count: Count, tests: Sequence[IsUsual]
+) -> Steps[tuple[Tally, dict[str, int]]]:
     found = yield from collect(find, merge_tallies)
     n_cases = Counter[Key]()
     for total in found.values():
@@ -57,8 +62,12 @@ def _search(find: Within, count: Count, is_usual: IsUsual) -> Steps[tuple[Tally,
         return {}, {}
     wanted = partial(_count_wanted, count, frozenset(n_cases))
     n_all, limits = yield from together([collect(wanted, add), collect(_read_limits, keep_first)])
-    usual = {key for key, n in n_cases.items() if is_usual(n, n_all[key], limits)}
-    return {name: total for name, total in found.items() if total.worst.key in usual}, {}
+    usual = {}
+    for name, total in found.items():
+        passes = [test(n_cases[total.worst.key], n_all[total.worst.key], limits) for test in tests]
+        if any(passes):
+            usual[name] = total._replace(revision=max(total.revision, passes.index(True) + 1))
+    return usual, {}
 
 
 def _count_wanted(count: Count, wanted: frozenset[Key], part: Recording) -> Counter[Key]:

@@ -23,6 +23,7 @@ INNER_HOST: Final = "127.0.0.1"
 _HANDSHAKE: Final = b"\x16\x03"
 _CHUNK_BYTES: Final = 256 << 10
 _STOP_SECONDS: Final = 1
+_MANY_CONNECTIONS: Final = 16
 _OTHER_FILES: Final = 256
 
 
@@ -67,8 +68,6 @@ class GrpcRelay:
     """
 
     def __init__(self, listeners: list[socket.socket], port: int, receiver: Receiver) -> None:
-        # A relayed connection takes three descriptors, and one of the HTTP door takes one.
-        _allow_descriptors(4 * receiver.limits.max_connections + _OTHER_FILES)
         self._listeners, self._port, self._receiver = listeners, port, receiver
         self._waker, self._woken = socket.socketpair()
         self._connections: dict[socket.socket, threading.Thread] = {}
@@ -102,6 +101,10 @@ class GrpcRelay:
                         time.sleep(0.05)
 
     def _admit(self, client: socket.socket) -> None:
+        # A relayed connection takes three descriptors, and one of the HTTP door takes one. The
+        # limit rises only now, so that a command that the server starts does not inherit it.
+        if len(self._connections) == _MANY_CONNECTIONS:
+            _allow_descriptors(4 * self._receiver.limits.max_connections + _OTHER_FILES)
         if len(self._connections) < self._receiver.limits.max_connections:
             thread = threading.Thread(target=self._hold, args=[client], daemon=True)
             self._connections[client] = thread

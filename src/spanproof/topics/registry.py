@@ -337,9 +337,8 @@ REVISIONS: Final = {
     # 2: 10 fast calls instead of 30, queries at once, short IN lists. 3: inserts of a few rows.
     # 4: prepared statements, HTTP calls at once, operations that dominate a request.
     "pattern.n_plus_one": 4,
-    # 2: prepared statements.
-    "pattern.slow_query": 2,
-    "pattern.duplicate_query": 2,
+    "pattern.slow_query": 2,  # prepared statements, and a statement that is only often slow
+    "pattern.duplicate_query": 2,  # prepared statements
     "pattern.backlog": 2,  # a consumer that has stopped
     "status.origin": 2,  # an error that nearly every request handles
     "pattern.processed_twice": 2,  # a scheduled job that runs in several processes

@@ -67,8 +67,8 @@ def test_a_timeout_has_its_path_limit_callee_and_attempts():
         "first_pause_ns": 20 * MS,
         "last_pause_ns": 80 * MS,
     }
-    assert "148 ms in api · SELECT a FROM rates" in finding.details[2]
-    assert "grow from 20 ms to 80 ms, and none succeeds" in finding.details[3]
+    assert "148 ms in api · SELECT a FROM rates" in finding.details[1]
+    assert "grow from 20 ms to 80 ms, and none succeeds" in finding.details[2]
     assert first_line(world) == (
         "100 % of 40 requests fail in calls to api: web hits a timeout after 100 ms, "
         "but api · GET /rate takes 150 ms, with 4 attempts for each call"
@@ -84,6 +84,8 @@ def test_a_timeout_has_its_path_limit_callee_and_attempts():
         ({"work": 900}, "make api · SELECT a FROM rates faster"),
         ({"work": 10, "lag": 300}, "the time passes outside the span of api"),
         ({"work": 10, "lag": 95, "error": "ECONNRESET"}, "api gets these calls and completes them"),
+        ({"work": 10, "lag": 300, "error": "CANCELLED"}, "the time passes outside the span"),
+        ({"work": 0, "error": "PoolTimeout"}, "the pool is exhausted"),
         ({"work": 0}, "find out why api needs over 100 ms"),
         ({"work": 0, "error": "connect ETIMEDOUT"}, "check that the other end runs"),
         ({"work": 0, "error": "Connection refused (timeout=5)"}, "check that api runs"),
@@ -91,6 +93,33 @@ def test_a_timeout_has_its_path_limit_callee_and_attempts():
 )
 def test_the_advice_follows_from_the_spans(fault, advice):
     assert origin(quotes(**fault)).advice.startswith(advice)
+
+
+def test_the_callees_errors_in_calls_that_were_given_up_are_no_second_finding():
+    world = quotes()
+    for answer in [span for span in world.spans if span.on is API and span.kind == SERVER][:5]:
+        answer.error = "the client is gone"
+    finding = origin(world)
+    assert (len(finding.series), finding.rate) == (2, (40, 40))
+
+
+@pytest.mark.parametrize(("n_slow", "revisions"), [(4, []), (8, [2]), (30, [1])])
+def test_a_query_that_is_slow_for_a_while(n_slow, revisions):
+    world = Script()
+    for nth in range(50):
+        length = 900 if nth < n_slow else 2
+        entry = world.add(API, "GET", SERVER, 1000 * nth, length + 1, None, serves("/rate"))
+        world.add(API, "SELECT", CLIENT, 1000 * nth, length, entry, QUERY)
+    assert [one.impact.revision for one in world.findings("pattern.slow_query")] == revisions
+
+
+@pytest.mark.parametrize(("length", "harm"), [(1, Harm.MINOR), (50, Harm.TIME_LOST)])
+def test_a_pool_of_tasks_matters_only_if_it_costs_time(length, harm):
+    world = Script()
+    entry = world.add(API, "GET", SERVER, 0, 4 * length, None, serves("/rate"))
+    for nth in range(8):
+        world.add(API, "evaluate", INTERNAL, nth // 2 * length, length, entry)
+    assert [one.harm for one in world.findings("pattern.queue")] == [harm]
 
 
 def test_a_limit_around_a_call_is_that_of_the_call():
@@ -107,7 +136,7 @@ def test_a_callee_that_answers_504_in_time_is_no_timeout_of_its_caller():
     entry = world.add(WEB, "GET", SERVER, 0, 102, None, serves("/a", 500))
     call = world.add(WEB, "GET", CLIENT, 1, 100, entry, asks("api/rate", 504))
     world.add(API, "GET", SERVER, 2, 98, call, serves("/rate", 504))
-    assert first_line(world) == "1 request fails in api: HTTP 504"
+    assert first_line(world) == "1 request fails in api: HTTP 504 from GET /rate"
 
 
 def test_why_tells_a_shorter_limit_from_a_slower_callee():
@@ -210,7 +239,10 @@ def test_a_rate_counts_the_requests_that_entered():
             call = world.add(WEB, "GET", CLIENT, at + 100 * k, 90, entry, asks(f"api/{k}"))
             answer = world.add(API, "GET", SERVER, at + 100 * k, 80, call, serves("/b"))
             world.add(API, "GET", CLIENT, at + 100 * k, 9, answer, asks("ads/x", 503))
-    assert first_line(world) == "errors in calls to ads, in 25 % of 40 requests: HTTP 503"
+    assert (
+        first_line(world)
+        == "errors in calls to ads, in 25 % of 40 requests: HTTP 503 from GET ads/x"
+    )
     assert origin(world).rate == (30, 30)
 
 

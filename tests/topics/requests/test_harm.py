@@ -128,7 +128,7 @@ def test_the_example_is_the_error_that_failed_its_request():
         calls[status] = call
     (finding,) = world.findings("status")
     assert (finding.spans[0].span_id, finding.rate) == (calls[500].id.hex(), (1, 100))
-    assert finding.details[0] == "2 of them are handled or expected."
+    assert finding.details[-1] == "2 of them are handled or expected."
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,6 @@ from spanproof.diagnosis.why.caches import find_cache_misses
 from spanproof.diagnosis.why.changes import DURING, Change
 from spanproof.diagnosis.why.error_logs import find_new_errors, has_baseline
 from spanproof.diagnosis.why.failures import find_failures
-from spanproof.diagnosis.why.headline import write_time_of_day
 from spanproof.diagnosis.why.holders import find_holders
 from spanproof.diagnosis.why.locks import find_locks
 from spanproof.diagnosis.why.moment import N_INTERVALS, propose_intervals, sharpen_start
@@ -29,6 +28,7 @@ from spanproof.diagnosis.why.suspects import state_change
 from spanproof.diagnosis.why.systems import find_slow_systems
 from spanproof.diagnosis.why.telemetry import EARLIEST, LATEST, Division, Interval, Telemetry
 from spanproof.diagnosis.why.timing import find_time_changes
+from spanproof.findings.durations import time_of_day
 
 # Every system has hiccups, and a search finds them. An episode below both limits is only a note.
 _BRIEF_NS: Final = 10 * 10**9
@@ -115,7 +115,7 @@ def find_moment(telemetry: Telemetry) -> tuple[Division, list[Change]]:
         best = sharper if sharper.score else trial
         if not _is_brief(telemetry, best.division):
             return _compare_at(telemetry, best.interval)
-        when = write_time_of_day(best.interval[0])
+        when = time_of_day(best.interval[0])
         what = state_change(best.division.split, main, main.text)
         if len(notes) == 1:  # only the strongest brief episode is mentioned
             notes.append(f"for a few seconds around {when}, at {what}")
@@ -136,9 +136,7 @@ def _compare_at(telemetry: Telemetry, interval: Interval) -> tuple[Division, lis
     """The interval has paid for the search, so its places are tested as if it had been given."""
     (start, end), notes = interval, []
     if end < LATEST:
-        notes.append(
-            f"it seems to end around {write_time_of_day(end)}, so later requests are left out"
-        )
+        notes.append(f"it seems to end around {time_of_day(end)}, so later requests are left out")
     division = telemetry.divide_by_time((EARLIEST, start), interval)
     changes = find_changes(telemetry, division)
     return replace(division, is_estimate=True, notes=tuple(notes)), changes

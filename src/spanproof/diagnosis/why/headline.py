@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from spanproof.calls.label_words import shorten
 from spanproof.diagnosis.why.model import FindingLine, Kind, Period, Route, Suspect, Symptom
-from spanproof.findings.durations import moment, plural, roughly
+from spanproof.findings.durations import plural, roughly
 
 _SLOWER_MIN: Final = 1.2
 _TAIL_SLOWER_MIN: Final = 1.5
@@ -150,7 +150,3 @@ def describe_rejoining(caller: str) -> str:
 
 def write_share(share: float) -> str:
     return f"{100 * share:.0f} %"
-
-
-def write_time_of_day(time_ns: int) -> str:
-    return f"{moment(time_ns)[11:19]} UTC"

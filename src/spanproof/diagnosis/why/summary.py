@@ -22,7 +22,7 @@ from spanproof.diagnosis.why.repairs import list_repairs
 from spanproof.diagnosis.why.shifts import find_worsening
 from spanproof.diagnosis.why.suspects import describe_cause, find_symptom, name_place
 from spanproof.diagnosis.why.telemetry import Division, Telemetry
-from spanproof.findings.durations import plural
+from spanproof.findings.durations import plural, time_of_day
 from spanproof.order.names import Names
 
 SUSPECTS_MAX: Final = 3
@@ -160,7 +160,7 @@ def _describe_when(division: Division) -> str:
         return f" with {division.names[DURING]}"
     moment_ns = division.moment_ns
     word = "around" if division.is_estimate else "at"
-    return "" if moment_ns is None else f" {word} {headline.write_time_of_day(moment_ns)}"
+    return "" if moment_ns is None else f" {word} {time_of_day(moment_ns)}"
 
 
 def _find_symptom(division: Division, causes: list[Cause], worse: int) -> Symptom | None:

@@ -11,9 +11,8 @@ from typing import Final
 
 import msgspec
 
-from spanproof.diagnosis.why.headline import write_time_of_day
 from spanproof.errors import LimitError, TraceError, UsageError
-from spanproof.findings.durations import plural, unread
+from spanproof.findings.durations import plural, time_of_day, unread
 from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.why import Why
 from spanproof.page.standalone import content_policy
@@ -59,7 +58,7 @@ def describe_periods(
         sleep(wait_ns / 1e9)
         report, arriving = _compare(task, periods, now + wait_ns)
     # A stretch starts where the user began to drag, which need not be when the change began.
-    when = f" at {write_time_of_day(periods.during[0])}"
+    when = f" at {time_of_day(periods.during[0])}"
     why = describe_why(replace(report, headline=report.headline.replace(when, "", 1)))
     if not _is_early(report, arriving):
         return why

@@ -10,6 +10,7 @@ purpose. Waits that are all shorter than the work are those of a worker that pol
 
 from __future__ import annotations
 
+from itertools import chain
 from typing import Final
 
 import numpy as np
@@ -23,8 +24,8 @@ from spanproof.findings.cases import CaseColumns, Cases
 from spanproof.findings.durations import roughly
 from spanproof.recording.steps import Columns
 from spanproof.rules.cases import Description, Facts, group_rows, number_rows, take_rows, tally_rows
-from spanproof.rules.searches import Across, Rule, describe_each
-from spanproof.rules.tallies import Tally, Total
+from spanproof.rules.searches import Across, Rule
+from spanproof.rules.tallies import Tally, Total, join_routes
 from spanproof.table.grouping import Groups, rows_where
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.consumers import (
@@ -34,7 +35,7 @@ from spanproof.topics.requests.consumers import (
     search_deliveries,
 )
 from spanproof.topics.requests.queue.sizes import count_overlap
-from spanproof.topics.requests.stopped_consumers import MESSAGES, describe_stopped, search_stopped
+from spanproof.topics.requests.stopped_consumers import MESSAGES, list_stopped, search_stopped
 from spanproof.topics.requests.wording import name_place
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
@@ -131,8 +132,6 @@ def _describe_queue(requests: Requests, span: Operation, facts: Facts) -> Descri
 
 def _describe(total: Total) -> Finding:
     facts = total.worst.facts
-    if "stopped_unix_ns" in facts:
-        return describe_stopped(total)
     message = (
         f"{total.n_cases:,} messages wait in a backlog for {name_place(total)}, up to "
         f"{roughly(facts['wait_ns'])}; they lose {roughly(total.cost_ns)} in all"
@@ -148,6 +147,7 @@ def _describe(total: Total) -> Finding:
         message,
         {"messages": total.n_cases},
         details=(detail,),
+        brief=f"messages wait up to {roughly(facts['wait_ns'])} for {facts['operation']}",
         advice=advise_consumer(
             "make the work faster, or do more of it at once", _CONCURRENCY, total
         ),
@@ -161,6 +161,8 @@ RULE: Final = Rule(
         ),
         "stopped": Across("stopped consumers", search_stopped),
     },
-    describe_each(_describe),
+    lambda found, _limits: chain(
+        list_stopped(found["stopped"]), join_routes(found["messages"], _describe)
+    ),
     (MESSAGES, TIME, BUSY),
 )

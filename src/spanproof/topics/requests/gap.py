@@ -45,6 +45,7 @@ from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.wording import (
     describe_cost,
     name_first_wait,
+    name_late_calls,
     name_place,
     name_result,
 )
@@ -156,8 +157,9 @@ def _find_between(part: Recording) -> tuple[Suspects, Int64]:
             "gap_ns": int(gap[case]),
             "span_ns": int(requests.duration[caller.row]),
         }
+        late = name_late_calls(caller.service, server.title)
         return describe_call(caller, server, facts)._replace(
-            operations=frozenset({caller.in_service, caller.in_route, server.in_request})
+            operations=frozenset({caller.in_service, caller.in_route, server.in_request, late})
         )
 
     return Suspects(callers, servers, describe), gap

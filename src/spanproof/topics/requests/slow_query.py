@@ -1,4 +1,4 @@
-"""Slow queries: one statement usually takes long, and takes much of its request.
+"""Slow queries: one statement often takes long, and takes much of its request.
 
     GET /cards     ━━━━━━━━━━━━━━━━━━━━━━
       SELECT cards  ━━━━━━━━━━━━━━━━━━━━
@@ -42,9 +42,10 @@ from spanproof.topics.requests.wording import describe_cost, name_place, name_re
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
-TIME: Final = Threshold("slow-query-ms", 500.0, "median duration of a query")
+TIME: Final = Threshold("slow-query-ms", 500.0, "duration from which a query is slow")
 SHARE: Final = Threshold("slow-query-share", 0.25, "that time as a share of its request", most=1)
 
+_OFTEN_RUNS, _OFTEN_SHARE = 5, 0.1
 _PLANS: Final = {
     "postgres": "EXPLAIN, and add an index where it shows a Seq Scan",
     "mysql": "EXPLAIN, and add an index where it shows the type ALL or index",
@@ -116,6 +117,11 @@ def _count_queries(part: Recording, wanted: frozenset[Key]) -> Counter[Key]:
     return count_calls(requests, *_find_queries(requests, rows[~is_other]))
 
 
+def _are_many(n_slow: int, n_all: int, _limits: Thresholds) -> bool:
+    """A lock or a lost index may slow a statement for only a part of the recording."""
+    return n_slow >= max(_OFTEN_RUNS, _OFTEN_SHARE * n_all)
+
+
 def _describe(limits: Thresholds, total: Total) -> Finding:
     facts, n = total.worst.facts, total.n_cases
     message = (
@@ -132,12 +138,13 @@ def _describe(limits: Thresholds, total: Total) -> Finding:
         details=(f"The {'worst ' * (n > 1)}request takes {roughly(facts['request_ns'])}.",),
         advice=advice or "",
         impact=Impact(rare_below=limits[RARE_CASES]),
+        brief=f"{facts['call']} takes {'up to ' * (n > 1)}{roughly(facts['query_ns'])}",
         is_of_worst_case=True,
     )
 
 
 RULE: Final = Rule(
-    {"queries": keep_usual("slow queries", tally_slow, _count_queries, are_most)},
+    {"queries": keep_usual("slow queries", tally_slow, _count_queries, are_most, _are_many)},
     lambda found, limits: join_routes(found["queries"], partial(_describe, limits)),
     (TIME, SHARE),
 )

@@ -24,10 +24,19 @@ from spanproof.findings.durations import roughly, time_of_day
 from spanproof.findings.harm import Impact
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
-from spanproof.rules.tallies import Example, Tally, Total, merge_tallies, tally
+from spanproof.rules.tallies import (
+    Example,
+    Tally,
+    Total,
+    describe_with_template,
+    join_series,
+    merge_tallies,
+    tally,
+)
 from spanproof.table.grouping import Groups
 from spanproof.table.texts import Texts
 from spanproof.topics.requests.codes import CODES
+from spanproof.topics.requests.wording import join_route_names
 from spanproof.vocabulary.thresholds import MS, Threshold
 
 K = TypeVar("K")
@@ -138,7 +147,20 @@ def _tally_later(silent: dict[tuple[str, str], _Activity], part: Recording) -> T
     return tally(requests, rows, (number,), describe, sizes=(start[rows],), revisions=revisions)
 
 
-def describe_stopped(total: Total) -> Finding:
+def list_stopped(found: Tally) -> Iterator[Finding]:
+    """One finding for each consumer, with a series for each of several queues."""
+    consumers: dict[str, list[Total]] = {}
+    for total in sorted(found.values(), key=lambda total: (-total.n_cases, total.worst.key)):
+        consumers.setdefault(total.worst.key[0], []).append(total)
+    for totals in consumers.values():
+        finding = describe_with_template(_describe, totals[0])
+        if others := [total.worst.key[1] for total in totals[1:]]:
+            also = f"It also stopped processing {join_route_names(others)}."
+            finding = join_series(finding, [*map(_describe, totals)], also)
+        yield finding
+
+
+def _describe(total: Total) -> Finding:
     facts, n = total.worst.facts, total.n_cases
     service, queue = facts["service"] or "the consumer", facts["operation"]
     what = f"stopped processing {queue} at {time_of_day(facts['stopped_unix_ns'])}"
@@ -153,7 +175,7 @@ def describe_stopped(total: Total) -> Finding:
         {"messages": n},
         details=(detail,),
         advice=f"check that {service} runs, reads {queue} and exports its spans; "
-        "its last log lines may say why it stopped",
+        "if it runs, look for other work that occupies all its workers",
         impact=Impact(Harm.DAMAGE),
         headline=f"{service} stopped processing {queue}",
         brief=f"it {what}",

@@ -33,6 +33,11 @@ def name_timeout(caller: str, name: str, callee: str) -> tuple[str, ...]:
     return "timeout", caller, name, callee
 
 
+def name_late_calls(caller: str, callee: str) -> tuple[str, ...]:
+    """The operation of calls that lose their time outside the span of this "service · label"."""
+    return "late calls", caller, callee
+
+
 def name_errors(service: str, name: str) -> tuple[str, ...]:
     """The operation of spans that fail, which two rules know."""
     return "errors", service, name

@@ -222,6 +222,7 @@ def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Fin
             *(f for line, n in n_by_line.items() for f in label_place(line, plural(n, noun))),
             *label_place(loop, "the loop"),
         ),
+        brief=f"{facts['operation']} makes {plural(n_calls, noun)}",
         is_of_worst_case=True,
     )
     return replace(finding, source=outer) if outer else finding

@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from itertools import islice
+from dataclasses import replace
+from itertools import chain, islice
 from operator import add
 from typing import Any, Final
 
@@ -39,6 +40,7 @@ from spanproof.topics.requests.origin.search import (
 from spanproof.topics.requests.wording import (
     name_deadlocks,
     name_errors,
+    name_late_calls,
     name_pool_errors,
     name_timeout,
 )
@@ -56,6 +58,8 @@ _STATUS_ONLY: Final = re.compile(
 )
 _GROUPS_MAX: Final = 20  # in the evidence
 
+_Series = list[list[Origin]]  # the causes of one finding
+
 
 def list_causes(found: Mapping[str, Origins], limits: Thresholds) -> Iterator[Finding]:
     """The most frequent first. A cause that several operations have is one finding."""
@@ -65,12 +69,49 @@ def list_causes(found: Mapping[str, Origins], limits: Thresholds) -> Iterator[Fi
     shared: dict[tuple[object, ...], list[list[Origin]]] = {}
     for key, cause in causes.items():
         shared.setdefault(_find_shared_key(cause[0]) or key, []).append(cause)
-    for series in sorted(shared.values(), key=lambda own: -sum(o.n_spans for c in own for o in c)):
-        whole = sorted((one for cause in series for one in cause), key=lambda one: one.earliest)
-        finding = _describe(whole, limits)
-        if len(series) > 1:
-            finding = join_series(finding, [_describe(cause, limits) for cause in series])
+    for series, *echoes in _group_echoes(sorted(shared.values(), key=lambda own: -_count(own))):
+        whole = sorted(chain(*series), key=lambda one: one.earliest)
+        finding, others = _describe(whole, limits), [*chain(*echoes)]
+        if others:
+            every = [*whole, *chain(*others)]
+            cases = add_cases(
+                [*(one.cases for one in whole), *(o.cases.uncounted for o in chain(*others))]
+            )
+            finding = replace(finding, impact=_assess(every, limits)[0], cases=cases)
+        if len(series) + len(others) > 1:
+            each = [_describe(cause, limits) for cause in (*series, *others)]
+            also = (f"With it, {one.message}" for one in each[len(series) :][:_NAMED_MAX])
+            finding = join_series(finding, each, *also)
         yield finding
+
+
+def _count(series: _Series) -> int:
+    return sum(one.n_spans for one in chain(*series))
+
+
+def _group_echoes(every: list[_Series]) -> list[list[_Series]]:
+    """Each with the later ones that only repeat its failed calls, and name no callee themselves.
+
+    Those are spans beside the call that pass its message on, and the callee's own errors in calls
+    that were given up.
+    """
+    groups: list[list[_Series]] = []
+    leads: dict[tuple[object, ...], list[_Series]] = {}
+    for series in every:
+        failure, harm = series[0][0].failure, min(one.worst[0] for one in chain(*series))
+        signs: list[tuple[object, ...]] = []
+        if not _STATUS_ONLY.fullmatch(failure.message[:_MESSAGE_MAX]):
+            signs.append((harm, failure.service, without_particulars(failure.message)))
+        account = Account.of(call for one in chain(*series) for call in one.calls)
+        if account and account.call.gave_up:
+            signs.append((harm, account.call.caller, account.call.path[-1]))
+        if not failure.callee and (group := next(filter(None, map(leads.get, signs)), None)):
+            group.append(series)
+            continue
+        groups.append([series])
+        for sign in signs if failure.callee else ():
+            leads.setdefault(sign, groups[-1])
+    return groups
 
 
 def _mask_files(key: tuple[str, ...]) -> tuple[str, ...]:
@@ -192,20 +233,20 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
             for one in cause[:_GROUPS_MAX]
         ],
     }
-    details = [f"Called by {who}."] * (several and not is_crash) + outcome
     account, frames = Account.of(call for one in cause for call in one.calls), _list_frames(worst)
-    timeout = account.describe_timeout() if account else ""
-    brief, target = timeout or abridge(_APPENDIX.sub("", summary), _MESSAGE_MAX), callee
+    details = [f"Called by {who}."] * (several and not is_crash)
+    headline, target = f"{_some(routes)} crashes" * is_crash, callee
     if account:
         evidence["account"] = account.list_evidence()
         # The message of a crash has its route, which is the whole path if the call ends there.
         is_told = is_crash and bool(callee) and len(account.call.path) <= 2
-        details += [*filter(None, [account.describe_path()] * (not is_told))]
-        details += account.list_sentences()
-        if timeout and (account.call.callee_ns >= 0 or not callee):
-            target = account.call.callee
-        if account.call.attempts > 1:
-            brief += f"{', ' * bool(brief)}with {account.call.attempts:,} attempts for each call"
+        details += filter(
+            None, [account.describe_path() * (not is_told), *account.list_sentences()]
+        )
+        if account.call.timed_out and account.call.callee:
+            target = account.call.callee if account.call.callee_ns >= 0 or not callee else callee
+            headline = f"Calls to {target} time out"
+    details += outcome
     if frames:
         path, line, function = frames[0].path, frames[0].line, frames[0].function
         evidence["frame"] = {"file": path, "line": line, "function": function}
@@ -216,6 +257,7 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
         details.append("No line of your code was found in its stack trace.")
     if (first := find_cause(worst.stack_trace)) and first.partition(": ")[2] not in summary:
         details.append(f"Caused by {abridge(first, _SUMMARY_MAX)}")
+    database = account.call.database if account and is_address(target) else ""
     return Finding.of(
         CODES,
         "status.origin",
@@ -226,30 +268,49 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
         advice=_advise(worst, callee, frames, account),
         subject=_identify(cause[0].released),
         identity=without_files(_identify(cause[0].failure)),
-        headline=f"Calls to {target} time out"
-        if timeout and target
-        else f"{_some(routes)} crashes" * is_crash,
+        headline=headline,
         source=frames[0].place if frames else None,
         frames=frames,
         template=Template(write_message(CASES), Sums(n), (-first_ns,)),
         cases=add_cases(one.cases for one in cause),
         impact=impact,
-        operations=frozenset(
-            name_timeout(one.failure.service, one.failure.operation, target)
-            for one in cause
-            if impact.harm is Harm.HYGIENE
-            and (timeout or TIMEOUT.search(one.failure.message[:1000]))
-        )
-        | {name_errors(*one.failure[:2]) for one in cause}
-        | {name_errors(one.failure.service, name) for one in cause for name in one.entries}
-        | {name_deadlocks(one.failure.service) for one in cause if one.is_deadlock}
-        | {name_pool_errors(o.failure.service) for o in cause if is_pool_error(o.failure.message)},
-        place=f"calls to {target}" if target else callers[0],
-        brief=brief,
+        operations=frozenset(_name_operations(cause, impact.harm, target, account)),
+        place=f"calls to {database and f'{database} at '}{target}" if target else callers[0],
+        brief=_write_brief(summary, _some(operations), account),
         calls=tuple(
             (caller, callee or target) for caller in callers if callee or target not in ("", caller)
         ),
     )
+
+
+def _write_brief(summary: str, operations: str, account: Account | None) -> str:
+    """The timeout, or else the message. A mere status needs the operation that gave it."""
+    brief = abridge(_APPENDIX.sub("", summary), _MESSAGE_MAX)
+    if _STATUS_ONLY.fullmatch(brief):
+        source = account.call.path[-1].operation if account else operations
+        brief = f"{brief or 'errors'} from {source}"
+    if not account:
+        return brief
+    n = account.call.attempts
+    return (account.describe_timeout() or brief) + f", with {n:,} attempts for each call" * (n > 1)
+
+
+def _name_operations(
+    cause: list[Origin], harm: Harm | None, callee: str, account: Account | None
+) -> Iterator[tuple[str, ...]]:
+    """Those by which the findings of other rules are known as its cause, or as its effect."""
+    timed_out = account and account.call.timed_out
+    if account and timed_out and account.is_delayed and harm is Harm.FAILURE:
+        yield name_late_calls(account.call.caller, str(account.call.path[-1]))
+    for one in cause:
+        service, operation, _callee, message, _reason = one.failure
+        yield from (name_errors(service, name) for name in (operation, *one.entries))
+        if harm is Harm.HYGIENE and (timed_out or TIMEOUT.search(message[:1000])):
+            yield name_timeout(service, operation, callee)
+        if one.is_deadlock:
+            yield name_deadlocks(service)
+        if is_pool_error(message):
+            yield name_pool_errors(service)
 
 
 def _advise(

@@ -18,15 +18,17 @@ from functools import partial, reduce
 from typing import Final
 
 from spanproof.calls.turns import Form
-from spanproof.findings import Finding
+from spanproof.findings import Finding, Harm
 from spanproof.findings.durations import roughly
+from spanproof.findings.harm import Impact
 from spanproof.rules.searches import Across, Rule
 from spanproof.rules.tallies import Tally, Total, describe_with_template, join_routes
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.queue import handovers, lines, pools, sizes
 from spanproof.topics.requests.wording import advise, describe_cost, join_route_names, name_place
-from spanproof.vocabulary.thresholds import Thresholds
+from spanproof.vocabulary.thresholds import MS, Thresholds
 
+_NOTICEABLE_NS: Final = 10 * MS  # that a pool of tasks costs a request
 _SIDES: Final = {
     "inside": "They wait inside {0}; the spans do not show for what",
     "caller": "They wait before {1} takes them: in the connection pool of {0}, or to be accepted",
@@ -181,6 +183,7 @@ def _describe_pool(total: Total) -> Finding:
         {"requests": total.n_cases},
         details=(detail,),
         advice=advise(advice, _POOLS, total),
+        impact=Impact(Harm.MINOR if total.cost_ns < _NOTICEABLE_NS * total.n_cases else None),
         is_of_worst_case=True,
     )
 
