@@ -32,6 +32,7 @@ _JOB_ID: Final = (  # a key of a job queue's own instrumentation, such as bullmq
     r"(?:job|task|message)[._]?id$"
 )
 _JOB_QUEUES: Final = ("dramatiq", "rq")  # which have no broadcasts
+_TASK_LIBRARY: Final = r"(?i)\b(?:taskiq|arq|huey|saq|procrastinate|bullmq|sidekiq|pg-?boss)\b"
 _FAILURE: Final = r"(?i)exception|fail"  # in the name of an event
 
 
@@ -63,7 +64,10 @@ def read_groups(requests: Requests, rows: Int32) -> Texts:
 
 
 def read_sharing(requests: Requests, rows: Int32) -> dict[str, np.ndarray]:
-    """For these rows: whether a message is known to be for one replica, for each, and a job."""
+    """For these rows: whether a message is known to be for one replica, for each, and a job.
+
+    It `is_task` if the instrumentation of a task queue recorded it, whatever broker that uses.
+    """
     system, model = (
         requests.attributes.texts(keys).take(rows)
         for keys in (names.MESSAGING_SYSTEM, names.CONSUMPTION_MODEL)
@@ -71,7 +75,13 @@ def read_sharing(requests: Requests, rows: Int32) -> dict[str, np.ndarray]:
     for_each = model.matches(lambda text: text.lower() == "broadcasting")
     is_job = system.matches(_JOB_QUEUES.__contains__)
     for_one = read_groups(requests, rows).present | is_job
-    return {"is_for_one": for_one & ~for_each, "is_for_each": for_each, "is_job": is_job}
+    is_task = requests.attributes.library.take(rows).matches(re.compile(_TASK_LIBRARY).search)
+    return {
+        "is_for_one": for_one & ~for_each,
+        "is_for_each": for_each,
+        "is_job": is_job,
+        "is_task": is_task,
+    }
 
 
 def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str, np.ndarray]:

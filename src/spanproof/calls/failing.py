@@ -22,14 +22,16 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask, is_among
+from spanproof.calls.costs import are_long_polls
 from spanproof.calls.deliveries import find_deliveries
 from spanproof.calls.errors import read_callees, read_errors
 from spanproof.calls.label_words import shorten
 from spanproof.calls.labels import label_alone
 from spanproof.calls.messages import pair_messages, present_as_calls
-from spanproof.calls.outgoing import find_attempts, find_real_ends
+from spanproof.calls.outgoing import LONG_POLL_NS, find_attempts, find_real_ends
 from spanproof.calls.reasons import is_timeout
 from spanproof.calls.requests import Requests
+from spanproof.calls.routes import name_requests
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.hashes import hash_columns
 from spanproof.vocabulary.attributes import ERROR_TYPE
@@ -42,6 +44,7 @@ KEEPS_UP: Final = 0.8  # of the caller's wait, below which the callee's span doe
 PAUSE_MIN_NS: Final = 10 * MS
 _DEPTH_MAX: Final = 60
 _WAIT_MIN_NS: Final = 5 * MS  # a shorter call had no time left, or only mentions a timeout
+_SILENT_MIN_NS: Final = 50 * MS
 _HTTP_TIMEOUTS: Final = (408, 499, 504)
 _RPC_DEADLINE: Final = "4"
 _RPC_UNANSWERED: Final = ("0", "1", _RPC_DEADLINE)  # with OK and CANCELLED
@@ -141,6 +144,19 @@ def are_answered(requests: Requests, callers: Int32, servers: Int32) -> Mask:
     received, sent = rpc.codes.reshape(2, -1)
     is_error = rpc.matches(lambda status: status not in _RPC_UNANSWERED)[: callers.size]
     return np.asarray(answered | (is_error & (received == sent)))
+
+
+def find_without_status(requests: Requests) -> Int32:
+    """Return the HTTP calls that waited, and show neither an answer nor an error."""
+    attributes, duration = requests.attributes, requests.duration
+    rows = rows_where(requests.of_kind(SpanKind.CLIENT) & attributes.method.present)
+    rows = rows[(attributes.http_status[rows] == 0) & ~attributes.failed[rows]]
+    rows = rows[(duration[rows] >= _SILENT_MIN_NS) & (duration[rows] < 2 * LONG_POLL_NS)]
+    if not (rows := rows[requests.local_parent[rows] >= 0]).size:
+        return rows
+    answer = requests.answer[rows]
+    is_open = np.where(answer >= 0, duration[answer] > duration[rows], requests.n_steps[rows] == 0)
+    return rows[is_open & ~are_long_polls(requests, rows)]
 
 
 class _Trees:
@@ -279,6 +295,7 @@ def _read_endings(requests: Requests, rows: Int32) -> tuple[Mask, Mask]:
     message = read_errors(attributes.table.keep(mask_of(distinct, len(requests))), {}).message
     is_late = message.take(place).matches(is_timeout)
     is_late |= attributes.identifiers((ERROR_TYPE,), rows).matches(is_timeout)
+    is_late |= ~attributes.failed[rows]  # nothing else makes a call without an error fail
     is_late |= is_among(attributes.http_status[rows], _HTTP_TIMEOUTS)
     is_late |= attributes.read_rpc_statuses(rows).matches(_RPC_DEADLINE.__eq__)
     return is_late, message.take(place).matches(_GAVE_UP.search)
@@ -304,6 +321,8 @@ def _find_timeouts(
 
 def _name_steps(requests: Requests, spans: set[int]) -> dict[int, Step]:
     rows = np.array(sorted(spans), np.int32)
-    names = zip(requests.service.take(rows).to_list(), label_alone(requests, rows), strict=True)
-    steps = (Step(service, shorten(label)) for service, label in names)
+    routes = name_requests(requests, rows).only(requests.is_served[rows]).to_list()
+    services, labels = requests.service.take(rows).to_list(), label_alone(requests, rows)
+    names = zip(services, routes, labels, strict=True)
+    steps = (Step(service, shorten(route or label)) for service, route, label in names)
     return dict(zip(rows.tolist(), steps, strict=True))

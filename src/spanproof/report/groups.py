@@ -262,8 +262,10 @@ def first_line(report: Report) -> tuple[str, str]:
     counting = (fault for fault in report.faults if not fault.example.impact.is_later)
     failing = [f for f in counting if gate.stops(f.example.code, f.severity, f.example.harm)]
     has_error = any(fault.severity is Severity.ERROR for fault in failing)
-    harm = "" if has_error else describe_symptoms(failing, report)
-    return outcome(report), f": {harm}{'; ' * bool(harm)}{headline(report)}"
+    parts = describe_symptoms(failing, report), headline(report)
+    if has_error:  # an error in the traces must not hide what happens to the system
+        parts = headline(report), describe_symptoms(report.faults, report)
+    return outcome(report), f": {'; '.join(filter(None, parts))}"
 
 
 def beside_symptoms(report: Report) -> str:

@@ -19,7 +19,15 @@ def has_traces(recording: Recording) -> bool:
 
 
 def has_errors(recording: Recording) -> bool:
-    return bool(recording.call_attributes.failed.any())
+    """Or calls that may have timed out without saying so."""
+    attributes = recording.call_attributes
+    if attributes.failed.any():
+        return True
+    if not (attributes.method.present & (attributes.http_status == 0)).any():
+        return False
+    from spanproof.calls.failing import find_without_status
+
+    return bool(recording.requests.remember(find_without_status).size)
 
 
 def has_services(recording: Recording) -> bool:

@@ -340,8 +340,8 @@ REVISIONS: Final = {
     "pattern.slow_query": 2,  # prepared statements, and a statement that is only often slow
     "pattern.duplicate_query": 2,  # prepared statements
     "pattern.backlog": 2,  # a consumer that has stopped
-    "status.origin": 2,  # an error that nearly every request handles
-    "pattern.processed_twice": 2,  # a scheduled job that runs in several processes
+    "status.origin": 2,  # an error that nearly every request handles; an unreported timeout
+    "pattern.processed_twice": 2,  # a job that runs in each of several processes
 }
 """The current revision of each rule that has grown (report/revisions.py). All others have 1."""
 

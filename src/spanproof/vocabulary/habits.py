@@ -35,6 +35,12 @@ HABITS: Final = (
         "vercel/next.js, packages/next/src/server/app-render/app-render.tsx",
     ),
     Habit(
+        "backdated",
+        r"^invocation-start ",
+        "Restate often starts this span a few milliseconds before its parent, the ingress span",
+        "recordings of Restate 1.8",
+    ),
+    Habit(
         "long poll",
         r"/(?:GetWorkflowExecutionHistory|GetTaskQueueUserData)$",
         "Temporal's server holds these calls until the history or the data changes",

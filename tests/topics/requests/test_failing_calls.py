@@ -122,6 +122,29 @@ def test_a_pool_of_tasks_matters_only_if_it_costs_time(length, harm):
     assert [one.harm for one in world.findings("pattern.queue")] == [harm]
 
 
+@pytest.mark.parametrize(
+    ("spread", "usual_status", "is_found"), [(0, 200, True), (40, 200, False), (0, 0, False)]
+)
+def test_a_timeout_that_leaves_no_error(spread, usual_status, is_found):
+    world = Script()
+    for nth in range(30):
+        length, status = (300 + spread * nth, 0) if nth >= 10 else (20, usual_status)
+        entry = world.add(WEB, "GET", SERVER, 2000 * nth, length + 2, None, serves("/a"))
+        world.add(WEB, "GET", CLIENT, 2000 * nth, length, entry, asks("ads/x", status))
+    assert differences(world.table, 3) == []
+    found = spanproof.check(world.table).findings
+    told = ("web hits a timeout after 300 ms in GET ads/x", 2)
+    assert [(one.brief, one.impact.revision) for one in found] == [told] * is_found
+
+
+def test_an_error_in_the_traces_does_not_hide_the_failed_requests():
+    world = quotes()
+    world.add(WEB, "early", INTERNAL, -500, 1, world.spans[0])
+    line = render(spanproof.check(world.table)).partition("\n")[0]
+    assert line.startswith("failed: 1 error")
+    assert "requests fail in calls to api" in line
+
+
 def test_a_limit_around_a_call_is_that_of_the_call():
     """As with asyncio.wait_for, the call is cancelled and has no status."""
     world = Script()
@@ -226,6 +249,16 @@ def test_a_consumer_that_stops_is_named(shape):
 def test_a_consumer_that_only_seems_to_stop(world):
     assert not world.findings("pattern.backlog")
     assert "no span processes" not in render(spanproof.check(world.table, only="pattern"))
+
+
+@pytest.mark.parametrize(("library", "found"), [("taskiq.otel", ["broadcast"]), ("nats", [])])
+def test_a_broadcast_is_a_fault_only_for_tasks(library, found):
+    world = Script()
+    for at in range(0, 5000, 500):
+        process = send(world, world.add(WEB, "POST /signup", SERVER, at, 5), at + 1, 2, "parent")
+        for worker in (MAILER, host("mailer", "second")):
+            process(worker, 3, 40).library = library
+    assert [one.evidence["how"] for one in world.findings("pattern")] == found
 
 
 # -- rates

@@ -157,7 +157,7 @@ def _find_between(part: Recording) -> tuple[Suspects, Int64]:
             "gap_ns": int(gap[case]),
             "span_ns": int(requests.duration[caller.row]),
         }
-        late = name_late_calls(caller.service, server.title)
+        late = name_late_calls(caller.service, server.service, server.request)
         return describe_call(caller, server, facts)._replace(
             operations=frozenset({caller.in_service, caller.in_route, server.in_request, late})
         )

@@ -13,6 +13,8 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
+import numpy as np
+
 from spanproof.arrays import Int64
 from spanproof.calls.timeline import Timeline
 from spanproof.findings import ROWS_MAX, Finding
@@ -56,12 +58,17 @@ def find_repeats(_limits: Thresholds, spans: Timeline, rows: Columns) -> Tally:
     overtaken = find_overtaken(spans, rows, messages)
     is_overtaken = messages.sum(overtaken) > 0
     chosen = is_overtaken | (messages.sum(rows["is_done"][messages.rows]) >= 2)
-    chosen &= ~are_broadcasts(spans, rows, messages)
+    is_broadcast = are_broadcasts(spans, rows, messages)
+    chosen &= ~is_broadcast | rows["is_task"][messages.first]
+    is_broadcast = is_broadcast[chosen]
     overtaken, is_overtaken = overtaken[chosen[messages.number]], is_overtaken[chosen]
     messages = messages.keep(chosen)
 
     def describe(case: int) -> tuple[Int64, Facts]:
-        own, facts = messages.members(case), dict[str, object](how="again")
+        own, facts = (
+            messages.members(case),
+            dict[str, object](how="broadcast" if is_broadcast[case] else "again"),
+        )
         if is_overtaken[case]:
             nth = int(overtaken[messages.bounds[case] :].argmax())
             facts = {
@@ -80,6 +87,7 @@ def find_repeats(_limits: Thresholds, spans: Timeline, rows: Columns) -> Tally:
         sizes=(is_overtaken, messages.sizes),
         n_spans=messages.sizes,
         cost_ns=messages.sum(spans.duration[messages.rows] * (messages.position > 0)),
+        revisions=np.where(is_broadcast, 2, 1),
     )
 
 
@@ -110,7 +118,10 @@ def _describe(total: Total) -> Finding:
     details, advice = [], ""
     if total.n_spans > 2 * n:
         details.append(f"That makes {total.n_spans:,} deliveries in all.")
-    if facts["library"] == "rq":
+    if facts["how"] == "broadcast":
+        message += ": each worker gets a copy"
+        advice = "use a broker that gives each task to one worker, and not one that broadcasts"
+    elif facts["library"] == "rq":
         advice = _FOR_RQ
     elif facts["how"] == "timeout":
         message += ": a timeout is shorter than the work"

@@ -33,9 +33,9 @@ def name_timeout(caller: str, name: str, callee: str) -> tuple[str, ...]:
     return "timeout", caller, name, callee
 
 
-def name_late_calls(caller: str, callee: str) -> tuple[str, ...]:
-    """The operation of calls that lose their time outside the span of this "service · label"."""
-    return "late calls", caller, callee
+def name_late_calls(caller: str, callee: str, route: str) -> tuple[str, ...]:
+    """The operation of calls that lose their time outside the span of their callee."""
+    return "late calls", caller, callee, route
 
 
 def name_errors(service: str, name: str) -> tuple[str, ...]:

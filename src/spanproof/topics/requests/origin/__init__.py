@@ -24,7 +24,7 @@ from spanproof.calls.reasons import (
     is_address,
 )
 from spanproof.recording import Recording
-from spanproof.recording.steps import Steps, collect
+from spanproof.recording.steps import Steps, collect, together
 from spanproof.rules.searches import Across, Rule
 from spanproof.table.grouping import rows_where
 from spanproof.topics.requests.origin.causes import list_causes
@@ -38,6 +38,7 @@ from spanproof.topics.requests.origin.search import (
     find_services_at,
     list_origins,
 )
+from spanproof.topics.requests.origin.unanswered import Link, find_unanswered, search_limits
 
 _HOPS_MAX: Final = 3  # links between parts that are followed with a pass each
 
@@ -50,11 +51,11 @@ class _Digest(NamedTuple):
 
 
 def search_origins() -> Steps[tuple[Origins, dict[str, int]]]:
-    logged = yield from collect(_find_logged, merge_logged)
+    logged, limited = yield from together([collect(_find_logged, merge_logged), search_limits()])
     seeds: set[int] = set()
     for n_passes in count(1):  # more than once only if a failing request was called through a link
         digest = yield from collect(
-            partial(_digest, np.array(sorted(seeds), np.int64), logged), _merge
+            partial(_digest, np.array(sorted(seeds), np.int64), logged, limited), _merge
         )
         if digest.reached <= seeds:
             break
@@ -72,9 +73,11 @@ def _find_logged(part: Recording) -> Logged:
     return find_logged(part.logs, part.linked.call_attributes) if len(part.logs) else {}
 
 
-def _digest(seeds: Int64, logged: Logged, part: Recording) -> _Digest:
+def _digest(seeds: Int64, logged: Logged, limited: frozenset[Link], part: Recording) -> _Digest:
     linked, n = part.linked, len(part.spans)
     failed = np.append(find_failures(part.requests), np.zeros(len(linked.spans) - n, np.bool_))
+    if limited:
+        failed[find_unanswered(part.requests, limited, failed[:n])] = True
     rows = part.find_rows(seeds)
     above = find_above(linked.identity, failed, rows[rows >= 0])
     return _Digest(

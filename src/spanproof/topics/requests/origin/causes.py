@@ -37,6 +37,7 @@ from spanproof.topics.requests.origin.search import (
     Origin,
     Origins,
 )
+from spanproof.topics.requests.origin.unanswered import NO_ANSWER
 from spanproof.topics.requests.wording import (
     name_deadlocks,
     name_errors,
@@ -159,7 +160,11 @@ def _assess(cause: list[Origin], limits: Thresholds) -> tuple[Impact, list[str]]
         details.append(
             f"{n_others:,} of them {'are' if n_others > 1 else 'is'} handled or expected."
         )
-    is_new = all(OUTCOMES[one.worst[3]] == CONSTANT for one in cause if one.worst[0] == harm)
+    is_new = all(
+        OUTCOMES[one.worst[3]] == CONSTANT or one.failure.message == NO_ANSWER
+        for one in cause
+        if one.worst[0] == harm
+    )
     impact = Impact(
         harm,
         requests=tuple(sorted(requests.items())),
@@ -301,7 +306,7 @@ def _name_operations(
     """Those by which the findings of other rules are known as its cause, or as its effect."""
     timed_out = account and account.call.timed_out
     if account and timed_out and account.is_delayed and harm is Harm.FAILURE:
-        yield name_late_calls(account.call.caller, str(account.call.path[-1]))
+        yield name_late_calls(account.call.caller, *account.call.path[-1])
     for one in cause:
         service, operation, _callee, message, _reason = one.failure
         yield from (name_errors(service, name) for name in (operation, *one.entries))

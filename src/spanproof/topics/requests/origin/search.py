@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from operator import add
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -24,12 +25,13 @@ from spanproof.findings.harm import Receiver
 from spanproof.table.facts import has_start
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.identity import Identity
-from spanproof.table.texts import Texts, combine_texts
+from spanproof.table.texts import Texts, combine_texts, encode_texts
 from spanproof.topics.requests.origin.outcomes import (
     CANCELLED,
     are_handled_violations,
     find_outcomes,
 )
+from spanproof.topics.requests.origin.unanswered import NO_ANSWER
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
 
 _FEW: Final = 64  # spans that are followed upwards one by one
@@ -190,6 +192,11 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
         requests.attributes.name.take(rows),
     )
     errors = read_errors(table, select_logged(logged, positions.tolist()))
+    if not (is_marked := requests.attributes.failed[rows]).all():
+        unmarked = encode_texts([NO_ANSWER, ""]).take(is_marked.astype(np.int32))
+        errors = errors._replace(
+            message=combine_texts(add, unmarked, errors.message.only(is_marked))
+        )
     released = read_errors(table, {}, as_released=True)
     kinds = (
         combine_texts(simplify, errors.message).codes
