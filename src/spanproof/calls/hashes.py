@@ -15,6 +15,7 @@ from spanproof.order.roundness import hash_resources
 from spanproof.table import views
 from spanproof.table.hashes import hash_columns, hash_texts, id_words
 from spanproof.table.identity import Identity
+from spanproof.table.indexing import take
 from spanproof.table.texts import Texts
 from spanproof.vocabulary.calls import SCOPE_KEYS
 
@@ -45,7 +46,7 @@ class SpanHashes:
 
     def of_traces(self, rows: Integers) -> Int64:
         if self._is_whole:
-            return self._identity.trace[rows].astype(np.int64)
+            return take(self._identity.trace, rows).astype(np.int64)
         return hash_columns(*id_words(self._table, "spans", "trace_id")[rows].T)
 
     def of_linked_traces(self) -> Int64:

@@ -14,7 +14,7 @@ import numpy as np
 import numpy.typing as npt
 import pyarrow as pa
 
-from spanproof.arrays import Int32, Int64, Integers, Mask, Numbers
+from spanproof.arrays import Int32, Int64, Integers, Mask, Numbers, distinct
 from spanproof.table import views
 from spanproof.table.batches import Batches
 from spanproof.table.grouping import mask_of
@@ -54,12 +54,12 @@ class AttributeColumns:
 
     def has(self, keys: tuple[str, ...]) -> Mask:
         """bool[n]: rows with one of these attributes, whatever its value."""
-        return self._places(keys) >= 0
+        return self._places(keys) >= 0 if self._has_any(keys) else np.zeros(self._n, np.bool_)
 
     def has_prefix(self, prefixes: tuple[str, ...]) -> Mask:
         """bool[n]: rows with an attribute whose key begins with one of these."""
         ranks = np.array([key.startswith(prefixes) for key in self._keys], np.uint8)
-        return self._find(ranks) >= 0
+        return self._find(ranks) >= 0 if ranks.any() else np.zeros(self._n, np.bool_)
 
     def find_keys(self, test: Callable[[str], object]) -> tuple[str, ...]:
         """The keys that occur and pass the test, in alphabetical order."""
@@ -104,12 +104,13 @@ class AttributeColumns:
         if (used := texts.used()).size:
             ends, data = buffers_of(texts.dictionary)
             known[used] = interner.codes(data, ends[used], ends[used + 1] - ends[used])
-        digits = numbers[is_number].astype(f"S{_INT64_WIDTH}").view(np.uint8)
+        values = distinct(numbers := numbers[is_number])  # ports and statuses have very few
+        digits = values.astype(f"S{_INT64_WIDTH}").view(np.uint8)
         at = np.arange(0, digits.size, _INT64_WIDTH, dtype=np.int32)
         codes = known[texts.codes]
         codes[is_number] = interner.codes(
             digits, at, np.add.reduceat(digits > 0, at, dtype=np.int32)
-        )
+        )[np.searchsorted(values, numbers)]
         return Texts(codes, interner.dictionary())
 
     def counts(self, keys: tuple[str, ...]) -> Int64:

@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask, is_among
+from spanproof.arrays import Int32, Int64, Mask, is_among, is_in
 from spanproof.calls.costs import are_long_polls
 from spanproof.calls.database_errors import INTEGRITY, are_errors_of
 from spanproof.calls.reasons import TIMEOUT, reason_of
@@ -129,7 +129,7 @@ def _are_expected(requests: Requests, rows: Int32, message: Texts) -> Mask:
     asked, answered = (
         hash_columns(requests.entry[own], attributes.url.codes[own]) for own in (rows, good)
     )
-    return np.asarray(is_expected | (attributes.url.present[rows] & np.isin(asked, answered)))
+    return np.asarray(is_expected | (attributes.url.present[rows] & is_in(asked, answered)))
 
 
 def are_handled_violations(requests: Requests, failed: Mask, rows: Int32) -> Mask:

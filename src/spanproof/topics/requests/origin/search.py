@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32, Integers, Mask
+from spanproof.arrays import Int32, Integers, Mask, distinct
 from spanproof.calls.accounts import merge_samples
 from spanproof.calls.attributes import SERVER_ERROR
 from spanproof.calls.database_errors import DEADLOCK, are_errors_of
@@ -151,7 +151,7 @@ def find_above(identity: Identity, failed: Mask, seeds: Integers | None = None) 
     front = np.flatnonzero((failed | above) & (parent != np.arange(parent.size)))
     while front.size > _FEW:
         up = parent[front]
-        front = np.unique(up[(up >= 0) & ~above[up.clip(0)]])
+        front = distinct(up[(up >= 0) & ~above[up.clip(0)]])
         above[front] = True
     for start in front.tolist():
         row = start
