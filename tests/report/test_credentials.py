@@ -201,3 +201,11 @@ def test_credentials_are_hidden_in_maps_lists_and_tuples():
     """A finding's details are a tuple."""
     shown, hidden = f"/maps?access_token={SECRET}", "/maps?access_token=REDACTED"
     assert hide_in_data({"a": [shown, (shown, 1)]}) == {"a": [hidden, (hidden, 1)]}
+
+
+@pytest.mark.parametrize(
+    "step",
+    ["api · AUTH {}", "ALTER ROLE a PASSWORD $${}$$", "POST hooks.slack.com/services/TA/BB/{}"],
+)
+def test_the_label_of_a_failing_call_shows_no_secret(step):
+    assert hide_credentials(step.format("madeupmadeupmadeup")) == step.format("REDACTED")

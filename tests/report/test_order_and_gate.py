@@ -76,7 +76,9 @@ def test_all_forms_and_the_server_show_the_same_faults_worst_first(tmp_path):
     ]  # fmt: skip
     messages, text = [one["message"] for one in listed], report.text()
     assert re.findall(r"(?m)^note [\w.]+: (.*)", text) == messages[:-1]
-    assert text.startswith("2 % of 50 requests fail in calls to cart: HTTP 503; N+1 calls in web; ")
+    assert text.startswith(
+        "2 % of 50 requests fail in calls to cart: HTTP 503 from GET cart/x; N+1"
+    )
     assert f"1 minor finding ({ORIGIN}): --all lists them" in text.splitlines()
     assert re.findall(r"(?m)^  - (.*)", report.text(every=True)) == messages
     assert re.findall(r"### note `(.*?)`", report.markdown()) == [
@@ -155,7 +157,7 @@ def test_bug_fails_on_a_note_that_warning_lets_pass():
     assert spanproof.check(world.table, fail_on=Severity.WARNING).verdict is Verdict.HOLDS
     report = spanproof.check(world.table, fail_on="bug")
     assert report.verdict is Verdict.VIOLATED
-    assert report.text().startswith("failed: N+1 calls in web, in 2 % of 41 requests; ")
+    assert report.text().startswith("failed: N+1 calls in web, in 2 % of 41 requests: ")
     with pytest.raises(spanproof.UsageError, match="cannot be 'bugs'"):
         spanproof.check(world.table, fail_on="bugs")
 

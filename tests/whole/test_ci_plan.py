@@ -73,8 +73,8 @@ def test_a_change_selects_its_folders_and_stages(name, folders, stages):
 
 
 def test_tests_that_import_a_module_or_read_a_file_are_selected_wherever_they_are():
-    series = "src/spanproof/topics/requests/n_plus_one/series.py"
-    assert "tests/testing/test_policy.py" in ci_plan.make_plan([series]).thorough
+    limits = "src/spanproof/topics/requests/n_plus_one/limits.py"
+    assert "tests/testing/test_policy.py" in ci_plan.make_plan([limits]).thorough
     program = "tests/data/hanging/any.py"
     assert "tests/runtime/test_hanging.py" in ci_plan.make_plan([program]).thorough
     stored = "tests/data/released/findings-1.sql"

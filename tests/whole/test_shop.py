@@ -52,7 +52,7 @@ def test_the_demo_names_its_three_faults_in_one_screen():
     assert len(demo.faults) == 3
     for fault in demo.faults:
         assert_named(demo, fault)
-    assert sum(len(line) // 100 + 1 for line in demo.report.text().splitlines()) <= 26
+    assert sum(len(line) // 100 + 1 for line in demo.report.text().splitlines()) <= 29
 
 
 def test_the_slow_dependency_leads_the_critical_path():

@@ -46,9 +46,12 @@ _DEPTH_MAX: Final = 60
 _WAIT_MIN_NS: Final = 5 * MS  # a shorter call had no time left, or only mentions a timeout
 _SILENT_MIN_NS: Final = 50 * MS
 _HTTP_TIMEOUTS: Final = (408, 499, 504)
-_RPC_DEADLINE: Final = "4"
-_RPC_UNANSWERED: Final = ("0", "1", _RPC_DEADLINE)  # with OK and CANCELLED
-_GAVE_UP: Final = re.compile(r"(?i)abort|cancel|hang up")
+_RPC_CANCELLED, _RPC_DEADLINE = "1", "4"
+_RPC_UNANSWERED: Final = ("0", _RPC_CANCELLED, _RPC_DEADLINE)
+_GAVE_UP: Final = re.compile(
+    r"(?i)\b(?:operation|request|call|context|task|connection|signal)(?: was| is)? (?:abort|cancel)"
+    r"|(?:abort|cancel\w*)(?:error|exception)|^\W*\d*\W*(?:abort|cancel+)ed\b|hang up"
+)
 _COUNTER: Final = re.compile(r"(?i)(?:^|\.)(?:try|attempt|(?:retry|resend|attempt)[._]?count)$")
 
 
@@ -156,7 +159,15 @@ def find_without_status(requests: Requests) -> Int32:
         return rows
     answer = requests.answer[rows]
     is_open = np.where(answer >= 0, duration[answer] > duration[rows], requests.n_steps[rows] == 0)
-    return rows[is_open & ~are_long_polls(requests, rows)]
+    # The loser of a race is cancelled just after another call of its request has its answer.
+    won = rows_where(requests.is_call & (attributes.http_status // 100 == 2))
+    entry = requests.entry
+    rivals = Groups.numbered(won, entry[won], len(requests)).sort(*[requests.end] * 3)
+    low, high = (
+        rivals.search(requests.end[rivals.rows], entry[rows], requests.end[rows] + shift)
+        for shift in (-duration[rows] // 10, MS)
+    )
+    return rows[is_open & (low == high) & ~are_long_polls(requests, rows)]
 
 
 class _Trees:
@@ -237,7 +248,7 @@ def _describe_calls(requests: Requests, origins: Int32) -> dict[int, FailingCall
     # Node.js ends the SERVER span when its client hangs up, and the handler goes on.
     known = answers[answers >= 0]
     worked[answers >= 0] = find_real_ends(requests, known) - requests.start[known]
-    timed_out, gave_up = _find_timeouts(requests, enders, answers, waited, worked)
+    timed_out, gave_up = _find_timeouts(requests, calls, enders, answers, waited, worked)
     slowest = [
         [-1, *trees.descend(row, ns / 2)][-1] if is_cut and row >= 0 else -1
         for row, ns, is_cut in zip(answers.tolist(), worked.tolist(), gave_up, strict=True)
@@ -246,7 +257,7 @@ def _describe_calls(requests: Requests, origins: Int32) -> dict[int, FailingCall
         [
             row
             for row in [*trees.ascend(call)][::-1]
-            if trees.is_entry(row) and not requests.is_wrapper[row]
+            if trees.is_entry(row) and requests.kind[requests.wrapped[row]] != SpanKind.CLIENT
         ]
         + [answer if answer >= 0 else call]
         for call, answer in zip(calls.tolist(), answers.tolist(), strict=True)
@@ -298,11 +309,12 @@ def _read_endings(requests: Requests, rows: Int32) -> tuple[Mask, Mask]:
     is_late |= ~attributes.failed[rows]  # nothing else makes a call without an error fail
     is_late |= is_among(attributes.http_status[rows], _HTTP_TIMEOUTS)
     is_late |= attributes.read_rpc_statuses(rows).matches(_RPC_DEADLINE.__eq__)
-    return is_late, message.take(place).matches(_GAVE_UP.search)
+    is_cancelled = attributes.read_rpc_statuses(rows).matches(_RPC_CANCELLED.__eq__)
+    return is_late, is_cancelled | message.take(place).matches(_GAVE_UP.search)
 
 
 def _find_timeouts(
-    requests: Requests, enders: Int32, answers: Int32, waited: Int64, worked: Int64
+    requests: Requests, calls: Int32, enders: Int32, answers: Int32, waited: Int64, worked: Int64
 ) -> tuple[Mask, Mask]:
     """Return which calls timed out, and which their callers gave up, those included.
 
@@ -315,6 +327,9 @@ def _find_timeouts(
     # A callee that answers 504 in time has met a limit of its own.
     is_passed_on = (status[enders] > 0) & (status[enders] == status[answers]) & (worked <= waited)
     is_answered = (answers >= 0) & (is_passed_on | are_answered(requests, enders, answers))
+    # Any other status is an answer too. Only the callee's span shows that a 504 is a proxy's own.
+    is_own_status = (answers >= 0) & (is_among(status[calls], _HTTP_TIMEOUTS) | goes_on)
+    is_answered |= requests.of_kind(SpanKind.CLIENT)[calls] & (status[calls] > 0) & ~is_own_status
     in_vain = ~is_answered & (waited >= _WAIT_MIN_NS)
     return is_late & in_vain, (is_late | gave_up) & in_vain
 

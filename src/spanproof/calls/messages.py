@@ -23,6 +23,7 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.calls.deliveries import find_deliveries, hash_message_ids
 from spanproof.calls.requests import Requests
+from spanproof.findings.credentials import hide_credentials
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.hashes import hash_columns, match_keys
 from spanproof.table.texts import MASK, Style, Texts, combine_texts
@@ -163,7 +164,8 @@ def name_queues(requests: Requests, rows: Int32) -> Texts:
     columns = attributes.destination, attributes.texts(ROUTING_KEY), attributes.name
 
     def write(destination: str, key: str, name: str) -> str:
-        return (" ".join(dict.fromkeys((destination, key))).strip() or name).replace(MASK, "{id}")
+        queue = " ".join(dict.fromkeys((destination, key))).strip() or name
+        return hide_credentials(queue.replace(MASK, "{id}"))
 
     return combine_texts(write, *(texts.take(rows).templates(Style.NAME) for texts in columns))
 

@@ -33,7 +33,7 @@ def count_in_routes(
     return RequestCounter(requests, entries).count(np.arange(entries.size))
 
 
-def _find_entering(requests: Requests) -> Int32:
+def find_entering(requests: Requests) -> Int32:
     """By row: the highest served request or delivery at or above the span, else its own entry."""
     is_received = requests.is_served | requests.of_kind(SpanKind.CONSUMER)
     nearest = find_tops(np.where(is_received, np.int32(-1), requests.parent))[0]
@@ -68,7 +68,7 @@ class RequestCounter:
         requests = self._requests
         if (requests.parent[requests.entry[self._spans]] < 0).all():
             return None
-        return RequestCounter(requests, requests.remember(_find_entering)[self._spans])
+        return RequestCounter(requests, requests.remember(find_entering)[self._spans])
 
 
 def _group(requests: Requests, entries: Int32, *keys: Int32) -> tuple[Groups, list[Receiver]]:

@@ -38,6 +38,7 @@ _FILE: Final = re.compile(
     r"(?i)(?<![\w.-])[\w.-]{1,200}\.(?:txt|csv|json|xml|ya?ml|html?|pdf|docx?|xlsx?|png|jpe?g|gif|svg|webp"
     r"|ico|mp[34]|zip|gz|tar|log|tmp|parquet|css|js)(?![\w(.])"
 )
+_IDENTIFIER: Final = re.compile(r"""["'`][\w.]++["'`]|\b[a-z]++_[a-z_]++|column:? \S++""")
 _PARTICULAR: Final = re.compile(r"[\d/]")
 _HOST: Final = re.compile(
     r"(?:[a-z][a-z\d+.-]{0,15}://)?(?:[^/@]*@)?(\[[^\]/]*\]|[^/:?#]*)(:\d+)?", re.IGNORECASE
@@ -55,8 +56,11 @@ def reason_of(message: str) -> str:
 
 
 def is_timeout(message: str) -> bool:
-    """Whether it says that time ran out. One that gives another reason only quotes a setting."""
-    return bool(TIMEOUT.search(message[:_READ_MAX])) and not reason_of(message)
+    """Whether it says that time ran out. One that gives another reason only quotes a setting.
+
+    The names of columns, keys and options do not count.
+    """
+    return bool(TIMEOUT.search(_IDENTIFIER.sub("", message[:_READ_MAX]))) and not reason_of(message)
 
 
 def released_reason_of(message: str) -> str:

@@ -88,6 +88,9 @@ _IN_MESSAGES: Final = (  # these are only hidden
         rf"""(?= ?= ?['"][^'"]{{{_TOKEN_MIN}}})) ?= ?{_STRING}""",
     ),
     _Shape(("password", "identified by"), rf"(?i)\b(?:password|identified by) {_STRING}"),  # SQL
+    _Shape(("password $$",), r"(?i)\bpassword \$\$(?P<value>[^$]{1,200}+)"),
+    _Shape(("auth ",), r"(?:^|(?<=[·→:] ))AUTH (?:default )?(?P<value>[^\s,;]{4,}+)"),  # of Redis
+    _Shape(("hooks.slack",), r"hooks\.slack\.com/services/[\w{}]++/[\w{}]++/(?P<value>\w{16,}+)"),
     _Shape(  # in a command, or in the list of its arguments
         ("--",),
         rf"""(?i)(?<![\w-])--(?:{_LOGIN_NAMES}|{_KEY_NAMES})(?:[ =]|", ")(?!-)"""
@@ -109,8 +112,8 @@ _NOT_SHOWN: Final = (
     r"|none|null|true|false|\$\d++|[:@][a-z_]++|%s|%\(\w++\)?s?)['\"]?"  # also SQL's placeholders
 )
 _MAY_HAVE: Final = re.compile(
-    r"""[=@]|(?i:(?:bearer|basic|: token)\s|password ['"]|identified by|--[a-z])"""
-    r"""|/bot|\{id\}:|: ?\[?['"]"""
+    r"""[=@]|(?i:(?:bearer|basic|: token)\s|password ['"$]|identified by|--[a-z])"""
+    r"""|/bot|AUTH |hooks\.slack|\{id\}:|: ?\[?['"]"""
 )
 _HOSTS: Final = (*PEER, "http.host")  # some instrumentations leave a URL's user in them
 _DEPTH_MAX: Final = 64

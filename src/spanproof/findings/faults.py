@@ -71,6 +71,11 @@ class NamedFinding:
         return self.code.partition(".")[0]
 
     @property
+    def is_crash(self) -> bool:
+        """Internal: whether an exception made its request answer with a server error."""
+        return self.headline.endswith(" crashes")
+
+    @property
     def harm(self) -> Harm:
         """How much it hurts the users of the system. An effect has the harm of its cause."""
         return find_harm(self.severity, self.about, self.impact)

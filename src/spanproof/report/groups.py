@@ -26,6 +26,7 @@ _UNCHECKED: Final = {
     "indexes_not_checked",
     "unprocessed_messages",
 }
+_OF_TRACES: Final = {"causality", "skew", "structure"}
 _OF_REQUESTS: Final = ("propagation", "pattern")
 
 
@@ -261,10 +262,10 @@ def first_line(report: Report) -> tuple[str, str]:
     gate = report.gate
     counting = (fault for fault in report.faults if not fault.example.impact.is_later)
     failing = [f for f in counting if gate.stops(f.example.code, f.severity, f.example.harm)]
-    has_error = any(fault.severity is Severity.ERROR for fault in failing)
+    errors = {fault.example.check for fault in failing if fault.severity is Severity.ERROR}
     parts = describe_symptoms(failing, report), headline(report)
-    if has_error:  # an error in the traces must not hide what happens to the system
-        parts = headline(report), describe_symptoms(report.faults, report)
+    if errors:  # one in the traces themselves must not hide what happens to the system
+        parts = headline(report), describe_symptoms(report.faults, report) * (errors <= _OF_TRACES)
     return outcome(report), f": {'; '.join(filter(None, parts))}"
 
 

@@ -53,6 +53,8 @@ def _describe(
         of_jobs = [f for f in findings if f.impact.requests and not _count_failed_requests([f])]
         of_users = [f for f in findings if not f.impact.requests or _count_failed_requests([f])]
         rate, noun = find_share(failed, received)
+        if not rate.n_requests:  # the spans of spanproof's own runtime begin no request
+            return f"errors in {_name_places(findings)}{_add_brief(findings)}"
         verb = "fails" if rate.n_affected == 1 and "%" not in str(rate) else "fail"
         symptom = f"{'at least ' * is_cut}{rate.spell(noun)} {verb} in {_name_places(of_users)}"
         jobs = [f"jobs fail in {_name_places(of_jobs)}"] if of_jobs else []
@@ -62,7 +64,8 @@ def _describe(
         what = "jobs" if any(one.impact.requests for one in findings) else "requests"
         symptom = f"{what} fail in {_name_places(findings)}"
     entered = [dict(one.impact.entered or one.impact.requests) for one in findings]
-    if is_first and all(entered) and (share := describe_share(unite(entered), received)):
+    united = unite(entered, add if worst.harm is Harm.FAILURE else max)
+    if is_first and all(entered) and (share := describe_share(united, received)):
         symptom += f", in {'at least ' * is_cut}{share}"
     return symptom + _add_brief(findings) * has_room
 

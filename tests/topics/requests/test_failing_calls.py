@@ -145,6 +145,33 @@ def test_an_error_in_the_traces_does_not_hide_the_failed_requests():
     assert "requests fail in calls to api" in line
 
 
+@pytest.mark.parametrize(
+    ("error", "attributes"),
+    [
+        ('column "deadline" does not exist', QUERY),
+        ("no such column: session_timeout", QUERY),
+        ("current transaction is aborted", QUERY),
+        ("the request was cancelled", asks("pay/x", 402)),
+        ("Gateway Timeout", asks("pay/x", 504)),
+    ],
+)
+def test_an_answer_is_no_timeout_whatever_its_words(error, attributes):
+    world = Script()
+    for at in range(0, 1000, 100):
+        entry = world.add(WEB, "GET", SERVER, at, 22, None, serves("/a", 500))
+        world.add(WEB, "call", CLIENT, at, 20, entry, attributes, error=error)
+    assert first_line(world).endswith(error)
+
+
+def test_the_loser_of_a_race_is_no_timeout():
+    world = Script()
+    for at in range(0, 20_000, 1000):
+        entry = world.add(WEB, "GET", SERVER, at, 105, None, serves("/a"))
+        world.add(WEB, "GET", CLIENT, at, 100, entry, asks("near/x"))
+        world.add(WEB, "GET", CLIENT, at, 102, entry, asks("far/x", 0))
+    assert not world.findings("status")
+
+
 def test_a_limit_around_a_call_is_that_of_the_call():
     """As with asyncio.wait_for, the call is cancelled and has no status."""
     world = Script()
@@ -166,6 +193,7 @@ def test_why_tells_a_shorter_limit_from_a_slower_callee():
     shorter = why(quotes(limit=1000), quotes(seed=1))
     assert shorter.service == "web"
     assert shorter.advice.startswith("raise the timeout in web again")
+    assert why(quotes(limit=1000), quotes(work=0, seed=1)).service == "api"
     slower = why(quotes(work=20), quotes(seed=1))
     assert slower.service == "api"
     assert "web hits a timeout after 100 ms" in " ".join(slower.consequences)
@@ -285,6 +313,8 @@ def test_a_job_that_fails_is_no_request_that_fails(shape, share):
     for job in [span for span in world.spans if span.kind == CONSUMER][:6]:
         job.error = "no address"
     assert first_line(world) == f"jobs fail in mailer, in 10 % of 60 {share}: no address"
+    world.spans[-1].error = "too large"
+    assert f"in 12 % of 60 {share}" in first_line(world)
 
 
 def fallbacks(has_error, error="bad template", status=0):
@@ -303,6 +333,7 @@ def fallbacks(has_error, error="bad template", status=0):
     [
         (fallbacks(lambda nth: nth % 10), Harm.HYGIENE),
         (fallbacks(lambda nth: nth > 40), Harm.HYGIENE),
+        (fallbacks(lambda nth: nth < 12), Harm.MINOR),
         (fallbacks(lambda nth: nth % 2), Harm.MINOR),
         (fallbacks(bool, "Profile.DoesNotExist"), Harm.MINOR),
         (fallbacks(bool, "NEXT_REDIRECT"), Harm.MINOR),

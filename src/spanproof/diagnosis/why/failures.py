@@ -154,7 +154,10 @@ def _add_account(split: Split, change: Change) -> Change:
     during = split.divide(change.peers)[1]
     n_during = np.isin(scene.operation[during], scene.operation[change.rows]).sum()
     # The new limit must account for the failures: a similar share of calls took longer before.
-    if longer.size < max(_LONGER_MIN, MOST * before.size * change.rows.size / n_during):
+    # A callee without a span may be gone, so that another limit applies, such as that to connect.
+    if call.callee_ns < 0 or longer.size < max(
+        _LONGER_MIN, MOST * before.size * change.rows.size / n_during
+    ):
         return replace(told, waits=change.waits or not scene.requests.is_call[change.rows[0]])
     needed = roughly(int(scene.duration[longer].max()))
     return replace(

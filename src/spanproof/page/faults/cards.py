@@ -79,7 +79,7 @@ def outline_card(fault: Fault) -> Card:
         title=title.text,
         gist=title.gist,
         statement=title.statement,
-        flag="crash" if finding.headline else name_flag(finding.code, code),
+        flag="crash" if finding.is_crash else name_flag(finding.code, code),
         service=title.service,
         operation=title.operation,
         cost_ns=min(sum(one.impact.cost_ns for one in fault.own), _MOMENT_NS),

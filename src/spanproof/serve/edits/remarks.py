@@ -122,4 +122,4 @@ def _name_line(finding: NamedFinding, route: str) -> str:
 def name_kind_briefly(finding: NamedFinding) -> str:
     """For people who have never seen a span."""
     about = finding.about
-    return "crash" if finding.headline else about.noun or name_flag(finding.code, about)
+    return "crash" if finding.is_crash else about.noun or name_flag(finding.code, about)

@@ -189,7 +189,7 @@ LATER_CODES: Final[dict[str, Code]] = {
         harm=Harm.DAMAGE,
         picture="lanes",
         headings=("Processed twice by {operation}",),
-        gist="one message is delivered up to {deliveries} times",
+        gist="the work is done up to {deliveries} times",
     ),
     "pattern.many_attempts": Code(
         Severity.NOTE,

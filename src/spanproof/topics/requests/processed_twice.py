@@ -103,6 +103,7 @@ def _describe_schedule(total: Total) -> Finding:
         + f" ({n:,} times)" * (n > 1),
         {"messages": n},
         details=(f"Each of them makes this call, with no lock before it: {facts['call']}",),
+        brief=f"{facts['deliveries']:,} processes each run {facts['operation']}",
         advice=f"{start} in one process of its own, not in code that each worker or a reloader "
         "runs; or let the job claim its work first, with a lock that all processes share",
     )

@@ -48,9 +48,10 @@ _REVISION: Final = 2
 
 
 class _Activity(NamedTuple):
-    """So many spans, of which the last ends then. `longest_ns` is from a send to its work's end."""
+    """So many spans, with their first and last end. `longest_ns` is from a send to that end."""
 
     n: int
+    first_ns: int
     last_ns: int
     longest_ns: int
 
@@ -64,7 +65,9 @@ class _Survey(NamedTuple):
 def search_stopped() -> Steps[tuple[Tally, dict[str, Any]]]:
     sent, processed, n_min = yield from collect(_survey, _merge_surveys)
     sent = {queue: own for queue, own in sorted(sent.items()) if own.n >= n_min}
-    consumed = {queue for queue, _service in processed}
+    consumed: dict[str, list[_Activity]] = {}
+    for (queue, _service), own in processed.items():
+        consumed.setdefault(queue, []).append(own)
     unseen = {queue: own.n for queue, own in sent.items() if queue not in consumed}
     covered = {"unprocessed_messages": unseen} if unseen else {}
     silent = {
@@ -77,11 +80,18 @@ def search_stopped() -> Steps[tuple[Tally, dict[str, Any]]]:
 
     def has_stopped(total: Total) -> bool:
         service, queue, _how = total.worst.key
-        n_sent, n_done = sent[queue].n, processed[queue, service].n
-        # Services that share a queue, as in a release under a new name, add up to what was sent.
-        n_by_others = sum(own.n for key, own in processed.items() if key[0] == queue) - n_done
-        is_taken_over = abs(n_done + n_by_others - n_sent) < min(total.n_cases, n_done) / 2
-        was_usual = n_done >= _PROCESSED_SHARE * (n_sent - total.n_cases)
+        n_sent, own = sent[queue].n, processed[queue, service]
+        n_done = sum(one.n for one in consumed[queue])
+        # Services that share a queue add up to what was sent. A successor, such as a release under
+        # a new name, begins late and goes on.
+        is_taken_over = abs(n_done - n_sent) < min(total.n_cases, own.n) / 2 or any(
+            2 * one.first_ns > own.first_ns + own.last_ns and one.last_ns > own.last_ns + _EXPORT_NS
+            for one in consumed[queue]
+        )
+        n_by_stopped = sum(
+            one.n for one in consumed[queue] if one.last_ns <= own.last_ns + _EXPORT_NS
+        )
+        was_usual = n_by_stopped >= _PROCESSED_SHARE * (n_sent - total.n_cases)
         return total.n_cases >= n_min and was_usual and not is_taken_over
 
     return {name: total for name, total in found.items() if has_stopped(total)}, covered
@@ -103,17 +113,17 @@ def _sum_up(
 ) -> Iterator[tuple[tuple[str, str], _Activity]]:
     alike = Groups.by(np.arange(rows.size), queues.codes, requests.service.codes[rows])
     keys = queues.take(alike.first).to_list(), requests.service.take(rows[alike.first]).to_list()
-    figures = alike.sizes, alike.max(requests.end[rows[alike.rows]]), alike.max(delay[alike.rows])
+    end = requests.end[rows[alike.rows]]
+    figures = alike.sizes, -alike.max(-end), alike.max(end), alike.max(delay[alike.rows])
     activities = map(_Activity, *(column.tolist() for column in figures))
     return zip(zip(*keys, strict=True), activities, strict=True)
 
 
 def _add(known: dict[K, _Activity], more: Iterator[tuple[K, _Activity]]) -> dict[K, _Activity]:
     for key, own in more:
-        n, last_ns, longest_ns = known.get(key, (0, 0, 0))
-        known[key] = _Activity(
-            n + own.n, max(last_ns, own.last_ns), max(longest_ns, own.longest_ns)
-        )
+        old = known.get(key, own._replace(n=0))
+        latest = max(old.last_ns, own.last_ns), max(old.longest_ns, own.longest_ns)
+        known[key] = _Activity(old.n + own.n, min(old.first_ns, own.first_ns), *latest)
     return known
 
 
@@ -128,7 +138,11 @@ def _tally_later(silent: dict[tuple[str, str], _Activity], part: Recording) -> T
     requests, keys = part.requests, list(silent)
     sends = requests.remember(find_queued)
     queues, start = name_queues(requests, sends), requests.start
-    later = [sends[queues.matches(k[0].__eq__) & (start[sends] > silent[k].last_ns)] for k in keys]
+    alike = Groups.by(np.arange(sends.size), queues.codes)
+    names = queues.take(alike.first).to_list()
+    of_queue = {name: sends[alike.members(nth)] for nth, name in enumerate(names)}
+    each = ((of_queue.get(key[0], sends[:0]), silent[key].last_ns) for key in keys)
+    later = [own[start[own] > last_ns] for own, last_ns in each]
     rows, number = np.concatenate(later), np.repeat(np.arange(len(keys)), [*map(len, later)])
 
     def describe(case: int) -> Example:
@@ -174,7 +188,7 @@ def _describe(total: Total) -> Finding:
         f"{service} {what}, and {n:,} messages were sent after that",
         {"messages": n},
         details=(detail,),
-        advice=f"check that {service} runs, reads {queue} and exports its spans; "
+        advice=f"check that {service} runs, takes these messages and exports its spans; "
         "if it runs, look for other work that occupies all its workers",
         impact=Impact(Harm.DAMAGE),
         headline=f"{service} stopped processing {queue}",

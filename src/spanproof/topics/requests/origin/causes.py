@@ -145,8 +145,9 @@ def _assess(cause: list[Origin], limits: Thresholds) -> tuple[Impact, list[str]]
         return {key: n for (kind, key), n in counts.items() if kind == harm != Harm.MINOR}
 
     # A failed request counts for one origin, but one that succeeds may have handled several.
-    requests = unite((select(one.requests) for one in cause), add if harm is Harm.FAILURE else max)
-    entered = unite(select(one.entered) for one in cause)
+    join = add if harm is Harm.FAILURE else max
+    requests = unite((select(one.requests) for one in cause), join)
+    entered = unite((select(one.entered) for one in cause), join)
     if harm is Harm.FAILURE:
         entered = Counter({key: n for key, n in requests.items() if key[0][2]}) or entered
     rare_below, n_others = 0, n_by_harm.total() - n_by_harm[harm]
@@ -250,7 +251,7 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
         )
         if account.call.timed_out and account.call.callee:
             target = account.call.callee if account.call.callee_ns >= 0 or not callee else callee
-            headline = f"Calls to {target} time out"
+            headline = headline or f"Calls to {target} time out"
     details += outcome
     if frames:
         path, line, function = frames[0].path, frames[0].line, frames[0].function
@@ -293,7 +294,7 @@ def _write_brief(summary: str, operations: str, account: Account | None) -> str:
     brief = abridge(_APPENDIX.sub("", summary), _MESSAGE_MAX)
     if _STATUS_ONLY.fullmatch(brief):
         source = account.call.path[-1].operation if account else operations
-        brief = f"{brief or 'errors'} from {source}"
+        brief = f"{brief} from {source}" if brief else f"{source} fails"
     if not account:
         return brief
     n = account.call.attempts

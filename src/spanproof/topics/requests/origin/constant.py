@@ -14,25 +14,31 @@ from typing import Final
 import numpy as np
 
 from spanproof.calls.rates import RequestCounter
+from spanproof.calls.routes import name_requests
 from spanproof.findings import Harm
 from spanproof.findings.harm import Receiver
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
-from spanproof.table.grouping import rows_where
+from spanproof.table.grouping import Groups
 from spanproof.topics.requests.origin.outcomes import CONSTANT, OUTCOMES
 from spanproof.topics.requests.origin.search import Origin, Origins
 
 _REQUESTS_MIN: Final = 10
+_PERIOD_MIN_NS: Final = 5 * 10**9  # a shorter burst is a hiccup
 _SHARE_MIN: Final = 0.8
 
 _Route = tuple[Receiver, str]
-_Periods = dict[tuple[str, ...], tuple[int, int]]  # by the key of an origin
+_Periods = dict[tuple[str, ...], tuple[int, int, set[str]]]  # with its routes, by origin
 
 
 def raise_constant_errors(found: Origins) -> Steps[Origins]:
     """Return the origins, of which these are no longer minor."""
     periods = {
-        key: (one.earliest[0], one.last_ns)
+        key: (
+            one.earliest[0],
+            max(one.last_ns, one.earliest[0] + _PERIOD_MIN_NS),
+            {route for _harm, (_receiver, route) in one.requests},
+        )
         for key, one in found.items()
         if one.worst[0] == Harm.MINOR and one.requests.total() >= _REQUESTS_MIN
     }
@@ -51,8 +57,13 @@ def _count_requests(periods: _Periods, part: Recording) -> Counter[tuple[tuple[s
     entries = requests.list_entries()
     counter, start, end = RequestCounter(requests, entries), requests.start, requests.end
     counts = Counter[tuple[tuple[str, ...], _Route]]()
-    for key, (first, last) in periods.items():
-        places = rows_where(np.asarray((end[entries] >= first) & (start[entries] <= last)))
+    names = name_requests(requests, entries)
+    alike = Groups.by(np.arange(entries.size), names.codes)
+    number = {name: nth for nth, name in enumerate(names.take(alike.first).to_list())}
+    for key, (first, last, routes) in periods.items():
+        own = [alike.members(number[route]) for route in routes if route in number]
+        places = np.concatenate([entries[:0], *own])
+        places = places[(end[entries[places]] >= first) & (start[entries[places]] <= last)]
         counts.update({(key, route): n for route, n in counter.count(places).items()})
     return counts
 

@@ -50,7 +50,7 @@ _EXPECTED_STATUSES: Final = (404, 409, 410, 412, 416)
 _EXPECTED_OF_RPC: Final = ("5", "6")
 CONSTANT: Final = (
     Harm.HYGIENE,
-    "Nearly every request of its route handles this error, so a fallback may hide a fault.",
+    "While it lasts, nearly every request of its route has it, so a fallback may hide a fault.",
 )
 UNKNOWN: Final = Harm.HYGIENE, "The span of its request is missing, so that may have failed too."
 OUTCOMES: Final = (  # the first that fits counts

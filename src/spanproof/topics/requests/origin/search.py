@@ -16,7 +16,7 @@ from spanproof.calls.database_errors import DEADLOCK, are_errors_of
 from spanproof.calls.errors import Logged, read_callees, read_errors, select_logged
 from spanproof.calls.failing import FailingCall, sample_failing_calls
 from spanproof.calls.operation import Operation
-from spanproof.calls.rates import RequestCounter
+from spanproof.calls.rates import RequestCounter, find_entering
 from spanproof.calls.reasons import reason_of, released_reason_of, without_particulars
 from spanproof.calls.requests import Requests
 from spanproof.findings import Harm
@@ -208,6 +208,13 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
     is_deadlock = are_errors_of(DEADLOCK, requests, rows)
     is_first = outcomes.failed_root >= 0
     counter = RequestCounter(requests, np.where(is_first, outcomes.failed_root, rows))
+    # A request whose jobs fail for several reasons counts for the first, so that the counts add up.
+    failing = rows_where(is_first)
+    is_repeat = is_first.copy()
+    if failing.size:
+        failing = failing[np.lexsort((requests.tiebreak[rows[failing]], start[failing]))]
+        entering = requests.remember(find_entering)[outcomes.failed_root[failing]]
+        is_repeat[Groups.by(failing, entering).first] = False
     members = [*map(alike.members, range(len(alike)))]
     matters = (outcomes.harm < Harm.MINOR) | outcomes.is_hidden
     calls = sample_failing_calls(requests, [rows[own[matters[own]]] for own in members])
@@ -241,7 +248,7 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
         )
         n_requests, n_entered = (
             Counter({(int(kind), key): n for kind, at in affected for key, n in count(at).items()})
-            for count in (counter.count, counter.count_entered)
+            for count in (counter.count, lambda at: counter.count_entered(at[~is_repeat[at]]))
         )
         yield Origin(
             failure=failure,

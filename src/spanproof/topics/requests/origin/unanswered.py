@@ -8,8 +8,9 @@ One such call proves nothing: its library may never record a status, or it lost 
 
 from __future__ import annotations
 
+import re
 from collections import Counter
-from operator import add
+from operator import add, or_
 from typing import Final
 
 import numpy as np
@@ -24,6 +25,7 @@ from spanproof.table.hashes import hash_columns
 from spanproof.vocabulary.otlp import SpanKind
 
 NO_ANSWER: Final = "no answer before a timeout"
+_RECORDING: Final = re.compile(r"spanproof|opentelemetry\.instrumentation\.(?:httpx|aiohttp)")
 _CALLS_MIN: Final = 10
 _SHARE_MIN: Final = 0.8
 _BIN: Final = 1.05  # the ratio between two bins of durations
@@ -43,7 +45,9 @@ def search_limits() -> Steps[frozenset[Link]]:
         for (link, nth), n in counts.items()
         if n + counts[link, nth + 1] >= max(_CALLS_MIN, _SHARE_MIN * n_all[link])
     }
-    recording = (yield from collect(_find_recording_clients, frozenset.union)) if even else ()
+    if not even:
+        return frozenset()
+    recording = yield from collect(_find_recording_clients, or_)
     return frozenset(link for link in even if link[0] in recording)
 
 
@@ -72,7 +76,9 @@ def _count_durations(part: Recording) -> Counter[tuple[Link, int]]:
 
 
 def _find_recording_clients(part: Recording) -> frozenset[int]:
-    """Those that record the status of an answer."""
+    """Those that are seen or known to record the status of an answer."""
     requests = part.requests
-    rows = rows_where(requests.of_kind(SpanKind.CLIENT) & (requests.attributes.http_status > 0))
+    attributes = requests.attributes
+    records = (attributes.http_status > 0) | attributes.library.matches(_RECORDING.match)
+    rows = rows_where(requests.of_kind(SpanKind.CLIENT) & records)
     return frozenset(_hash_clients(requests, rows).tolist())
