@@ -339,6 +339,7 @@ REVISIONS: Final = {
     "pattern.n_plus_one": 4,
     "pattern.slow_query": 2,  # prepared statements, and a statement that is only often slow
     "pattern.duplicate_query": 2,  # prepared statements
+    "skew.explained": 2,  # children that start slightly early
     "pattern.backlog": 2,  # a consumer that has stopped
     "status.origin": 2,  # an error that nearly every request handles; an unreported timeout
     "pattern.processed_twice": 2,  # a job that runs in each of several processes

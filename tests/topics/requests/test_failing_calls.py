@@ -346,10 +346,20 @@ def test_an_error_in_nearly_every_request_is_minor_only_if_expected(world, harm)
     assert origin(world).harm is harm
 
 
-@pytest.mark.parametrize("world", [fallbacks(bool), mails("parent", lambda n: n < 20 and MAILER)])
+def early_child():
+    world = Script()
+    child = world.add(WEB, "render", INTERNAL, 0, 20, world.add(WEB, "GET", SERVER, 0, 30))
+    child.parent.start += 700_123
+    child.start += 200_321
+    return world
+
+
+@pytest.mark.parametrize(
+    "world", [early_child(), fallbacks(bool), mails("parent", lambda n: n < 20 and MAILER)]
+)
 def test_what_a_release_did_not_find_fails_no_older_baseline(world, tmp_path):
     known, written = tmp_path / "known.json", json.loads(baseline_of([])[0])
     for revisions, status in ((written["revisions"], 1), ({}, 0)):
         known.write_text(json.dumps(written | {"revisions": revisions}))
-        report = spanproof.check(world.table, baseline=known, fail_on="bug")
+        report = spanproof.check(world.table, baseline=known, fail_on="note")
         assert report.verdict.exit_status == status

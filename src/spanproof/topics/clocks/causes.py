@@ -17,7 +17,6 @@ import numpy as np
 from spanproof.arrays import Int64, Integers, Mask, is_among
 from spanproof.findings import Finding, Harm
 from spanproof.findings.cases import CaseColumns, Cases
-from spanproof.findings.harm import Impact
 from spanproof.findings.verdicts import CauseKey
 from spanproof.order.relations import Relation
 from spanproof.order.skew.constraints import find_worst_reversed
@@ -100,7 +99,7 @@ class Causes:
                 finding, n = cause.tell(), self._count(cause, self._reversed)
                 rows = tuple(self._positions[list(finding.rows)].tolist())
                 explains, cases = {REVERSED: n} if n else {}, self._list_cases(cause, finding)
-                impact = Impact(Harm.MINOR if cause.is_habit else None)
+                impact = finding.impact._replace(harm=Harm.MINOR if cause.is_habit else None)
                 found[nth] = replace(
                     finding, rows=rows, explains=explains, cases=cases, impact=impact
                 )
