@@ -133,8 +133,8 @@ def test_a_timeout_that_leaves_no_error(spread, usual_status, is_found):
         world.add(WEB, "GET", CLIENT, 2000 * nth, length, entry, asks("ads/x", status))
     assert differences(world.table, 3) == []
     found = spanproof.check(world.table).findings
-    told = ("web hits a timeout after 300 ms in GET ads/x", 2)
-    assert [(one.brief, one.impact.revision) for one in found] == [told] * is_found
+    expected = ("web hits a timeout after 300 ms in GET ads/x", 2)
+    assert [(one.brief, one.impact.revision) for one in found] == [expected] * is_found
 
 
 def test_an_error_in_the_traces_does_not_hide_the_failed_requests():

@@ -141,11 +141,11 @@ def _add_account(split: Split, change: Change) -> Change:
     if not (account := find_account(scene, change.rows)):
         return change
     call, timeout = account.call, account.describe_timeout()
-    told = replace(
+    described = replace(
         change, text="; ".join(filter(None, (change.text, timeout, account.describe_attempts())))
     )
     if not timeout or scene.places.services[scene.service[change.rows[0]]] != call.caller:
-        return told
+        return described
     before = split.divide(change.peers)[0]
     before = before[
         ~scene.failed[before] & np.isin(scene.operation[before], scene.operation[change.rows])
@@ -158,7 +158,7 @@ def _add_account(split: Split, change: Change) -> Change:
     if call.callee_ns < 0 or longer.size < max(
         _LONGER_MIN, MOST * before.size * change.rows.size / n_during
     ):
-        return replace(told, waits=change.waits or not scene.requests.is_call[change.rows[0]])
+        return replace(described, waits=change.waits or not scene.requests.is_call[change.rows[0]])
     needed = roughly(int(scene.duration[longer].max()))
     return replace(
         change,
