@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Callable, Generator, Sequence
 from contextlib import nullcontext, suppress
 from functools import cached_property, partial
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 from opentelemetry.trace import SpanContext
@@ -13,6 +13,7 @@ from opentelemetry.trace import SpanContext
 from spanproof.errors import SpanproofError
 from spanproof.findings import Verdict
 from spanproof.report.fingerprints import subject
+from spanproof.report.model import Report
 from spanproof.testing.blind_spots import explain_absence, is_tracing_off, list_losses
 from spanproof.testing.capture import Capture, Capturing
 from spanproof.testing.completion import complete_traces
@@ -28,13 +29,24 @@ from spanproof.testing.spans import CapturedSpan
 Wrapper = Generator[None, Any, Any]
 
 
+class Pending(NamedTuple):
+    """All that the check of one test needs. The numbers are those of its `Outcome`."""
+
+    policy: Policy
+    spans: Sequence[CapturedSpan]
+    losses: Sequence[str]
+    n_spans: int
+    n_foreign: int
+
+
 class Checking:
-    """A plugin for the process that runs the tests."""
+    """A plugin for the process that runs the tests. `defer` may take a test's check over."""
 
     def __init__(self, config: pytest.Config) -> None:
         self._config = config
         self._writes_baseline = bool(config.option.spanproof_write_baseline)
         self._checks_all = config.option.spanproof or self._writes_baseline
+        self.defer: Callable[[pytest.Item, Pending], bool] = lambda _item, _pending: False
         self._outcome: Outcome | None = None
         self._capturing = Capturing(instruments=config.option.spanproof_instrument)
         config.add_cleanup(self._capturing.close)
@@ -94,6 +106,10 @@ class Checking:
         return report
 
     def pytest_runtest_logfinish(self) -> None:
+        self.end_test()
+
+    def end_test(self) -> None:
+        """Stop capturing for the running test, if there is one."""
         self._capturing.end()
 
     def _end_call(self) -> None:
@@ -114,35 +130,30 @@ class Checking:
                 self._outcome = leave_unchecked(f"no spans: {explain_absence(capture)}")
                 fails = item.get_closest_marker(NAME) or is_tracing_off(capture)
                 return _describe_absence(capture) if fails else ""
-            spans = complete_traces(capture)
-            report = policy.check(spans, list_losses(capture))
         except SpanproofError as error:
-            self._outcome = leave_unchecked(str(error).partition("\n")[0])
-            return f"spanproof: {error}"
-        self._outcome = Outcome(
-            verdict=report.verdict.word,
-            reason="",
-            n_spans=len(capture.started),
-            n_foreign=capture.n_foreign,
-            n_known=sum(report.known.values()),
-            n_accepted=len(report.accepted),
-            n_later=sum(
-                finding.impact.is_later or finding.code in policy.plan.known.later_codes
-                for finding in report.findings
-            ),
-            findings=[
-                [one.severity.label, one.code, one.key, subject(one)]
-                for finding in report.findings
-                for one in finding.series or (finding,)
-                if finding.needs_baseline_entry
-            ],
-        )
+            self._outcome, failure = _describe_error(error)
+            return failure
+        spans, losses = complete_traces(capture), list_losses(capture)
+        pending = Pending(policy, spans, losses, len(capture.started), capture.n_foreign)
+        if self.defer(item, pending):
+            return ""
+        self._outcome, failure = self.conclude(pending)
+        return failure
+
+    def conclude(self, pending: Pending, screened: Report | None = None) -> tuple[Outcome, str]:
+        """Return the outcome, and why the test fails, or "". A batch may have its report."""
+        policy, spans = pending.policy, pending.spans
+        try:
+            report = policy.check(spans, pending.losses) if screened is None else screened
+        except SpanproofError as error:
+            return _describe_error(error)
+        outcome = make_outcome(pending, report)
         is_decided = all(result.verdict is not Verdict.UNKNOWN for result in report.checks)
         if self._writes_baseline and not is_decided:
-            self._outcome["verdict"] = Verdict.UNKNOWN.word
+            outcome["verdict"] = Verdict.UNKNOWN.word
         elif report.verdict is Verdict.HOLDS or self._writes_baseline:
-            return ""
-        return describe_report(report, spans, self._config.rootpath)
+            return outcome, ""
+        return outcome, describe_report(report, spans, self._config.rootpath)
 
     @cached_property
     def _policies(self) -> Policies:
@@ -157,6 +168,32 @@ class Checking:
         span = CapturedSpan(name="-", context=context, start_time=1, end_time=2, resource=None)
         with suppress(SpanproofError):  # each test that is checked reports it
             self._policies.choose().check([span])
+
+
+def make_outcome(pending: Pending, report: Report) -> Outcome:
+    """Return what the summary needs of a test's report."""
+    return Outcome(
+        verdict=report.verdict.word,
+        reason="",
+        n_spans=pending.n_spans,
+        n_foreign=pending.n_foreign,
+        n_known=sum(report.known.values()),
+        n_accepted=len(report.accepted),
+        n_later=sum(
+            finding.impact.is_later or finding.code in pending.policy.plan.known.later_codes
+            for finding in report.findings
+        ),
+        findings=[
+            [one.severity.label, one.code, one.key, subject(one)]
+            for finding in report.findings
+            for one in finding.series or (finding,)
+            if finding.needs_baseline_entry
+        ],
+    )
+
+
+def _describe_error(error: SpanproofError) -> tuple[Outcome, str]:
+    return leave_unchecked(str(error).partition("\n")[0]), f"spanproof: {error}"
 
 
 def _describe_absence(capture: Capture) -> str:

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 NAME: Final = "spanproof"  # of the marker, the fixture, and the attribute of a test's report
 DATABASES: Final = "spanproof_databases"  # another attribute of a test's report
+HOLDING: Final = "spanproof-holding"  # the plugin that holds reports for a batch
 _MARKER: Final = (
     "spanproof(fail_on=None, only=(), ignore=(), checks=(), enabled=True, ...): check the spans "
     "that the test makes, and fail it on a finding; most arguments are those of spanproof.check"
@@ -44,6 +45,11 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
         "--spanproof-instrument",
         action="store_true",
         help="as --spanproof, and trace requests, queries and HTTP calls as `spanproof dev` does",
+    )
+    add(
+        "--spanproof-batch",
+        action="store_true",
+        help="as --spanproof, but faster: check many tests at once, and report them afterwards",
     )
     add(
         "--spanproof-fail-on",
@@ -91,7 +97,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", _MARKER)
-    config.option.spanproof |= config.option.spanproof_instrument
+    config.option.spanproof |= config.option.spanproof_instrument or config.option.spanproof_batch
     _watch_for_hangs(config, config.option.spanproof_hang)  # if a conftest.py loaded this plugin
     if _has_check_options(config):
         from spanproof.testing.summary import Summary
@@ -100,13 +106,29 @@ def pytest_configure(config: pytest.Config) -> None:
         config.pluginmanager.register(Summary(config), "spanproof-summary")
 
 
+def pytest_sessionstart(session: pytest.Session) -> None:
+    """xdist's controller is registered by now, and starts its workers after this."""
+    config = session.config
+    if config.option.spanproof_batch and (
+        controller := config.pluginmanager.get_plugin("dsession")
+    ):
+        from spanproof.testing.batches.workers import Workers
+
+        config.pluginmanager.register(Workers(config, controller), "spanproof-workers")
+
+
 def pytest_collection_finish(session: pytest.Session) -> None:
     """Begin before the first test, since any test may leave a thread behind."""
     config = session.config
     if config.option.collectonly or not session.items:
         return
     if _has_check_options(config) or any(map(_is_requested, session.items)):
-        _start_checking(config)
+        checking = _start_checking(config)
+        is_holding = config.pluginmanager.has_plugin(HOLDING)
+        if config.option.spanproof_batch and not (is_holding or _find_obstacle(config)):
+            from spanproof.testing.batches.holding import Holding
+
+            config.pluginmanager.register(Holding(config, checking), HOLDING)
 
 
 @pytest.hookimpl(trylast=True)
@@ -124,6 +146,9 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
 
         for line in list_warnings(surveys):
             terminalreporter.line(line, yellow=True)
+    config = terminalreporter.config
+    if config.option.spanproof_batch and (obstacle := _find_obstacle(config)):
+        terminalreporter.line(f"spanproof checked each test alone, because of {obstacle}")
 
 
 @pytest.fixture(name=NAME)
@@ -140,6 +165,12 @@ def _is_requested(item: pytest.Item) -> bool:
 def _has_check_options(config: pytest.Config) -> bool:
     suffixes = ("", "_fail_on", "_baseline", "_write_baseline", "_check")
     return any(config.getoption(NAME + suffix) for suffix in suffixes)
+
+
+def _find_obstacle(config: pytest.Config) -> str:
+    from spanproof.testing.batches.obstacles import find_obstacle
+
+    return find_obstacle(config)
 
 
 def _start_checking(config: pytest.Config) -> Checking:

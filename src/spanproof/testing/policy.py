@@ -60,6 +60,10 @@ class Policy(NamedTuple):
         source: Any = spans
         places = {f"{span.context.span_id:016x}": SourceLine(*span.place) for span in spans}
         report = follow_plan(replace(self.plan, places=places), Recording(source, names=self.names))
+        return add_losses(self.conclude(report), losses)
+
+    def conclude(self, report: Report) -> Report:
+        """Return the report with the verdict that it has in a test."""
         loops = (f for f in report.findings if f.code == _N_PLUS_ONE and not f.explained_by)
         if self.fails_on_n_plus_one and not all(loop.impact.is_later for loop in loops):
             checks = tuple(
@@ -67,7 +71,7 @@ class Policy(NamedTuple):
                 for result in report.checks
             )
             report = replace(report, verdict=Verdict.VIOLATED, checks=checks)
-        return add_losses(report, losses)
+        return report
 
 
 class Policies:

@@ -28,13 +28,18 @@ def is_span(thing: object) -> bool:
 
 def request_of(spans: Iterable[Any]) -> bytes:
     """One TracesData message. O(spans)."""
+    return request_of_groups((span.resource, (span,)) for span in spans)
+
+
+def request_of_groups(groups: Iterable[tuple[Any, Iterable[Any]]]) -> bytes:
+    """The same for pairs of a resource and its spans, whose own resources are not read."""
     grouped = Grouped()
     resources: dict[int, tuple[object, bytes]] = {}  # kept alive, so that no id is used again
-    for each in spans:
-        if id(resource := each.resource) not in resources:
+    for resource, spans in groups:
+        if id(resource) not in resources:
             resources[id(resource)] = resource, attributes(1, _pairs(resource))
-        span = _span(each)
-        grouped.add(resources[id(resource)][1], span.scope(), span.encoded())
+        for span in map(_span, spans):
+            grouped.add(resources[id(resource)][1], span.scope(), span.encoded())
     return b"".join(grouped.messages())
 
 

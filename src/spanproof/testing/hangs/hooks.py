@@ -16,6 +16,7 @@ from spanproof.testing.hangs.ending import end_process, guard_exit
 from spanproof.testing.hangs.evidence import Evidence, Witness
 from spanproof.testing.hangs.explanation import explain
 from spanproof.testing.hangs.watchdog import Phase, Watchdog
+from spanproof.testing.plugin import HOLDING
 
 Wrapper = Generator[None, Any, Any]
 
@@ -111,6 +112,9 @@ class Hangs:
             self._watchdog.disarm()
             if capture := self._config.pluginmanager.get_plugin("capturemanager"):
                 capture.suspend()
+            if holding := self._config.pluginmanager.get_plugin(HOLDING):
+                with suppress(Exception):  # the test's mocks are still in place
+                    holding.flush()
             when: Any = phase.name
             report = pytest.TestReport(item.nodeid, item.location, {}, "failed", None, when)
             report.duration = monotonic() - phase.begun_s

@@ -1,0 +1,1 @@
+"""`--spanproof-batch`: holds the reports of tests, and checks their spans together."""
