@@ -10,18 +10,19 @@ from typing import Any, Final
 import numpy as np
 
 from spanproof.calls import released
-from spanproof.calls.keys import find_keys
+from spanproof.calls.keys import Keys, find_keys
 from spanproof.calls.requests import Requests
 from spanproof.calls.routes import find_routes, name_requests
 from spanproof.calls.statements import mask_statement, summarise_statement
 from spanproof.findings.spans import SourceLine
 from spanproof.order.names import Names
-from spanproof.table.texts import MASK, Style
+from spanproof.table.texts import MASK, Style, Texts
 from spanproof.vocabulary.attributes import SDK_LANGUAGE
 from spanproof.vocabulary.calls import DB_SYSTEM, MESSAGING_SYSTEM
 
 SENTENCE_ROOM: Final = 130  # characters of a statement in a finding
 _INDEX: Final = re.compile(r"(?<=[A-Za-z_]\.)\d+(?=\.[A-Za-z_])|(?<=\w\[)\d+(?=\])")
+_BLOCK: Final = 128  # neighbouring rows that are named at once: most of the cost is for each call
 _ANCESTORS_MAX: Final = 50  # in which a source line is looked for
 
 
@@ -59,7 +60,7 @@ class Operation:
         if requests.is_served[self.row] and requests.remember(find_routes).codes[self.row] >= 0:
             return self.request
         if requests.is_call[self._rows[0]] and not requests.is_served[self.row]:
-            return find_keys(requests, self._rows).spell(0)
+            return requests.remember(_find_block_keys, self.row // _BLOCK).spell(self.row % _BLOCK)
         return self.name
 
     @property
@@ -72,7 +73,7 @@ class Operation:
     @cached_property
     def request(self) -> str:
         """The name of its request: usually the method and the route."""
-        return name_requests(self._requests, self._rows).at(0)
+        return self._requests.remember(_name_block, self.row // _BLOCK).at(self.row % _BLOCK)
 
     @property
     def entry(self) -> int:
@@ -133,6 +134,14 @@ class Operation:
 
     def _above(self, row: int) -> int:
         return int(self._requests.local_parent[row])
+
+
+def _find_block_keys(requests: Requests, nth: int) -> Keys:
+    return find_keys(requests, requests.wrapped[nth * _BLOCK :][:_BLOCK])
+
+
+def _name_block(requests: Requests, nth: int) -> Texts:
+    return name_requests(requests, requests.wrapped[nth * _BLOCK :][:_BLOCK])
 
 
 def _index_names(requests: Requests) -> Names:

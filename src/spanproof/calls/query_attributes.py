@@ -17,12 +17,23 @@ HIDDEN_VALUE: Final = re.compile(
     r"(?i)\?|\*+|[\W_]*+(?:redacted|masked|filtered|hidden|scrubbed\b.*)[\W_]*"
 )
 
+_HASHES_KEPT_MAX: Final = 2**15  # spans
+
 
 class QueryAttributes(AttributeColumns):
     """Columns by span. Each `has_…` says, without a pass over the spans, whether any has it."""
 
     def hash_query_values(self, rows: Integers) -> Int64:
         """For these rows: equal for one process's queries with equal values; −1 if unrecorded."""
+        is_worth_keeping = rows.size and self._n <= _HASHES_KEPT_MAX
+        return self._all_value_hashes[rows] if is_worth_keeping else self._hash_values_of(rows)
+
+    @cached_property
+    def _all_value_hashes(self) -> Int64:
+        """Hashing even a few rows takes a pass over all attributes."""
+        return self._hash_values_of(np.arange(self._n))
+
+    def _hash_values_of(self, rows: Integers) -> Int64:
         keys = self.find_keys(lambda key: key.startswith((*names.PARAMETERS, *names.VALUES_HASH)))
         is_hidden = self.texts(keys[:1]).take(rows).matches(HIDDEN_VALUE.fullmatch)
         return np.where(is_hidden, -1, self.hash_values(keys, rows))

@@ -10,6 +10,7 @@ import argparse
 # Before any conftest file: a forked child runs its fork hooks in the order of their registration,
 # and that of an SDK 1.45 `TracerProvider` needs the lock that this module's hook resets.
 import concurrent.futures.thread  # noqa: F401
+from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Any, Final
 
 import pytest
@@ -100,7 +101,8 @@ def pytest_configure(config: pytest.Config) -> None:
     config.option.spanproof |= config.option.spanproof_instrument or config.option.spanproof_batch
     _watch_for_hangs(config, config.option.spanproof_hang)  # if a conftest.py loaded this plugin
     if _has_check_options(config):
-        from spanproof.testing.summary import Summary
+        with _load_quickly(config):
+            from spanproof.testing.summary import Summary
 
         _require_wrappers()
         config.pluginmanager.register(Summary(config), "spanproof-summary")
@@ -123,7 +125,8 @@ def pytest_collection_finish(session: pytest.Session) -> None:
     if config.option.collectonly or not session.items:
         return
     if _has_check_options(config) or any(map(_is_requested, session.items)):
-        checking = _start_checking(config)
+        with _load_quickly(config):
+            checking = _start_checking(config)
         is_holding = config.pluginmanager.has_plugin(HOLDING)
         if config.option.spanproof_batch and not (is_holding or _find_obstacle(config)):
             from spanproof.testing.batches.holding import Holding
@@ -165,6 +168,12 @@ def _is_requested(item: pytest.Item) -> bool:
 def _has_check_options(config: pytest.Config) -> bool:
     suffixes = ("", "_fail_on", "_baseline", "_write_baseline", "_check")
     return any(config.getoption(NAME + suffix) for suffix in suffixes)
+
+
+def _load_quickly(config: pytest.Config) -> AbstractContextManager[None]:
+    from spanproof.testing.batches.garbage import pause_collector
+
+    return pause_collector() if config.option.spanproof_batch else nullcontext()
 
 
 def _find_obstacle(config: pytest.Config) -> str:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable
 from dataclasses import replace
+from functools import lru_cache
 from typing import Any
 
 from opentelemetry import trace
@@ -82,6 +83,7 @@ class ProbedSpan:
         )
 
 
+@lru_cache(256)  # each is asked for again by its children, and by its copy
 def _make_context(trace_id: str, span_id: str) -> SpanContext:
     return SpanContext(int(trace_id, 16), int(span_id, 16), is_remote=False)
 

@@ -18,6 +18,7 @@ from spanproof.formats.foreign import (
 from spanproof.formats.otlp.wire import attributes
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
 
+_Encoded = dict[tuple[str, str | int], bytes]
 _NEEDED: Final = ("context", "parent", "name", "start_time", "end_time", "resource", "events")
 
 
@@ -33,17 +34,17 @@ def request_of(spans: Iterable[Any]) -> bytes:
 
 def request_of_groups(groups: Iterable[tuple[Any, Iterable[Any]]]) -> bytes:
     """The same for pairs of a resource and its spans, whose own resources are not read."""
-    grouped = Grouped()
+    grouped, known = Grouped(), _Encoded()
     resources: dict[int, tuple[object, bytes]] = {}  # kept alive, so that no id is used again
     for resource, spans in groups:
         if id(resource) not in resources:
             resources[id(resource)] = resource, attributes(1, _pairs(resource))
-        for span in map(_span, spans):
+        for span in (_span(each, known) for each in spans):
             grouped.add(resources[id(resource)][1], span.scope(), span.encoded())
     return b"".join(grouped.messages())
 
 
-def _span(read: Any) -> Span:
+def _span(read: Any, known: _Encoded) -> Span:
     span = Span(name=_text(read.name), start_ns=read.start_time or 0, end_ns=read.end_time or 0)
     if read.context is not None:
         span.trace_id, span.span_id, span.trace_state = _context(read.context)
@@ -56,7 +57,7 @@ def _span(read: Any) -> Span:
     span.message = _text(read.status.description)
     if scope := getattr(read, "instrumentation_scope", None):
         span.scope_name, span.scope_version = _text(scope.name), _text(scope.version)
-    span.attributes.append(attributes(9, _pairs(read)))
+    span.attributes.append(_encode_attributes(read, known))
     for event in read.events:
         span.event(event.timestamp, _text(event.name), _pairs(event), _dropped(event))
     for link in read.links:
@@ -65,6 +66,17 @@ def _span(read: Any) -> Span:
         if n_dropped := _dropped(read, what):
             span.drop(what, n_dropped)
     return span
+
+
+def _encode_attributes(read: Any, known: _Encoded) -> bytes:
+    """Most pairs repeat. The types are exact, since `True` and `1.0` are equal to `1`."""
+    fields = []
+    for pair in _pairs(read):
+        if type(pair[1]) in (str, int):
+            fields.append(known.get(pair) or known.setdefault(pair, attributes(9, [pair])))
+        else:
+            fields.append(attributes(9, [pair]))
+    return b"".join(fields)
 
 
 def _context(context: Any) -> tuple[bytes, bytes, str]:

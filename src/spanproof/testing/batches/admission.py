@@ -25,19 +25,33 @@ CHECKS: Final = frozenset(
 """If any other check has work in a batch, the batch decides nothing."""
 SEPARATE_CODES: Final = frozenset(
     {
+        "convention.credentials",
         "convention.id_in_name",
         "convention.instrumented_twice",
+        "pattern.blocked_server",
         "pattern.call_in_transaction",
         "pattern.duplicate_query",
         "pattern.gap",
+        "pattern.held_connection",
         "pattern.large_result",
+        "pattern.many_attempts",
         "pattern.n_plus_one",
+        "pattern.new_connection",
+        "pattern.pool_per_request",
+        "pattern.redirect",
+        "pattern.retry_storm",
+        "pattern.sent_before_commit",
         "pattern.serial_calls",
         "pattern.slow_query",
+        "pattern.tool_loop",
+        "status.mismatch",
         "status.origin",
     }
 )
-"""Common codes whose findings list all their cases, and never displace another service's."""
+"""Codes whose findings list all their cases, and never displace another service's.
+
+A test with any other finding is checked alone, and the rest are judged again without it.
+"""
 _TIMES_NS: Final = range(5 * 10**17, 4 * 10**18)  # from 1985 to 2096
 
 

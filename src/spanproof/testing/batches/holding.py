@@ -19,6 +19,7 @@ from _pytest.runner import runtestprotocol
 
 from spanproof.report.model import Report
 from spanproof.runtime.system import getpid, monotonic
+from spanproof.testing.batches.garbage import pause_collector
 from spanproof.testing.batches.obstacles import is_run_by_other_plugin
 from spanproof.testing.batches.screen import can_screen, screen
 from spanproof.testing.checking import Checking, Pending, Wrapper
@@ -144,6 +145,7 @@ class Holding:
             or any(report.failed for report in self._held[-1].reports)
         )
 
+    @pause_collector()
     def _screen(self) -> dict[_Held, Report]:
         by_policy: dict[int, list[tuple[_Held, Pending]]] = defaultdict(list)
         for test in self._held:

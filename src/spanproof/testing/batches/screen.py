@@ -6,7 +6,7 @@
 Each test gets a deployment environment of its own. The rules keep environments apart, as they must
 for staging and production, and leave them out of a finding's identity (calls/services.py). So
 shares, first requests and series are counted for each test. The findings are then divided among
-the tests, and each test's report is assembled alone, with its rarity, causes, comments and baseline.
+the tests, and each report is assembled alone, with its rarity, causes, comments and baseline.
 
 A *suspect* is a test for which that may not be exact, or which would fail. It gets no report here,
 and must be checked alone. So a batch never fails a test.
@@ -17,7 +17,8 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import cached_property
+from functools import cache, cached_property, partial
+from pathlib import Path
 from typing import Final
 
 import numpy as np
@@ -27,15 +28,16 @@ from spanproof.findings.spans import SourceLine
 from spanproof.formats.consoles.objects import request_of_groups
 from spanproof.recording import Recording
 from spanproof.recording.contents import Document
-from spanproof.vocabulary.dialects import SDK_OBJECTS
 from spanproof.report.assembly import assemble
 from spanproof.report.fingerprints import subject
 from spanproof.report.judging import Judged, apply_plan, judge
 from spanproof.report.model import Report
+from spanproof.report.project.files import read_source
 from spanproof.testing.batches.admission import CHECKS, is_admitted, is_separate
 from spanproof.testing.policy import Policy
 from spanproof.testing.spans import CapturedSpan, Resource
 from spanproof.vocabulary.attributes import ENVIRONMENT
+from spanproof.vocabulary.dialects import SDK_OBJECTS
 
 Spans = Sequence[CapturedSpan]
 
@@ -124,14 +126,18 @@ class _Batch:
             for finding in each.findings:
                 findings[self._find_owners(finding).pop()].append((each.check, finding))
         plan = self._policy.plan
+        has_comments = cache(partial(_has_comments, plan.project))
         silent = assemble(plan, self._keep([]))[0]
         for n, spans in self._tests.items():
             if not findings[n]:
                 yield n, silent
             elif not any(one.code in plan.known.of for _check, one in findings[n]):  # CODE:service
-                places = {f"{s.context.span_id:016x}": SourceLine(*s.place) for s in spans}
                 judged = self._keep(findings[n], self._services[n])
-                report = self._policy.conclude(assemble(replace(plan, places=places), judged)[0])
+                places = {f"{s.context.span_id:016x}": SourceLine(*s.place) for s in spans}
+                # The source is read for comments, and for excerpts, which only a failure shows.
+                is_read = any(map(has_comments, _list_files(judged, spans)))
+                own = replace(plan, places=places, project=plan.project if is_read else None)
+                report = self._policy.conclude(assemble(own, judged)[0])
                 if not _names_environment(report):
                     yield n, report
 
@@ -157,6 +163,22 @@ class _Batch:
             for columns in one.cases.columns if one.cases else ():
                 rows += (*columns.span.tolist(), *columns.other.tolist())
         return set(self._owner[rows].tolist())
+
+
+def _list_files(judged: Judged, spans: Spans) -> set[str]:
+    """Return those in which `find_comment` may look. A missing one could hide no finding."""
+    places: list[SourceLine | None] = []
+    for each in judged.judgements:
+        places += (span.source for span in each.spans.values())
+        for one in (one for finding in each.findings for one in (finding, *finding.series)):
+            places += (one.source, one.fix.place if one.fix else None)
+            places += (frame.place for frame in one.frames)
+    return {place.path for place in places if place} | {span.place[0] for span in spans}
+
+
+def _has_comments(project: Path | None, path: str) -> bool:
+    file = read_source(project, path) if project else None
+    return file is not None and any("spanproof:" in line for line in file.lines)
 
 
 def _names_environment(report: Report) -> bool:
