@@ -20,6 +20,7 @@ from spanproof.findings import Verdict
 from spanproof.recording import Recording
 from spanproof.recording.spans import Span
 from spanproof.report.known import baseline_of
+from spanproof.report.model import Report
 from spanproof.table import Table
 from spanproof.testing.batches.screen import screen
 from spanproof.testing.checking import Pending, make_outcome
@@ -103,13 +104,17 @@ def compare(tests: Tests, root: Path, limits: Thresholds | None = None) -> Count
     The other tests are checked alone anyway. The baseline knows the first third of the tests.
     """
     counts, known = Counter(tests=len(tests)), []
+    silent: dict[int, Report] = {}  # without findings, a report is the same under every policy
     for fail_on, baseline in ((None, None), ("bug", None), ("note", None), ("note", "known.json")):
         (root / "known.json").write_text(baseline_of(known)[0])
         policy = make_policy(root, fail_on, baseline)
         if limits:
             policy = policy._replace(plan=replace(policy.plan, thresholds=limits))
         for n, screened in screen(policy, tests, can_fail=False).items():
-            pending, alone = Pending(policy, tests[n], (), 0, 0), policy.check(tests[n])
+            pending = Pending(policy, tests[n], (), 0, 0)
+            alone = silent[n] if n in silent else policy.check(tests[n])
+            if not alone.findings and not baseline:
+                silent[n] = alone
             ours, theirs = (make_outcome(pending, report) for report in (screened, alone))
             ours["findings"].sort()
             theirs["findings"].sort()
@@ -118,7 +123,7 @@ def compare(tests: Tests, root: Path, limits: Thresholds | None = None) -> Count
             if fail_on is None:
                 counts.update(["screened", *{finding.code for finding in alone.findings}])
                 known += alone.findings * (3 * n < len(tests))
-        if not counts["screened"]:
+        if counts["screened"] == len(silent):
             break
     return counts
 
