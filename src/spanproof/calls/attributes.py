@@ -314,6 +314,15 @@ class CallAttributes(QueryAttributes):
         return self.texts(names.ORM)
 
     @cached_property
+    def has_tests(self) -> bool:
+        return bool(self.find_keys(names.TEST.__contains__))
+
+    @property
+    def test(self) -> Texts:
+        """The name of the test during which a request or a job began."""
+        return self.texts(names.TEST)
+
+    @cached_property
     def lazy_loads(self) -> LazyLoads:
         origin, load, built_at = map(self.texts, (names.ORIGIN, names.LOAD, names.BUILT_AT))
         run, n_rows = self.counts(names.ORIGIN_RUN), self.counts(names.ORIGIN_ROWS)

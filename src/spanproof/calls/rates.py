@@ -63,6 +63,14 @@ class RequestCounter:
         """The same for the requests by which those entered the system."""
         return (self._outer or self).count(places)
 
+    def name_tests(self, places: Integers) -> frozenset[str]:
+        """Return the tests during which the requests of the spans at these places began."""
+        requests = self._requests
+        if not requests.attributes.has_tests:
+            return frozenset()
+        entries = distinct(requests.entry[self._spans[places]]).tolist() if places.size else ()
+        return frozenset(filter(None, map(requests.attributes.test.at, entries)))
+
     @cached_property
     def _outer(self) -> RequestCounter | None:
         requests = self._requests

@@ -45,6 +45,10 @@ class SpanLines:
         """As in `NamedSpan`."""
         return self._attributes.texts(CALLERS).at(row)
 
+    @property
+    def has_tests(self) -> bool:
+        return self._attributes.has_tests
+
     @cached_property
     def _attributes(self) -> CallAttributes:
         return CallAttributes(self._table)

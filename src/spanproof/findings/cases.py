@@ -37,15 +37,20 @@ class CaseColumns(NamedTuple):
 class Cases:
     """`n` is exact. `unlisted` has the times of cases that are in no columns, as far as known.
 
+    `tests` are those during which they occurred, as far as the rule knows.
     Only `n` is compared, since the rest depends on how the input was split.
     """
 
-    __slots__ = ("columns", "n", "unlisted")
+    __slots__ = ("columns", "n", "tests", "unlisted")
 
     def __init__(
-        self, n: int, columns: tuple[CaseColumns, ...] = (), unlisted: Histogram = NO_TIMES
+        self,
+        n: int,
+        columns: tuple[CaseColumns, ...] = (),
+        unlisted: Histogram = NO_TIMES,
+        tests: frozenset[str] = frozenset(),
     ) -> None:
-        self.n, self.columns, self.unlisted = n, columns, unlisted
+        self.n, self.columns, self.unlisted, self.tests = n, columns, unlisted, tests
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Cases) and self.n == other.n
@@ -60,17 +65,21 @@ class Cases:
     def of(columns: CaseColumns) -> Cases:
         return Cases(columns.span.size, (columns,))
 
+    def with_tests(self, tests: frozenset[str]) -> Cases:
+        return Cases(self.n, self.columns, self.unlisted, tests)
+
     @property
     def uncounted(self) -> Cases:
         """The same spans, as no cases of their own."""
-        return Cases(0, tuple(each._replace(is_counted=False) for each in self.columns))
+        columns = tuple(each._replace(is_counted=False) for each in self.columns)
+        return Cases(0, columns, tests=self.tests)
 
     def count_times(self) -> Histogram:
         listed = (count_times(each.time_ns) for each in self.columns if each.is_counted)
         return add_histograms([self.unlisted, *listed])
 
-    def __reduce__(self) -> tuple[type[Cases], tuple[int, tuple[()], Histogram]]:
-        return Cases, (self.n, (), self.count_times())
+    def __reduce__(self) -> tuple[type[Cases], tuple[int, tuple[()], Histogram, frozenset[str]]]:
+        return Cases, (self.n, (), self.count_times(), self.tests)
 
 
 def add_cases(cases: Iterable[Cases]) -> Cases:
@@ -79,6 +88,7 @@ def add_cases(cases: Iterable[Cases]) -> Cases:
         sum(part.n for part in parts),
         tuple(columns for part in parts for columns in part.columns),
         add_histograms(part.unlisted for part in parts),
+        frozenset().union(*(part.tests for part in parts)),
     )
 
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
 from spanproof.findings.cases import Cases
+from spanproof.findings.durations import plural
 from spanproof.findings.fixes import Fix
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.harm import Harm, Impact, Rate
@@ -15,6 +16,7 @@ from spanproof.findings.spans import SourceLine, SpanLine
 from spanproof.findings.templates import Template
 from spanproof.findings.verdicts import UNLISTED, Code, Severity, find_harm
 
+_TESTS_MAX: Final = 3  # in a sentence
 _CHAIN_MAX: Final = 8  # a program may pass any selection of findings, whose indexes then mislead
 
 
@@ -96,6 +98,11 @@ class NamedFinding:
         return [*dict.fromkeys([span.service for span in self.spans] or self.blamed)]
 
     @property
+    def tests(self) -> list[str]:
+        """Internal: the tests in which it was seen, that of its example first."""
+        return self.clues.get("tests", [])
+
+    @property
     def clues(self) -> dict[str, Any]:
         """The evidence whose keys reports may interpret. A user's keys can mean anything."""
         if not self.is_own:
@@ -175,6 +182,16 @@ def hash_names(code: str, names: str) -> str:
     import hashlib  # with OpenSSL: 4 ms and 4 MB that a report as text does without
 
     return hashlib.sha256(f"{code}\0{names}".encode("utf-8", "surrogatepass")).hexdigest()[:16]
+
+
+def name_tests(tests: Sequence[str], n_max: int = 1) -> str:
+    """ "test_a, test_b and 38 more"."""
+    n_more = len(tests) - n_max
+    return ", ".join(map(printable, tests[:n_max])) + f" and {n_more:,} more" * (n_more > 0)
+
+
+def describe_tests(tests: Sequence[str]) -> str:
+    return f"Seen in {plural(len(tests), 'test')}: {name_tests(tests, _TESTS_MAX)}"
 
 
 def name_flag(code: str, about: Code) -> str:

@@ -37,3 +37,4 @@ class NamedSpan(NamedTuple):
     stack: tuple[str, ...]
     source: SourceLine | None = None
     callers: str = ""  # a line `file:line function` for each frame that led to its source
+    test: str = ""  # during which its request began

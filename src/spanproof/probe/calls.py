@@ -15,13 +15,13 @@ from .connections import Database
 from .fetches import watch_cursor
 from .files import TOOL, USER
 from .guard import Call, Steps
-from .jobs import find_job
+from .jobs import find_job, is_made_by_test
 from .masks import mask_query
 from .objects import count_items, peek_first, read_text
 from .origins import FIX, OF_LAZY_LOADS, ORIGIN, RELATION
 from .otlp import RETURNED_ROWS, VALUES
 from .places import describe_callers, find_caller
-from .spans import CLIENT, PRODUCER, SERVER, Links, Span, adopt, current, find_parent
+from .spans import CLIENT, INTERNAL, PRODUCER, SERVER, Links, Span, adopt, current, find_parent
 from .statements import hash_values, read_statement
 
 MODE: Final = "spanproof.db.transaction_mode"
@@ -50,7 +50,10 @@ def start_call(
             attributes.pop(key, None)
     if place.rank == TOOL:
         return Span(name, kind, attributes)
-    if parent is None:
+    root = parent.work.root if parent and parent.work else None
+    if root and root.kind == INTERNAL and RELATION in attributes and is_made_by_test(place):
+        parent = None  # the test has opened a span of its own
+    elif parent is None:
         parent = find_job(place, is_lazy_load=RELATION in attributes)
     elif place.rank != USER and parent.work:
         handler = parent.work.handler

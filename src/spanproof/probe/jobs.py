@@ -11,6 +11,7 @@ from __future__ import annotations
 import os
 import sys
 from functools import cache
+from itertools import takewhile
 from types import FrameType
 from typing import Final
 
@@ -21,6 +22,7 @@ from .libraries import UNHOOKED_QUEUES
 from .places import Place, rank_path, walk_frames
 from .spans import INTERNAL, Span, Work
 from .system import read_clock
+from .tests import is_test_code
 
 # `dev` stores a job's root when no new version has come for 10 s, and checks it within a minute.
 _PAUSE_NS: Final = 5 * 10**9
@@ -59,17 +61,19 @@ class Job(Work):
 
 def find_job(place: Place, *, is_lazy_load: bool = False) -> Span | None:
     """Return the root of the running job, which begins now if necessary."""
-    frame, test = _find_outermost()
-    if test and (not frame or place.path == test.f_code.co_filename or _is_test_code(place.path)):
-        frame = (frame or test) if is_lazy_load else None
-    elif frame and _is_test_code(frame.f_code.co_filename) and not test and _are_tests_running():
+    stack, test = _list_callers()
+    frame = namer = _choose_outermost(stack)
+    if test:
+        # Baselines know a job by what the test calls first, even if that is a helper of its own.
+        frame, namer = _find_tested(stack, test, place, is_lazy_load=is_lazy_load), frame or test
+    elif frame and is_test_code(frame.f_code.co_filename) and _are_tests_running():
         frame = None  # an asynchronous fixture
-    if frame is None or _is_imported(frame):
+    if frame is None or namer is None or _is_imported(frame):
         return None
     notes = get_notes(frame)
     job = notes.get(Job)
     if job is None or job.is_over():
-        job = notes[Job] = Job(Span(_name_job(frame), INTERNAL, {}))
+        job = notes[Job] = Job(Span(_name_job(namer), INTERNAL, {}))
         job.spare_ids = iter(())  # a job goes on in a fork, which would use the same ones
         job.root.begin()
     return job.root
@@ -77,8 +81,34 @@ def find_job(place: Place, *, is_lazy_load: bool = False) -> Span | None:
 
 def end_job() -> None:
     """The running function waits for its next message, which is another job."""
-    if frame := _find_outermost()[0]:
+    stack, test = _list_callers()
+    if frame := _choose_outermost([one for one in stack if not _is_of_test(one, test)]):
         get_notes(frame).pop(Job, None)
+
+
+def is_made_by_test(place: Place) -> bool:
+    """Return whether a test makes the running lazy load itself, outside the application's code."""
+    stack, test = _list_callers()
+    return bool(test and not _find_tested(stack, test, place, is_lazy_load=True))
+
+
+def _find_tested(
+    stack: list[FrameType], test: FrameType, place: Place, *, is_lazy_load: bool
+) -> FrameType | None:
+    """Return the call by which the test, or a helper of it, has entered the application."""
+    called = [*takewhile(lambda frame: not _is_of_test(frame, test), stack)]
+    if place.path == test.f_code.co_filename or is_test_code(place.path):
+        # An installed application has no better place than the test's line.
+        return _choose_outermost(called) if is_lazy_load else None
+    frame = _choose_outermost([frame for frame in stack if not _is_of_test(frame, test)])
+    return called[-1] if frame is None and is_lazy_load else frame  # a library renders a template
+
+
+def _is_of_test(frame: FrameType, test: FrameType | None) -> bool:
+    path = frame.f_code.co_filename
+    if test is None or rank_path(path) != USER:
+        return False
+    return path == test.f_code.co_filename or is_test_code(path)
 
 
 def _is_imported(frame: FrameType) -> bool:
@@ -89,31 +119,38 @@ def _are_tests_running() -> bool:
     return "_pytest" in sys.modules or "unittest.async_case" in sys.modules
 
 
-def _find_outermost() -> tuple[FrameType | None, FrameType | None]:
-    """(the outermost frame of the user, or else of an application; the test that called it)."""
-    frames: dict[int, list[FrameType]] = {USER: [], APPLICATION: []}
-    test = None
-    for frame in walk_frames(sys._getframe(1)):
+def _list_callers() -> tuple[list[FrameType], FrameType | None]:
+    """(the frames that may belong to a job, outwards; the test that called them)."""
+    stack: list[FrameType] = []
+    for frame in walk_frames(sys._getframe(2)):
         code = frame.f_code
         rank = rank_path(code.co_filename)
-        if code.co_filename in _TYPED and frame.f_back is None:
-            frames[APPLICATION].append(frame)
-        elif rank >= LIBRARY and code.co_name in _STARTERS:
-            return None, None
-        elif rank == DISPATCHER:
+        if rank >= LIBRARY and code.co_name in _STARTERS:
+            return [], None
+        if rank == DISPATCHER:
             _report_worker(code.co_filename)
             break
-        elif rank > DISPATCHER:
-            if code.co_name not in _TEST_CALLERS or not frames[USER]:
-                return None, None
-            test = frames[USER].pop()
-            break
-        elif rank < LIBRARY:
-            if code.co_name.startswith("test") and _is_test_code(code.co_filename):
-                test = frame  # an asynchronous one has no runner on its stack
-                break
-            frames[rank].append(frame)
-    return next(reversed(frames[USER] or frames[APPLICATION]), None), test
+        if rank > DISPATCHER:
+            test = _choose_outermost(stack) if code.co_name in _TEST_CALLERS else None
+            if test is None or rank_path(test.f_code.co_filename) != USER:
+                return [], None
+            return stack[: stack.index(test)], test
+        if rank < LIBRARY and code.co_name.startswith("test") and is_test_code(code.co_filename):
+            return stack, frame  # an asynchronous one has no runner on its stack
+        stack.append(frame)
+    return stack, None
+
+
+def _choose_outermost(stack: list[FrameType]) -> FrameType | None:
+    """Return the outermost frame of the user, or else of an application."""
+    found = None
+    for frame in reversed(stack):
+        rank = rank_path(path := frame.f_code.co_filename)
+        if rank == USER:
+            return frame
+        if found is None and (rank == APPLICATION or (path in _TYPED and frame.f_back is None)):
+            found = frame
+    return found
 
 
 @cache
@@ -123,12 +160,6 @@ def _report_worker(path: str) -> None:
         module = within.replace("/", ".")
         name = next(name for key, name in UNHOOKED_QUEUES.items() if module.startswith(key))
         spool.notify("unseen", f"a worker of {name} runs, but its jobs are not traced")
-
-
-def _is_test_code(path: str) -> bool:
-    folder, name = os.path.split(path)
-    is_named = name.startswith(("test", "conftest")) or name.endswith(("_test.py", "_tests.py"))
-    return is_named or os.path.basename(folder) in ("test", "tests")
 
 
 def _name_job(frame: FrameType) -> str:

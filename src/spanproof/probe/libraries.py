@@ -118,12 +118,14 @@ SDK_HOOKS = {  # the pytest plugin has its own way to the program's spans
     "opentelemetry.sdk.trace": "opentelemetry.copy_spans",
 }
 _CONTEXT_HOOKS = {  # these wait for the first other hook, since nearly every program imports one
+    "_pytest.runner": "runners.follow_pytest",
     "anyio.to_thread": "threads.follow_anyio",
     "asgiref.sync": "threads.follow_asgiref",
     "asyncio": "threads.follow_tasks",
     "concurrent.futures.thread": "threads.follow_jobs",
     "gevent": "threads.follow_greenlets",
     "threading": "threads.follow_threads",
+    "unittest.result": "runners.follow_unittest",
 }
 _LOG_HOOKS = {"logging": "logging.copy_records"}  # these wait too, and only `dev` has them
 _RACE_HOOKS = {  # likewise, for `dev --races`; the first must come before a test replaces `os`

@@ -29,6 +29,7 @@ from .objects import (
     read_text,
 )
 from .system import Held, is_from_signal_handler
+from .tests import RunningTest, is_test_code
 
 
 class Place(NamedTuple):
@@ -142,9 +143,12 @@ def _describe_loop(sender: FrameType, rank: int) -> tuple[tuple[str, str], ...]:
 
 def _find_loop(sender: FrameType, own_rank: int, passed: list[FrameType]) -> Place | None:
     """Return the innermost running loop of the program, and collect its frames within that."""
+    ends_at_test = RunningTest.name and not is_test_code(sender.f_code.co_filename)
     for frame in walk_frames(sender):
         code = frame.f_code
         if (rank := rank_path(code.co_filename)) <= own_rank:
+            if ends_at_test and is_test_code(code.co_filename):
+                break
             if line := read_flow(code).find_loop(frame.f_lasti):
                 return _locate_frame(frame, rank, line)
             passed.append(frame)

@@ -25,6 +25,7 @@ from .objects import (
     read_text,
 )
 from .places import Place, find_waiting_frame, rank_path
+from .tests import RunningTest, is_test_code
 
 _SITES_MAX: Final = 12  # of one query
 _CALLERS_MAX: Final = 2
@@ -105,20 +106,26 @@ class Library:
         return is_inside
 
 
-def add_site(sites: Sites, frame: FrameType, method: str) -> Sites:
-    """Add the frame's running call of this method, if it is in the Python code of a program."""
-    site = _find_site(frame, method, _CALLERS_MAX)
+def add_site(sites: Sites, frame: FrameType, method: str, *, is_served: bool) -> Sites:
+    """Add the frame's running call of this method, if it is in the Python code of a program.
+
+    What a test selects says nothing about the application. But a file of tests may have a view,
+    which runs while a request `is_served`.
+    """
+    site = _find_site(frame, method, _CALLERS_MAX, bool(RunningTest.name) and not is_served)
     return sites if site is None or site in sites else (*sites[: _SITES_MAX - 1], site)
 
 
-def _find_site(frame: FrameType, method: str, n_callers: int) -> CallSite | None:
+def _find_site(frame: FrameType, method: str, n_callers: int, skips_tests: bool) -> CallSite | None:
     code, outer, caller = frame.f_code, frame.f_back, None
     if rank_path(code.co_filename) > APPLICATION or not code.co_filename.endswith(".py"):
+        return None
+    if skips_tests and code.co_flags & _IS_FUNCTION and is_test_code(code.co_filename):
         return None
     if outer and outer.f_code.co_name == "manager_method":  # Django passes the call on
         outer = outer.f_back
     if n_callers and outer and code.co_name in outer.f_code.co_names:
-        caller = _find_site(outer, code.co_name, n_callers - 1)
+        caller = _find_site(outer, code.co_name, n_callers - 1, skips_tests)
     key = id(code), frame.f_lasti, method, caller  # the site keeps the code, and so its id
     if len(_sites) >= _REMEMBERED_MAX:
         _sites.clear()

@@ -16,6 +16,7 @@ from .places import NOWHERE, Place
 from .rows import RowCounts
 from .sampling import stop_watching, weigh_places
 from .system import make_id, make_ids, read_clock
+from .tests import TEST_NAME, RunningTest
 
 INTERNAL, SERVER, CLIENT, PRODUCER, CONSUMER = range(1, 6)
 
@@ -131,6 +132,8 @@ class Work:
 
     def __init__(self, root: Span) -> None:
         self.root, root.work = root, self
+        if test := RunningTest.name:
+            root.attributes[TEST_NAME] = test
         self.spare_ids = iter(make_ids(32))  # enough for most requests
         self.open_calls: set[Span] = set()
         self.is_answered = False  # its response has begun

@@ -10,7 +10,7 @@ from functools import partial
 from spanproof.diagnosis.causes import fold_causes
 from spanproof.findings import Finding, Harm, Judgement, Severity, Verdict
 from spanproof.findings.credentials import hide_credentials, hide_in_data
-from spanproof.findings.faults import CasesByFinding, NamedFinding
+from spanproof.findings.faults import CasesByFinding, NamedFinding, describe_tests
 from spanproof.findings.frames import CodeFrame, parse_callers
 from spanproof.findings.harm import RARE_REQUESTS, Rate, describe_share
 from spanproof.findings.spans import NamedSpan
@@ -168,6 +168,10 @@ def _name(
     )
     affected = dict(impact.requests)
     n_in_routes = sum(max(judged.in_routes[route], n) for route, n in affected.items())
+    details = finding.details
+    if tests := _list_tests(finding, own):
+        details = describe_tests(tests), *details
+        evidence.setdefault("tests", tests)
     named = NamedFinding(
         code=finding.code,
         severity=finding.severity,
@@ -175,7 +179,7 @@ def _name(
         trace_id=own[0].trace_id if own else "",
         spans=tuple(span.line for span in own),
         evidence=hide_in_data(evidence),
-        details=hide_in_data(finding.details),
+        details=hide_in_data(details),
         advice=hide_credentials(finding.advice),
         explains=finding.explains,
         explained_by=finding.explained_by,
@@ -190,12 +194,14 @@ def _name(
         is_own=registry.is_own(finding.code),
         impact=impact,
         rate=Rate.of(affected, judged.requests) if affected else None,
-        rate_in_routes=Rate(sum(affected.values()), n_in_routes) if affected else None,
+        rate_in_routes=Rate(sum(affected.values()), n_in_routes)
+        if affected and not tests
+        else None,
         blamed=finding.services,
         calls=finding.calls,
         place=finding.place,
         brief=hide_credentials(finding.brief),
-        share=describe_share(dict(impact.entered) or affected, judged.requests),
+        share="" if tests else describe_share(dict(impact.entered) or affected, judged.requests),
         culprit=min(culprit, max(len(own) - 1, 0)),
         roles=finding.roles,
         is_of_worst_case=finding.is_of_worst_case,
@@ -209,6 +215,12 @@ def _name(
         template=template and template._replace(text=hide_credentials(template.text)),
     )
     return named if named.key else replace(named, key=subject(named))
+
+
+def _list_tests(finding: Finding, spans: list[NamedSpan]) -> list[str]:
+    """That of the example comes first, since it shows the finding best."""
+    tests = {test for one in (finding, *finding.series) if one.cases for test in one.cases.tests}
+    return [*dict.fromkeys([*(span.test for span in spans if span.test), *sorted(tests)])]
 
 
 def _add_callers(frames: tuple[CodeFrame, ...], spans: list[NamedSpan]) -> tuple[CodeFrame, ...]:

@@ -288,6 +288,7 @@ def _name_own_spans(
     positions: np.ndarray, recording: Recording, *, with_stacks: bool
 ) -> dict[int, NamedSpan]:
     lines, rows = SpanLines(recording.spans), recording.find_rows(positions)
+    requests = recording.requests if lines.has_tests else None
     return {
         position: NamedSpan(
             lines(row),
@@ -296,6 +297,7 @@ def _name_own_spans(
             lines.stack(row) if with_stacks else (),
             lines.source(row),
             lines.read_callers(row),
+            requests.attributes.test.at(requests.entry[row]) if requests else "",
         )
         for position, row in zip(positions.tolist(), rows.tolist(), strict=True)
         if row >= 0

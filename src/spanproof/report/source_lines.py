@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
-from spanproof.findings.faults import NamedFinding
+from spanproof.findings.faults import NamedFinding, name_tests
 from spanproof.findings.spans import SourceLine
 
 _INSTALLED: Final = frozenset({"site-packages", "dist-packages", "node_modules"})
@@ -39,11 +39,12 @@ def describe_location(finding: NamedFinding, sentences: Iterable[str]) -> str:
 
 
 def summarise(finding: NamedFinding) -> str:
-    """Its message and its place, for one line."""
+    """Its message, its place and its tests, for one line."""
+    tests = f"; in {name_tests(finding.tests)}" * bool(finding.tests)
     if finding.fix:
-        return f"{finding.message}; fix at {finding.fix.place}"
+        return f"{finding.message}; fix at {finding.fix.place}{tests}"
     location = describe_location(finding, [finding.message])
-    return finding.message + f"; at {name_source(finding)}" * bool(location)
+    return finding.message + f"; at {name_source(finding)}" * bool(location) + tests
 
 
 def name_source(finding: NamedFinding) -> str:

@@ -7,6 +7,7 @@ from operator import add
 from typing import Final
 
 from spanproof.findings import Harm
+from spanproof.findings.durations import plural
 from spanproof.findings.faults import Fault, NamedFinding
 from spanproof.findings.harm import Receiver, describe_share, find_share, unite
 from spanproof.findings.printable import printable
@@ -49,6 +50,11 @@ def _describe(
     worst = findings[0]
     received, listed = dict(report.requests), [f for f in report.findings if f.code == worst.code]
     is_cut = len(listed) < report.counts.get(worst.code, 0) and listed[-1].harm is worst.harm
+    if all(one.tests for one in findings):  # how many requests a suite makes means nothing
+        tests = plural(len({test for one in findings for test in one.tests}), "test")
+        share = f", in {'at least ' * is_cut}{tests}" * is_first
+        symptom = worst.about.symptom.format(_name_places(findings))
+        return symptom + share + _add_brief(findings) * has_room
     if failed := _count_failed_requests(findings):
         of_jobs = [f for f in findings if f.impact.requests and not _count_failed_requests([f])]
         of_users = [f for f in findings if not f.impact.requests or _count_failed_requests([f])]

@@ -355,7 +355,9 @@ def sum_cases(
         for name, total in found.items():
             own = np.concatenate(members[name])
             found[name] = total._replace(
-                requests=counter.count(own), entered=counter.count_entered(own)
+                requests=counter.count(own),
+                entered=counter.count_entered(own),
+                cases=total.cases.with_tests(counter.name_tests(own)),
             )
     return found
 

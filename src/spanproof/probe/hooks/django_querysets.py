@@ -15,7 +15,7 @@ from ..objects import Notes, is_a, list_bases, peek, peek_item, read_text
 from ..origins import Node, Step
 from ..places import NOWHERE, Place, find_caller, locate_definition, made_at
 from ..sites import ClassSite, Library, Sites, add_site, is_default_query, serves_only
-from ..spans import find_parent
+from ..spans import current, find_parent
 
 DJANGO: Final = Library(
     "django.db.models.", "django.shortcuts", "django.contrib.contenttypes.fields"
@@ -81,7 +81,7 @@ def extend_chain(queryset: object, chain: Chain, *, is_clone: bool = False) -> N
             break
         frame, method = frame.f_back, frame.f_code.co_name
     if not _name_module(frame).startswith("django."):
-        sites = add_site(sites, frame, method)
+        sites = add_site(sites, frame, method, is_served=current.get() is not None)
     chains.put(queryset, Chain(sites, *chain[1:]))
 
 

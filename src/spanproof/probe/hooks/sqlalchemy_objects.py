@@ -110,7 +110,8 @@ def _extend_chain(query: object, chain: _Chain) -> None:
             accessor = read_text(peek(one.f_locals.get("self"), "attr", "key"))
     names = (one.f_code.co_name for one in reversed(inner))
     method = next((name for name in names if name != "wrapper"), "Query")
-    sites = add_site(() if method in _NEW_ENTITIES else sites, frame, method)
+    sites = () if method in _NEW_ENTITIES else sites
+    sites = add_site(sites, frame, method, is_served=current.get() is not None)
     _chains.put(query, _Chain(sites, accessor))
 
 
@@ -145,7 +146,10 @@ def _load_again(call: Call) -> Steps:
     if call.get(4) is True and (result := _results.get(peek(call.get(0), "runid"))):
         last = result.chain.sites[-1] if result.chain.sites else None
         is_list = isinstance(last, CallSite) and not last.method.startswith(_OF_ONE_ROW)
-        is_new = peek(state, "expired") is True or _locate(state)[0] is None
+        before = _locate(state)[0]
+        is_new = peek(state, "expired") is True or not (
+            before and (before.node or before.chain.sites)
+        )
         if is_new or (is_list and len(peek(path, "path")) == 1):
             _reloaded.put(state, (result, path))
     yield

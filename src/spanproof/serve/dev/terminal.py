@@ -7,6 +7,7 @@ import threading
 from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from itertools import islice
 from typing import Final
 
 from spanproof.findings import Harm, Severity
@@ -140,7 +141,11 @@ class Terminal:
             not route or route.endswith(card.operation.rpartition("…")[2])
         ):
             advice = re.sub(r":\d+", "", card.advice)
-            if is_wanted or self._advice.get(fault) != advice:
+            if _is_of_tests(card) and not card.change:  # the report follows, and knows all tests
+                if fault not in self._advice:
+                    self._write(islice(write_finding(restore_finding(card)), 1))
+                self._advice[fault] = advice
+            elif is_wanted or self._advice.get(fault) != advice:
                 self._advice[fault] = advice
                 self._write(
                     [*write_finding(restore_finding(card)), *self._list_hints(card), Line(0)]
@@ -152,6 +157,10 @@ class Terminal:
         hints = [hint for hint in hints if card.test and hint not in self._hints]
         self._hints.update(hints)
         return [Line(2, ("help: ", "bold"), hint) for hint in hints]
+
+
+def _is_of_tests(card: Card) -> bool:
+    return any(key == "tests" for one in card.instances for key, _value in one.evidence)
 
 
 def _describe_request(served: Served) -> Line:

@@ -42,7 +42,7 @@ from spanproof.rules.tallies import (
 from spanproof.table.grouping import Groups, rows_where
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.n_plus_one.limits import POLL
-from spanproof.topics.requests.wording import describe_cost, name_place
+from spanproof.topics.requests.wording import describe_cost, name_place, name_unit
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
@@ -145,10 +145,10 @@ def _sum_idle_time(requests: Requests, calls: Groups) -> Int64:
 
 
 def _describe(limits: Thresholds, total: Total) -> Finding:
-    facts = total.worst.facts
+    facts, unit = total.worst.facts, name_unit(total)
     message = (
-        f"{facts['queries']:,} queries with the same values in one request: {name_place(total)} "
-        f"repeats {facts['call']}{describe_cost(total, 'request')}"
+        f"{facts['queries']:,} queries with the same values in one {unit}: {name_place(total)} "
+        f"repeats {facts['call']}{describe_cost(total, unit)}"
     )
     harm = Harm.MINOR if facts["queries"] < limits[MAJOR] else None
     sources = facts.get("sources")

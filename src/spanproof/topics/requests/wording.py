@@ -7,6 +7,7 @@ from typing import Final
 
 from spanproof.findings.durations import plural, roughly
 from spanproof.rules.tallies import Total
+from spanproof.vocabulary.otlp import SpanKind
 
 PAGES: Final = {
     "django": "slice the queryset, as in [:50], or use a Paginator",
@@ -21,6 +22,12 @@ def name_place(total: Total) -> str:
     """ "service · operation" of the worst case."""
     facts = total.worst.facts
     return " · ".join(filter(None, (facts["service"], facts["operation"]))) or "a span"
+
+
+def name_unit(total: Total) -> str:
+    """Outside requests, as in a test, the probe makes a trace of one run of a function."""
+    is_job = total.source and all(kind == SpanKind.INTERNAL for (_, kind, _), _ in total.requests)
+    return "run" if is_job else "request"
 
 
 def join_route_names(routes: Sequence[str], n_max: int = 5) -> str:

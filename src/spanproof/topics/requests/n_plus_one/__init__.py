@@ -6,8 +6,9 @@
       cover           ━   ━   ━   ━   ━     series that take turns are one *loop*
 
 A finding is one fix, with all routes that need it. Each series keeps its own identity.
-`series.py` finds the series, with `operations.py` for spans that have only a name, and
-`tallying.py` adds them up. This file joins them into findings:
+`series.py` finds the series, with `operations.py` for spans that have only a name and
+`fixtures.py` for short ones in tests. `tallying.py` adds them up, and this file
+joins them into findings:
 
 - Lazy loads are joined by their *origin*, the query that selected their objects. `places.py` finds
   its line and `loads.py` what is loaded. `eager.py` and `rewrites.py` say what to change, and
@@ -35,10 +36,9 @@ from spanproof.rules.searches import Across, Rule
 from spanproof.rules.tallies import Tally, Total, describe_with_template, join_names, join_series
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.n_plus_one.advice import advise_loop, has_few_values
-from spanproof.topics.requests.n_plus_one.limits import THRESHOLDS
+from spanproof.topics.requests.n_plus_one.limits import CALLS, THRESHOLDS
 from spanproof.topics.requests.n_plus_one.tallying import Loops, tally_loops
-from spanproof.topics.requests.wording import describe_cost, join_route_names, name_place
-from spanproof.vocabulary.otlp import SpanKind
+from spanproof.topics.requests.wording import describe_cost, join_route_names, name_place, name_unit
 from spanproof.vocabulary.thresholds import Thresholds
 
 
@@ -97,7 +97,7 @@ def _list_origins(loops: Loops) -> Iterator[Finding]:
         series.sort(key=lambda one: (one.worst.route == route, _rank(one)), reverse=True)
         loop = _describe_loop(series, _name_code(series))
         loop = replace(loop, identity=join_names(name), series=loop.series or (loop,))
-        yield describe_origin(loop, usages[name], loops.uses)
+        yield describe_origin(loop, usages[name], loops.uses, name_unit(series[0]))
 
 
 def _join_series(found: Tally) -> Iterable[list[Total]]:
@@ -179,9 +179,7 @@ def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Fin
     is_query = facts["shape"] in ("statement", "operation")
     few = f", only {facts['distinct_calls']:,} distinct" if has_few_values(total) else ""
     few, noun = few * (len(alike) == 1), "query" if is_query else "call"
-    # Outside requests, as in a test, the probe makes a trace of one run of a function.
-    is_job = total.source and all(kind == SpanKind.INTERNAL for (_, kind, _), _ in total.requests)
-    unit = "run" if is_job else "request"
+    unit = name_unit(total)
     message = (
         f"{plural(n_calls, noun)} in one {unit}{few}: "
         f"{name_place(total)} repeats {facts['call']}{more and f' (and {more})'}"
@@ -197,7 +195,10 @@ def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Fin
     if n_by_line and facts.keys() & {"orm", "loop"}:  # its frames give each line's count
         n = n_by_line.total() if all(one.n_by_line for one in examples) else n_calls
         maker = "a loop" if len(examples) * len(n_by_line) > 1 else "one line"
-        message = f"{name_place(total)}: {maker} makes {plural(n, noun)} in one {unit}"
+        verb = "makes"
+        if n < CALLS.default <= n_calls:  # no line has enough of them to be a finding by itself
+            n, maker, verb = n_calls, "several lines", "make"
+        message = f"{name_place(total)}: {maker} {verb} {plural(n, noun)} in one {unit}"
         message += f"{', such as' if len(examples) > 1 else ':'} {facts['call']}"
         if few:
             n_equal = facts["calls"] - facts["distinct_calls"]

@@ -25,10 +25,16 @@ AT_ONCE: Final = Threshold(
     "24 HTTP calls are enough",
     2,
 )
+IN_TESTS: Final = Threshold(
+    "n-plus-one-in-tests",
+    0,
+    "rows of one query for which one line loads one relation lazily, during a test; 2 suits small "
+    "fixtures, and less switches this off",
+)
 PAUSE: Final = Threshold(
     "n-plus-one-pause-ms", 10.0, "time between HTTP calls that suggests polling"
 )
 POLL: Final = Threshold(
     "n-plus-one-poll-ms", 100.0, "time between other calls that suggests polling"
 )
-THRESHOLDS: Final = (CALLS, TIME, SHARE, MANY, AT_ONCE, PAUSE, POLL)
+THRESHOLDS: Final = (CALLS, TIME, SHARE, MANY, AT_ONCE, IN_TESTS, PAUSE, POLL)

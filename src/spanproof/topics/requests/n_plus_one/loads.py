@@ -100,7 +100,7 @@ def _choose_demands(requests: Requests, queries: list[_Query]) -> dict[Demand, l
     others: dict[tuple[Names, Names, str], list[_Query]] = defaultdict(list)
     for query in queries:
         names, load = name_path(query.load.path), query.load
-        is_plain = _classify(load) == "plain"
+        is_plain = classify_load(load) == "plain"
         (plain[names] if is_plain else others[names, load.methods, query.line]).append(query)
 
     def repeats(own: list[_Query]) -> bool:
@@ -121,7 +121,7 @@ def _choose_demands(requests: Requests, queries: list[_Query]) -> dict[Demand, l
         is_alone = n_rows == 1 and all(step.kind != "many" for step in load.path[:-1])
         if methods in BARE and names in covered:
             plain[names] += own  # what is prefetched answers these too
-        elif (kind := _classify(load)) and not is_alone and repeats(own):
+        elif (kind := classify_load(load)) and not is_alone and repeats(own):
             chosen[Demand(load.path, kind, methods, line)] = own
     for names in covered:
         line = Counter(query.line for query in plain[names]).most_common(1)[0][0]
@@ -129,7 +129,7 @@ def _choose_demands(requests: Requests, queries: list[_Query]) -> dict[Demand, l
     return dict(sorted(chosen.items()))
 
 
-def _classify(load: Load) -> str:
+def classify_load(load: Load) -> str:
     """Return the kind of its demand, or "" if no advice is sure."""
     if load.path[-1].kind in ("column", "expired"):
         return load.path[-1].kind

@@ -22,7 +22,7 @@ _RANK: Final = (2**62,)  # of equal ranks, a server shows the newest message, wh
 _UNUSED_MIN: Final = 10  # rows for each one that the loop uses
 
 
-def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use]) -> Finding:
+def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use], unit: str) -> Finding:
     """`loop` is the finding of the origin's series. `uses` has the routes that run each line."""
     own = [use for use in uses if use.site == usage.worst.place.site.key]
     usage = usage._replace(traits=usage.traits.union(*(use.traits for use in own)))
@@ -38,7 +38,10 @@ def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use]) -> Findin
     facts = {"fix": ".".join(dict.fromkeys(codes))}
     routes = [*dict.fromkeys([case.route, *(one.evidence["operation"] for one in loop.series)])]
     sharing = sorted({use.route for use in own} - {*routes})
-    message, remarks = _write_message(case), (*_offer_fetch_mode(usage, fix), *_describe_cost(loop))
+    message, remarks = (
+        _write_message(case),
+        (*_offer_fetch_mode(usage, fix), *_describe_cost(loop, unit)),
+    )
     return replace(
         loop,
         message=message,
@@ -194,10 +197,10 @@ def _offer_fetch_mode(usage: Usage, fix: Fix) -> Iterator[str]:
         yield "With .fetch_mode(models.FETCH_PEERS), Django loads each of these in one query."
 
 
-def _describe_cost(loop: Finding) -> Iterator[str]:
+def _describe_cost(loop: Finding, unit: str) -> Iterator[str]:
     if cost_ns := loop.impact.cost_ns:
         n = loop.evidence["requests"]
-        yield f"These queries take {roughly(cost_ns // n)}{' per request' * (n > 1)}."
+        yield f"These queries take {roughly(cost_ns // n)}{f' per {unit}' * (n > 1)}."
 
 
 def _name_demand(demand: Demand) -> str:

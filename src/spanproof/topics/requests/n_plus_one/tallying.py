@@ -23,7 +23,7 @@ from spanproof.rules.tallies import Example, Tally, find_worst, merge_tallies, t
 from spanproof.table.grouping import Groups, number_keys, rows_where
 from spanproof.topics.requests.n_plus_one.advice import classify_statement
 from spanproof.topics.requests.n_plus_one.demands import Usage, Use
-from spanproof.topics.requests.n_plus_one.limits import CALLS
+from spanproof.topics.requests.n_plus_one.limits import CALLS, IN_TESTS
 from spanproof.topics.requests.n_plus_one.series import find_revisions, find_series
 
 _SOURCES_MAX: Final = 4  # lines that a series names
@@ -67,7 +67,9 @@ def tally_loops(part: Recording) -> Loops:
     return Loops(_tally_series(part, series, keys, origins), usages, frozenset(list_uses(requests)))
 
 
-def _split_series(series: Groups, origins: dict[int, str]) -> tuple[Groups, Int32, list[str]]:
+def _split_series(
+    series: Groups, origins: dict[int, str], n_min: int
+) -> tuple[Groups, Int32, list[str]]:
     """Return the shares of the origins, and for each its series and its origin's name, or "".
 
     A share that is too small to be a loop is counted with the largest.
@@ -81,7 +83,7 @@ def _split_series(series: Groups, origins: dict[int, str]) -> tuple[Groups, Int3
         sizes = Counter(names)
         largest = sizes.most_common(1)[0][0]
         for name in names:
-            is_loop = sizes[name] >= (_SHARE_MIN if name else CALLS.default)
+            is_loop = sizes[name] >= (n_min if name else CALLS.default)
             shares.append(numbers.setdefault((nth, name if is_loop else largest), len(numbers)))
     split = Groups.numbered(series.rows, np.array(shares), len(numbers))
     return split, np.array([nth for nth, _ in numbers], np.int32), [name for _, name in numbers]
@@ -93,7 +95,8 @@ def _tally_series(part: Recording, whole: Groups, keys: Keys, origins: dict[int,
         return {}
     requests = part.requests
     revisions = find_revisions(requests, whole, keys, part.thresholds)
-    series, of_whole, parts = _split_series(whole, origins)
+    n_min = 2 if part.thresholds[IN_TESTS] == 2 else _SHARE_MIN
+    series, of_whole, parts = _split_series(whole, origins, n_min)
     keys, entries = keys.take(of_whole), requests.entry[series.first]
     time = requests.duration[series.rows] + requests.attributes.prepared.preparing_ns[series.rows]
     cost = series.sum(time * are_on_critical_path(requests, series.rows))

@@ -259,7 +259,9 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
             last_ns=int(start[own].max()),
             is_timed=bool(timed[first]),
             stack_trace=errors.stack_trace.at(worst),
-            cases=Cases.of(CaseColumns(start, positions, positions).take(own)),
+            cases=Cases.of(CaseColumns(start, positions, positions).take(own)).with_tests(
+                counter.name_tests(own)
+            ),
             worst=(
                 int(outcomes.harm[worst]),
                 int(start[worst]),
