@@ -7,10 +7,17 @@ from sqlalchemy.orm import Session
 
 
 @pytest.fixture
-def client() -> TestClient:
+def n_books() -> int:
+    return 20
+
+
+@pytest.fixture
+def client(n_books: int) -> TestClient:
     Base.metadata.drop_all(engine)
     Base.metadata.create_all(engine)
     with Session(engine) as session:
-        session.add_all(Book(title=f"Book {n}", author=Author(name=f"A{n}")) for n in range(20))
+        session.add_all(
+            Book(title=f"Book {n}", author=Author(name=f"A{n}")) for n in range(n_books)
+        )
         session.commit()
     return TestClient(app)

@@ -81,7 +81,7 @@ def test_a_baseline_from_xdist_leaves_only_new_findings(tmp_path):
     run.expect({"test_secrets": SECRETS})
     assert (
         "3 tests, 8 spans: 1 failed, 1 passed, 1 not checked\n"
-        "error secrets.read: tests · SELECT; in unmarked.py::test_secrets\n"
+        "error secrets.read: it reads the secrets; in unmarked.py::test_secrets\n"
         "not checked: unmarked.py::test_no_spans: no spans: no instrumented code ran; "
         "spans of fixtures and of other processes do not count\n"
         "in the baseline: 1 finding\n"

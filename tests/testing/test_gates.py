@@ -115,7 +115,7 @@ def test_a_removed_eager_load_fails_after_a_baseline(project):
 @pytest.mark.parametrize("workers", [[], ["-p", "xdist", "-n2"]])
 def test_the_plugin_fails_each_test_and_explains_each_bug_once(project, batch, workers):
     options = "--spanproof-instrument", "--spanproof-fail-on", "bug", *batch, *workers
-    run = run_pytest(project, *PYTEST, *options, CI="", BUILD_NUMBER="")
+    run = run_pytest(project, *PYTEST, *options, CI="true")
     expected = {}
     for place, tests in TESTS_BY_FIX.items():
         for test in tests:

@@ -63,6 +63,7 @@ class NamedFinding:
     template: Template | None = field(default=None, compare=False, repr=False)
     brief: str = field(default="", compare=False, repr=False)
     share: str = field(default="", compare=False, repr=False)  # of what entered the system
+    tests: tuple[str, ...] = field(default=(), compare=False, repr=False)  # its example's first
 
     def __post_init__(self) -> None:
         if len(self.trace_ids) != len(self.spans):
@@ -96,11 +97,6 @@ class NamedFinding:
     def services(self) -> list[str]:
         """Those of its spans, or else those that it blames."""
         return [*dict.fromkeys([span.service for span in self.spans] or self.blamed)]
-
-    @property
-    def tests(self) -> list[str]:
-        """Internal: the tests in which it was seen, that of its example first."""
-        return self.clues.get("tests", [])
 
     @property
     def clues(self) -> dict[str, Any]:

@@ -169,9 +169,9 @@ def _name(
     affected = dict(impact.requests)
     n_in_routes = sum(max(judged.in_routes[route], n) for route, n in affected.items())
     details = finding.details
-    if tests := _list_tests(finding, own):
+    if tests := hide_in_data(_list_tests(finding, own)):
         details = describe_tests(tests), *details
-        evidence.setdefault("tests", tests)
+        evidence |= {} if registry.is_own(finding.code) else {"tests": tests}
     named = NamedFinding(
         code=finding.code,
         severity=finding.severity,
@@ -202,6 +202,7 @@ def _name(
         place=finding.place,
         brief=hide_credentials(finding.brief),
         share="" if tests else describe_share(dict(impact.entered) or affected, judged.requests),
+        tests=tuple(tests),
         culprit=min(culprit, max(len(own) - 1, 0)),
         roles=finding.roles,
         is_of_worst_case=finding.is_of_worst_case,

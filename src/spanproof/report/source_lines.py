@@ -38,9 +38,9 @@ def describe_location(finding: NamedFinding, sentences: Iterable[str]) -> str:
     return "" if any(map(named.search, sentences)) else str(finding.source)
 
 
-def summarise(finding: NamedFinding) -> str:
+def summarise(finding: NamedFinding, *, with_tests: bool = True) -> str:
     """Its message, its place and its tests, for one line."""
-    tests = f"; in {name_tests(finding.tests)}" * bool(finding.tests)
+    tests = f"; in {name_tests(finding.tests)}" * bool(with_tests and finding.tests)
     if finding.fix:
         return f"{finding.message}; fix at {finding.fix.place}{tests}"
     location = describe_location(finding, [finding.message])

@@ -19,7 +19,7 @@ from spanproof.testing.capture import Capture, Capturing
 from spanproof.testing.completion import complete_traces
 from spanproof.testing.databases import survey_databases
 from spanproof.testing.fixture import SpanFixture
-from spanproof.testing.messages import describe_report
+from spanproof.testing.messages import describe_report, list_explanations
 from spanproof.testing.outcomes import TEST_FAILED, Outcome, leave_unchecked
 from spanproof.testing.ownership import SHARED
 from spanproof.testing.plugin import DATABASES, NAME
@@ -133,7 +133,7 @@ class Checking:
         except SpanproofError as error:
             self._outcome, failure = _describe_error(error)
             return failure
-        spans, losses = complete_traces(capture), list_losses(capture)
+        spans, losses = complete_traces(capture, policy), list_losses(capture)
         pending = Pending(policy, spans, losses, len(capture.started), capture.n_foreign)
         if self.defer(item, pending):
             return ""
@@ -153,6 +153,7 @@ class Checking:
             outcome["verdict"] = Verdict.UNKNOWN.word
         elif report.verdict is Verdict.HOLDS or self._writes_baseline:
             return outcome, ""
+        outcome["explanations"] = list_explanations(report, spans, self._config.rootpath)
         return outcome, describe_report(report, spans, self._config.rootpath)
 
     @cached_property

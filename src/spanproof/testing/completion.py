@@ -4,20 +4,31 @@ An open span ends with the last recorded time if it has children. Otherwise it i
 exporter would: SQLAlchemy's instrumentation 0.66b1 abandons one for each query of an async engine.
 A parent from outside the test, such as a fixture's span or a `traceparent` header, is replaced by a
 plain span that just covers its children.
+
+The probe knows which calls a test makes itself. Only the user's own checks get those.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
 
+from opentelemetry.trace import SpanContext
+
 from spanproof.runtime.recording import INSTRUMENTATION
 from spanproof.testing.capture import Capture
+from spanproof.testing.policy import Policy
 from spanproof.testing.spans import CapturedSpan, copy_span, identify
 
 
-def complete_traces(capture: Capture) -> list[CapturedSpan]:
+def complete_traces(capture: Capture, policy: Policy) -> list[CapturedSpan]:
     """Return the spans to check. There must be at least one. O(spans)."""
-    parent_names = {copy_span(one): one.parent_name for one in capture.started[:]}
+    started = capture.started[:]
+    if not policy.plan.registry.own:
+        started = [one for one in started if not getattr(one.span, "is_of_test", False)]
+    if not started:
+        first = copy_span(capture.started[0])
+        return [_make_plain_span("", first.context, (first.start_time,) * 2, first.resource)]
+    parent_names = {copy_span(one): one.parent_name for one in started}
     with_children = {identify(span.parent) for span in parent_names if span.parent}
     spans = [s for s in parent_names if _keeps_its_end(s) or identify(s.context) in with_children]
     spans = spans or list(parent_names)
@@ -32,14 +43,17 @@ def complete_traces(capture: Capture) -> list[CapturedSpan]:
         start_ns, end_ns = span.start_time, span.end_time or last_ns
         if earlier := parents.get(ids):
             start_ns, end_ns = min(start_ns, earlier.start_time), max(end_ns, earlier.end_time or 0)
-        parents[ids] = CapturedSpan(
-            name=parent_name or "the test",
-            context=span.parent,
-            start_time=start_ns,
-            end_time=end_ns,
-            resource=span.resource,
-        )
+        parents[ids] = _make_plain_span(parent_name, span.parent, (start_ns, end_ns), span.resource)
     return [*parents.values(), *spans]
+
+
+def _make_plain_span(
+    name: str, ids: SpanContext, times: tuple[int, int], resource: object
+) -> CapturedSpan:
+    start, end = times
+    return CapturedSpan(
+        name=name or "the test", context=ids, start_time=start, end_time=end, resource=resource
+    )
 
 
 def _keeps_its_end(span: CapturedSpan) -> bool:

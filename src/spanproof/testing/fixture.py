@@ -56,8 +56,8 @@ class SpanFixture:
         """The report of the spans so far, with the marker's arguments. Fails without any spans."""
         __tracebackhide__ = True
         self._require_spans()
-        spans = complete_traces(self._capture)
-        return self._choose_policy().check(spans, list_losses(self._capture))
+        policy = self._choose_policy()
+        return policy.check(complete_traces(self._capture, policy), list_losses(self._capture))
 
     def find(self, selector: Selector) -> list[CapturedSpan]:
         """Return the selected spans, which may be none."""

@@ -11,7 +11,7 @@ from typing import Final
 
 from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
-from spanproof.findings.faults import NamedFinding
+from spanproof.findings.faults import Fault, NamedFinding, describe_tests, hash_names
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.printable import printable
 from spanproof.report.groups import (
@@ -26,6 +26,7 @@ from spanproof.report.model import Report
 from spanproof.report.paragraphs import describe_code
 from spanproof.report.project.excerpts import read_frame
 from spanproof.report.source_lines import summarise
+from spanproof.testing.outcomes import Explanation
 from spanproof.testing.spans import CapturedSpan
 
 _FINDINGS_MAX: Final = 5  # of one code
@@ -64,22 +65,56 @@ def list_findings(
     for group in groups:
         yield ""
         shown, others = split_faults(group)
-        for finding, n in ((fault.example, len(fault.own)) for fault in shown):
-            message = printable(finding.message, _MESSAGE_MAX)
-            more = f" (and {n - 1:,} like it)" if n > 1 else ""
-            yield f"{finding.severity.label} {printable(group.code)}: {message}{more}"
-            yield from (line.plain for line in describe_code(finding, 2, finding.details))
-            if not any(frame.text and not frame.is_caller for frame in finding.excerpts):
-                yield from _list_places(finding, by_id, root)
-            if todo := find_own_advice(group, finding):
-                yield f"  help: {printable(todo, _MESSAGE_MAX)}"
-        for finding in (fault.example for fault in others):
-            summary = printable(summarise(finding), _MESSAGE_MAX)
-            yield f"{finding.severity.label} {printable(group.code)}: {summary}"
+        for fault in shown:
+            yield from _explain(group, fault, by_id, root)
+        yield from (_summarise(fault.example) for fault in others)
         if n_more := len(group.faults) - len(shown) - len(others):
             yield f"  … {n_more:,} more"
-        if todo := find_common_advice(group):
+        if (todo := find_common_advice(group)) and not len(group.faults) == len(shown) == 1:
             yield f"  help: {printable(todo, _MESSAGE_MAX)}"
+
+
+def list_explanations(
+    report: Report, spans: Sequence[CapturedSpan], root: Path
+) -> list[Explanation]:
+    """Return what `describe_report` says of each fault."""
+    by_id = {f"{span.context.span_id:016x}": span for span in spans}
+    return [
+        Explanation(
+            bug=_identify_bug(fault.example),
+            summary=_summarise(fault.example),
+            text="\n".join(_explain(group, fault, by_id, root)),
+        )
+        for group in choose_shown(report, _FINDINGS_MAX)
+        for fault in group.faults
+    ]
+
+
+def _identify_bug(finding: NamedFinding) -> str:
+    """Another test may reach the same code by another route, or need more of the same query."""
+    names = finding.key if finding.fix else finding.common_identity or finding.key
+    return hash_names(finding.code, f"{names} {finding.source} {finding.advice}")
+
+
+def _summarise(finding: NamedFinding) -> str:
+    summary = printable(summarise(finding, with_tests=False), _MESSAGE_MAX)
+    return f"{finding.severity.label} {printable(finding.code)}: {summary}"
+
+
+def _explain(
+    group: Group, fault: Fault, by_id: dict[str, CapturedSpan], root: Path
+) -> Iterator[str]:
+    finding, n = fault.example, len(fault.own)
+    message = printable(finding.message, _MESSAGE_MAX)
+    more = f" (and {n - 1:,} like it)" if n > 1 else ""
+    yield f"{finding.severity.label} {printable(group.code)}: {message}{more}"
+    details = [one for one in finding.details if one != describe_tests(finding.tests)]
+    yield from (line.plain for line in describe_code(finding, 2, details))
+    if not any(frame.text and not frame.is_caller for frame in finding.excerpts):
+        yield from _list_places(finding, by_id, root)
+    is_alone = len(group.faults) == 1
+    if todo := find_own_advice(group, finding) or find_common_advice(group) * is_alone:
+        yield f"  help: {printable(todo, _MESSAGE_MAX)}"
 
 
 def _list_places(

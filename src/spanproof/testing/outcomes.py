@@ -2,9 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Final, TypedDict
+from typing import Final, NotRequired, TypedDict
 
 TEST_FAILED: Final = "the test itself failed, or was skipped"
+
+
+class Explanation(TypedDict):
+    """A paragraph of a test's failure."""
+
+    bug: str  # the same in all tests that need the same fix
+    summary: str
+    text: str
 
 
 class Outcome(TypedDict):
@@ -18,6 +26,7 @@ class Outcome(TypedDict):
     n_accepted: int  # findings that a comment accepts
     n_later: int  # findings that no rule made when the baseline was written
     findings: list[list[str]]
+    explanations: NotRequired[list[Explanation]]
 
 
 def leave_unchecked(reason: str) -> Outcome:

@@ -141,6 +141,16 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 
 
 @pytest.hookimpl(trylast=True)
+def pytest_sessionfinish(session: pytest.Session) -> None:
+    terminal = session.config.pluginmanager.get_plugin("terminalreporter")
+    failed = getattr(terminal, "stats", {}).get("failed", ())
+    if any(hasattr(report, NAME) for report in failed):
+        from spanproof.testing.repeats import shorten_repeats
+
+        shorten_repeats(failed, prints_failures=session.config.option.tbstyle not in ("no", "line"))
+
+
+@pytest.hookimpl(trylast=True)
 def pytest_terminal_summary(terminalreporter: Any) -> None:
     """A line of text, since one of Python's warnings could fail the run."""
     reports = (report for own in terminalreporter.stats.values() for report in own)

@@ -46,6 +46,11 @@ class ProbedSpan:
     def is_recording(self) -> bool:
         return not self._span.end if self._span.is_hooked else self._span.foreign.is_recording()
 
+    @property
+    def is_of_test(self) -> bool:
+        """Whether it is a call outside the application's requests and functions."""
+        return self.kind is SpanKind.CLIENT and self._span.is_hooked and not self._span.work
+
     def copy(self, started: Started) -> CapturedSpan:
         """Return the span as it is now."""
         span = self._span

@@ -11,7 +11,7 @@ import pytest
 from spanproof.errors import SpanproofError, UsageError
 from spanproof.findings import Severity
 from spanproof.findings.durations import plural
-from spanproof.findings.faults import NamedFinding
+from spanproof.findings.faults import NamedFinding, name_tests
 from spanproof.findings.printable import printable
 from spanproof.recording.output import written
 from spanproof.report.known import baseline_of, refuse_other_file
@@ -109,6 +109,19 @@ class Summary:
                 tests.setdefault(finding, []).append(test)
         return dict(sorted(tests.items(), key=lambda one: (-Severity[one[0][0].upper()], one[0])))
 
+    def _list_findings(self) -> Iterator[str]:
+        """A line for each bug of the failed tests, and then for each finding of the others."""
+        bugs: dict[str, dict[str, str]] = {}  # the summary of each, by test
+        for test, outcome in sorted(self._outcomes.items()):
+            for one in outcome.get("explanations", ()):
+                bugs.setdefault(one["bug"], {})[test] = one["summary"]
+        for own in bugs.values():
+            yield f"{next(iter(own.values()))}; in {name_tests([*own])}"
+        for (severity, code, identity, _subject), tests in self._group_findings().items():
+            if others := [test for test in tests if not self._outcomes[test].get("explanations")]:
+                names = printable(" ".join(identity.split()))
+                yield f"{severity} {code}: {names}; in {name_tests(others)}"
+
     def _list_lines(self) -> Iterator[str]:
         outcomes = self._outcomes.values()
         n = Counter(outcome["verdict"] for outcome in outcomes)
@@ -122,23 +135,20 @@ class Summary:
             yield "no test was checked"
         else:
             yield "no test was checked; mark tests with @pytest.mark.spanproof, or add --spanproof"
-        yield from self._shorten(
-            f"{severity} {code}: {printable(' '.join(identity.split()))}; in {_name_tests(tests)}"
-            for (severity, code, identity, _subject), tests in self._group_findings().items()
-        )
+        yield from self._shorten(self._list_findings())
         reasons: dict[str, list[str]] = {}
         for test, outcome in sorted(self._outcomes.items()):
             if outcome["reason"] not in ("", TEST_FAILED):
                 reasons.setdefault(outcome["reason"], []).append(test)
         yield from self._shorten(
-            f"not checked: {_name_tests(tests)}: {printable(reason, 1000)}"
+            f"not checked: {name_tests(tests)}: {printable(reason, 1000)}"
             for reason, tests in reasons.items()
         )
         if shared := sorted(test for test, one in self._outcomes.items() if one["n_foreign"]):
             spans = plural(sum(outcome["n_foreign"] for outcome in outcomes), "span")
             yield (
                 f"not checked: {spans} of threads or tasks that an earlier test started, "
-                f"during {_name_tests(shared)}; start shared ones in a fixture of a wider scope"
+                f"during {name_tests(shared)}; start shared ones in a fixture of a wider scope"
             )
         if n_known := sum(outcome["n_known"] for outcome in outcomes):
             yield f"in the baseline: {plural(n_known, 'finding')}"
@@ -155,7 +165,3 @@ class Summary:
         if len(every) <= _LINES_MAX or self._config.option.verbose > 0:
             return every
         return [*every[:_LINES_MAX], f"… {len(every) - _LINES_MAX:,} more: -v lists them"]
-
-
-def _name_tests(tests: list[str]) -> str:
-    return printable(tests[0]) + (f" and {len(tests) - 1:,} more" if tests[1:] else "")
