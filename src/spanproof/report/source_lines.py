@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
-from spanproof.findings.faults import NamedFinding
+from spanproof.findings.faults import NamedFinding, name_tests
 from spanproof.findings.spans import SourceLine
 
 _INSTALLED: Final = frozenset({"site-packages", "dist-packages", "node_modules"})
@@ -38,12 +38,13 @@ def describe_location(finding: NamedFinding, sentences: Iterable[str]) -> str:
     return "" if any(map(named.search, sentences)) else str(finding.source)
 
 
-def summarise(finding: NamedFinding) -> str:
-    """Its message and its place, for one line."""
+def summarise(finding: NamedFinding, *, with_tests: bool = True) -> str:
+    """Its message, its place and its tests, for one line."""
+    tests = f"; in {name_tests(finding.tests)}" * bool(with_tests and finding.tests)
     if finding.fix:
-        return f"{finding.message}; fix at {finding.fix.place}"
+        return f"{finding.message}; fix at {finding.fix.place}{tests}"
     location = describe_location(finding, [finding.message])
-    return finding.message + f"; at {name_source(finding)}" * bool(location)
+    return finding.message + f"; at {name_source(finding)}" * bool(location) + tests
 
 
 def name_source(finding: NamedFinding) -> str:
