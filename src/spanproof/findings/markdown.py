@@ -82,6 +82,14 @@ def code_block(lines: Sequence[str], n_bytes_max: int) -> str:
     return "\n".join((f"{fence}text", *shown, fence)) + rest
 
 
+def diff_block(diff: str) -> list[str]:
+    """The lines of a fenced block. Tabs stay, so that the diff can be applied."""
+    rows = (row.split("\t") for row in diff.splitlines())
+    lines = ["\t".join(_clean(part, len(part)) for part in row) for row in rows]
+    fence = max("```", *map(_make_fence, lines))
+    return [f"{fence}diff", *lines, fence]
+
+
 def code_span(text: str, n_characters_max: int = _TEXT_MAX) -> str:
     """The text as code, between more backticks than it has in a row (section 6.3)."""
     text = _clean(text, n_characters_max).strip() or " "

@@ -1,7 +1,7 @@
 """The report as GitHub Flavored Markdown, for a job summary or a comment on a pull request.
 
 The verdict comes first, then whatever was not checked, then the findings. Every text that is not a
-literal here goes through `escape_markdown` or `code_span`.
+literal here goes through `escape_markdown`, `code_span` or `diff_block`.
 """
 
 from __future__ import annotations
@@ -12,14 +12,13 @@ from typing import Final
 
 from spanproof.findings.durations import plural
 from spanproof.findings.faults import NamedFinding
-from spanproof.findings.fixes import LINE_MAX, list_changes
-from spanproof.findings.markdown import BYTES_MAX, code_span, escape_markdown
+from spanproof.findings.markdown import BYTES_MAX, code_span, diff_block, escape_markdown
 from spanproof.report import groups
 from spanproof.report.groups import Group
 from spanproof.report.model import Report
 from spanproof.report.pages import write_explain_command
 from spanproof.report.results import counted
-from spanproof.report.source_lines import find_source, summarise
+from spanproof.report.source_lines import find_source, relocate_fix, summarise
 from spanproof.report.text import list_caveats, name_passed
 
 _CAVEATS_BYTES_MAX: Final = 15_000
@@ -111,10 +110,11 @@ def _write_item(group: Group, finding: NamedFinding, n_alike: int, root: Path | 
 
 
 def _write_places(finding: NamedFinding, root: Path | None) -> Iterator[str]:
-    if fix := finding.fix:
+    if finding.fix:
+        fix = relocate_fix(finding.fix, root)
         place = code_span(str(fix.place), _TEXT_MAX)
-        yield f"fix at {place}, {escape_markdown(fix.summary, _TEXT_MAX)}"
-        yield from (code_span(change, LINE_MAX) for change in list_changes(fix.diff))
+        diff = diff_block(fix.diff) if fix.diff else []
+        yield "\n    ".join((f"fix at {place}, {escape_markdown(fix.summary, _TEXT_MAX)}", *diff))
     elif source := find_source(finding, root) or finding.source:
         yield "at " + code_span(str(source), _TEXT_MAX)
     if finding.share:

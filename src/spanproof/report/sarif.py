@@ -27,7 +27,7 @@ from spanproof.report.fingerprints import fingerprint
 from spanproof.report.groups import groups
 from spanproof.report.model import Report
 from spanproof.report.pages import page
-from spanproof.report.source_lines import find_source, make_relative
+from spanproof.report.source_lines import find_source, relocate_fix
 from spanproof.topics.registry import Registry
 
 RESULTS_MAX: Final = 25_000  # per run; GitHub refuses the file beyond
@@ -177,8 +177,7 @@ def _result(told: NamedFinding, report: Report, rule: int, root: Path | None) ->
 
 def _fix(fix: Fix, root: Path | None) -> dict[str, Any]:
     """An empty region is a point of insertion: SARIF 2.1.0, sections 3.55 to 3.57."""
-    place = fix.place._replace(path=str(Path(fix.place.path).absolute()))
-    path = ((root and make_relative(place, root)) or fix.place).path
+    path = relocate_fix(fix, root).place.path
     replacements = []
     for line, before, text in fix.insertions:
         column = len(before.encode("utf-16-le")) // 2 + 1

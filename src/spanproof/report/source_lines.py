@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from spanproof.findings.faults import NamedFinding
+from spanproof.findings.fixes import Fix
 from spanproof.findings.spans import SourceLine
 
 _INSTALLED: Final = frozenset({"site-packages", "dist-packages", "node_modules"})
@@ -28,6 +29,14 @@ def make_relative(source: SourceLine, root: Path) -> SourceLine | None:
     except (OSError, ValueError):
         return None
     return source._replace(path=relative.as_posix()) if is_own else None
+
+
+def relocate_fix(fix: Fix, root: Path | None) -> Fix:
+    """With its place and its diff from the root, instead of from the working directory."""
+    absolute = fix.place._replace(path=str(Path(fix.place.path).absolute()))
+    place = (root and make_relative(absolute, root)) or fix.place
+    old, new = (f"--- a/{one.path}\n+++ b/{one.path}\n" for one in (fix.place, place))
+    return fix._replace(place=place, diff=fix.diff.replace(old, new, 1))
 
 
 def describe_location(finding: NamedFinding, sentences: Iterable[str]) -> str:
