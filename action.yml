@@ -9,6 +9,9 @@ branding:
 inputs:
   command:
     description: A Bash command whose traces are checked, as by `spanproof serve -- COMMAND`.
+  probe:
+    description: With `true`, the command runs under `spanproof dev`, which traces Python and Node without an SDK. If package.json has a library that needs OpenTelemetry's packages, they are installed outside the project.
+    default: "false"
   paths:
     description: Instead of a command, the files, folders, globs, URLs or backends (`jaeger=URL`) for `spanproof check`, quoted as in a shell.
   before:
@@ -60,6 +63,7 @@ runs:
       working-directory: ${{ inputs.working-directory }}
       env:
         SPANPROOF_ACTION_COMMAND: ${{ inputs.command }}
+        SPANPROOF_ACTION_PROBE: ${{ inputs.probe }}
         SPANPROOF_ACTION_PATHS: ${{ inputs.paths }}
         SPANPROOF_ACTION_BEFORE: ${{ inputs.before }}
         SPANPROOF_ACTION_ARGS: ${{ inputs.args }}

@@ -2,14 +2,17 @@
 
 import gzip
 import json
+import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 import yaml
+from markdown_it import MarkdownIt
 from tests.support.paths import ROOT
 from tests.support.server import clean_environment, running_server
 
@@ -27,6 +30,20 @@ server = http.client.HTTPConnection(os.environ["OTEL_EXPORTER_OTLP_ENDPOINT"][le
 body = next(line for line in gzip.open({str(TRACES)!r}) if b"resourceSpans" in line)
 server.request("POST", "/v1/traces", body, {{"Content-Type": "application/json"}})
 assert server.getresponse().status == 200
+"""
+GET_BOOKS = """\
+import of_the_job
+from django.test import Client
+assert Client(SERVER_NAME="localhost").get("/books").status_code == 200
+"""
+NODE_LOOP = """\
+const server = require("node:http").createServer(async ({ url }, response) => {
+  for (let id = 0; url === "/books" && id < globalThis.nBooks; id++)
+    await fetch(`${address()}/authors/${id}`);
+  response.end();
+});
+const address = () => `http://127.0.0.1:${server.address().port}`;
+server.listen(0, "127.0.0.1", () => fetch(`${address()}/books`).then(() => server.close()));
 """
 
 
@@ -57,7 +74,7 @@ class Job:
         return subprocess.run(
             ["bash", "--noprofile", "--norc", "-eo", "pipefail", "-c", STEPS[step]["run"]],
             env=clean_environment() | environment,
-            cwd=self.folder,
+            cwd=self.folder / values["inputs.working-directory"],
             capture_output=True,
             text=True,
             check=False,
@@ -72,6 +89,12 @@ class Job:
     @property
     def summary(self):
         return (self.folder / "summary").read_text()
+
+    def locate(self, code):
+        results = json.loads(Path(self.outputs["sarif"]).read_text())["runs"][0]["results"]
+        [result] = [one for one in results if one["ruleId"] == code]
+        place = result["locations"][0]["physicalLocation"]
+        return place["artifactLocation"]["uri"], place["region"]["startLine"]
 
 
 def test_no_expression_is_part_of_a_script():
@@ -124,12 +147,76 @@ def test_a_command_keeps_its_status_and_its_python_path(tmp_path, monkeypatch):
     assert job.summary.startswith("\n**The run ended with status 7.**")
 
 
+@pytest.mark.thorough
+def test_with_the_probe_the_summary_has_a_diff_that_fixes_the_build(tmp_path, monkeypatch):
+    pytest.importorskip("django")
+    shutil.copytree(ROOT / "examples/dev", tmp_path / "back end")
+    (own := tmp_path / "own path").mkdir()
+    (own / "of_the_job.py").touch()
+    (own / "numpy.py").write_text("raise ImportError('of another Python')")
+    monkeypatch.setenv("PYTHONPATH", str(own))
+    inputs = {
+        "command": shlex.join([sys.executable, "manage.py", "shell", "-c", GET_BOOKS]),
+        "probe": "true",
+        "args": "--fail-on bug --only pattern.n_plus_one",
+        "working-directory": "back end",
+    }
+    done = (job := Job(tmp_path)).run(**inputs)
+    assert (done.returncode, job.outputs["verdict"]) == (1, "failed"), done.stdout
+    assert job.locate("pattern.n_plus_one") == ("back%20end/templates/books.html", 3)
+    assert '"uri": "back%20end/manage.py"' in Path(job.outputs["sarif"]).read_text()  # its fix
+    assert "fix at `back end/manage.py:46`" in job.summary
+    assert "No span" not in job.summary
+    [diff] = [one.content for one in MarkdownIt().parse(job.summary) if one.info == "diff"]
+    subprocess.run(["git", "apply"], input=diff, text=True, cwd=tmp_path, check=True)
+    assert job.run(**inputs).returncode == 0
+
+
+@pytest.mark.thorough
+@pytest.mark.skipif(not shutil.which("node"), reason="needs Node")
+def test_with_the_probe_node_keeps_the_variables_of_the_job(tmp_path, monkeypatch):
+    (web := tmp_path / "web").mkdir()
+    (web / "app.cjs").write_text(NODE_LOOP)
+    (web / "own.cjs").write_text("globalThis.nBooks = 20;")
+    monkeypatch.setenv("NODE_OPTIONS", "--require ./own.cjs")
+    monkeypatch.setenv("PYTHONHOME", "/another python")
+    command = '[ "$PYTHONHOME" = "/another python" ]; node app.cjs'
+    done = (job := Job(tmp_path)).run(command=command, probe="true", **{"working-directory": "web"})
+    assert done.returncode == 0, done.stdout
+    assert job.locate("pattern.n_plus_one") == ("web/app.cjs", 3)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("library", "is_needed"), [("mongodb", True), ("express", False)])
+def test_npm_runs_only_for_a_library_without_a_hook(tmp_path, monkeypatch, library, is_needed):
+    (tmp_path / "package.json").write_text(json.dumps({"dependencies": {library: "*"}}))
+    (tmp_path / "npm").write_text("#!/bin/sh\nexit 9\n")
+    (tmp_path / "npm").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    done = Job(tmp_path).run(command="true", probe="true")
+    assert ("npm ended with status 9" in done.stdout) == is_needed
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("probe", "status", "advice"),
+    [("false", 2, "set the input `probe: true`"), ("true", 3, "must not replace them")],
+)
+def test_without_spans_it_says_what_to_do(tmp_path, probe, status, advice):
+    done = (job := Job(tmp_path)).run(command="true", probe=probe)
+    assert (done.returncode, advice in done.stdout, advice in job.summary) == (status, True, True)
+
+
 @pytest.mark.parametrize(
     ("inputs", "expected"),
     [
         ({}, "exactly one of the inputs"),
         ({"paths": "a", "command": "true"}, "exactly one of the inputs"),
         ({"before": "a", "command": "true"}, "before needs the input paths"),
+        ({"command": "true", "probe": "yes"}, "probe must be true or false, not 'yes'"),
+        ({"paths": "a", "probe": "true"}, "probe needs the input command"),
+        ({"before": "a", "command": "true", "probe": "true"}, "neither paths nor before"),
         ({"paths": "a", "args": "'"}, "the input args cannot be split"),
         ({"paths": "a", "args": "--help"}, "usage"),
     ],
