@@ -17,15 +17,26 @@ from .system import is_from_signal_handler
 
 _BYTES_MAX: Final = 2**16  # a longer function would take a tenth of a second to read
 _JUMPS: Final = frozenset((*dis.hasjrel, *dis.hasjabs))
+_BACKWARD: Final = frozenset(  # before Python 3.11, any absolute jump may go back
+    (*dis.hasjabs, *(number for name, number in dis.opmap.items() if "BACKWARD" in name))
+)
 _RETURNS: Final = ("RETURN_VALUE", "RETURN_CONST")
 _WITHOUT_NEXT: Final = (*_RETURNS, "RAISE", "RERAISE", "JUMP_FORWARD", "JUMP_BACK", "JUMP_ABSOLUTE")
 _END_OF_STATEMENT: Final = ("STORE_", "POP_TOP", *_RETURNS)
 _SUSPENDS: Final = 0x20 | 0x80 | 0x200  # the flags of generators and coroutines
 _flows: Final[Notes[Flow]] = Notes()  # by code
+_jumps_back: Final[Notes[bool]] = Notes()  # likewise
 
 
 def read_flow(code: CodeType) -> Flow:
     return _flows.get(code) or _flows.put(code, Flow(code))
+
+
+def find_loop(code: CodeType, offset: int) -> int:
+    """As `Flow.find_loop`. Most functions never jump back, and need not be disassembled."""
+    if (jumps_back := _jumps_back.get(code)) is None:
+        jumps_back = _jumps_back.put(code, not _BACKWARD.isdisjoint(code.co_code[::2]))
+    return read_flow(code).find_loop(offset) if jumps_back else 0
 
 
 class Flow:

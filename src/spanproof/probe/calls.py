@@ -11,6 +11,7 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any, Final
 
+from . import places
 from .connections import Database
 from .fetches import watch_cursor
 from .files import TOOL, USER
@@ -93,6 +94,11 @@ def trace_query(
     if Links.before_statement:
         Links.before_statement(database, statement, owner)
     system = database["db.system.name"]
+    if _is_unwanted():
+        if system == "sqlite":
+            yield
+            watch_cursor(call.result if owner is None else cursor, None)
+        return
     operation, text, literals = read_statement(statement, system)
     attributes = {**database, "db.query.text": text}
     if is_batch:
@@ -121,6 +127,13 @@ def trace_query(
             begin.finish()
 
 
+def _is_unwanted() -> bool:
+    """Most queries of a test suite prepare its data. Their spans would never be written."""
+    if Links.on_start or Links.find_foreign or Links.before_statement or find_parent():
+        return False
+    return places.is_preparing(sys._getframe(3))
+
+
 def _count_rows(cursor: object) -> int:
     """Where `rowcount` is a property, it gives a private field, or asks the cursor below it."""
     for _ in range(3):
@@ -133,7 +146,7 @@ def _count_rows(cursor: object) -> int:
 
 def trace_transaction(call: Call, database: Database, operation: str) -> Steps:
     """The steps of a hook for BEGIN, COMMIT or ROLLBACK, which have no statement of their own."""
-    if not is_nested():
+    if not (is_nested() or _is_unwanted()):
         with start_call(operation, _describe_control(database, operation)) as span:
             yield
             span.fail(call.error)

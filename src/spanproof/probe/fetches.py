@@ -42,9 +42,12 @@ def skip_cursor(cursor: object) -> None:
     _skipped.put(cursor, value=True)
 
 
-def watch_cursor(cursor: object, span: Span) -> None:
-    """Its next rows are those of this query. It may be Django's wrapper of a cursor."""
+def watch_cursor(cursor: object, span: Span | None) -> None:
+    """Its next rows are those of this query, if any. It may be Django's wrapper of a cursor."""
     own = cursor if (inner := peek(cursor, "cursor")) is None else inner
+    if span is None:
+        _queries.pop(own)
+        return
     rows = peek(own, "_rows")  # SQLAlchemy's adapter for aiosqlite has fetched them already
     if type(rows) is list or type(rows) is deque:
         _add_rows(span, len(rows))

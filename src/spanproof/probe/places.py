@@ -15,7 +15,7 @@ from functools import lru_cache
 from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple, Optional
 
-from .bytecode import read_flow
+from .bytecode import find_loop
 from .files import APPLICATION, LIBRARY, TOOL, USER, find_installed, rank_file
 from .guard import switch_off
 from .objects import (
@@ -52,6 +52,7 @@ class Place(NamedTuple):
 Reader = Callable[[FrameType, "dict[str, Any]"], Optional[Place]]
 """Gets a frame, and may add attributes to the call. It returns the place that the frame runs."""
 
+TEST_CALLERS: Final = ("pytest_pyfunc_call", "_callTestMethod")  # of pytest and unittest
 NOWHERE: Final = Place(LIBRARY)
 caller: Final[ContextVar[Place]] = ContextVar("spanproof.caller", default=NOWHERE)
 made_at: Final[Notes[Place]] = Notes()  # by handler, if a line makes it of a library's class
@@ -145,13 +146,13 @@ def _find_loop(sender: FrameType, own_rank: int, passed: list[FrameType]) -> Pla
     for frame in walk_frames(sender):
         code = frame.f_code
         if (rank := rank_path(code.co_filename)) <= own_rank:
-            if line := read_flow(code).find_loop(frame.f_lasti):
+            if line := find_loop(code, frame.f_lasti):
                 return _locate_frame(frame, rank, line)
             passed.append(frame)
         elif rank > LIBRARY:
             break
         elif code.co_name == "render" and "loopvars" in code.co_names:  # Django's `{% for %}`
-            if read_flow(code).find_loop(frame.f_lasti):
+            if find_loop(code, frame.f_lasti):
                 read_node = _readers.get("django/template/base.py", {}).get("render_annotated")
                 place = read_node(frame, {}) if read_node else None
                 return place if place and place.rank <= own_rank else None
@@ -167,15 +168,33 @@ def describe_callers(place: Place) -> str:
     """
     lines: list[str] = []
     is_beyond = False
-    for frame in walk_frames(sys._getframe(1)):
+    frame: FrameType | None = sys._getframe(1)
+    while frame is not None:
         code = frame.f_code
         rank = (_files.get(code.co_filename) or _examine(code.co_filename))[0]
-        is_beyond = is_beyond or rank > LIBRARY
-        if rank == USER and (not is_beyond or code.co_name.startswith("test")):
+        if rank > LIBRARY:
+            is_beyond = True
+        elif rank == USER and (not is_beyond or code.co_name.startswith("test")):
             own = _locate_frame(frame, rank)
             if own[1:3] != place[1:3]:
                 lines[_CALLERS_MAX - 1 :] = [f"{own.path}:{own.line} {own.function}"]
+        frame = frame.f_back or find_waiting_frame(frame)
     return "\n".join(lines)
+
+
+def is_preparing(frame: FrameType | None) -> bool:
+    """Return whether this frame certainly runs for a tool or a fixture, and so for no job."""
+    while frame is not None:
+        code = frame.f_code
+        known = _files.get(code.co_filename) or _examine(code.co_filename)
+        if known is not _PLAIN_LIBRARY:
+            if known[0] > LIBRARY:
+                return known[0] == TOOL and code.co_name not in TEST_CALLERS
+            # A fixture may call a test, and the reader of `refresh_from_db` changes our notes.
+            if code.co_name.startswith(("test", "refresh_from_db")):
+                break
+        frame = frame.f_back
+    return False
 
 
 def rank_path(path: str) -> int:

@@ -88,7 +88,8 @@ class Library:
         frame: FrameType | None = sys._getframe(4)  # above a hook and its helper
         while frame is not None:
             code = frame.f_code
-            if (files.get(code.co_filename) or self._examine(frame)) is False:
+            path = code.co_filename
+            if (files[path] if path in files else self._examine(frame)) is False:
                 break
             if code.co_name in names:
                 return frame
@@ -238,5 +239,6 @@ def list_keys(sites: Sites) -> str:
         call: CallSite | None = site
         while call is not None:
             keys.append(f"{call.path}:{call.line}:{call.method}{call.offset}")
-            call = call.caller if read_flow(call.code).is_only_result(call.offset) else None
+            is_passed_on = call.caller and read_flow(call.code).is_only_result(call.offset)
+            call = call.caller if is_passed_on else None
     return "\n".join(keys)

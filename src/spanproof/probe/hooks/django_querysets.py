@@ -51,13 +51,22 @@ def follow_querysets(module: Any) -> None:
 
     @after(module.QuerySet, "__init__")
     def create(queryset: object, _result: None, keywords: dict[str, Any]) -> None:
-        if keywords.get("query") is None and peek_item(keywords.get("hints"), "instance") is None:
+        if keywords.get("query") is not None or _is_for_saving():
+            return
+        if peek_item(keywords.get("hints"), "instance") is None:
             extend_chain(queryset, NO_CHAIN)
 
     @after(module.QuerySet, "_clone")
     def clone(queryset: object, result: object, _keywords: object) -> None:
-        if id(queryset) in chains.entries or "instance" not in read_stored(queryset, "_hints"):
-            extend_chain(result, chains.get(queryset) or NO_CHAIN, is_clone=True)
+        if chain := chains.get(queryset):
+            extend_chain(result, chain, is_clone=True)
+        elif not ("instance" in read_stored(queryset, "_hints") or _is_for_saving()):
+            extend_chain(result, NO_CHAIN, is_clone=True)
+
+
+def _is_for_saving() -> bool:
+    """`Model.save` makes several querysets, which load no object. Only Django's frames count."""
+    return DJANGO.find_frame(("_do_insert", "_do_update", "_save_table")) is not None
 
 
 def extend_chain(queryset: object, chain: Chain, *, is_clone: bool = False) -> None:

@@ -31,7 +31,7 @@ def follow_django(module: Any) -> None:
     @after(module.Options, "_prepare")
     def prepare(options: object, _result: None, _keywords: object) -> None:
         is_declared = peek(options, "proxy") is False and peek(options, "auto_created") is False
-        if is_declared and peek(options, "managed") is True:
+        if is_declared and peek(options, "managed") is True and _find_file(peek(options, "model")):
             fields = peek(options, "local_fields")
             names = [(peek(f, "column"), peek(f, "name")) for f in fields]
             few = [
@@ -57,12 +57,16 @@ def follow_sqlalchemy(module: Any) -> None:
             _write_model("sqlalchemy", model, peek(mapper, "local_table", "name"), names, few)
 
 
+def _find_file(model: type) -> str:
+    """Only the user's own, since nobody edits a library's. Those of migrations have no file."""
+    path = read_text(peek(sys.modules.get(get_module_name(model)), "__file__"))
+    return path if path and rank_path(path) == USER else ""
+
+
 def _write_model(
     orm: str, model: type, table: object, names: list[tuple[Any, Any]], few: list[Any]
 ) -> None:
-    """Only the user's own, since nobody edits a library's. Those of migrations have no file."""
-    path = read_text(peek(sys.modules.get(get_module_name(model)), "__file__"))
-    if spool.folder and path and read_text(table) and rank_path(path) == USER:
+    if spool.folder and (path := _find_file(model)) and read_text(table):
         pairs = [(read_text(column), read_text(field)) for column, field in names]
         fields = [(column, field) for column, field in pairs if column != field]
         facts = {"orm": orm, "name": get_class_name(model), "path": path, "fields": fields}
