@@ -131,6 +131,7 @@ def is_stable_read(shape: str) -> bool:
     return bool(is_select) and not re.search(_UNSTABLE, text) and not is_write(text)
 
 
+@lru_cache(maxsize=2048)  # it is asked for the statements of each request
 def is_write(shape: str) -> bool:
     """Whether it may change rows."""
     return bool(re.search(_WRITE, drop_comments(shape)))

@@ -125,7 +125,7 @@ def _receive(
             printer.print(sys.stderr, _render(lines, args.color))
 
     faults = StoredFaults(directory, project=Path.cwd())
-    lists_requests = sys.stderr.isatty() and not args.no_requests
+    lists_requests = _lists_requests(args)
     terminal = Terminal(write, faults.find_card, lists_requests=lists_requests)
     listeners = terminal.show_finding, warn, terminal.show_state, terminal.show_request
     with ExitStack() as stack:
@@ -188,6 +188,10 @@ def _receive(
     )
 
 
+def _lists_requests(args: argparse.Namespace) -> bool:
+    return sys.stderr.isatty() and not args.no_requests
+
+
 def _needs_catalogs(options: ServerOptions) -> bool:
     """Whoever ignores the rules that use them keeps `dev` from connecting to the database."""
     from spanproof.topics.requests.codes import CODES
@@ -212,6 +216,7 @@ def _catch_up(server: Server) -> bool:
     """Wait until the live checks have seen each complete trace. Return whether they did."""
     start = time.monotonic()
     while (waited := time.monotonic() - start) < _CATCH_UP_S:
+        server.stop_awaiting_tests()
         checking = server.read_status().checking
         if not (checking and checking.spans_waiting):
             return True
@@ -249,7 +254,7 @@ def _read_options(args: argparse.Namespace, directory: Path) -> ServerOptions:
     port, folder = 0 if args.http else choose_port(), Path.cwd().as_uri()
     return replace(
         options,
-        judging=judging,
+        judging=replace(judging, awaits_tests=not _lists_requests(args)),
         preferred_port=port,
         project=folder,
         mutes=None if args.data else _locate_mutes(),

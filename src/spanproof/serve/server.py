@@ -88,6 +88,10 @@ class Server:
         with self._own.receiver.reserve() as reservation:
             self._own.receiver.receive(signal, body, reservation, JSON).result()
 
+    def stop_awaiting_tests(self) -> None:
+        """Let the live checks catch up with a test suite that has ended."""
+        self._own.stop_awaiting_tests()
+
     def _open_http(self) -> HttpDoor:
         options, receiver = self.options, self._own.receiver
         if options.preferred_port:

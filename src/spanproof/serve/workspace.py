@@ -137,6 +137,10 @@ class Workspace:
                 stack.callback(self._judge.stop)
             yield
 
+    def stop_awaiting_tests(self) -> None:
+        if self._judge:
+            self._judge.stop_awaiting_tests()
+
     def list_routes(self, shared: Sequence[Route]) -> list[Route]:
         """The page and the whole API, including the `shared` routes of the server."""
         judging, reader, workers = self._options.judging, self._reader, self._workers

@@ -41,10 +41,11 @@ from spanproof.findings.durations import plural
 from spanproof.probe.spool import COMPLETE
 from spanproof.serve.dev.catalogs.attaching import Catalogs
 from spanproof.serve.dev.marks import Marker, read_version
+from spanproof.serve.dev.pace import PERIOD_S, Pace
 from spanproof.serve.dev.requests import RunningRequests
 from spanproof.serve.dev.versions import CodeVersions
+from spanproof.vocabulary.calls import TEST
 
-_PERIOD_S: Final = 0.1
 _TAKEN_S: Final = 5  # for which a process may still write to a file that it had opened
 _OPEN_S: Final = 10  # the probe begins a new trace after half of this
 _BATCH_BYTES: Final = 1 << 20
@@ -101,7 +102,7 @@ class Spool:
         self.languages: set[str] = set()  # of the probes that have started
         self._folder, self._store, self._warn = folder, store, warn
         self._taken: list[_Taken] = []
-        self._numbers = count()
+        self._numbers, self._pace = count(), Pace()
         self._open: dict[str, tuple[float, list[msgspec.Raw]]] = {}
         self._closed: dict[str, None] = {}
         self._unseen: dict[str, str] = {}  # a sentence, and its library
@@ -137,7 +138,7 @@ class Spool:
         for _ in range(20 if self._code else 0):
             if self._code and (edited_ns := self._code.find_last_edit(writer)) is not None:
                 return edited_ns
-            self._stopping.wait(_PERIOD_S)
+            self._stopping.wait(PERIOD_S)
         return 0
 
     def list_losses(self) -> list[str]:
@@ -155,7 +156,8 @@ class Spool:
     def _follow(self) -> None:
         is_last = False
         while not is_last:
-            is_last = self._stopping.wait(_PERIOD_S)
+            n_changes = self._catalogs.n_changes if self._catalogs else 0
+            is_last = self._stopping.wait(self._pace.choose_period(time.monotonic(), n_changes))
             try:
                 self.read(math.inf if is_last else time.monotonic())
             except OSError as error:
@@ -193,6 +195,10 @@ class Spool:
         for writer, line in self._list_lines(now):
             if self._code:
                 self._code.note_process(writer, reloads=line.reloads)
+            if line.open or (line.request and line.span == line.request):
+                is_test = any(TEST[0].encode() in bytes(part) for part in line.resource_spans)
+                if is_test or line.request:  # an open span may be a query
+                    self._pace.note_root(now, is_test=is_test)
             if not line.request:
                 line.resource_spans = [
                     self._requests.attach_catalog(writer, part) for part in line.resource_spans

@@ -1,4 +1,7 @@
-"""The judge's process. It reads its task from standard input, and ends when that is closed."""
+"""The judge's process. It reads its task from standard input, and ends when that is closed.
+
+Any byte after the task says that the command has ended, so that no more tests are to come.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +22,7 @@ if TYPE_CHECKING:
 _NICENESS: Final = 10
 _PAUSE_S: Final = 0.2
 _WATCHED_PAUSE_S: Final = 0.1
+_TESTS_PAUSE_S: Final = 0.5
 
 
 def main() -> int:
@@ -33,7 +37,8 @@ def main() -> int:
     if hasattr(os, "nice") and not options.is_watched:
         with suppress(OSError):
             os.nice(_NICENESS)
-    threading.Thread(target=_end_with_parent, daemon=True).start()
+    command_ended = threading.Event()
+    threading.Thread(target=_end_with_parent, args=(command_ended,), daemon=True).start()
 
     from spanproof.errors import SpanproofError
     from spanproof.formats.store.directory import damage_listeners
@@ -50,17 +55,23 @@ def main() -> int:
             closing(Judge(directory, options, send, time.time_ns, fatal_window)) as judge,
         ):
             while True:
-                if not judge.step():
+                if command_ended.is_set():
+                    judge.stop_awaiting_tests()
+                if judge.step():
+                    continue
+                if judge.is_awaiting_tests():
+                    command_ended.wait(_TESTS_PAUSE_S)
+                else:
                     time.sleep(_WATCHED_PAUSE_S if options.is_watched else _PAUSE_S)
     except (SpanproofError, OSError, sqlite3.Error) as error:
         send(Notice(f"cannot check the stored spans: {error}"))
         return 1
 
 
-def _end_with_parent() -> None:
+def _end_with_parent(command_ended: threading.Event) -> None:
     with suppress(OSError):
         while os.read(0, 1):
-            pass
+            command_ended.set()
     os._exit(0)  # even within a check; what is not committed is done again
 
 

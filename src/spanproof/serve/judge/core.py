@@ -70,6 +70,12 @@ class Judge:
     def close(self) -> None:
         self._database.close()
 
+    def is_awaiting_tests(self) -> bool:
+        return self._intake.has_only_tests(self._clock())
+
+    def stop_awaiting_tests(self) -> None:
+        self._intake.stop_awaiting_tests()
+
     def step(self) -> bool:
         """Do the next piece of work, of one window at most. Return whether more is waiting."""
         try:
@@ -116,7 +122,9 @@ class Judge:
         is_full = self._intake.fill_window(self._clock())
         has_more = is_full or self._intake.is_behind
         self._report_progress()
-        if is_full or not has_more:
+        # Each run of the checks has a fixed cost, which would add half to the time of a test suite.
+        is_due = not (has_more or self.is_awaiting_tests())
+        if is_full or is_due:
             try:
                 self._check_window(is_full=is_full)
             except EvictedError:
@@ -125,7 +133,7 @@ class Judge:
                 self._intake.leave_out(error.keys)
                 has_more = True
         self._report_progress()
-        if not has_more and self._incidents.is_due(self._clock()):
+        if is_due and not has_more and self._incidents.is_due(self._clock()):
             self._look_for_incidents()
         return has_more
 

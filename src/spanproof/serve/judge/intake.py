@@ -13,10 +13,13 @@ from spanproof.serve.judge.options import JudgeOptions
 from spanproof.serve.judge.pending import Entry
 from spanproof.serve.judge.state import State
 from spanproof.serve.judge.window import count_spans
+from spanproof.vocabulary.calls import TEST
 
 EVICTED: Final = "evicted before they were checked; help: raise --max-size or --max-age"
 _TICK_NS: Final = 250_000_000  # also the time that a record may take to appear in the log
 _WATCHED_TICK_NS: Final = 50_000_000
+_TEST_PAUSE_NS: Final = 5 * 10**9  # after which a suite is taken to have ended
+_PROMPT_NS: Final = 2 * 10**9  # in which any other request is complete and checked
 _READ_BYTES_MAX: Final = 64 << 20  # at a time, so that progress is reported
 _LARGE_TRACES_MAX: Final = 1000
 _TOO_LARGE: Final = (
@@ -33,7 +36,16 @@ class Intake:
         self._is_watched = options.is_watched
         self._tick, self._tick_ns = 0, _WATCHED_TICK_NS if options.is_watched else _TICK_NS
         self._previous_now: int | None = None
+        self._awaits_tests = options.awaits_tests
+        self._after_test = self._after_other = range(0)
         self.is_behind = False
+
+    def has_only_tests(self, now: int) -> bool:
+        """Whether a test suite is running, and nobody waits for the findings of another request."""
+        return now in self._after_test and now not in self._after_other
+
+    def stop_awaiting_tests(self) -> None:
+        self._awaits_tests, self._after_test = False, range(0)
 
     def fill_window(self, now: int) -> bool:
         """Read on. Return whether the window is to be closed, since it cannot take the next."""
@@ -46,6 +58,8 @@ class Intake:
                 return False
             self._complete_until(record.arrival)
             outline = read_outline(record.signal, record.data)
+            if self._awaits_tests and record.signal == "traces":
+                self._note_senders(record.data, int(outline.is_root.sum()), now)
             longest_ns = self._rootless_ns + self._quiet_ns
             version = read_version(record.data) if self._is_watched else 0
             state.ready += state.pending.add(record, outline, self._quiet_ns, longest_ns, version)
@@ -77,6 +91,13 @@ class Intake:
         state = self._state
         state.add_unchecked("all", _TOO_LARGE, count_spans(state.window.remove(set(keys))))
         state.large_traces = dict.fromkeys([*state.large_traces, *keys][-_LARGE_TRACES_MAX:])
+
+    def _note_senders(self, spans: bytes | memoryview, n_roots: int, now: int) -> None:
+        """The probe names the running test in each root, which is found without decoding."""
+        if n_tested := bytes(spans).count(TEST[0].encode()):
+            self._after_test = range(now, now + _TEST_PAUSE_NS)
+        if n_roots > n_tested:
+            self._after_other = range(now, now + _PROMPT_NS)
 
     def _skip_evicted(self) -> bool:
         state, usage = self._state, self._reader.usage()

@@ -18,6 +18,7 @@ class JudgeOptions:
     - `rootless`: the same for a trace without a root.
     - `budget`: how long one check may take on one window.
     - `bytes_max`: for the stored findings.
+    - `awaits_tests`: while only tests send traces, a window is not checked until it is full.
     """
 
     plan: Plan
@@ -26,6 +27,7 @@ class JudgeOptions:
     rootless: float = 60
     budget: float = 10
     bytes_max: int | None = None
+    awaits_tests: bool = False
 
     @property
     def is_watched(self) -> bool:

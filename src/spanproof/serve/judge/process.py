@@ -98,6 +98,13 @@ class JudgeProcess:
                 self._next_test = time.monotonic() + _STEADY_S
                 self._child.kill()
 
+    def stop_awaiting_tests(self) -> None:
+        """Call it repeatedly, since a child that is still starting is not told."""
+        if (child := self._child) and child.stdin and self._is_ready:
+            with suppress(OSError, ValueError):  # it has just died
+                child.stdin.write(b"\n")
+                child.stdin.flush()
+
     def stop(self) -> None:
         """End the child at once. The next one repeats what it had not committed."""
         with self._lock:

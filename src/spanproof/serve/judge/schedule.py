@@ -15,6 +15,9 @@ Step = Literal["whole", "new", "histories"]
 SMALL_WEIGHT: Final = 2_000  # checking that much costs little more than checking anything
 _SECOND_NS: Final = 10**9
 _IDLE_NS: Final = 3 * _SECOND_NS
+_STREAM_CHECKS: Final = 10  # in a row, each due as soon as the pause before it was over
+_STREAM_GAP_NS: Final = _SECOND_NS // 3
+_STREAM_PAUSE_NS: Final = 800_000_000
 # For each pause: the step that begins it, its length as a multiple of that step's, and its most.
 _PAUSES: Final = {
     "new": ("new", 80, 8),
@@ -28,13 +31,15 @@ _PAUSES: Final = {
 class Schedule:
     """Set `is_out_of_date` if a check of the whole window may withdraw or settle a finding.
 
-    If it `is_watched`, new traces wait only for as long as their last check took.
+    If it `is_watched`, new traces wait only for as long as their last check took. In a
+    steady stream that would take half a processor, so there they wait for most of a second.
     """
 
     def __init__(self, *, is_watched: bool = False) -> None:
         self._is_watched = is_watched
         self._pauses = dict.fromkeys(_PAUSES, range(0))
         self._checked = -1, 0  # the number and the weight of the last window checked as a whole
+        self._n_in_a_row = 0
         self.is_out_of_date = False
 
     def choose(self, window: Window, now: int, *, is_waiting: bool) -> Step | None:
@@ -59,6 +64,9 @@ class Schedule:
         return now not in self._pauses[pause]
 
     def record(self, step: Step, window: Window, started: int, ended: int) -> None:
+        if step == "new":
+            is_next = started < self._pauses["new"].stop + _STREAM_GAP_NS
+            self._n_in_a_row = self._n_in_a_row + 1 if is_next else 1
         if step == "whole":  # which has seen the new traces too
             self._checked, self.is_out_of_date = (window.number, window.weight), False
             self._pauses["new"] = range(ended, ended + len(self._pauses["new"]))
@@ -66,5 +74,6 @@ class Schedule:
             if after == step:
                 length_ns = min(max(factor * (ended - started), _SECOND_NS), most_s * _SECOND_NS)
                 if self._is_watched and pause == "new":
-                    length_ns = ended - started
+                    is_stream = self._n_in_a_row >= _STREAM_CHECKS
+                    length_ns = max(ended - started, _STREAM_PAUSE_NS * is_stream)
                 self._pauses[pause] = range(ended, ended + length_ns)

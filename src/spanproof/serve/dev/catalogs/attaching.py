@@ -10,8 +10,9 @@ import re
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import msgspec
 from msgspec.structs import replace
@@ -45,6 +46,7 @@ _DATABASES_MAX: Final = 64
 _STATEMENTS_MAX: Final = 4096
 _PROBED: Final = f'"{CONNECTION[0]}"'.encode()
 _STATEMENT: Final = re.compile(rb'"db\.query\.text","value":\{"stringValue":"(?:[^"\\]++|\\.)*+"')
+_USED_KEYS: Final = frozenset({*ADDRESS, "db.query.text", "db.system.name", "url.path"})
 _SYSTEM_TABLES: Final = ("pg_", "sqlite_", "information_schema.", "mysql.", "dual")
 
 
@@ -58,7 +60,23 @@ class _Span(msgspec.Struct, rename="camel"):
     attributes: list[_Attribute]
 
     def read_values(self) -> dict[str, str]:
-        return {one.key: str(next(iter(one.value.values()), "")) for one in self.attributes}
+        used = (one for one in self.attributes if one.key in _USED_KEYS)
+        return {one.key: str(next(iter(one.value.values()), "")) for one in used}
+
+
+class _Effects(NamedTuple):
+    inserted_table: str
+    changes_schema: bool
+    searches_rows: bool
+
+
+@lru_cache(1024)
+def _read_effects(statement: str) -> _Effects:
+    return _Effects(
+        name_inserted_table(statement),
+        bool(re.match(r"(?i)\s*(?:CREATE|ALTER|DROP)\b", statement)),
+        bool(re.search(r"(?i)\bFROM\b|^\s*UPDATE\b", statement)),
+    )
 
 
 def _is_from_administrator(root: bytes) -> bool:
@@ -148,12 +166,16 @@ class _Database:
 
 
 class Catalogs:
-    """`note_migration` gets the start of the first query that has met other indexes."""
+    """`note_migration` gets the start of the first query that has met other indexes.
+
+    `n_changes` counts the new databases and the statements that change a schema.
+    """
 
     def __init__(self, spool: Path, project: Path, note_migration: Callable[[int], None]) -> None:
         self._logins, self._project, self._note_migration = Logins(spool), project, note_migration
         self._databases: dict[tuple[Address, Login | None], _Database] = {}
         self._models: dict[str, Model] = {}  # by table
+        self.n_changes = 0
 
     def close(self) -> None:
         self._logins.close()
@@ -175,14 +197,15 @@ class Catalogs:
         if values.get("db.system.name", "redis") == "redis":
             return span
         database, statement = self._find_database(writer, values), values["db.query.text"]
-        inserted = name_inserted_table(statement)
+        inserted, changes_schema, searches_rows = _read_effects(statement)
         if inserted and inserted not in database.inserted and not _is_from_administrator(root):
             database.inserted.add(inserted)
             database.texts.clear()
-        if re.match(r"(?i)\s*(?:CREATE|ALTER|DROP)\b", statement):
+        if changes_schema:
+            self.n_changes += 1
             database.expire()
             return span
-        if not re.search(r"(?i)\bFROM\b|^\s*UPDATE\b", statement):
+        if not searches_rows:
             return span
         start_ns = int(decoded.start_time_unix_nano)
         if start_ns > database.fresh_until_ns and database.refresh():
@@ -200,6 +223,7 @@ class Catalogs:
         login = self._logins.find(writer.partition("-")[0], address)
         if system == "sqlite":
             login = login or Login(folder=str(self._project))
+        self.n_changes += (address, login) not in self._databases
         database = self._databases.pop((address, login), None) or _Database(system, address, login)
         self._databases[address, login] = database  # the one that was used longest ago is first
         if len(self._databases) > _DATABASES_MAX:
