@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
+from markdown_it import MarkdownIt
 from tests.support.markdown import read_as_text
 from tests.support.notation import table_of
 from tests.support.own_checks import ERROR, HOSTILE, make_check
@@ -16,7 +17,7 @@ from tests.support.transcript import Folder
 
 import spanproof
 from spanproof import Check, Finding, Judgement
-from spanproof.findings.markdown import code_block, escape_markdown
+from spanproof.findings.markdown import code_block, diff_block, escape_markdown
 from spanproof.findings.printable import printable
 from spanproof.findings.spans import SourceLine
 from spanproof.report import sarif
@@ -164,3 +165,9 @@ def test_why_has_its_headline_and_its_table(tmp_path):
     answer = Folder(tmp_path).run(f"spanproof why {SHOP}/crash.jsonl.gz --format markdown")
     assert answer.out.startswith("## spanproof why\n\nPOST web `/cart/<name>` began to fail")
     assert "p99" in read_as_text(answer.out)
+
+
+def test_a_diff_keeps_its_tabs_and_cannot_leave_its_block():
+    diff = "@@ -1,3 +1,3 @@\n ```\n \n-\t<b>@a\n+\t````\n"
+    [block] = MarkdownIt().parse("\n".join(diff_block(diff)))
+    assert (block.info, block.content) == ("diff", diff)

@@ -8,13 +8,14 @@ MS = 10**6
 _ids = count(1)
 
 
-def make_requests(start, route, *queries, status=200, table="authors", query_ms=1):
+def make_requests(start, route, *queries, status=200, table="authors", query_ms=1, test=""):
     """One request after another, with so many queries each."""
     spans = []
     for n_queries in queries:
         trace, root = next(_ids).to_bytes(16), next(_ids).to_bytes(8)
         end = start + (n_queries * query_ms + 1) * MS
         http = {"http.request.method": "GET", "http.route": route, "http.status_code": status}
+        http |= {"test.case.name": test} if test else {}
         spans.append(_make_span(trace, root, b"", f"GET {route}", 2, start, end, http))
         for k in range(n_queries):
             query = {"db.system": "sqlite", "db.statement": f"SELECT a FROM {table} WHERE id = {k}"}

@@ -11,7 +11,6 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any, Final
 
-from . import places
 from .connections import Database
 from .fetches import watch_cursor
 from .files import TOOL, USER
@@ -21,7 +20,7 @@ from .masks import mask_query
 from .objects import count_items, peek_first, read_text
 from .origins import FIX, OF_LAZY_LOADS, ORIGIN, RELATION
 from .otlp import RETURNED_ROWS, VALUES
-from .places import describe_callers, find_caller
+from .places import describe_callers, find_caller, is_outside_jobs
 from .spans import CLIENT, INTERNAL, PRODUCER, SERVER, Links, Span, adopt, current, find_parent
 from .statements import hash_values, read_statement
 
@@ -131,10 +130,10 @@ def trace_query(
 
 
 def _is_unwanted() -> bool:
-    """Most queries of a test suite prepare its data. Their spans would never be written."""
+    """Most queries of a test suite prepare or test its data. Their spans are never written."""
     if Links.on_start or Links.find_foreign or Links.before_statement or find_parent():
         return False
-    return places.is_preparing(sys._getframe(3))
+    return is_outside_jobs(sys._getframe(3))
 
 
 def _count_rows(cursor: object) -> int:

@@ -19,7 +19,7 @@ from . import otlp, spool
 from .files import APPLICATION, DISPATCHER, LIBRARY, UNHOOKED_WORKERS, USER, find_installed
 from .frame_notes import get_notes
 from .libraries import UNHOOKED_QUEUES
-from .places import Place, rank_path, walk_frames
+from .places import TEST_CALLERS, Place, rank_path, walk_frames
 from .spans import INTERNAL, Span, Work
 from .system import read_clock
 from .tests import is_test_code
@@ -32,7 +32,6 @@ _TYPED: Final = ("<string>", "<stdin>")
 _STARTERS: Final = frozenset(  # by which Starlette, FastAPI, Flask and gunicorn start applications
     {"_startup", "lifespan", "load_wsgiapp", "locate_app", "merged_lifespan", "startup"}
 )
-_TEST_CALLERS: Final = ("pytest_pyfunc_call", "_callTestMethod")  # of pytest and unittest
 
 
 class Job(Work):
@@ -131,7 +130,7 @@ def _list_callers() -> tuple[list[FrameType], FrameType | None]:
             _report_worker(code.co_filename)
             break
         if rank > DISPATCHER:
-            test = _choose_outermost(stack) if code.co_name in _TEST_CALLERS else None
+            test = _choose_outermost(stack) if code.co_name in TEST_CALLERS else None
             if test is None or rank_path(test.f_code.co_filename) != USER:
                 return [], None
             return stack[: stack.index(test)], test

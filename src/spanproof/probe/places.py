@@ -186,17 +186,25 @@ def describe_callers(place: Place) -> str:
     return "\n".join(lines)
 
 
-def is_preparing(frame: FrameType | None) -> bool:
-    """Return whether this frame certainly runs for a tool or a fixture, and so for no job."""
+def is_outside_jobs(frame: FrameType | None) -> bool:
+    """Return whether this frame certainly runs for a tool, a fixture or a test's own line.
+
+    This is a shortcut for the commonest cases in which `jobs.find_job` would find none.
+    """
+    has_only_libraries = True
     while frame is not None:
         code = frame.f_code
         known = _files.get(code.co_filename) or _examine(code.co_filename)
         if known is not _PLAIN_LIBRARY:
-            if known[0] > LIBRARY:
-                return known[0] == TOOL and code.co_name not in TEST_CALLERS
-            # A fixture may call a test, and the reader of `refresh_from_db` changes our notes.
-            if code.co_name.startswith(("test", "refresh_from_db")):
+            rank, name = known[0], code.co_name
+            if rank > LIBRARY:
+                return rank == TOOL and name not in TEST_CALLERS
+            if name.startswith("test"):
+                return has_only_libraries and rank == USER and is_test_code(code.co_filename)
+            if name == "refresh_from_db":  # its reader must run, to forget the object's origin
                 break
+            if rank < LIBRARY or name == "render_annotated":  # a template of Django
+                has_only_libraries = False
         frame = frame.f_back
     return False
 
