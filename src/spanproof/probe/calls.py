@@ -20,7 +20,7 @@ from .masks import mask_query
 from .objects import count_items, peek_first, read_text
 from .origins import FIX, OF_LAZY_LOADS, ORIGIN, RELATION
 from .otlp import RETURNED_ROWS, VALUES
-from .places import describe_callers, find_caller
+from .places import describe_callers, find_caller, is_outside_jobs
 from .spans import CLIENT, INTERNAL, PRODUCER, SERVER, Links, Span, adopt, current, find_parent
 from .statements import hash_values, read_statement
 
@@ -96,6 +96,11 @@ def trace_query(
     if Links.before_statement:
         Links.before_statement(database, statement, owner)
     system = database["db.system.name"]
+    if _is_unwanted():
+        if system == "sqlite":
+            yield
+            watch_cursor(call.result if owner is None else cursor, None)
+        return
     operation, text, literals = read_statement(statement, system)
     attributes = {**database, "db.query.text": text}
     if is_batch:
@@ -124,6 +129,13 @@ def trace_query(
             begin.finish()
 
 
+def _is_unwanted() -> bool:
+    """Most queries of a test suite prepare or test its data. Their spans are never written."""
+    if Links.on_start or Links.find_foreign or Links.before_statement or find_parent():
+        return False
+    return is_outside_jobs(sys._getframe(3))
+
+
 def _count_rows(cursor: object) -> int:
     """Where `rowcount` is a property, it gives a private field, or asks the cursor below it."""
     for _ in range(3):
@@ -136,7 +148,7 @@ def _count_rows(cursor: object) -> int:
 
 def trace_transaction(call: Call, database: Database, operation: str) -> Steps:
     """The steps of a hook for BEGIN, COMMIT or ROLLBACK, which have no statement of their own."""
-    if not is_nested():
+    if not (is_nested() or _is_unwanted()):
         with start_call(operation, _describe_control(database, operation)) as span:
             yield
             span.fail(call.error)
