@@ -1,6 +1,7 @@
 """A suite as a gate: small fixtures, the tests' own loads, and findings that name their tests."""
 
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -22,6 +23,7 @@ TESTS_BY_FIX = {
     "views.py:8": ONE_BUG,
     "views.py:16": {"collections"},
     "views.py:20": {"template"},
+    "views.py:67": {"roles"},
     "models.py:8": {"method"},
 }
 
@@ -70,7 +72,7 @@ def test_dev_explains_each_bug_once_and_names_its_tests(project, command, name):
     assert f"Seen in 1 test: {name}\n" in done.stdout
     assert (done.stdout + done.stderr).count("fix at shop/views.py:8") == 1
     summary = (project / "r.md").read_text()
-    assert ", in 7 tests" in summary
+    assert ", in 8 tests" in summary
     assert "requests" not in done.stdout + summary
 
 
@@ -82,7 +84,7 @@ def test_an_engine_names_the_same_tests(project):
         for how in ({}, {"parts": 3})
     )
     assert whole == parted
-    assert sorted(map(len, whole.values())) == [1, 1, 1, 5]
+    assert sorted(map(len, whole.values())) == [1, 1, 1, 1, 5]
 
 
 def test_two_loads_pass_without_the_setting(project):
@@ -105,9 +107,10 @@ def test_a_removed_eager_load_fails_after_a_baseline(project):
     assert run_dev(project, DJANGO, "--write-baseline", "known.json").returncode == 0
     assert run_dev(project, DJANGO, "--baseline", "known.json").returncode == 0
     views = project / "shop/views.py"
-    views.write_text(views.read_text().replace('select_related("author")', "all()"))
+    views.write_text(re.sub(r'select_related\("\w+"\)', "all()", views.read_text()))
     done = run_dev(project, DJANGO, "--baseline", "known.json")
-    assert (done.returncode, done.stdout.count("fix at")) == (1, 1)
+    assert (done.returncode, done.stdout.count("fix at")) == (1, 2)
+    assert "OtherBugs.test_roles" in done.stdout  # the baseline has its statement for the authors
     assert "Seen in 1 test: checks.shop_tests.NoLoops.test_twins" in done.stdout
 
 

@@ -335,9 +335,19 @@ class CallAttributes(QueryAttributes):
         """
         return self.texts(names.LOOP_LINE).at(row), self.texts(names.LOOP_CALLER).at(row)
 
+    @property
+    def relation(self) -> Texts:
+        """That which a query loads lazily, such as `Book.author`."""
+        return self.texts(names.RELATION)
+
+    @property
+    def eager_path(self) -> Texts:
+        """The relations by which an ORM's eager load leads to this query."""
+        return self.texts(names.EAGER_PATH)
+
     def read_lazy_load(self, row: int) -> tuple[str, str]:
         """The ORM's relation that a query loads, and the code that loads it eagerly; or ""."""
-        return self.texts(names.RELATION).at(row), self.texts(names.RELATION_FIX).at(row)
+        return self.relation.at(row), self.texts(names.RELATION_FIX).at(row)
 
     def read_source(self, row: int) -> SourceLine | None:
         path = self.source_file.at(row)

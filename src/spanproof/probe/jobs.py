@@ -99,8 +99,20 @@ def _find_tested(
     if place.path == test.f_code.co_filename or is_test_code(place.path):
         # An installed application has no better place than the test's line.
         return _choose_outermost(called) if is_lazy_load else None
+    if called and len(called) < len(stack) and _is_saving(called):
+        return None  # a helper prepares data, as a factory does
     frame = _choose_outermost([frame for frame in stack if not _is_of_test(frame, test)])
     return called[-1] if frame is None and is_lazy_load else frame  # a library renders a template
+
+
+def _is_saving(called: list[FrameType]) -> bool:
+    """Whether the application runs only because test code saves an object, as its signals do."""
+    for code in (frame.f_code for frame in reversed(called)):
+        if rank_path(code.co_filename) < LIBRARY:
+            return code.co_name == "save"
+        if code.co_name in ("save_base", "flush"):  # of Django and SQLAlchemy
+            return True
+    return False
 
 
 def _is_of_test(frame: FrameType, test: FrameType | None) -> bool:

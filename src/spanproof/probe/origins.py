@@ -25,6 +25,7 @@ ORIGIN: Final = "spanproof.orm.origin"
 RUN: Final = "spanproof.orm.origin_run"
 ROWS: Final = "spanproof.orm.origin_rows"
 LOAD: Final = "spanproof.orm.load"
+EAGER_PATH: Final = "spanproof.orm.eager_path"
 OF_LAZY_LOADS: Final = (RELATION, FIX, ORIGIN, RUN, ROWS, LOAD)
 
 _DEPTH_MAX: Final = 8  # a tree or a linked list has paths of any length

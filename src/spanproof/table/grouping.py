@@ -93,6 +93,11 @@ class Groups:
     def last(self) -> Int32:
         return self.rows[self.bounds[1:] - 1]
 
+    def plus(self, more: Groups) -> Groups:
+        """These groups, and then the others."""
+        bounds = np.append(self.bounds, self.rows.size + more.bounds[1:])
+        return Groups(np.append(self.rows, more.rows), bounds)
+
     def keep(self, chosen: Mask) -> Groups:
         """The chosen groups."""
         if not chosen.size:

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
-from spanproof.findings import Verdict
+from spanproof.findings import Harm, Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.faults import Fault, NamedFinding, describe_tests, hash_names
 from spanproof.findings.frames import CodeFrame
@@ -36,9 +36,7 @@ _MESSAGE_MAX: Final = 1000
 
 def describe_report(report: Report, spans: Sequence[CapturedSpan], root: Path) -> str:
     """Return why the report did not pass. The first line is what pytest's summary shows."""
-    groups = sorted(
-        choose_shown(report, _FINDINGS_MAX), key=lambda group: not _has_failed(report, group)
-    )
+    groups = sorted(_choose_groups(report), key=lambda group: not _has_failed(report, group))
     reasons = [r.reason for r in report.checks if r.verdict is Verdict.UNKNOWN]
     reasons = list(dict.fromkeys([*report.inputs[0].left_out, *reasons]))
     if report.verdict is Verdict.VIOLATED:
@@ -48,6 +46,12 @@ def describe_report(report: Report, spans: Sequence[CapturedSpan], root: Path) -
     lines += list_findings(groups, spans, root)
     lines += [f"unknown: {printable(reason, _MESSAGE_MAX)}" for reason in reasons]
     return "\n".join(lines)
+
+
+def _choose_groups(report: Report) -> list[Group]:
+    """A minor finding would only distract from the reason why the test fails."""
+    groups = choose_shown(report, _FINDINGS_MAX)
+    return [one for one in groups if one.harm is not Harm.MINOR or _has_failed(report, one)]
 
 
 def _has_failed(report: Report, group: Group) -> bool:
@@ -85,14 +89,15 @@ def list_explanations(
             summary=_summarise(fault.example),
             text="\n".join(_explain(group, fault, by_id, root)),
         )
-        for group in choose_shown(report, _FINDINGS_MAX)
+        for group in _choose_groups(report)
         for fault in group.faults
     ]
 
 
 def _identify_bug(finding: NamedFinding) -> str:
     """Another test may reach the same code by another route, or need more of the same query."""
-    names = finding.key if finding.fix else finding.common_identity or finding.key
+    is_loop = finding.code == "pattern.n_plus_one" and finding.source
+    names = finding.clues.get("loop") if is_loop else finding.common_identity or finding.key
     return hash_names(finding.code, f"{names} {finding.source} {finding.advice}")
 
 

@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from ..guard import Call, Steps, after, around, switch_off
 from ..objects import find_in_class, get_class_name, peek, read_text
-from ..origins import BUILT_AT, FIX, RELATION, TRAITS, Node, Step, follow, note_load
+from ..origins import BUILT_AT, EAGER_PATH, FIX, RELATION, TRAITS, Node, Step, follow, note_load
 from ..places import read_frames
 from ..sites import CallSite, find_owner, list_keys
 from ..spans import current
@@ -51,6 +51,7 @@ def follow_objects(descriptors: Any) -> None:
     around(descriptors.ReverseManyToOneDescriptor, "__get__")(_get_manager)
     reading = "_fetch_all", "_iterator", "aggregate", "count", "exists"
     read_frames("django/db/models/query.py", *reading)(_read_queryset)
+    read_frames("django/db/models/query.py", "prefetch_one_level")(_read_prefetch)
     read_frames(_DESCRIPTORS, "count", "exists")(_read_manager)
     read_frames("django/db/models/base.py", "refresh_from_db")(_forget_origin)
     for file in (_DESCRIPTORS, "db/models/query_utils.py", "django/contrib/contenttypes/fields.py"):
@@ -213,6 +214,12 @@ def _read_queryset(frame: FrameType, attributes: dict[str, Any]) -> None:
             attributes[BUILT_AT] = keys
             attributes[TRAITS] = describe_use(queryset, chain, is_streamed=is_streamed)
         _note_collection(attributes, chain, frame.f_code.co_name)
+
+
+def _read_prefetch(frame: FrameType, attributes: dict[str, Any]) -> None:
+    names = frame.f_locals
+    steps = read_text(peek(names.get("lookup"), "prefetch_to")).split("__")
+    attributes.setdefault(EAGER_PATH, ".".join(steps[: names.get("level", 0) + 1]))
 
 
 def _forget_origin(frame: FrameType, _attributes: dict[str, Any]) -> None:

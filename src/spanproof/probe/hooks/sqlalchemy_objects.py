@@ -23,7 +23,7 @@ from ..objects import (
     peek,
     read_text,
 )
-from ..origins import BUILT_AT, FIX, RELATION, Node, Origin, Step, follow, note_load
+from ..origins import BUILT_AT, EAGER_PATH, FIX, RELATION, Node, Origin, Step, follow, note_load
 from ..places import read_frames
 from ..sites import CallSite, Library, Sites, add_site, list_keys
 from ..spans import current
@@ -82,6 +82,7 @@ def follow_objects(module: Any) -> None:
     around(loading, "_new_runid")(_start_result)
     around(loading, "_populate_partial")(_load_again)
     read_frames("sqlalchemy/orm/strategies.py", "_load_for_state")(_read_loader)
+    read_frames("sqlalchemy/orm/strategies.py", "_load_for_path")(_read_eager_loader)
     read_frames("sqlalchemy/orm/state.py", "_load_expired")(_read_expired)
     read_frames("sqlalchemy/orm/session.py", "execute", "scalars", "scalar")(_read_statement)
 
@@ -204,6 +205,12 @@ def _read_loader(frame: FrameType, attributes: dict[str, Any]) -> None:
         attributes[RELATION] = relation = f"{owner}.{read_text(peek(mapped, 'key'))}"
         attributes[FIX] = f"options({option}({relation}))"
         note_load(attributes, _follow_property(_find_node(names.get("state")), mapped))
+
+
+def _read_eager_loader(frame: FrameType, attributes: dict[str, Any]) -> None:
+    """The loaders of a path call each other, and the innermost is read first."""
+    name = read_text(peek(frame.f_locals.get("self"), "parent_property", "key"))
+    attributes[EAGER_PATH] = ".".join(filter(None, (name, attributes.get(EAGER_PATH))))
 
 
 def _read_expired(frame: FrameType, attributes: dict[str, Any]) -> None:

@@ -120,7 +120,8 @@ def _find_suspects(requests: Requests, n_min: int) -> tuple[Int32, Int32]:
     if not rows.size:
         return rows, rows
     database = attributes.identify_databases(rows)
-    number = number_rows(requests.entry[rows], statement.codes[rows], values, *database)
+    path = attributes.eager_path.codes[rows]  # the eager loads of two relations may meet one row
+    number = number_rows(requests.entry[rows], statement.codes[rows], values, path, *database)
     is_repeated = np.bincount(number)[number] >= n_min
     return rows[is_repeated], number[is_repeated]
 

@@ -6,7 +6,7 @@ from django.template.loader import render_to_string
 from django.test import TestCase
 from opentelemetry.sdk.trace import TracerProvider
 from shop import views
-from shop.models import Author, Book
+from shop.models import Author, Book, Series
 
 
 class Filled(TestCase):
@@ -43,6 +43,9 @@ class OtherBugs(Filled):
         Book.objects.update(author=author)
         assert author.list_editors() == ["0", "1"]
 
+    def test_roles(self):
+        assert views.list_roles() == [("0", "0"), ("1", "1")]
+
     def test_template(self):
         assert render_to_string("books.html", {"books": views.select_books()}) == "01\n"
 
@@ -52,6 +55,16 @@ class NoLoops(Filled):
         assert views.list_joined() == views.name_ends() == [*views.name_two_queries()]
         assert views.count_twice() == (1, 1)
         assert views.name_both_roles() == ("0", "0")
+
+    def test_constant_number(self):
+        assert len(views.look_up_once_each()) == 5
+        assert views.prefetch_one_table() == "new"
+
+    def make_series(self):
+        return Series.objects.create()
+
+    def test_own_factory(self):
+        assert self.make_series().id
 
     def test_own_query(self):
         assert views.name_authors(Book.objects.all()) == ["0", "1"]

@@ -48,4 +48,23 @@ def name_both_roles():
     return book.author.name, book.editor.name
 
 
+def look_up_once_each():
+    first, last = Author.objects.values_list("id", flat=True)
+    names = [Author.objects.get(id=first).name]
+    names.append(Author.objects.get(id=last).name)
+    names.append(Book.objects.first().author.name)
+    Author.objects.update(name="new")
+    names.append(Author.objects.get(id=first).name)
+    return [*names, Book.objects.last().editor.name]
+
+
+def prefetch_one_table():
+    paths = "books__editor__books__editor__books__editor", "edited__author__edited__author"
+    return Author.objects.prefetch_related(*paths).first().name
+
+
+def list_roles():
+    return [(book.author.name, book.editor.name) for book in Book.objects.select_related("editor")]
+
+
 urlpatterns = [path("authors", lambda _request: JsonResponse({"names": list_authors()}))]

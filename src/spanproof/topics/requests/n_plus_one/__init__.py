@@ -7,7 +7,7 @@
 
 A finding is one fix, with all routes that need it. Each series keeps its own identity.
 `series.py` finds the series, with `operations.py` for spans that have only a name and
-`fixtures.py` for short ones in tests. `tallying.py` adds them up, and this file
+`fixtures.py` for those in tests. `tallying.py` adds them up, and this file
 joins them into findings:
 
 - Lazy loads are joined by their *origin*, the query that selected their objects. `places.py` finds

@@ -54,25 +54,17 @@ def find_series(part: Recording) -> tuple[Groups, Keys]:
     operations = find_operations(requests, series.keep(is_vague).rows, limits)
     series, keys = series.keep(~is_vague), keys.take(rows_where(~is_vague))
     if len(operations):
-        series, keys = _add_series(requests, series, operations)
+        series = series.plus(operations)
+        keys = find_keys(requests, series.first, as_calls=True)
     for test in (_are_long, _repeat_in_one_database, _are_per_item, _are_unpaused):
         chosen = test(requests, series, keys, limits) if len(series) else np.zeros(0, np.bool_)
         series, keys = series.keep(chosen), keys.take(rows_where(chosen))
-    if limits[IN_TESTS] > 1 and requests.attributes.has_orm:
-        from spanproof.topics.requests.n_plus_one.fixtures import find_repeated_loads
+    if requests.attributes.has_tests:
+        from spanproof.topics.requests.n_plus_one.fixtures import revise_series
 
-        if (loads := find_repeated_loads(requests, limits[IN_TESTS], series.rows)).size:
-            short = Groups.by(loads, requests.entry[loads], find_keys(requests, loads).number)
-            # Loads whose statements differ, as by their filters, are no loop.
-            short = requests.by_start(short.keep(short.sizes >= limits[IN_TESTS]))
-            series, keys = _add_series(requests, series, short)
+        series = revise_series(requests, series, least, limits[IN_TESTS])
+        keys = find_keys(requests, series.first, as_calls=True)
     return series, keys
-
-
-def _add_series(requests: Requests, series: Groups, more: Groups) -> tuple[Groups, Keys]:
-    bounds = np.append(series.bounds, series.rows.size + more.bounds[1:])
-    series = Groups(np.append(series.rows, more.rows), bounds)
-    return series, find_keys(requests, series.first, as_calls=True)
 
 
 def _raise_many(limits: Thresholds) -> Thresholds:

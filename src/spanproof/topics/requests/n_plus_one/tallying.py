@@ -102,6 +102,11 @@ def _tally_series(part: Recording, whole: Groups, keys: Keys, origins: dict[int,
     cost = series.sum(time * are_on_critical_path(requests, series.rows))
     overlap = 2 * requests.cover(series)[1] <= series.sizes
 
+    relations = _name_relations(part, series)
+
+    def spell(case: int) -> str:
+        return keys.spell(case) + f" for {relations[case]}" * bool(relations[case])
+
     def describe(case: int) -> Example:
         calls, basis = series.members(case), Basis(keys.basis[case])
         request = Operation(requests, entries[case])
@@ -135,7 +140,7 @@ def _tally_series(part: Recording, whole: Groups, keys: Keys, origins: dict[int,
         entry = released.find_entry(requests, first)
         subject = *released.name_span(requests, entry), *released.name_call(requests, first)
         rows = [entry if requests.entry[entry] == request.row else request.row, *calls[:ROWS_MAX]]
-        key = request.service, keys.spell(case)
+        key = request.service, spell(case)
         example = Example(key, rows, facts, subject, route.at(case), call.source, culprit=1)
         return example._replace(
             operations=frozenset({call.in_route}),
@@ -143,8 +148,9 @@ def _tally_series(part: Recording, whole: Groups, keys: Keys, origins: dict[int,
             n_by_line=tuple((one.source, n) for one, n in counted.items() if one.source),
         )
 
-    route, origin = name_requests(requests, entries), np.unique(parts, return_inverse=True)[1]
-    number = number_keys(requests.service.codes[entries], keys.number, route.codes, origin)
+    route = name_requests(requests, entries)
+    named = (np.unique(names, return_inverse=True)[1] for names in (parts, relations))
+    number = number_keys(requests.service.codes[entries], keys.number, route.codes, *named)
     found = tally(
         requests,
         entries,
@@ -162,9 +168,25 @@ def _tally_series(part: Recording, whole: Groups, keys: Keys, origins: dict[int,
     free = rows_where(is_free)
     pairs = _pair_series(requests, series.keep(is_free), number[free]) if free.size else ()
     for one, other in (free[[*pair]].tolist() for pair in pairs):
-        name = requests.service.at(entries[one]), keys.spell(one), route.at(one)
-        partners[name].add(keys.spell(other))
+        name = requests.service.at(entries[one]), spell(one), route.at(one)
+        partners[name].add(spell(other))
     return {name: own._replace(partners=frozenset(partners[name])) for name, own in found.items()}
+
+
+def _name_relations(part: Recording, series: Groups) -> list[str]:
+    """For each series: its only relation, if that is to be part of its identity; or "".
+
+    `post.author` and `post.editor` have the same statement, and a baseline that knows one must not
+    hide the other. Older baselines lack the relation, so this takes the threshold for tests.
+    """
+    if part.thresholds[IN_TESTS] < 2:
+        return [""] * len(series)
+    attributes, entries = part.requests.attributes, part.requests.entry[series.first]
+    is_single = series.count_distinct(attributes.relation.codes[series.rows]) == 1
+    names = attributes.relation.take(series.first).only(
+        is_single & attributes.test.present[entries]
+    )
+    return [*map(names.at, range(len(series)))]
 
 
 def _read_code(requests: Requests, row: int) -> dict[str, Any]:
