@@ -19,6 +19,7 @@ _OF_TOOL: Final = "{0}; asked again {2}; {3}"
 _UNPACKED: Final = "without compression: {1}"
 _LARGE: Final = "as large"
 _WITH_FILE: Final = "{0}, writing {2}"
+_SINGLE_CHECKS: Final = "release ed165520, which checks each test alone: {1}"
 _DISCARDING: Final = "rotel, discarding them: {1}"
 
 
@@ -184,6 +185,12 @@ SECTIONS: Final = (
             Row("pytest", 1, "The same with `--spanproof`, and 25 spans in each test",
                 "unchecked: {1}", LONGER, "{0}, or {2} more for each test"),
             Row("pytest", 2, "The same with `--spanproof-hang`", "without it: {1}", LONGER),
+            Row("pytest", 3, "What `--spanproof-batch` adds to each of these tests",
+                _SINGLE_CHECKS, LONGER),
+            Row("pytest", 4, "The same with `--spanproof-instrument`, for 300 Django tests of "
+                "which 6 have an N+1", _SINGLE_CHECKS, LONGER),
+            Row("pytest", 5, "The same if half of them have an N+1 that is in the baseline",
+                _SINGLE_CHECKS, LONGER),
             Row("web", 0, "FastAPI, SQLAlchemy, SQLite and logging under `record`",
                 "not recorded: {1}", result=_WITH_FILE),
             Row("web", 2, "The same under `record --light`",

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import sys
 import tempfile
+import zlib
 from collections import Counter
 from dataclasses import replace
 from pathlib import Path
@@ -87,7 +88,15 @@ def _read_links(recording: Recording, row: int) -> list[Link]:
 
 
 def _make_context(span: Span) -> SpanContext:
-    return SpanContext(int(span.trace_id or "0", 16), int(span.span_id or "0", 16), False)
+    return SpanContext(_read_id(span.trace_id, 128), _read_id(span.span_id, 64), False)
+
+
+def _read_id(text: str, n_bits: int) -> int:
+    """Some recordings have ids that no SDK would make."""
+    try:
+        return int(text, 16) % (1 << n_bits)
+    except ValueError:
+        return zlib.crc32(text.encode())
 
 
 def join_traces(traces: Tests, n_each: int) -> Tests:
