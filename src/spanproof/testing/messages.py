@@ -11,14 +11,13 @@ from typing import Final
 
 from spanproof.findings import Harm, Verdict
 from spanproof.findings.durations import plural
-from spanproof.findings.faults import Fault, NamedFinding, describe_tests, hash_names
+from spanproof.findings.faults import Fault, NamedFinding, describe_tests, hash_names, write_help
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.printable import printable
 from spanproof.report.groups import (
     Group,
     choose_shown,
     find_common_advice,
-    find_own_advice,
     headline,
     split_faults,
 )
@@ -74,7 +73,7 @@ def list_findings(
         yield from (_summarise(fault.example) for fault in others)
         if n_more := len(group.faults) - len(shown) - len(others):
             yield f"  … {n_more:,} more"
-        if (todo := find_common_advice(group)) and not len(group.faults) == len(shown) == 1:
+        if (todo := find_common_advice(group)) and not shown:
             yield f"  help: {printable(todo, _MESSAGE_MAX)}"
 
 
@@ -96,9 +95,10 @@ def list_explanations(
 
 def _identify_bug(finding: NamedFinding) -> str:
     """Another test may reach the same code by another route, or need more of the same query."""
-    is_loop = finding.code == "pattern.n_plus_one" and finding.source
-    names = finding.clues.get("loop") if is_loop else finding.common_identity or finding.key
-    return hash_names(finding.code, f"{names} {finding.source} {finding.advice}")
+    names = finding.common_identity or finding.key
+    if finding.code == "pattern.n_plus_one" and finding.source:
+        names = finding.clues.get("loop", "") if finding.fix is None else finding.clues["fix"]
+    return hash_names(finding.code, f"{names} {finding.source}")
 
 
 def _summarise(finding: NamedFinding) -> str:
@@ -117,8 +117,7 @@ def _explain(
     yield from (line.plain for line in describe_code(finding, 2, details))
     if not any(frame.text and not frame.is_caller for frame in finding.excerpts):
         yield from _list_places(finding, by_id, root)
-    is_alone = len(group.faults) == 1
-    if todo := find_own_advice(group, finding) or find_common_advice(group) * is_alone:
+    if todo := write_help(group.about, finding.advice):
         yield f"  help: {printable(todo, _MESSAGE_MAX)}"
 
 

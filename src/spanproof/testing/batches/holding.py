@@ -27,7 +27,7 @@ from spanproof.testing.plugin import NAME
 
 TESTS_MAX: Final = 200
 SPANS_MAX: Final = 20_000
-SECONDS_MAX: Final = 5.0
+SECONDS_MAX: Final = 10.0
 
 
 @dataclass(eq=False)

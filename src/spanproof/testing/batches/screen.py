@@ -14,6 +14,7 @@ and must be checked alone. So a batch never fails a test.
 
 from __future__ import annotations
 
+import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -124,7 +125,9 @@ class _Batch:
         findings: dict[int, list[tuple[str, Finding]]] = defaultdict(list)
         for each in self._judged.judgements:
             for finding in each.findings:
-                findings[self._find_owners(finding).pop()].append((each.check, finding))
+                findings[self._find_owners(finding).pop()].append(
+                    (each.check, _restore_subject(finding))
+                )
         plan = self._policy.plan
         has_comments = cache(partial(_has_comments, plan.project))
         silent = assemble(plan, self._keep([]))[0]
@@ -179,6 +182,12 @@ def _list_files(judged: Judged, spans: Spans) -> set[str]:
 def _has_comments(project: Path | None, path: str) -> bool:
     file = read_source(project, path) if project else None
     return file is not None and any("spanproof:" in line for line in file.lines)
+
+
+def _restore_subject(finding: Finding) -> Finding:
+    """Unlike the identity, the subject of some rules has the service with its environment."""
+    plain = re.sub(rf" \({_PREFIX}[g-p]+\)", "", finding.subject)
+    return replace(finding, subject=plain, series=tuple(map(_restore_subject, finding.series)))
 
 
 def _names_environment(report: Report) -> bool:
