@@ -34,7 +34,7 @@ def _read_results(run: Run) -> tuple:
         run.status,
         run.passed,
         problems,
-        summary,
+        times.sub("#", summary),
         [one for one in order if "subtests" not in one],
     )
 
