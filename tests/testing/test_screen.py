@@ -90,6 +90,11 @@ def test_known_findings_make_no_suspects(tmp_path):
     assert [report.known for report in reports.values()] == [{"pattern.n_plus_one": 1}] * 3
 
 
+def test_a_note_whose_subject_has_the_service_makes_no_suspect(tmp_path):
+    counts = compare([make_test(n, [2000]) for n in range(3)], tmp_path)
+    assert counts["screened"] == counts["pattern.slow_query"] == 3
+
+
 def test_a_finding_that_joins_tests_makes_them_suspects(tmp_path):
     refused = {
         "status": Status(StatusCode.ERROR, "connection refused"),

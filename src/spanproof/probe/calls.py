@@ -131,7 +131,7 @@ def trace_query(
 
 def _is_unwanted() -> bool:
     """Most queries of a test suite prepare or test its data. Their spans are never written."""
-    if Links.on_start or Links.find_foreign or Links.before_statement or find_parent():
+    if Links.wants_all() or Links.find_foreign or Links.before_statement or find_parent():
         return False
     return is_outside_jobs(sys._getframe(3))
 

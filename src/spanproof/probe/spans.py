@@ -40,6 +40,7 @@ class Links:
     """What other parts add: the pytest plugin, the program's SDK, and `races/serving/`."""
 
     on_start: Callable[[Span], None] | None = None
+    wants_all: Callable[[], bool] = bool  # whether `on_start` now needs calls without work too
     find_foreign: Callable[[], Span | None] | None = None
     before_statement: Callable[[dict[str, Any], str, object], None] | None = None
     before_command: Callable[[object], None] | None = None  # to Redis

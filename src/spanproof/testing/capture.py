@@ -71,7 +71,9 @@ class Capturing:
         self._owners: dict[tuple[int, int], Owner] = {}  # by the ids of a span
         self._older_owners: dict[tuple[int, int], Owner] = {}
         self._probe = import_module("spanproof.testing.probed") if instruments else None
-        listen = self._probe.tap_probe(self._sort, self._patches) if self._probe else self._sort
+        listen = self._sort
+        if self._probe:
+            listen = self._probe.tap_probe(self._sort, self._is_test_called, self._patches)
         tap_tracers(listen, self._patches)
 
     def begin(self) -> Capture:
@@ -104,6 +106,10 @@ class Capturing:
         self.end()
         self._patches.undo()
 
+    def _is_test_called(self) -> bool:
+        capture = self.current
+        return bool(capture and capture.is_called and not capture.n_fixtures)
+
     def _sort(self, span: Any, parent: Span, resource: Any) -> None:
         capture, ids = self.current, identify(span.get_span_context())
         parent_ids = identify(parent.get_span_context())
@@ -113,7 +119,7 @@ class Capturing:
         owner = self.ownership.find()
         if owner is SHARED or by_parent is capture.owner:
             owner = by_parent
-        is_called = capture.is_called and not capture.n_fixtures
+        is_called = self._is_test_called()
         if owner is SHARED and is_called:
             owner = capture.owner
         self._owners[ids] = owner

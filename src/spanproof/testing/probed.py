@@ -93,7 +93,9 @@ def _make_context(trace_id: str, span_id: str) -> SpanContext:
     return SpanContext(int(trace_id, 16), int(span_id, 16), is_remote=False)
 
 
-def tap_probe(listen: Listener, patches: Patches) -> Callable[[Any, trace.Span, Any], None]:
+def tap_probe(
+    listen: Listener, is_listening: Callable[[], bool], patches: Patches
+) -> Callable[[Any, trace.Span, Any], None]:
     """Pass the probe's spans to `listen`. Return the listener for the program's own spans."""
     resource = Resource({**otlp.Service.attributes, SERVICE_NAME: "tests", **named_by(os.environ)})
 
@@ -113,6 +115,7 @@ def tap_probe(listen: Listener, patches: Patches) -> Callable[[Any, trace.Span, 
 
     libraries.install_hooks()
     patches.replace(Links, "on_start", report)
+    patches.replace(Links, "wants_all", is_listening)
     return copy
 
 
