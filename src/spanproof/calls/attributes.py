@@ -328,6 +328,10 @@ class CallAttributes(QueryAttributes):
         run, n_rows = self.counts(names.ORIGIN_RUN), self.counts(names.ORIGIN_ROWS)
         return LazyLoads(origin, load, run, n_rows, built_at, self.texts(names.TRAITS))
 
+    @property
+    def is_in_loop(self) -> Mask:
+        return self.texts(names.LOOP_LINE).present
+
     def read_loop(self, row: int) -> tuple[str, str]:
         """`file:line` of the loop around a call, and of the caller of its function; or "".
 

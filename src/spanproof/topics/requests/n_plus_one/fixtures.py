@@ -16,7 +16,6 @@ from spanproof.calls.origins import decode_load
 from spanproof.calls.requests import Requests
 from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
 from spanproof.topics.requests.n_plus_one.loads import classify_load, has_place
-from spanproof.vocabulary.calls import LOOP_LINE
 
 _AT_LINE_MIN: Final = 3  # calls that suggest a loop, if none was seen around them
 
@@ -48,7 +47,7 @@ def _are_repeated(requests: Requests, series: Groups, n_min: int) -> Mask:
     attributes, rows = requests.attributes, series.rows
     keys = attributes.source_file.codes, attributes.source_line, attributes.eager_path.codes
     line = number_keys(series.number, *(key[rows] for key in keys))
-    is_in_loop = attributes.texts(LOOP_LINE).present[rows]
+    is_in_loop = attributes.is_in_loop[rows]
     return np.asarray(np.bincount(line)[line] >= np.where(is_in_loop, 2, min(n_min, _AT_LINE_MIN)))
 
 
