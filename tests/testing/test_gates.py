@@ -18,7 +18,15 @@ pytestmark = pytest.mark.thorough
 
 DJANGO = "-m", "django", "test", "checks.shop_tests"
 PYTEST = "-p", "with_django", "checks/shop_tests.py"
-ONE_BUG = {"function", "request", "other_thread", "without_variables", "collections"}
+ONE_BUG = {
+    "helper",
+    "own_thread",
+    "function",
+    "request",
+    "other_thread",
+    "without_variables",
+    "collections",
+}
 TESTS_BY_FIX = {
     "views.py:8": ONE_BUG,
     "views.py:16": {"collections"},
@@ -72,7 +80,7 @@ def test_dev_explains_each_bug_once_and_names_its_tests(project, command, name):
     assert f"Seen in 1 test: {name}\n" in done.stdout
     assert (done.stdout + done.stderr).count("fix at shop/views.py:8") == 1
     summary = (project / "r.md").read_text()
-    assert ", in 8 tests" in summary
+    assert ", in 10 tests" in summary
     assert "requests" not in done.stdout + summary
 
 
@@ -84,7 +92,7 @@ def test_an_engine_names_the_same_tests(project):
         for how in ({}, {"parts": 3})
     )
     assert whole == parted
-    assert sorted(map(len, whole.values())) == [1, 1, 1, 1, 5]
+    assert sorted(map(len, whole.values())) == [1, 1, 1, 1, 7]
 
 
 def test_two_loads_pass_without_the_setting(project):
@@ -124,9 +132,11 @@ def test_the_plugin_fails_each_test_and_explains_each_bug_once(project, batch, w
         for test in tests:
             expected.setdefault(f"test_{test}", []).append(f"fix at shop/{place}, where")
         assert run.output.count(f"fix at shop/{place}, where") == 1, run.output
+    expected["test_helper"].append("Form.save: 3 queries")
+    expected["test_template"].append("books.html: 3 queries, of which 2")
     run.expect(expected)
     assert run.output.count("explained above") == len(ONE_BUG) - 1
-    assert run.output.count("Seen in 5 tests: checks/shop_tests.py::O") == 1
+    assert run.output.count("Seen in 7 tests: checks/shop_tests.py::O") == 1
 
 
 def test_two_loads_are_enough_in_sqlalchemy(project):
@@ -134,6 +144,8 @@ def test_two_loads_are_enough_in_sqlalchemy(project):
         {
             "test_lazy_collections": ["fix at catalog.py:21", "selectinload(Shelf.items)"],
             "test_objects_in_the_session": ["fix at catalog.py:21"],
+            "test_expired_objects_in_the_session": ["selectinload(Item.shelf)"],
+            "test_own_task": ["count_items: 3 queries"],
             "test_lazy_keys": ["3 queries, of which 2 load a relation of Item"],
         }
     )

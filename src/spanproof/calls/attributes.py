@@ -344,6 +344,11 @@ class CallAttributes(QueryAttributes):
         """That which a query loads lazily, such as `Book.author`."""
         return self.texts(names.RELATION)
 
+    @cached_property
+    def load_owner(self) -> Int64:
+        """During a test: a number for the object whose relation a query loads."""
+        return self.counts(names.LOAD_OWNER)
+
     @property
     def eager_path(self) -> Texts:
         """The relations by which an ORM's eager load leads to this query."""

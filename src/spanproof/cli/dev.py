@@ -102,6 +102,7 @@ def _receive(
         command.remove_at_end(temporary)  # before the slow imports
 
     from spanproof.findings.durations import plural
+    from spanproof.probe.tests import SMALL_FIXTURES
     from spanproof.serve.command import run_command, start_process
     from spanproof.serve.dev import environment, node
     from spanproof.serve.dev.ownership import claim_folder
@@ -151,6 +152,8 @@ def _receive(
         if neighbour := _describe_neighbour(server, is_first=is_first):
             complain(f"spanproof: {command_runs.format_warning(neighbour)}")
         probed = node.add_probe(probed, packages)
+        if chosen.judging and chosen.judging.plan.has_small_fixtures:
+            probed[SMALL_FIXTURES] = "1"
         if args.races:
             from spanproof.cli.dev_races import ProgressLines
             from spanproof.serve.dev.races.coordinating import Coordinator

@@ -19,10 +19,12 @@ from . import otlp, spool
 from .files import APPLICATION, DISPATCHER, LIBRARY, UNHOOKED_WORKERS, USER, find_installed
 from .frame_notes import get_notes
 from .libraries import UNHOOKED_QUEUES
+from .objects import find_in_class
 from .places import TEST_CALLERS, Place, rank_path, walk_frames
+from .sites import find_owner
 from .spans import INTERNAL, Span, Work
 from .system import read_clock
-from .tests import is_test_code
+from .tests import RunningTest, is_test_code
 
 # `dev` stores a job's root when no new version has come for 10 s, and checks it within a minute.
 _PAUSE_NS: Final = 5 * 10**9
@@ -62,17 +64,21 @@ def find_job(place: Place, *, is_lazy_load: bool = False) -> Span | None:
     """Return the root of the running job, which begins now if necessary."""
     stack, test = _list_callers()
     frame = namer = _choose_outermost(stack)
+    if frame and not test and is_test_code(frame.f_code.co_filename):
+        if _works_for_test(frame):
+            stack, test = stack[: stack.index(frame)], frame
+        elif _are_tests_running():
+            return None  # an asynchronous fixture
     if test:
-        # Baselines know a job by what the test calls first, even if that is a helper of its own.
-        frame, namer = _find_tested(stack, test, place, is_lazy_load=is_lazy_load), frame or test
-    elif frame and is_test_code(frame.f_code.co_filename) and _are_tests_running():
-        frame = None  # an asynchronous fixture
+        frame = _find_tested(stack, test, place, is_lazy_load=is_lazy_load)
+        # Older baselines know a job by what the test calls first, even if that is its own helper.
+        namer = frame if RunningTest.has_small_fixtures else namer or test
     if frame is None or namer is None or _is_imported(frame):
         return None
     notes = get_notes(frame)
     job = notes.get(Job)
     if job is None or job.is_over():
-        job = notes[Job] = Job(Span(_name_job(namer), INTERNAL, {}))
+        job = notes[Job] = Job(Span(_name_job(namer, place), INTERNAL, {}))
         job.spare_ids = iter(())  # a job goes on in a fork, which would use the same ones
         job.root.begin()
     return job.root
@@ -102,14 +108,18 @@ def _find_tested(
     if called and len(called) < len(stack) and _is_saving(called):
         return None  # a helper prepares data, as a factory does
     frame = _choose_outermost([frame for frame in stack if not _is_of_test(frame, test)])
-    return called[-1] if frame is None and is_lazy_load else frame  # a library renders a template
+    if frame is None and called and place.path and (is_lazy_load or RunningTest.has_small_fixtures):
+        return called[-1]  # a library renders a template
+    return frame
 
 
 def _is_saving(called: list[FrameType]) -> bool:
     """Whether the application runs only because test code saves an object, as its signals do."""
-    for code in (frame.f_code for frame in reversed(called)):
+    for frame in reversed(called):
+        code = frame.f_code
         if rank_path(code.co_filename) < LIBRARY:
-            return code.co_name == "save"
+            owner = find_owner(code, frame.f_globals) if code.co_name == "save" else None
+            return owner is not None and find_in_class(owner, "save_base") is not None
         if code.co_name in ("save_base", "flush"):  # of Django and SQLAlchemy
             return True
     return False
@@ -124,6 +134,16 @@ def _is_of_test(frame: FrameType, test: FrameType | None) -> bool:
 
 def _is_imported(frame: FrameType) -> bool:
     return frame.f_code.co_name == "<module>" and frame.f_globals.get("__name__") != "__main__"
+
+
+def _works_for_test(frame: FrameType) -> bool:
+    """Whether this test code runs on a task or a thread of the test itself.
+
+    Under pytest, the releases took all of that for fixtures.
+    """
+    is_followed = RunningTest.has_small_fixtures or not _are_tests_running()
+    is_fixture = frame.f_code.co_name in ("asyncSetUp", "asyncTearDown")
+    return RunningTest.is_called and is_followed and not is_fixture
 
 
 def _are_tests_running() -> bool:
@@ -173,8 +193,10 @@ def _report_worker(path: str) -> None:
         spool.notify("unseen", f"a worker of {name} runs, but its jobs are not traced")
 
 
-def _name_job(frame: FrameType) -> str:
+def _name_job(frame: FrameType, place: Place) -> str:
     code = frame.f_code
+    if rank_path(code.co_filename) == LIBRARY and code.co_filename not in _TYPED:
+        return os.path.basename(place.path)  # a template
     if code.co_name != "<module>":
         return str(getattr(code, "co_qualname", code.co_name)).partition(".<locals>.<")[0]
     name = os.path.basename(code.co_filename)

@@ -12,9 +12,10 @@ from __future__ import annotations
 from itertools import count
 from typing import Any, Final, NamedTuple
 
-from .objects import get_class_name
+from .objects import Notes, get_class_name
 from .sites import Sites, describe_sites
 from .spool import quote
+from .tests import RunningTest
 
 RELATION: Final = "spanproof.orm.relation"
 FIX: Final = "spanproof.orm.fix"
@@ -25,12 +26,15 @@ ORIGIN: Final = "spanproof.orm.origin"
 RUN: Final = "spanproof.orm.origin_run"
 ROWS: Final = "spanproof.orm.origin_rows"
 LOAD: Final = "spanproof.orm.load"
+OWNER: Final = "spanproof.orm.owner"
 EAGER_PATH: Final = "spanproof.orm.eager_path"
-OF_LAZY_LOADS: Final = (RELATION, FIX, ORIGIN, RUN, ROWS, LOAD)
+OF_LAZY_LOADS: Final = (RELATION, FIX, ORIGIN, RUN, ROWS, LOAD, OWNER)
 
 _DEPTH_MAX: Final = 8  # a tree or a linked list has paths of any length
 _TEXTS_MAX: Final = 2048
 _runs: Final = count(1)
+_numbers: Final = count(1)
+_owners: Final[Notes[int]] = Notes()
 _texts: Final[dict[object, str]] = {}  # of origins and loads
 
 
@@ -82,7 +86,16 @@ def follow(node: Node | None, step: Step) -> Node | None:
     return children.get(step) or children.setdefault(step, Node(node.origin, (*node.path, step)))
 
 
-def note_load(attributes: dict[str, Any], node: Node | None, methods: tuple[str, ...] = ()) -> None:
+def number_owner(owner: object) -> int:
+    """During a test, tell the objects apart whose relations are loaded. An id may be used again."""
+    if not RunningTest.name or owner is None:
+        return 0
+    return _owners.get(owner) or _owners.put(owner, next(_numbers))
+
+
+def note_load(
+    attributes: dict[str, Any], node: Node | None, owner: int = 0, methods: tuple[str, ...] = ()
+) -> None:
     """The running query loads the last step of this path, after these methods of a collection."""
     if node is None or not (origin := node.origin).sites:
         return
@@ -93,6 +106,8 @@ def note_load(attributes: dict[str, Any], node: Node | None, methods: tuple[str,
         node.loads[methods] = {ORIGIN: origin.describe(), RUN: origin.run, LOAD: load}
     attributes.update(node.loads[methods])
     attributes[ROWS] = origin.n_rows
+    if owner:
+        attributes[OWNER] = owner
 
 
 def _remember(key: object, value: object) -> str:

@@ -10,6 +10,7 @@ from typing import Final
 from .system import Held
 
 TEST_NAME: Final = "test.case.name"  # Source: OpenTelemetry semantic conventions 1.37, "Test".
+SMALL_FIXTURES: Final = "SPANPROOF_SMALL_FIXTURES"  # a variable that `dev` sets
 
 _FOLDERS: Final = frozenset({"test", "tests"})
 _NAMES: Final = (  # but not testimonials.py
@@ -19,13 +20,19 @@ _START: Final = os.path.join(Held.getcwd(), "")
 
 
 class RunningTest:
-    """One for the process, since a client may call the application on any thread."""
+    """One for the process, since a client may call the application on any thread.
+
+    `has_small_fixtures` says that the project has set `n-plus-one-in-tests`. Only then may the
+    probe see more of a test, or name it otherwise, than the releases that wrote older baselines.
+    """
 
     name = ""  # as its runner takes it on the command line
+    is_called = False  # not during the fixtures of pytest
+    has_small_fixtures = SMALL_FIXTURES in os.environ
 
     @classmethod
     def end(cls) -> None:
-        cls.name = ""
+        cls.name, cls.is_called = "", False
 
 
 if hasattr(os, "register_at_fork"):  # a forked server goes on to serve other tests

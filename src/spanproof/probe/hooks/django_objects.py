@@ -15,7 +15,18 @@ from typing import Any, Final
 
 from ..guard import Call, Steps, after, around, switch_off
 from ..objects import find_in_class, get_class_name, peek, read_text
-from ..origins import BUILT_AT, EAGER_PATH, FIX, RELATION, TRAITS, Node, Step, follow, note_load
+from ..origins import (
+    BUILT_AT,
+    EAGER_PATH,
+    FIX,
+    RELATION,
+    TRAITS,
+    Node,
+    Step,
+    follow,
+    note_load,
+    number_owner,
+)
 from ..places import read_frames
 from ..sites import CallSite, find_owner, list_keys
 from ..spans import current
@@ -93,7 +104,8 @@ def _start_chain(manager: object) -> Chain | None:
         return None
     if step.owner != (owner := get_class_name(type(instance))):
         step = step._replace(owner=owner)
-    return Chain((), step, _find_node(instance))
+    node = _find_node(instance)
+    return Chain((), step, node, owner=number_owner(instance) if node else 0)
 
 
 def _load_objects(iterable: object, objects: Iterator[Any], _keywords: object) -> Iterator[Any]:
@@ -194,7 +206,8 @@ def _read_descriptor(frame: FrameType, attributes: dict[str, Any]) -> None:
     if RELATION not in attributes and (step := describe_single(names.get("self"), instance)):
         attributes[RELATION] = f"{get_class_name(type(instance))}.{step.name}"
         attributes[FIX] = write_fix(step, ())
-        note_load(attributes, follow(_find_node(instance), step))
+        if node := follow(_find_node(instance), step):
+            note_load(attributes, node, number_owner(instance))
 
 
 def _read_queryset(frame: FrameType, attributes: dict[str, Any]) -> None:
@@ -241,4 +254,4 @@ def _note_collection(attributes: dict[str, Any], chain: Chain, function: str) ->
             f"{step.owner}.{step.name}",
             write_fix(step, methods),
         )
-        note_load(attributes, follow(chain.parent, step), methods)
+        note_load(attributes, follow(chain.parent, step), chain.owner, methods)

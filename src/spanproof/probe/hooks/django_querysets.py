@@ -38,6 +38,7 @@ class Chain(NamedTuple):
     step: Step | None = None
     parent: Node | None = None
     methods: tuple[str, ...] = ()
+    owner: int = 0  # the number of that object
 
 
 read_stored: Final = object.__getattribute__  # quicker than `peek`, for what Django always stores

@@ -20,10 +20,9 @@ _environment: Final = os.environ  # a test may replace it with an object of its 
 def follow_pytest(runner: Any) -> None:
     """pytest's variable is not read later: tests clear it, and child processes inherit it."""
 
-    def note_phase(call: Call) -> Steps:
+    def note_phase(_call: Call) -> Steps:
         yield
-        if call.get(1, "when") in ("setup", None):
-            _read_variable()
+        _read_variable()
 
     if hasattr(runner, "_update_current_test_var"):
         around(runner, "_update_current_test_var")(note_phase)
@@ -31,7 +30,8 @@ def follow_pytest(runner: Any) -> None:
 
 
 def _read_variable() -> None:
-    RunningTest.name = _environment.get("PYTEST_CURRENT_TEST", "").rpartition(" (")[0][:_NAME_MAX]
+    name, _, phase = _environment.get("PYTEST_CURRENT_TEST", "").rpartition(" (")
+    RunningTest.name, RunningTest.is_called = name[:_NAME_MAX], phase == "call)"
 
 
 def follow_unittest(result: Any) -> None:
@@ -39,9 +39,8 @@ def follow_unittest(result: Any) -> None:
     def start(call: Call) -> Steps:
         test = call.get(1, "test")
         method, kind = read_text(peek(test, "_testMethodName")), type(test)
-        RunningTest.name = f"{get_module_name(kind)}.{get_qualified_name(kind)}.{method}"[
-            :_NAME_MAX
-        ]
+        name = f"{get_module_name(kind)}.{get_qualified_name(kind)}.{method}"
+        RunningTest.name, RunningTest.is_called = name[:_NAME_MAX], True
         yield
 
     @around(result.TestResult, "stopTest")

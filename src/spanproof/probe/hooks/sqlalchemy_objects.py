@@ -23,10 +23,23 @@ from ..objects import (
     peek,
     read_text,
 )
-from ..origins import BUILT_AT, EAGER_PATH, FIX, RELATION, Node, Origin, Step, follow, note_load
+from ..origins import (
+    BUILT_AT,
+    EAGER_PATH,
+    FIX,
+    OF_LAZY_LOADS,
+    RELATION,
+    Node,
+    Origin,
+    Step,
+    follow,
+    note_load,
+    number_owner,
+)
 from ..places import read_frames
 from ..sites import CallSite, Library, Sites, add_site, list_keys
 from ..spans import current
+from ..tests import RunningTest
 
 _DEPRECATING: Final = ("typing_extensions", "warnings", "_py_warnings")  # wrap SQLModel's methods
 _SQLALCHEMY: Final = Library("sqlalchemy.", "flask_sqlalchemy", "sqlmodel.", *_DEPRECATING)
@@ -198,13 +211,18 @@ def _read_loader(frame: FrameType, attributes: dict[str, Any]) -> None:
     """The loader of a lazy relationship, or of a deferred column."""
     names = frame.f_locals
     mapped = peek(names.get("self"), "parent_property")
+    if RunningTest.name and RunningTest.has_small_fixtures and RELATION not in attributes:
+        # The session still has a fixture's expired object, so the lazy load only refreshes it.
+        for key in OF_LAZY_LOADS:
+            attributes.pop(key, None)
     if mapped is not None and FIX not in attributes:
         is_list = peek(mapped, "uselist")
         option = "undefer" if is_list is None else "selectinload" if is_list else "joinedload"
         owner = get_class_name(peek(mapped, "parent", "class_"))
         attributes[RELATION] = relation = f"{owner}.{read_text(peek(mapped, 'key'))}"
         attributes[FIX] = f"options({option}({relation}))"
-        note_load(attributes, _follow_property(_find_node(names.get("state")), mapped))
+        state = names.get("state")
+        note_load(attributes, _follow_property(_find_node(state), mapped), number_owner(state))
 
 
 def _read_eager_loader(frame: FrameType, attributes: dict[str, Any]) -> None:

@@ -167,6 +167,7 @@ class Holding:
         conclude = partial(self._conclude, test.pending, screened, report)
         call = pytest.CallInfo.from_call(conclude, "call", reraise=KeyboardInterrupt)
         if call.excinfo and not report.failed:
+            call.excinfo.value.__suppress_context__ = True  # such as Ctrl-C
             report.longrepr = pytest.TestReport.from_item_and_call(test.item, call).longrepr
             report.outcome = "failed"
         test.pending = None

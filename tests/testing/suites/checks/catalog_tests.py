@@ -1,3 +1,5 @@
+import asyncio
+
 import catalog
 import pytest
 from sqlalchemy import create_engine
@@ -27,6 +29,19 @@ def test_lazy_keys(session):
 def test_objects_in_the_session(session):
     shelves = session.query(catalog.Shelf).all()
     assert len(catalog.count_items(session)) == len(shelves)
+
+
+def test_expired_objects_in_the_session(session):
+    shelves = session.query(catalog.Shelf).all()
+    session.commit()
+    assert len(catalog.list_shelves(session)) == len(shelves)
+
+
+def test_own_task(session):
+    async def count():
+        return catalog.count_items(session)
+
+    assert asyncio.run(count()) == [1, 1]
 
 
 def test_eager(session):

@@ -1,6 +1,7 @@
 import os
 from unittest import mock
 
+from asgiref.sync import sync_to_async
 from django.db import IntegrityError
 from django.template.loader import render_to_string
 from django.test import TestCase
@@ -28,6 +29,15 @@ class OneBug(Filled):
     async def test_other_thread(self):
         assert (await self.async_client.get("/authors")).status_code == 200
 
+    def submit(self):
+        return views.Form().save()
+
+    def test_helper(self):
+        assert self.submit()
+
+    async def test_own_thread(self):
+        assert await sync_to_async(lambda: len(views.list_authors()))() == 2
+
     def test_without_variables(self):
         with mock.patch.dict(os.environ, clear=True):
             assert views.list_authors()
@@ -53,6 +63,7 @@ class OtherBugs(Filled):
 class NoLoops(Filled):
     def test_twins(self):
         assert views.list_joined() == views.name_ends() == [*views.name_two_queries()]
+        assert views.ask_one_row_twice() == [0, 0]
         assert views.count_twice() == (1, 1)
         assert views.name_both_roles() == ("0", "0")
 
@@ -90,6 +101,9 @@ class OwnLoads(Filled):
         assert [str(book) for book in views.select_books()] == [*"012345"]
         self.assertQuerySetEqual(views.select_books(), [*"012345"], str)
         self.check_names(views.select_books())
+
+    async def test_own_loop_on_a_thread(self):
+        assert await sync_to_async(lambda: [book.author for book in views.select_books()])()
 
     def test_own_span(self):
         with TracerProvider().get_tracer("tests").start_as_current_span("check"):

@@ -67,4 +67,17 @@ def list_roles():
     return [(book.author.name, book.editor.name) for book in Book.objects.select_related("editor")]
 
 
+def ask_one_row_twice():
+    book, *_others = Book.objects.all()
+    for author_id in Author.objects.values_list("id", flat=True).order_by("-id"):
+        book.author_id = author_id
+        author = book.author
+    return [author.books.filter(id=-n).count() for n in (1, 2)]
+
+
+class Form:
+    def save(self):
+        return list_authors()
+
+
 urlpatterns = [path("authors", lambda _request: JsonResponse({"names": list_authors()}))]

@@ -72,12 +72,7 @@ def _count_objects(requests: Requests, loads: Int32) -> int:
     load = decode_load(lazy.load.at(loads[0]))
     if not load or classify_load(load) in ("", "expired") or not has_place(requests, loads[0]):
         return 0
-    *before, last = (step.kind for step in load.path)
-    n_rows = lazy.n_rows[loads].max()  # 0 in SQLAlchemy, whose rows are not counted
-    if n_rows == 1 and "many" not in before:
+    # SQLAlchemy's rows are not counted, and are 0.
+    if lazy.n_rows[loads].max() == 1 and all(step.kind != "many" for step in load.path[:-1]):
         return 0
-    # In Django, each row loads its own copy of what its key refers to, and keeps it. Otherwise
-    # equal values mean that one object was asked again.
-    if n_rows and (last != "many" or before[-1:] == ["join"]):
-        return loads.size
-    return np.unique(attributes.hash_query_values(loads)).size
+    return np.unique(attributes.load_owner[loads]).size
