@@ -13,6 +13,7 @@ from tests.support.paths import ROOT
 
 import spanproof
 from spanproof.probe.tests import is_test_code
+from spanproof.testing.repeats import shorten_repeats
 
 pytestmark = pytest.mark.thorough
 
@@ -137,6 +138,20 @@ def test_the_plugin_fails_each_test_and_explains_each_bug_once(project, batch, w
     run.expect(expected)
     assert run.output.count("explained above") == len(ONE_BUG) - 1
     assert run.output.count("Seen in 7 tests: checks/shop_tests.py::O") == 1
+
+
+def test_a_bug_is_explained_again_only_if_a_test_needs_more_of_its_fix():
+    def fail(name, loads):
+        explanation = {"bug": "books", "loads": [*loads], "text": f"N+1\n  load {loads}"}
+        outcome = {"explanations": [explanation]}
+        return pytest.TestReport(
+            name, ("", 0, ""), {}, "failed", explanation["text"], "call", spanproof=outcome
+        )
+
+    reports = [fail("first", "ab"), fail("less", "b"), fail("more", "bc")]
+    shorten_repeats(reports, prints_failures=True)
+    lines = [report.longreprtext.splitlines()[1].strip() for report in reports]
+    assert lines == ["load ab", "explained above, for first", "load bc"]
 
 
 def test_two_loads_are_enough_in_sqlalchemy(project):

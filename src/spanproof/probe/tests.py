@@ -12,7 +12,7 @@ from .system import Held
 TEST_NAME: Final = "test.case.name"  # Source: OpenTelemetry semantic conventions 1.37, "Test".
 SMALL_FIXTURES: Final = "SPANPROOF_SMALL_FIXTURES"  # a variable that `dev` sets
 
-_FOLDERS: Final = frozenset({"test", "tests"})
+_FOLDERS: Final = frozenset({"test", "tests", "test_utils"})
 _NAMES: Final = (  # but not testimonials.py
     r"conftest|test(?:s|ing|base|helpers?|utils?)?(?![a-z])|.*_tests?\.py$"
 )

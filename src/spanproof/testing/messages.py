@@ -85,6 +85,7 @@ def list_explanations(
     return [
         Explanation(
             bug=_identify_bug(fault.example),
+            loads=[*fault.example.clues.get("lazy_loads", ())],
             summary=_summarise(fault.example),
             text="\n".join(_explain(group, fault, by_id, root)),
         )
@@ -94,10 +95,10 @@ def list_explanations(
 
 
 def _identify_bug(finding: NamedFinding) -> str:
-    """Another test may reach the same code by another route, or need more of the same query."""
+    """Another test may reach the same code by another route, or with another statement."""
     names = finding.common_identity or finding.key
     if finding.code == "pattern.n_plus_one" and finding.source:
-        names = finding.clues.get("loop", "") if finding.fix is None else finding.clues["fix"]
+        names = finding.clues.get("loop", "") if finding.fix is None else finding.key
     return hash_names(finding.code, f"{names} {finding.source}")
 
 

@@ -10,7 +10,8 @@ TEST_FAILED: Final = "the test itself failed, or was skipped"
 class Explanation(TypedDict):
     """A paragraph of a test's failure."""
 
-    bug: str  # the same in all tests that need the same fix
+    bug: str  # the same in all tests that need a fix at the same place
+    loads: list[str]  # the relations that this test needs of that fix
     summary: str
     text: str
 

@@ -19,23 +19,14 @@ from spanproof.testing.plugin import NAME
 def shorten_repeats(failed: Sequence[pytest.TestReport], *, prints_failures: bool) -> None:
     """The reports are in the order in which they are printed."""
     explained = [(report, _list_explanations(report)) for report in failed]
-    tests: dict[str, dict[str, None]] = {}  # by bug
+    loads: dict[str, dict[str, set[str]]] = {}  # by bug and test
     for report, explanations in explained:
         for one in explanations:
-            tests.setdefault(one["bug"], {})[report.nodeid] = None
+            loads.setdefault(one["bug"], {}).setdefault(report.nodeid, set()).update(one["loads"])
     for report, explanations in explained:
         text = whole = report.longreprtext if explanations else ""
         for one in explanations:
-            first, *others = tests[one["bug"]]
-            if first != report.nodeid:
-                heading = one["text"].partition("\n")[0]
-                text = text.replace(
-                    one["text"], f"{heading}\n  explained above, for {printable(first)}"
-                )
-            elif others:
-                text = text.replace(
-                    one["text"], f"{one['text']}\n  {describe_tests([first, *others])}"
-                )
+            text = text.replace(one["text"], _revise(one["text"], report.nodeid, loads[one["bug"]]))
         if text != whole:
             call = pytest.CallInfo.from_call(partial(pytest.fail, text, pytrace=False), "call")
             assert call.excinfo
@@ -47,6 +38,14 @@ def shorten_repeats(failed: Sequence[pytest.TestReport], *, prints_failures: boo
             and (crash := getattr(report.longrepr, "reprcrash", None))
         ):
             crash.message = crash.message.partition("\n")[0]
+
+
+def _revise(paragraph: str, test: str, loads: dict[str, set[str]]) -> str:
+    """A bug is explained again only for a test that needs more of its fix than any before."""
+    first = next(other for other, own in loads.items() if own >= loads[test])
+    if first != test:
+        return paragraph.partition("\n")[0] + f"\n  explained above, for {printable(first)}"
+    return f"{paragraph}\n  {describe_tests([*loads])}" if len(loads) > 1 else paragraph
 
 
 def _list_explanations(report: pytest.TestReport) -> list[Explanation]:
