@@ -155,7 +155,9 @@ def test_a_bug_is_explained_again_only_if_a_test_needs_more_of_its_fix():
 
 
 def test_two_loads_are_enough_in_sqlalchemy(project):
-    run_pytest(project, "checks/catalog_tests.py", "--spanproof-instrument").expect(
+    run_pytest(
+        project, "checks/catalog_tests.py", "--spanproof-instrument", "--spanproof-batch"
+    ).expect(
         {
             "test_lazy_collections": ["fix at catalog.py:21", "selectinload(Shelf.items)"],
             "test_objects_in_the_session": ["fix at catalog.py:21"],

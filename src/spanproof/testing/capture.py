@@ -33,6 +33,7 @@ class Capture:
     owner: Owner = field(default_factory=Owner)
     is_wanted: bool = False
     is_called: bool = True
+    needs_own_calls: bool = True  # those of the test and its `setUp`, which no rule of ours checks
     n_fixtures: int = 0  # that are being set up just now
     started: list[Started] = field(default_factory=list)
     n_unsampled: int = 0
@@ -73,7 +74,7 @@ class Capturing:
         self._probe = import_module("spanproof.testing.probed") if instruments else None
         listen = self._sort
         if self._probe:
-            listen = self._probe.tap_probe(self._sort, self._is_test_called, self._patches)
+            listen = self._probe.tap_probe(self._sort, self._wants_own_calls, self._patches)
         tap_tracers(listen, self._patches)
 
     def begin(self) -> Capture:
@@ -106,9 +107,12 @@ class Capturing:
         self.end()
         self._patches.undo()
 
-    def _is_test_called(self) -> bool:
+    def _wants_own_calls(self) -> bool:
+        """The first one shows in any case that the test is traced."""
         capture = self.current
-        return bool(capture and capture.is_called and not capture.n_fixtures)
+        if capture is None or not capture.is_called or capture.n_fixtures:
+            return False
+        return capture.needs_own_calls or not capture.started
 
     def _sort(self, span: Any, parent: Span, resource: Any) -> None:
         capture, ids = self.current, identify(span.get_span_context())
@@ -119,7 +123,7 @@ class Capturing:
         owner = self.ownership.find()
         if owner is SHARED or by_parent is capture.owner:
             owner = by_parent
-        is_called = self._is_test_called()
+        is_called = capture.is_called and not capture.n_fixtures
         if owner is SHARED and is_called:
             owner = capture.owner
         self._owners[ids] = owner
@@ -130,7 +134,8 @@ class Capturing:
         elif not hasattr(span, "name"):  # a `NonRecordingSpan`
             capture.n_unsampled += 1
         else:
-            capture.add(Started(span, resource, getattr(parent, "name", ""), _find_user_line()))
+            place = ("", 0) if getattr(span, "has_place", False) else _find_user_line()
+            capture.add(Started(span, resource, getattr(parent, "name", ""), place))
 
 
 def _find_user_line() -> tuple[str, int]:

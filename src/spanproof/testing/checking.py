@@ -23,7 +23,7 @@ from spanproof.testing.fixture import SpanFixture
 from spanproof.testing.messages import describe_report, list_explanations
 from spanproof.testing.outcomes import TEST_FAILED, Outcome, leave_unchecked
 from spanproof.testing.ownership import SHARED
-from spanproof.testing.plugin import DATABASES, NAME
+from spanproof.testing.plugin import DATABASES, NAME, is_requested
 from spanproof.testing.policy import Policies, Policy
 from spanproof.testing.spans import CapturedSpan
 
@@ -56,6 +56,7 @@ class Checking:
     def make_fixture(self, item: pytest.Item) -> SpanFixture:
         """Return the fixture's value for the running test."""
         item.addfinalizer(self._end_call)
+        self._capturing.begin().needs_own_calls = True
         choose_policy = partial(self._choose_policy, item)
         return SpanFixture(self._capturing.keep_spans(), choose_policy, self._config.rootpath)
 
@@ -83,7 +84,7 @@ class Checking:
             self._capturing.keep_spans() if self._is_checked(item) else self._capturing.begin()
         )
         capture.clear()
-        capture.is_called = True
+        capture.is_called, capture.needs_own_calls = True, self._needs_own_calls(item)
         try:
             result = yield
             capture.wait_for_servers()
@@ -116,6 +117,11 @@ class Checking:
     def _end_call(self) -> None:
         """For a test that asked for the fixture while it ran, before these hooks existed."""
         self._capturing.begin().is_called = False
+
+    def _needs_own_calls(self, item: pytest.Item) -> bool:
+        """Only the fixture and a user's checks get them. Most queries of a suite are such calls."""
+        option = self._config.option
+        return not option.spanproof_batch or bool(option.spanproof_check) or is_requested(item)
 
     def _is_checked(self, item: pytest.Item) -> bool:
         mark = item.get_closest_marker(NAME)

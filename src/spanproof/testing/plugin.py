@@ -124,7 +124,7 @@ def pytest_collection_finish(session: pytest.Session) -> None:
     config = session.config
     if config.option.collectonly or not session.items:
         return
-    if _has_check_options(config) or any(map(_is_requested, session.items)):
+    if _has_check_options(config) or any(map(is_requested, session.items)):
         with _load_quickly(config):
             checking = _start_checking(config)
         is_holding = config.pluginmanager.has_plugin(HOLDING)
@@ -170,7 +170,7 @@ def provide_spans(request: pytest.FixtureRequest) -> SpanFixture:
     return _start_checking(request.config).make_fixture(request.node)
 
 
-def _is_requested(item: pytest.Item) -> bool:
+def is_requested(item: pytest.Item) -> bool:
     """Return whether the test has the marker or the fixture."""
     return NAME in getattr(item, "fixturenames", ()) or item.get_closest_marker(NAME) is not None
 

@@ -30,6 +30,7 @@ from spanproof.testing.spans import (
 )
 from spanproof.testing.taps import Listener
 from spanproof.vocabulary.attributes import SERVICE_NAME
+from spanproof.vocabulary.concurrency import CODE_PATH
 
 __all__ = ["ProbedSpan", "forget_copies", "list_unseen", "tap_probe"]
 
@@ -45,6 +46,10 @@ class ProbedSpan:
 
     def is_recording(self) -> bool:
         return not self._span.end if self._span.is_hooked else self._span.foreign.is_recording()
+
+    @property
+    def has_place(self) -> bool:
+        return CODE_PATH in self._span.attributes
 
     @property
     def is_of_test(self) -> bool:
@@ -94,7 +99,7 @@ def _make_context(trace_id: str, span_id: str) -> SpanContext:
 
 
 def tap_probe(
-    listen: Listener, is_listening: Callable[[], bool], patches: Patches
+    listen: Listener, wants_all: Callable[[], bool], patches: Patches
 ) -> Callable[[Any, trace.Span, Any], None]:
     """Pass the probe's spans to `listen`. Return the listener for the program's own spans."""
     resource = Resource({**otlp.Service.attributes, SERVICE_NAME: "tests", **named_by(os.environ)})
@@ -115,7 +120,7 @@ def tap_probe(
 
     libraries.install_hooks()
     patches.replace(Links, "on_start", report)
-    patches.replace(Links, "wants_all", is_listening)
+    patches.replace(Links, "wants_all", wants_all)
     return copy
 
 

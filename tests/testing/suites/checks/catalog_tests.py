@@ -53,5 +53,10 @@ def test_one_object_twice(read, session):
     assert read(session) == [1, 1]
 
 
+def test_counting_own_queries(session, spanproof):
+    assert all(shelf.items for shelf in session.query(catalog.Shelf))
+    assert len(spanproof.queries) == 3
+
+
 def test_own_loop(session):
     assert all(shelf.items for shelf in session.query(catalog.Shelf))
