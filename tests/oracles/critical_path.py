@@ -196,8 +196,21 @@ def _waited_for(span: Loose, parent: Loose) -> bool:
     return _runs(span, parent) and taken(span, parent.start, parent.end) is not None
 
 
+def _move_send(span: Loose, spans: Sequence[Loose]) -> Loose:
+    """The only PRODUCER below another is its send if it ends later, and then stands beside it.
+
+    All times here are within a millisecond, so no send starts too early for that.
+    """
+    creator = next((s for s in spans if s.id == span.parent and s.kind == 4), None)
+    sends = [s for s in spans if s.parent == span.parent and s.kind == 4]
+    if creator and creator.parent is not None and sends == [span] and span.end > creator.end:
+        return span._replace(parent=creator.parent)
+    return span
+
+
 def until_last(spans: Sequence[Loose]) -> list[tuple[object, int, int, bool]]:
     """(id, from, to, in flight) from the last end back to where nothing is known before."""
+    spans = [_move_send(span, spans) for span in spans]
     by_id = {span.id: span for span in spans}
     calls = [
         Span(s.id, s.parent if s.parent in by_id and _waited_for(s, by_id[s.parent]) else None,

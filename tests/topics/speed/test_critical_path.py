@@ -215,6 +215,7 @@ def loose_traces(draw) -> list[oracle.Loose]:
 
 @settings(max_examples=2 * EXAMPLES)
 @given(loose_traces())
+@example([oracle.Loose(0, None, 1, 1), oracle.Loose(1, 0, 2, 2, 4), oracle.Loose(2, 1, 2, 3, 4)])
 def test_until_the_last_end_is_that_of_the_definition(spans):
     table = table_of(
         [
