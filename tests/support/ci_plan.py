@@ -23,7 +23,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.support.paths import ROOT
-from tests.support.selection import changed_files, find_tests_naming, importers, tests_of_file
+from tests.support.selection import (
+    changed_files,
+    find_tests_naming,
+    importers,
+    list_python_files,
+    tests_of_file,
+)
 
 N_SLICES = 40
 EVERYTHING = "tests"
@@ -138,7 +144,7 @@ def select_kernel_tests(changes: list[str]) -> list[str]:
 
 
 def list_kernel_tests() -> list[str]:
-    files = ROOT.glob("tests/**/test_*.py")
+    files = list_python_files(ROOT / "tests")
     return sorted(
         _name_tests([file for file in files if "mark.kernels" in file.read_text("utf-8")])
     )

@@ -8,6 +8,7 @@ CI begins with the same selection, and widens it (`ci_plan.py`).
 
 from __future__ import annotations
 
+import os
 import re
 import subprocess
 import sys
@@ -106,7 +107,16 @@ def importers(folder: Path, dotted_name: str) -> list[Path]:
 
 @cache
 def _read_sources(folder: Path) -> dict[Path, str]:
-    return {path: path.read_text("utf-8") for path in folder.rglob("*.py")}
+    return {path: path.read_text("utf-8") for path in list_python_files(folder)}
+
+
+def list_python_files(folder: Path) -> list[Path]:
+    """Hidden folders are left out: the tests for Node make and remove some while others run."""
+    files: list[Path] = []
+    for parent, folders, names in os.walk(folder):
+        folders[:] = (one for one in folders if one != "node_modules" and not one.startswith("."))
+        files += (Path(parent, name) for name in names if name.endswith(".py"))
+    return files
 
 
 def select(names: list[str], files: list[str]) -> list[str]:

@@ -20,7 +20,7 @@ END_OF_CHECKS = "    )\n}\n"
 
 
 def copy_into(folder: Path) -> None:
-    left_out = shutil.ignore_patterns("__pycache__", "data", "kernels")
+    left_out = shutil.ignore_patterns("__pycache__", "data", "kernels", "node_modules", ".run-*")
     for name in ("src", "docs", "tests"):
         shutil.copytree(ROOT / name, folder / name, ignore=left_out)
     for path in [*ROOT.glob("*.md"), ROOT / "pyproject.toml"]:

@@ -16,12 +16,14 @@ TESTS = ROOT / "tests"
 
 
 def test_tests_lie_as_the_source_does_and_import_no_test():
-    folders = {path.parent.relative_to(TESTS).as_posix() for path in TESTS.rglob("test_*.py")}
+    files = selection.list_python_files(TESTS)
+    tests = [path for path in files if path.name.startswith("test_")]
+    folders = {path.parent.relative_to(TESTS).as_posix() for path in tests}
     assert folders <= {*selection.packages().values(), "probe/races"}
     topics = {path for path in selection.packages().values() if path.startswith("topics/")}
     assert topics <= folders
     imported = re.compile(r"^\s*(from|import) tests\b.*\btest_\w", re.MULTILINE)
-    assert [path for path in TESTS.rglob("*.py") if imported.search(path.read_text("utf-8"))] == []
+    assert [path for path in files if imported.search(path.read_text("utf-8"))] == []
 
 
 @pytest.mark.parametrize(
