@@ -59,7 +59,7 @@ def test_shared_trace(n):
     request(n, extract({"traceparent": f"00-{'a' * 32}-{'b' * 16}-01"}))
 
 
-@pytest.mark.xfail(strict=True)
+@pytest.mark.xfail(strict=True, reason="its finding must count as the expected failure")
 def test_expected():
     request(5)
 
