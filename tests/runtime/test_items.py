@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import sys
 from pathlib import Path
 
 import pytest
@@ -299,6 +298,8 @@ if __name__ == "__main__" and not sys.argv[1:]:
     [
         ("start('spawn', sell)", Verdict.VIOLATED),
         ("start('forkserver', sell)", Verdict.VIOLATED),
+        ("run(); start('fork', sell)", Verdict.VIOLATED),
+        ("run(); start('fork')", Verdict.HOLDS),
         ("start('spawn')", Verdict.HOLDS),
         ("subprocess.run([sys.executable, __file__, 'threads'])", Verdict.UNKNOWN),
         ("subprocess.run([sys.executable, __file__, 'alone'])", Verdict.HOLDS),
@@ -314,10 +315,34 @@ def test_unwatched_code_matters_where_threads_run(
     python: str, main: str, verdict: Verdict, tmp_path: Path
 ) -> None:
     report = record(python, tmp_path, PHASES + main, "stock")
-    if "forkserver" in main and python != sys.executable and report.verdict is Verdict.UNKNOWN:
-        pytest.xfail("on Python 3.14, operations of a fork server's child are missing")
     assert report.verdict is verdict, report.text()
     assert ("stock was not fully checked" in report.text()) == (verdict is Verdict.UNKNOWN)
+
+
+FORKS = """
+import os, signal, sys, threading, warnings
+warnings.simplefilter("ignore", DeprecationWarning)
+stock, is_done = dict.fromkeys(range(500), 0), False
+def sell():
+    while not is_done: stock[1] = 2
+sys.setswitchinterval(1e-5)
+threading.Thread(target=sell).start()
+try:
+    for _ in range(20):
+        if not (pid := os.fork()):
+            signal.alarm(30)
+            stock[2] = 1
+            os._exit(0)
+        assert os.waitpid(pid, 0)[1] == 0
+finally:
+    is_done = True
+"""
+
+
+@every_python
+def test_a_fork_amid_another_thread_s_access_does_not_hang(python: str, tmp_path: Path) -> None:
+    report = record(python, tmp_path, FORKS, "stock")
+    assert report.verdict is Verdict.HOLDS, report.text()
 
 
 UNCHANGED = """

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import copy
 import dataclasses
+import subprocess
+import sys
 import threading
 from collections.abc import Callable
 
@@ -246,3 +248,21 @@ def test_each_access_to_a_global_is_told_with_its_line(world: World) -> None:
     table = world.recorder.table()
     assert table.attribute("spans", names.CODE_LINE) == [1, 3]
     assert table.attribute("spans", names.MEMORY_OP) == ["write", "read"]
+
+
+FORK_DURING_UPDATE = """
+import os, signal, threading
+from spanproof.runtime.memory import TracedCell
+cell, entered, forked = TracedCell(1), threading.Event(), threading.Event()
+threading.Thread(target=cell.update, args=[lambda _: entered.set() or forked.wait()]).start()
+entered.wait()
+if not (pid := os.fork()):
+    signal.alarm(30)
+    os._exit(cell.value + 1)
+forked.set()
+print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
+"""
+
+
+def test_a_forked_child_does_not_wait_for_its_parent_s_threads() -> None:
+    assert subprocess.check_output([sys.executable, "-c", FORK_DURING_UPDATE]) == b"2\n"

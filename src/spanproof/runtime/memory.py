@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterable, Iterator, MutableMapping, MutableSequence
+from os import getpid
 from threading import RLock
 from typing import Any, Final, Generic, TypeVar, overload
 
@@ -67,14 +68,18 @@ def shown(value: object) -> str:
 
 
 class Location:
-    """One place in memory. `access` does what it is given, counts it, and tells."""
+    """One place in memory. `access` does what it is given, counts it, and tells.
 
-    __slots__ = ("_count", "_lock", "_writer", "name")
+    A forked child has a copy of the place, so it gets a lock and a count of its own. The parent's
+    lock may be held by a thread that the child lacks, and its count would suggest lost accesses.
+    """
+
+    __slots__ = ("_by_process", "_writer", "name")
 
     def __init__(self, name: str, writer: SpanWriter) -> None:
         self.name, self._writer = name, writer
-        self._count = itertools.count(1)
-        self._lock = RLock()  # a finaliser may come to the same place in between
+        # Re-entrant, since a finaliser may come to the same place in between.
+        self._by_process: dict[int, tuple[RLock, Iterator[int]]] = {}
 
     def access(
         self, op: str, action: Callable[[], T], value: Callable[[T], object] | None = None
@@ -86,9 +91,12 @@ class Location:
         if here.writing:
             return action()
         proc, seq, step, told = tasks.current(), 0, 0, ""
+        lock, count = self._by_process.get(pid := getpid()) or self._by_process.setdefault(
+            pid, (RLock(), itertools.count(1))
+        )
         try:
-            with self._lock:
-                seq, step = next(self._count), proc.step()
+            with lock:
+                seq, step = next(count), proc.step()
                 found = action()
             if value is not None:
                 told = shown(value(found))
@@ -122,30 +130,26 @@ class Location:
 class Locations(Generic[K]):
     """The locations of one container: `whole`, and one for each key that was ever accessed."""
 
-    __slots__ = ("_lock", "_name", "_names", "_of", "_writer", "whole")
+    __slots__ = ("_keys", "_name", "_of", "_writer", "whole")
 
     def __init__(self, name: str | None, tracer: Tracer | None) -> None:
         _shown, self._name, _made_at = identify(name)
-        self._writer, self._lock = SpanWriter(tracer), RLock()
+        self._writer = SpanWriter(tracer)
         self._of: dict[K, Location] = {}
-        self._names: set[str] = set()
+        self._keys: dict[str, K] = {}  # by the names of their locations
         self.whole = Location(self._name, self._writer)
 
     def at(self, key: K) -> Location:
         """That of one key, called by it; a long key is cut, and two that look alike numbered."""
-        found = self._of.get(key)
-        if found is None:
-            with self._lock:
-                found = self._of.get(key) or Location(self._called(key), self._writer)
-                self._of[key] = found
-        return found
+        return self._of.get(key) or self._of.setdefault(
+            key, Location(self._reserve_name(key), self._writer)
+        )
 
-    def _called(self, key: K) -> str:
-        text = repr(key)[:_KEY_CHARACTERS_MAX]
-        name = f"{self._name}[{text}]"
-        if name in self._names:
-            name = f"{self._name}[{text}]#{len(self._names)}"
-        self._names.add(name)
+    def _reserve_name(self, key: K) -> str:
+        """It takes no lock, which a fork could leave held. Threads that race get the same name."""
+        name = plain = f"{self._name}[{repr(key)[:_KEY_CHARACTERS_MAX]}]"
+        while (owner := self._keys.setdefault(name, key)) is not key and owner != key:
+            name = f"{plain}#{len(self._keys)}"
         return name
 
 

@@ -169,7 +169,7 @@ class Session:
         self._become_child()
         self._main, self._main_thread, self._pid = None, get_ident(), getpid()
         if self.hooks:
-            self.hooks.watchlist.repeat_gaps()
+            self.hooks.watchlist.enter_fork()
         if self._is_fork_server:
             self._is_fork_server = False
             self._recorder.attend(Onlooker)

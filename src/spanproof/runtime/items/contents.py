@@ -16,7 +16,7 @@ Whichever of a change and a read comes second thus meets the first.
 from __future__ import annotations
 
 import itertools
-from _thread import RLock
+from _thread import RLock, get_ident
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable
 from typing import Any, Final
@@ -56,7 +56,8 @@ class Contents:
         self._lanes: dict[tuple[str, bool], dict[str, _Lane]] = {}
         self._keys: dict[Hashable, tuple[str, Location]] = {}
         self._numbers = itertools.count(1)
-        self._lock, self._n_running = RLock(), 0
+        self._lock = RLock()
+        self._running: list[int] = []  # the thread of each operation under way
         self._state: int | None = None
         self.knows_state = True  # whether every change has happened within `run`
         self.knows_keys = True  # whether a lookup is certain to run no code of the program
@@ -140,20 +141,27 @@ class Contents:
         with self._lock:
             if self._state is None:
                 self._state = hash_state(container)
-            is_expected = self._n_running or self._state == hash_state(container)
+            is_expected = self._running or self._state == hash_state(container)
         if self.knows_state and not is_expected:
             self.lose_track("code that is not watched changed it before its use")
 
     def run(self, container: Any, action: Callable[[], Any]) -> Any:
         """Run an operation. No lock is held meanwhile, since it may call the program's code."""
         with self._lock:
-            self._n_running += 1
+            self._running.append(get_ident())
         try:
             return action()
         finally:
             with self._lock:
                 self._state = hash_state(container)
-                self._n_running -= 1
+                self._running.remove(get_ident())
+
+    def enter_fork(self) -> None:
+        """In a forked child: forget the other threads, which never finish what they have begun."""
+        own = [thread for thread in self._running if thread == get_ident()]
+        if own != self._running:
+            self._state = None
+        self._lock, self._running, self._lanes = RLock(), own, {}
 
 
 def name_type(value: object) -> str:

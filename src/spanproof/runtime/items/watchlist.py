@@ -90,8 +90,10 @@ class Watchlist:
             fields = {names.NAME: name, names.REASON: reason, CODE_PATH: path}
             self.writer.write(names.UNWATCHED, {**fields, CODE_LINE: line})
 
-    def repeat_gaps(self) -> None:
-        """In a forked child: the parent's gaps concern its threads too."""
+    def enter_fork(self) -> None:
+        """In a forked child: its containers are copies, but the parent's gaps concern them too."""
+        for entry in self.entries.copy().values():
+            entry.contents.enter_fork()
         gaps, self._gaps = self._gaps, set()
         for name, reason in sorted(gaps):
             if reason.startswith(names.FROM_NOW_ON):
