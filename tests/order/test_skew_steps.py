@@ -55,6 +55,11 @@ def test_a_late_server_that_contradicts_nothing_shifts_a_step_only_by_its_delay(
     assert check_told(388_411)
 
 
+def test_a_rival_clock_also_gets_the_step_that_needs_no_late_server():
+    """With a server that ends 10 ms late, a smaller step in the other direction would fit."""
+    assert check_told(138_933_463)
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("seed", draw_seeds(4000)[120:])
 def test_what_is_told_of_thousands_of_steps_is_true(seed):

@@ -123,9 +123,11 @@ def step_of(every: Grade, definite: Grade) -> Step | None:
         closer = _Search(every, prompt).step() if found.grade == every.name and late.any() else None
     except (TooWideError, LimitError):
         return None
-    if closer is None or closer.domain != found.domain:
+    if closer is None:
         return found
-    return replace(closer, also=found.also)
+    exact = {step.domain: replace(step, also=()) for step in (closer, *closer.also)}
+    first, *others = (exact.get(step.domain, step) for step in (found, *found.also))
+    return replace(first, also=tuple(others))
 
 
 class _Search:
