@@ -2,7 +2,7 @@
 
 import pytest
 from tests.support.queries import join, list_spans, make_span, read_shop
-from tests.support.server import running_server
+from tests.support.server import PATIENCE_S, running_server
 
 pytestmark = pytest.mark.thorough
 schemathesis = pytest.importorskip("schemathesis")
@@ -96,6 +96,7 @@ def call_and_validate(server, case):
         base_url=f"http://127.0.0.1:{server.http}",
         excluded_checks=[positive_data_acceptance],
         proxies={"http": ""},
+        timeout=PATIENCE_S,  # its workers have a low priority, and wait for other tests
     )
 
 
