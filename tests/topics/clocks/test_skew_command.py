@@ -225,7 +225,7 @@ def test_a_step_of_a_clock_is_in_the_evidence():
         in found.message
     )
     assert found.details[0].startswith("That would be between 2026-05-28T20:26:40.6")
-    assert found.details[0].endswith("A step of host-0, 1.987 s to 2.013 s back, fits as well.")
+    assert found.details[0].endswith("A step of host-0, 1.997 s to 2.003 s back, fits as well.")
 
 
 def test_a_step_that_one_clock_shows_alone_is_told_by_its_own_times():
