@@ -8,10 +8,10 @@ MASK = "\x1a"
 _LETTER = "0-9A-Za-z\x80-\U0010ffff"
 _UUID = rf"[0-9a-fA-F]{{8}}(?:-[0-9a-fA-F]{{4}}){{3}}-[0-9a-fA-F]{{12}}(?![{_LETTER}])"
 _WORD = rf"(?P<uuid>{_UUID})|[{_LETTER}]+"
-_QUOTED = r"(?P<quoted>'(?:\\.?|''|[^'\\])*+'?)"
+_QUOTED = r"(?P<quoted>'(?>(?:\\.?|''|[^'\\])*)'?)"
 _ESCAPE = r"(?P<escape>(?<=E) *'\\')"
 _VERSION = r"(?P<version>/v?[0-9]{1,2}\.[0-9](?=/|\Z))"
-_VALUE = r'(?P<value>[=:] *"(?:\\.?|""|[^"\\])*+"?)'
+_VALUE = r'(?P<value>[=:] *"(?>(?:\\.?|""|[^"\\])*)"?)'
 _URL = re.compile(r"(?:[^:/?]*://(?P<host>[^/?#]*))?(?P<path>[^?#]*)(?P<query>[^#]*)", re.DOTALL)
 
 

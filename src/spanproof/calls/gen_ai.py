@@ -24,7 +24,8 @@ _CALL_ID: Final = (
 )
 _MODEL_OPERATIONS: Final = ("chat", "text_completion", "generate_content", "embeddings")
 _UUID: Final = r"[\da-f]{8}-[\da-f-]{27}"
-_LANGCHAIN_INPUT: Final = r'\{"input_str": ("(?:[^"\\]|\\.)*+")'  # Traceloop adds the step's number
+# Traceloop adds the step's number.
+_LANGCHAIN_INPUT: Final = r'\{"input_str": ("(?>(?:[^"\\]|\\.)*)")'
 
 
 class GenAi:

@@ -46,7 +46,7 @@ _WAITS: Final = (
     r"(?i)\W*+(?:(?:BEGIN|START|COMMIT|ROLLBACK|LISTEN|WAIT\w*|[PS]?SUBSCRIBE|getMore"
     r"|B[LRZ]\w*(?:POP|MOVE)\w*|XREAD\w*)\b|SELECT \?[\s;]*$)"
 )
-_STRING: Final = r"'(?!(?:\?|%s|\*+)')(?:[^']|'')*+'"  # but for one that stands for a value
+_STRING: Final = r"'(?!(?:\?|%s|\*+)')(?>(?:[^']|'')*)'"  # but for one that stands for a value
 _OTHER_PLACEHOLDER: Final = r"[?]|%[a-z(]|(?<![\w:])[$:@]\w|\{\w*+[:}]|'\*+'|\[POSTCOMPILE"
 _BOOKKEEPING: Final = (
     r"(?i:\W*(?:BEGIN|COMMIT|ROLLBACK|START TRANSACTION|SAVEPOINT|RELEASE|PRAGMA|SHOW|DEALLOCATE"
@@ -76,7 +76,7 @@ _CLAUSE: Final = (
     r"(?i)[()]|\b(?:SELECT|FROM|WHERE|(?:(?:LEFT|RIGHT|FULL|INNER|CROSS) )?(?:OUTER )?JOIN|ON"
     r"|SET|VALUES|(?:GROUP|ORDER) BY|HAVING|LIMIT|OFFSET|RETURNING|UNION)\b"
 )
-_JOIN: Final = r" JOIN \w++(?: (?!(?:JOIN|ON|WHERE|GROUP|ORDER|LIMIT)\b)\w++)?+"  # with an alias
+_JOIN: Final = r" JOIN \w++(?>(?: (?!(?:JOIN|ON|WHERE|GROUP|ORDER|LIMIT)\b)\w++)?)"  # with an alias
 _COLUMN_MAX: Final = 30  # characters of a single column that is shown
 
 
@@ -257,8 +257,8 @@ def summarise_statement(shape: str, room: int) -> str:
             _cut_clauses(text, "GROUP BY|ORDER BY"), "ON", lambda body: has_where or "?" not in body
         ),
         lambda: re.sub(r"(?i) (?:ON …|(?:LEFT|INNER)(?: OUTER)?(?= JOIN))", "", text),
-        lambda: re.sub(r"(?<![\w.])(?:\w++\.)++(?=\w)", "", text),  # schemas and tables of columns
-        lambda: re.sub(f"(?i)({_JOIN})(?:{_JOIN})++", r"\1 …", text),
+        lambda: re.sub(r"(?<![\w.])(?>(?:\w++\.)+)(?=\w)", "", text),  # qualifiers of names
+        lambda: re.sub(f"(?i)({_JOIN})(?>(?:{_JOIN})+)", r"\1 …", text),
     )
     for step in steps if is_sql(text) else ():
         text = step() if len(text) > room else text

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from spanproof.calls.statements import drop_comments, is_sql
 
-_NAME: Final = r"[^\W\d][\w$]*+(?:\.[^\W\d][\w$]*+)*+"
+_NAME: Final = r"[^\W\d][\w$]*+(?>(?:\.[^\W\d][\w$]*+)*)"
 _ALIAS: Final = r"(?: (?:AS )?\w++)?"
 _NO_TABLE: Final = (  # words that are followed by a column or by nothing
     r"(?i)\b(?:(?:FOR(?: NO KEY)?|KEY|DO) UPDATE|DISTINCT FROM|(?:EXTRACT|SUBSTRING|TRIM) ?\("
@@ -19,7 +19,7 @@ _NO_TABLE: Final = (  # words that are followed by a column or by nothing
 _TOKEN: Final = (
     r"(?i)[()]|\b(?:FROM|JOIN|INTO|UPDATE|TABLES?|^TRUNCATE(?! TABLE)|INDEX (?:\w++ ){0,5}ON)"
     rf"(?: (?:ONLY|LATERAL|IGNORE|IF(?: NOT)? EXISTS))? "
-    rf"({_NAME})(?!\()((?:{_ALIAS}, ?{_NAME}(?!\())*+)"
+    rf"({_NAME})(?!\()((?>(?:{_ALIAS}, ?{_NAME}(?!\())*))"
 )
 _OTHER_SQL: Final = r"(?i)\W*(?:ALTER|CREATE|DROP|TRUNCATE|LOCK|OPTIMIZE|UPSERT)\b"
 _SUBQUERY_NAME: Final = rf"(?i)(?:\bWITH(?: RECURSIVE)?|,) ({_NAME}) AS ?\("

@@ -41,7 +41,7 @@ class _Shape(NamedTuple):
 _SHAPES: Final = (
     _Shape(
         ("@",),
-        rf"://[^\s/:?#]{{0,200}}+:(?P<value>[^\s/@?#]++(?:@[^\s/@?#]++(?=@))*+){_AT_HOST}",
+        rf"://[^\s/:?#]{{0,200}}+:(?P<value>[^\s/@?#]++(?>(?:@[^\s/@?#]++(?=@))*)){_AT_HOST}",
         "the password",
     ),
     _Shape(("passw", "pwd"), rf"(?i)(?<=[?&#])(?P<name>{_LOGIN_NAMES})=(?P<value>{_CHARACTER}++)"),
@@ -64,7 +64,7 @@ _SHAPES: Final = (
 _RANDOM: Final = r"(?=[a-zA-Z._-]*+\d)"  # what follows has a digit, which few words have
 _IN_MAP: Final = (  # as JSON, Python or Node prints one
     r"""(?i)(?:(?<=['"])|(?<=[{{,] ))(?:{names})['"]?: ?\[?"""
-    r"""(?P<quote>['"])(?P<value>(?:(?!(?P=quote))[^\\]|\\.){{{least},}}+)(?P=quote)"""
+    r"""(?P<quote>['"])(?P<value>(?>(?:(?!(?P=quote))[^\\]|\\.){{{least},}}))(?P=quote)"""
 )
 _STRING: Final = r"""(?P<quote>['"])(?P<value>[^'"\n]{1,200}+)(?P=quote)"""
 _IN_MESSAGES: Final = (  # these are only hidden
@@ -88,7 +88,7 @@ _IN_MESSAGES: Final = (  # these are only hidden
     ),
     _Shape(  # in a URL that is itself the value of a parameter
         ("auth%3d", "authorization%3d", "jwt%3d"),
-        rf"(?i)%(?:3F|26)(?:{_AUTH_NAMES})%3D(?P<value>(?:(?!%26){_CHARACTER})++)",
+        rf"(?i)%(?:3F|26)(?:{_AUTH_NAMES})%3D(?P<value>(?>(?:(?!%26){_CHARACTER})+))",
     ),
     _Shape(("authorization",), r"(?i)authorization: Token (?P<value>[\w.~+/-]{16,}+=*+)"),
     _Shape(  # in source code
@@ -116,8 +116,8 @@ STEMS: Final = tuple(dict.fromkeys(stem.encode() for shape in _SHAPES for stem i
 """In lower case. `name_credential` finds nothing in a text without any of these."""
 
 _NOT_SHOWN: Final = (
-    r"(?is)(?:\w+ )?['\"]?(?:.*(?:redacted|\*\*\*).*|(?:[*x?.…]|%2A)*+|\{[a-z_]*+\}|<[^>]*+>"
-    r"|(?:%5B|\W)*+(?:masked|filtered|hidden|scrubbed|removed)\b.*"
+    r"(?is)(?:\w+ )?['\"]?(?:.*(?:redacted|\*\*\*).*|(?>(?:[*x?.…]|%2A)*)|\{[a-z_]*+\}|<[^>]*+>"
+    r"|(?>(?:%5B|\W)*)(?:masked|filtered|hidden|scrubbed|removed)\b.*"
     r"|none|null|true|false|\$\d++|[:@][a-z_]++|%s|%\(\w++\)?s?)['\"]?"  # also SQL's placeholders
 )
 _MAY_HAVE: Final = re.compile(

@@ -23,7 +23,7 @@ from spanproof.errors import UsageError
 # A secret may hold / and @, and S3 has no port. A ? is a glob's, unless an option follows.
 _URI: Final = re.compile(
     r"(?P<scheme>(?P<s3>[sS]3://)|[a-zA-Z][a-zA-Z0-9+.-]++://)"
-    r"(?P<login>[^/@:]*+:(?(s3)|(?![0-9]{1,5}/))[^@]*+@(?:[^/@?]*+@)*+)?"
+    r"(?P<login>[^/@:]*+:(?(s3)|(?![0-9]{1,5}/))[^@]*+@(?>(?:[^/@?]*+@)*))?"
     r"(?P<rest>.*?)(?P<query>\?[\w-]++=.*)?",
     re.DOTALL,
 )

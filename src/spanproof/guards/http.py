@@ -152,7 +152,7 @@ class Client:
         text = answer.body[:_ERROR_BYTES].decode(errors="replace")
         if text.lstrip().startswith("<"):
             text = "".join(re.findall(r"(?i)<title>([^<]*)", text)[:1])
-        elif message := re.search(r'"(?:message|msg|error)" ?: ?"((?:[^"\\]|\\.)++)', text):
+        elif message := re.search(r'"(?:message|msg|error)" ?: ?"((?>(?:[^"\\]|\\.)+))', text):
             text = message[1]
         words = printable(" ".join(self.hide_secrets(text).split()), 300)
         return f"the server answered {answer.status}" + (f': "{words}"' if words else "")

@@ -27,8 +27,8 @@ _AT: Final = r"(?s)(.*) \(at (?:line (\d+), column \d+|end of document)\)"
 # Strings and comments (https://toml.io/en/v1.0.0#string), and what nests or ends a key.
 # JSON's strings and brackets are among these.
 _PIECE: Final = (
-    r'(?s)"""(?:[^"\\]++|\\.|"(?!""))*+"{0,5}|"(?:[^"\\\n]++|\\.)*+"?'
-    r"|'''(?:[^']++|'(?!''))*+'{0,5}|'[^'\n]*+'?|#[^\n]*+|(?P<mark>[][{}.,=\n])"
+    r'(?s)"""(?>(?:[^"\\]++|\\.|"(?!""))*)"{0,5}|"(?>(?:[^"\\\n]++|\\.)*)"?'
+    r"|'''(?>(?:[^']++|'(?!''))*)'{0,5}|'[^'\n]*+'?|#[^\n]*+|(?P<mark>[][{}.,=\n])"
 )
 
 

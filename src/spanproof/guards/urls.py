@@ -12,7 +12,7 @@ TIMEOUT_S: Final = 30.0
 # People do not escape their passwords, so a login may have any character. Digits are a port.
 _URL: Final = re.compile(
     rf"(?:(?P<backend>{'|'.join(BACKENDS)})=)?(?P<scheme>https?://)"
-    r"(?P<login>(?:[^/@:\[]*+:(?![0-9]{1,5}[/?#])[^@]*+|[^/@?#]*+)@(?:[^/@?#]*+@)*+)?"
+    r"(?P<login>(?:[^/@:\[]*+:(?![0-9]{1,5}[/?#])[^@]*+|[^/@?#]*+)@(?>(?:[^/@?#]*+@)*))?"
     r"(?P<host>[^/?#]*+)(?P<path>[^?#]*+)(?:\?(?P<query>[^#]*+))?(?:#(?P<fragment>.*))?",
     re.DOTALL | re.IGNORECASE,
 )

@@ -22,7 +22,7 @@ _SLASH: Final = re.compile(r"(?<!REVERSE )SOLIDUS|\bSLASH$|DIAGONAL")
 _BLANK: Final = re.compile(r"FILLER$|BLANK$")
 _ESCAPE: Final = r"\\(?:[nrt]|x[0-9a-f]{2}|u000[1e][0-9a-f]{4}|u[0-9a-f]{4})"  # of `printable`
 _FOREIGN: Final = "\u00ff"  # in a skeleton: any other character, which may look like a letter
-_GAP: Final = rf"(?:{_ESCAPE}|[^\w</]|_)*+"
+_GAP: Final = rf"(?>(?:{_ESCAPE}|[^\w</]|_)*)"
 _WORD: Final = _GAP.join(
     f"[{letters}{_FOREIGN}]" for letters in ("t7", "e3", "li1", "e3", "m", "e3", "t7", "r", "y")
 )

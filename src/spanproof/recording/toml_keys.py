@@ -14,7 +14,7 @@ from typing import Final
 from spanproof.guards.reading import DEPTH_MAX
 
 _PART: Final = r"""[\w-]++|"[^"]*+"|'[^']*+'"""
-_KEY: Final = rf"(?:{_PART})(?:\s*+\.\s*+(?:{_PART})){{0,{DEPTH_MAX}}}+"
+_KEY: Final = rf"(?:{_PART})(?>(?:\s*+\.\s*+(?:{_PART})){{0,{DEPTH_MAX}}})"
 _LINE: Final = rf"\s*+(?:\[\[?\s*+(?P<table>{_KEY})\s*+\]*+\s*+(?!,)|(?P<key>{_KEY})\s*+=)"
 
 

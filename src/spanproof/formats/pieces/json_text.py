@@ -26,7 +26,7 @@ _KEY: Final = re.compile(rb'[ \t\r\n]*+"(\w{1,64})"[ \t\r\n]*+:[ \t\r\n]*+')
 _INDENTED_END: Final = re.compile(rb"\n\}\r?\n")
 _KEY_BYTES: Final = 2**12
 _NOT_FINITE: Final = re.compile(
-    rb'"(?:[^"\\\n]++|\\.)*+"?|(NaN|-?Infinity)\b'
+    rb'"(?>(?:[^"\\\n]++|\\.)*)"?|(NaN|-?Infinity)\b'
 )  # strings are passed
 
 

@@ -24,10 +24,10 @@ _READ_MAX: Final = 2000  # characters of a line
 _SENSITIVE_NAME: Final = (
     r"(?i)(?:passw(?:or)?d|(?<![a-z])pass(?:phrase)?|pwd|secret|token|credentials?|salt|dsn"
     r"|(?<!primary)(?<!foreign)[_-]key|(?-i:\bKEY)|(?:api|secret|access)key|\bauth(?:orization)?)"
-    r"""(?-i:S?(?:_[A-Z\d]++)*+)["'\])]*+\s*+[=!:,(]"""
+    r"""(?-i:S?(?>(?:_[A-Z\d]++)*))["'\])]*+\s*+[=!:,(]"""
 )
-_STRING: Final = r"""(["'`])((?:(?!\1)[^\\]|\\.)*+)\1"""
-_VARIABLE: Final = r"[A-Z]++(?:_[A-Z]++)++|"  # of the environment; or nothing
+_STRING: Final = r"""(["'`])((?>(?:(?!\1)[^\\]|\\.)*))\1"""
+_VARIABLE: Final = r"[A-Z]++(?>(?:_[A-Z]++)+)|"  # of the environment; or nothing
 _RANDOM: Final = r"(?<![A-Za-z\d])(?=(?:[A-Za-z]*+\d){3})(?=\d*+[A-Za-z])[A-Za-z\d]{20,}+"
 
 

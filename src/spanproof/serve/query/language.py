@@ -58,13 +58,13 @@ _AMOUNT: Final = re.compile(
 _NUMBER: Final = re.compile(
     r"[+-]?(?:\d{1,40}(\.\d{0,40})?|(\.\d{1,40}))([eE][+-]?\d{1,3})?", re.ASCII
 )
-_QUOTED: Final = r'"(?:[^"\\]|\\.)*+"'
+_QUOTED: Final = r'"(?>(?:[^"\\]|\\.)*)"'
 _NAME: Final = r"(?!\d)[\w@$][\w./-]*+(?<=\w)"
 _OPERATOR: Final = re.compile(r"[=!]~|=[<>](?=\s*\d)|[=!<>]=|<>|=|>|<(?![^\s<>]+>)")  # not <name>
 _KEY: Final = re.compile(
     rf"({_QUOTED}|{_NAME})(?:\s*+:?({_OPERATOR.pattern})|(:)(?=[^\s:]))", re.DOTALL
 )
-_WORD: Final = re.compile(rf'(?:{_QUOTED}|[^\s"]++)++', re.DOTALL)
+_WORD: Final = re.compile(rf'(?>(?:{_QUOTED}|[^\s"]++)+)', re.DOTALL)
 _SINGLE_QUOTED: Final = re.compile(r"'([^']*)'(?!\S)")
 _SEPARATE_UNIT: Final = re.compile(rf"(?<=\d) +(?:{_UNIT})(?!\S)", re.IGNORECASE)
 _SPACES: Final = re.compile(r"\s*")

@@ -45,7 +45,9 @@ _SETTLING_S: Final = 0.03
 _DATABASES_MAX: Final = 64
 _STATEMENTS_MAX: Final = 4096
 _PROBED: Final = f'"{CONNECTION[0]}"'.encode()
-_STATEMENT: Final = re.compile(rb'"db\.query\.text","value":\{"stringValue":"(?:[^"\\]++|\\.)*+"')
+_STATEMENT: Final = re.compile(
+    rb'"db\.query\.text","value":\{"stringValue":"(?>(?:[^"\\]++|\\.)*)"'
+)
 _USED_KEYS: Final = frozenset({*ADDRESS, "db.query.text", "db.system.name", "url.path"})
 _SYSTEM_TABLES: Final = ("pg_", "sqlite_", "information_schema.", "mysql.", "dual")
 

@@ -23,7 +23,7 @@ from spanproof.topics.processes.lts.typeset import BEYOND_ASCII
 
 _TOKEN: Final = re.compile(
     rf"\*.*|({RESTRICTION}|[μµ𝜇](?=\s*[A-Z])|’"
-    rf"|(?:[A-Za-z]|{BEYOND_ASCII})(?:[A-Za-z0-9?!_'#^-]|{BEYOND_ASCII})*+|\S)"
+    rf"|(?:[A-Za-z]|{BEYOND_ASCII})(?>(?:[A-Za-z0-9?!_'#^-]|{BEYOND_ASCII})*)|\S)"
 )
 _CASES: Final = "start processes in upper case and actions in lower case: P = a.'b.P;"
 

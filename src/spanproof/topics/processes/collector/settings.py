@@ -24,7 +24,7 @@ _MISSPELT: Final = 0.84  # similarity; one wrong letter in seven
 _SIMILAR: Final = 0.72
 _NUMBER: Final = r"(?:\d++\.?\d*+|\.\d++)"
 _PART: Final = re.compile(rf"({_NUMBER})([nuµμm]?s|m|h)")
-_DURATION: Final = re.compile(rf"\+?(?:({_NUMBER})|(?:{_PART.pattern})++)")  # Go's
+_DURATION: Final = re.compile(rf"\+?(?:({_NUMBER})|(?>(?:{_PART.pattern})+))")  # Go's
 _SECONDS: Final = {"ns": 1e-9, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
 _REMOVED: Final = {  # the end of a path: since when the key is refused, and what to write
     "sending_queue.blocking": ("since v0.129.0", "block_on_overflow"),

@@ -38,7 +38,7 @@ _DIALECTS: Final = (
         "FSP, the notation of LTSA",
         rf"{_LINE}(?:const|range|set|property|progress|fluent|menu) +[A-Z]\w*+ *+[=(]",
         rf"{_LINE}\|\| *[A-Z]\w*+(?:\([^()\n]*\))? *=|[(|]\s*+when\b|\bEND\.$|[}}] *\.$"
-        r"|->\s*+[A-Z]\w*+(?:\[[^\[\]\n]*+\])*+\s*+\)[\s)]*+(?:[+\\@/] *\{[^{}]*+\})?\.(?!\S)",
+        r"|->\s*+[A-Z]\w*+(?>(?:\[[^\[\]\n]*+\])*)\s*+\)[\s)]*+(?:[+\\@/] *\{[^{}]*+\})?\.(?!\S)",
         "check it with LTSA, or translate it: declare events with `channel`, write [] for |, and "
         "P [| A |] Q for P || Q",
     ),

@@ -23,9 +23,9 @@ from spanproof.topics.processes.lts.sources import Source
 from spanproof.topics.processes.lts.tokens import Tokens
 from spanproof.topics.processes.lts.typeset import BEYOND_ASCII, SYMBOLS
 
-_WORD: Final = rf"(?:[\w'✓]|{BEYOND_ASCII})(?:[\w'.?!#^-]|{BEYOND_ASCII})*+"
+_WORD: Final = rf"(?:[\w'✓]|{BEYOND_ASCII})(?>(?:[\w'.?!#^-]|{BEYOND_ASCII})*)"
 _TOKEN: Final = re.compile(
-    rf'\*.*|(<<|>>|⟨⟨|⟩⟩|\[\[|\]\]|"(?:[^"]|"")*+"|(?:min|max)\s*=|[μν](?=[A-Z]\w*\.)|{_WORD}|\S)',
+    rf'\*.*|(<<|>>|⟨⟨|⟩⟩|\[\[|\]\]|"(?>(?:[^"]|"")*)"|(?:min|max)\s*=|[μν](?=[A-Z]\w*\.)|{_WORD}|\S)',
     re.IGNORECASE,
 )
 _SYMBOLS: Final = SYMBOLS | {

@@ -24,7 +24,7 @@ T = TypeVar("T")
 NESTING_MAX: Final = 100
 NEW: Final = "ν"
 OPEN_NEW: Final = "(ν"  # of (νx)P, and not of (νx.P)
-RESTRICTION: Final = rf"\(\s*(?:[ν𝜈]|new\b)(?=(?:[A-Za-z0-9_'\s,]|{BEYOND_ASCII})*+\))|[ν𝜈]"
+RESTRICTION: Final = rf"\(\s*(?:[ν𝜈]|new\b)(?=(?>(?:[A-Za-z0-9_'\s,]|{BEYOND_ASCII})*)\))|[ν𝜈]"
 _NAME: Final = re.compile(rf"'?(?:\w|{BEYOND_ASCII})")
 
 

@@ -23,7 +23,7 @@ from spanproof.topics.processes.lts.typeset import BEYOND_ASCII, SYMBOLS
 from spanproof.topics.processes.pi.terms import Kind
 
 _TOKEN: Final = re.compile(
-    rf"--.*|({RESTRICTION}|(?:\w|{BEYOND_ASCII})(?:[\w']|{BEYOND_ASCII})*+|\S)"
+    rf"--.*|({RESTRICTION}|(?:\w|{BEYOND_ASCII})(?>(?:[\w']|{BEYOND_ASCII})*)|\S)"
 )
 _SYMBOLS: Final = SYMBOLS | {"≠": "#"}
 _LETTER: Final = re.compile(r"[^\W\d]\d*'*")  # as textbooks name channels: y, y₁, y′

@@ -19,7 +19,9 @@ _KINDS: Final = {  # the first that matches the statement's start
     "count": r"SELECT COUNT(?:_BIG)? ?\(",
     "aggregate": r"SELECT (?:COALESCE ?\()?(?:SUM|AVG|MIN|MAX) ?\(",
     "exists": r"SELECT (?:(?:CASE WHEN )?EXISTS\b|\(?\?\)?(?: AS \S+)? FROM\b)",
-    "lookup": r'SELECT (?:(?! WHERE ).)*+ WHERE (?:\S+\.)?["`]?id["`]? = \?(?: ORDER BY| LIMIT|$)',
+    "lookup": (
+        r'SELECT (?>(?:(?! WHERE ).)*) WHERE (?:\S+\.)?["`]?id["`]? = \?(?: ORDER BY| LIMIT|$)'
+    ),
     "select": r"(?:SELECT|WITH)\b",
     "insert": r"INSERT\b",
     "update": r"UPDATE\b",

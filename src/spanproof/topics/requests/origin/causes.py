@@ -60,7 +60,7 @@ _PLACE_MAX: Final = 100  # characters of a frame's file, and of its function
 _METHOD: Final = re.compile(r"^[\w.]+/")
 _APPENDIX: Final = re.compile(r" (?:\[SQL: |\(Background on this error).*")  # of SQLAlchemy
 _STATUS_ONLY: Final = re.compile(
-    r"(?i)\W*+(?:(?:HTTP|g?RPC status|status|code|error|internal server|exception|\d++)\W*+)*+"
+    r"(?i)\W*+(?>(?:(?:HTTP|g?RPC status|status|code|error|internal server|exception|\d++)\W*+)*)"
 )
 _GROUPS_MAX: Final = 20  # in the evidence
 
