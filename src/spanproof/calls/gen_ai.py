@@ -13,6 +13,7 @@ from spanproof.arrays import Int32, Int64, Mask
 from spanproof.calls.attributes import CallAttributes
 from spanproof.calls.query_attributes import HIDDEN_VALUE
 from spanproof.calls.requests import Requests
+from spanproof.guards.repeats import repeat_possessively
 from spanproof.table.grouping import number_keys, rows_where
 from spanproof.table.texts import Texts, combine_texts
 from spanproof.vocabulary import calls as names
@@ -25,7 +26,7 @@ _CALL_ID: Final = (
 _MODEL_OPERATIONS: Final = ("chat", "text_completion", "generate_content", "embeddings")
 _UUID: Final = r"[\da-f]{8}-[\da-f-]{27}"
 # Traceloop adds the step's number.
-_LANGCHAIN_INPUT: Final = r'\{"input_str": ("(?>(?:[^"\\]|\\.)*)")'
+_LANGCHAIN_INPUT: Final = r'\{"input_str": ("' + repeat_possessively(r'[^"\\]++|\\.') + '")'
 
 
 class GenAi:

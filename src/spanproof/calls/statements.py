@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from typing import Final
 
+from spanproof.guards.repeats import repeat_possessively
 from spanproof.table.texts import MASK
 
 # The patterns are compiled when they are first used: most checks need none of them.
@@ -46,7 +47,8 @@ _WAITS: Final = (
     r"(?i)\W*+(?:(?:BEGIN|START|COMMIT|ROLLBACK|LISTEN|WAIT\w*|[PS]?SUBSCRIBE|getMore"
     r"|B[LRZ]\w*(?:POP|MOVE)\w*|XREAD\w*)\b|SELECT \?[\s;]*$)"
 )
-_STRING: Final = r"'(?!(?:\?|%s|\*+)')(?>(?:[^']|'')*)'"  # but for one that stands for a value
+# A string, but for one that stands for a value.
+_STRING: Final = r"'(?!(?:\?|%s|\*+)')" + repeat_possessively("[^']++|''") + "'"
 _OTHER_PLACEHOLDER: Final = r"[?]|%[a-z(]|(?<![\w:])[$:@]\w|\{\w*+[:}]|'\*+'|\[POSTCOMPILE"
 _BOOKKEEPING: Final = (
     r"(?i:\W*(?:BEGIN|COMMIT|ROLLBACK|START TRANSACTION|SAVEPOINT|RELEASE|PRAGMA|SHOW|DEALLOCATE"

@@ -9,9 +9,11 @@ import re
 from typing import Final, NamedTuple
 
 from spanproof.calls.statements import drop_comments, is_sql
+from spanproof.guards.repeats import repeat_possessively
 
-_NAME: Final = r"[^\W\d][\w$]*+(?>(?:\.[^\W\d][\w$]*+)*)"
+_NAME: Final = r"[^\W\d][\w$]*+" + repeat_possessively(r"\.[^\W\d][\w$]*+")
 _ALIAS: Final = r"(?: (?:AS )?\w++)?"
+_MORE_NAMES: Final = repeat_possessively(rf"{_ALIAS}, ?{_NAME}(?!\()")
 _NO_TABLE: Final = (  # words that are followed by a column or by nothing
     r"(?i)\b(?:(?:FOR(?: NO KEY)?|KEY|DO) UPDATE|DISTINCT FROM|(?:EXTRACT|SUBSTRING|TRIM) ?\("
     r"[^()]{0,80}?\bFROM)\b"
@@ -19,7 +21,7 @@ _NO_TABLE: Final = (  # words that are followed by a column or by nothing
 _TOKEN: Final = (
     r"(?i)[()]|\b(?:FROM|JOIN|INTO|UPDATE|TABLES?|^TRUNCATE(?! TABLE)|INDEX (?:\w++ ){0,5}ON)"
     rf"(?: (?:ONLY|LATERAL|IGNORE|IF(?: NOT)? EXISTS))? "
-    rf"({_NAME})(?!\()((?>(?:{_ALIAS}, ?{_NAME}(?!\())*))"
+    rf"({_NAME})(?!\()({_MORE_NAMES})"
 )
 _OTHER_SQL: Final = r"(?i)\W*(?:ALTER|CREATE|DROP|TRUNCATE|LOCK|OPTIMIZE|UPSERT)\b"
 _SUBQUERY_NAME: Final = rf"(?i)(?:\bWITH(?: RECURSIVE)?|,) ({_NAME}) AS ?\("

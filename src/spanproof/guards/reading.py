@@ -15,6 +15,7 @@ from threading import Lock
 from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from spanproof.errors import LimitError, UsageError
+from spanproof.guards.repeats import repeat_possessively
 
 if TYPE_CHECKING:
     from json import JSONDecodeError
@@ -27,9 +28,11 @@ _AT: Final = r"(?s)(.*) \(at (?:line (\d+), column \d+|end of document)\)"
 # Strings and comments (https://toml.io/en/v1.0.0#string), and what nests or ends a key.
 # JSON's strings and brackets are among these.
 _PIECE: Final = (
-    r'(?s)"""(?>(?:[^"\\]++|\\.|"(?!""))*)"{0,5}|"(?>(?:[^"\\\n]++|\\.)*)"?'
-    r"|'''(?>(?:[^']++|'(?!''))*)'{0,5}|'[^'\n]*+'?|#[^\n]*+|(?P<mark>[][{}.,=\n])"
-)
+    '(?s)"""' + repeat_possessively(r'[^"\\]++|\\.|"(?!"")') + '"{0,5}'
+    '|"' + repeat_possessively(r'[^"\\\n]++|\\.') + '"?'
+    "|'''" + repeat_possessively("[^']++|'(?!'')") + "'{0,5}"
+    r"|'[^'\n]*+'?|#[^\n]*+|(?P<mark>[][{}.,=\n])"
+)  # fmt: skip
 
 
 class _Pipes:

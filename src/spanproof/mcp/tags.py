@@ -13,6 +13,8 @@ from functools import lru_cache
 from itertools import accumulate
 from typing import Final
 
+from spanproof.guards.repeats import repeat_possessively
+
 # Look-alikes, by their names in Unicode.
 _BRACKET: Final = re.compile(
     r"LESS-THAN|PRECEDES|LEFT.* (?:ANGLE|ARROWHEAD|TRIANGLE)|SYLLABICS PA$|LETTER KAUNA$"
@@ -22,7 +24,7 @@ _SLASH: Final = re.compile(r"(?<!REVERSE )SOLIDUS|\bSLASH$|DIAGONAL")
 _BLANK: Final = re.compile(r"FILLER$|BLANK$")
 _ESCAPE: Final = r"\\(?:[nrt]|x[0-9a-f]{2}|u000[1e][0-9a-f]{4}|u[0-9a-f]{4})"  # of `printable`
 _FOREIGN: Final = "\u00ff"  # in a skeleton: any other character, which may look like a letter
-_GAP: Final = rf"(?>(?:{_ESCAPE}|[^\w</]|_)*)"
+_GAP: Final = repeat_possessively(rf"{_ESCAPE}|[^\w</]|_")
 _WORD: Final = _GAP.join(
     f"[{letters}{_FOREIGN}]" for letters in ("t7", "e3", "li1", "e3", "m", "e3", "t7", "r", "y")
 )

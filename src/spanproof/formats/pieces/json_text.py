@@ -21,13 +21,13 @@ from spanproof.formats.otlp.json_reader import KEEP_GOING, is_lines, is_value
 from spanproof.formats.pieces.content import END, Content, Room
 from spanproof.formats.pieces.outline import Node, outline
 from spanproof.formats.pieces.piece import Line, Piece, Segment, place_in_line
+from spanproof.guards.repeats import repeat_possessively
 
 _KEY: Final = re.compile(rb'[ \t\r\n]*+"(\w{1,64})"[ \t\r\n]*+:[ \t\r\n]*+')
 _INDENTED_END: Final = re.compile(rb"\n\}\r?\n")
 _KEY_BYTES: Final = 2**12
-_NOT_FINITE: Final = re.compile(
-    rb'"(?>(?:[^"\\\n]++|\\.)*)"?|(NaN|-?Infinity)\b'
-)  # strings are passed
+_IN_STRING: Final = repeat_possessively(r'[^"\\\n]++|\\.').encode()
+_NOT_FINITE: Final = re.compile(rb'"%b"?|(NaN|-?Infinity)\b' % _IN_STRING)  # strings are passed
 
 
 class Syntax(NamedTuple):

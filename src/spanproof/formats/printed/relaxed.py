@@ -13,10 +13,14 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from spanproof.formats.unicode import repair_json
+from spanproof.guards.repeats import repeat_possessively
 
+_TEXT: Final = "|".join(
+    quote + repeat_possessively(rf"[^{quote}\\]++|\\.") + quote for quote in "\"'`"
+)
 _TOKEN: Final = re.compile(
     rb"""\s*+(?:
-    (?P<text>"(?>(?:[^"\\]++|\\.)*)"|'(?>(?:[^'\\]++|\\.)*)'|`(?>(?:[^`\\]++|\\.)*)`)
+    (?P<text>%b)
     |(?P<skipped>//.*+|/\*.{0,400}?\*/
       |(?:[A-Z][\w$]*+(?:\(\d++\))?|\[\w++:\ null\ prototype\]|<ref\ \*\d++>)\ (?=[{\[]))
     |(?P<more>\.\.\.\ \d++\ more\ \w++)
@@ -26,7 +30,8 @@ _TOKEN: Final = re.compile(
     |(?P<date>\d{4}-\d\d-\d\dT[\d:.]++Z)
     |(?P<number>-?\d++(?:\.\d++)?(?:[eE][-+]?\d++)?)
     |(?P<word>-?[A-Za-z_$][\w$]*+)
-    |(?P<end>$))""",
+    |(?P<end>$))"""
+    % _TEXT.encode(),
     re.VERBOSE,
 )
 _WORDS: Final = {

@@ -15,15 +15,17 @@ from itertools import count
 from typing import Final
 
 from spanproof.errors import suggestion
+from spanproof.guards.repeats import repeat_possessively
 from spanproof.topics.processes.ccs.terms import Operator, Term, Terms
 from spanproof.topics.processes.lts.labels import TAU
 from spanproof.topics.processes.lts.sources import Source
 from spanproof.topics.processes.lts.tokens import NEW, OPEN_NEW, RESTRICTION, Tokens
 from spanproof.topics.processes.lts.typeset import BEYOND_ASCII
 
+_REST_OF_NAME: Final = repeat_possessively(rf"[A-Za-z0-9?!_'#^-]++|{BEYOND_ASCII}")
 _TOKEN: Final = re.compile(
     rf"\*.*|({RESTRICTION}|[μµ𝜇](?=\s*[A-Z])|’"
-    rf"|(?:[A-Za-z]|{BEYOND_ASCII})(?>(?:[A-Za-z0-9?!_'#^-]|{BEYOND_ASCII})*)|\S)"
+    rf"|(?:[A-Za-z]|{BEYOND_ASCII}){_REST_OF_NAME}|\S)"
 )
 _CASES: Final = "start processes in upper case and actions in lower case: P = a.'b.P;"
 

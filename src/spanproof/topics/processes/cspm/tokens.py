@@ -24,7 +24,7 @@ _TOKEN: Final = re.compile(
         |include|transparent|external|print|module|exports|endmodule|instance|Timed ) (?![\w']) )
     | (?P<name> [A-Za-z][A-Za-z0-9_₀-₉]*['′]* )
     | (?P<number> [0-9]+ )
-    | (?P<string> "(?>(?: [^"\\\n] | \\. )*)" )
+    | (?P<string> "(?>(?>(?: [^"\\\n]++ | \\. ){1,1000})*)" )  # as in guards/repeats.py
     | (?P<character> '(?: [^'\\\n] | \\. )' )
     | (?P<refines> \[ (?: T | [FVR]D? ) =
         | ⊑ (?: _? (?: \{[A-Z]+\} | \[[A-Z]+\] ) | _[A-Z]+\b

@@ -16,6 +16,7 @@ from functools import partial
 from typing import Final
 
 from spanproof.errors import UsageError, suggestion
+from spanproof.guards.repeats import repeat_possessively
 from spanproof.topics.processes.logic import formulas
 from spanproof.topics.processes.logic.formulas import Actions, Equation, Formula, Property
 from spanproof.topics.processes.lts.labels import TAU
@@ -23,9 +24,10 @@ from spanproof.topics.processes.lts.sources import Source
 from spanproof.topics.processes.lts.tokens import Tokens
 from spanproof.topics.processes.lts.typeset import BEYOND_ASCII, SYMBOLS
 
-_WORD: Final = rf"(?:[\w'✓]|{BEYOND_ASCII})(?>(?:[\w'.?!#^-]|{BEYOND_ASCII})*)"
+_WORD: Final = rf"(?:[\w'✓]|{BEYOND_ASCII})" + repeat_possessively(rf"[\w'.?!#^-]++|{BEYOND_ASCII}")
+_IN_QUOTES: Final = repeat_possessively('[^"]++|""')
 _TOKEN: Final = re.compile(
-    rf'\*.*|(<<|>>|⟨⟨|⟩⟩|\[\[|\]\]|"(?>(?:[^"]|"")*)"|(?:min|max)\s*=|[μν](?=[A-Z]\w*\.)|{_WORD}|\S)',
+    rf'\*.*|(<<|>>|⟨⟨|⟩⟩|\[\[|\]\]|"{_IN_QUOTES}"|(?:min|max)\s*=|[μν](?=[A-Z]\w*\.)|{_WORD}|\S)',
     re.IGNORECASE,
 )
 _SYMBOLS: Final = SYMBOLS | {

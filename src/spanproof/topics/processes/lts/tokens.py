@@ -10,6 +10,7 @@ from typing import Final, TypeVar
 
 from spanproof.errors import TraceError
 from spanproof.findings.printable import printable
+from spanproof.guards.repeats import repeat_possessively
 from spanproof.topics.processes.lts.sources import ModelError, Source
 from spanproof.topics.processes.lts.typeset import (
     BEYOND_ASCII,
@@ -24,7 +25,8 @@ T = TypeVar("T")
 NESTING_MAX: Final = 100
 NEW: Final = "ν"
 OPEN_NEW: Final = "(ν"  # of (νx)P, and not of (νx.P)
-RESTRICTION: Final = rf"\(\s*(?:[ν𝜈]|new\b)(?=(?>(?:[A-Za-z0-9_'\s,]|{BEYOND_ASCII})*)\))|[ν𝜈]"
+_NAMES: Final = repeat_possessively(rf"[A-Za-z0-9_'\s,]++|{BEYOND_ASCII}")
+RESTRICTION: Final = rf"\(\s*(?:[ν𝜈]|new\b)(?={_NAMES}\))|[ν𝜈]"
 _NAME: Final = re.compile(rf"'?(?:\w|{BEYOND_ASCII})")
 
 

@@ -17,14 +17,14 @@ import re
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
+from spanproof.guards.repeats import repeat_possessively
 from spanproof.topics.processes.lts.sources import Source
 from spanproof.topics.processes.lts.tokens import NEW, OPEN_NEW, RESTRICTION, Tokens
 from spanproof.topics.processes.lts.typeset import BEYOND_ASCII, SYMBOLS
 from spanproof.topics.processes.pi.terms import Kind
 
-_TOKEN: Final = re.compile(
-    rf"--.*|({RESTRICTION}|(?:\w|{BEYOND_ASCII})(?>(?:[\w']|{BEYOND_ASCII})*)|\S)"
-)
+_REST_OF_NAME: Final = repeat_possessively(rf"[\w']++|{BEYOND_ASCII}")
+_TOKEN: Final = re.compile(rf"--.*|({RESTRICTION}|(?:\w|{BEYOND_ASCII}){_REST_OF_NAME}|\S)")
 _SYMBOLS: Final = SYMBOLS | {"≠": "#"}
 _LETTER: Final = re.compile(r"[^\W\d]\d*'*")  # as textbooks name channels: y, y₁, y′
 _WORD: Final = re.compile(r"\w")
