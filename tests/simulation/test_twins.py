@@ -1,8 +1,11 @@
 """What a node keeps out of sight of a plain snapshot must not hide a failure."""
 
+import builtins
+import copy
 from collections import OrderedDict, deque
 from dataclasses import dataclass, field
 from functools import partial
+from operator import attrgetter, itemgetter
 from random import Random
 
 import pytest
@@ -97,6 +100,56 @@ def test_a_callback_acts_on_its_own_node_with_what_it_captured(bounds):
                 self.later.popleft()()
 
     assert_fails(explore(Deferrer, lambda node: node.done != ["b", "a"], bounds), 4)
+
+
+@dataclass(slots=True)
+class Slotted:
+    callback: object
+
+
+class Hooked:
+    def __init__(self, callback):
+        self.callback = callback
+
+    def __deepcopy__(self, memo):
+        return Hooked(copy.deepcopy(self.callback, memo))
+
+
+HOLDERS = {  # how a node keeps a callback, and how it gets it back
+    "tuple": (lambda callback: (1, callback), itemgetter(1)),
+    "deque": (lambda callback: deque([callback]), itemgetter(0)),
+    "ordered": (lambda callback: OrderedDict(a=callback), itemgetter("a")),
+    "set": (lambda callback: {callback}, lambda held: next(iter(held))),
+    "partial": (partial, lambda held: held),
+    "slots": (Slotted, attrgetter("callback")),
+    "hook": (Hooked, attrgetter("callback")),
+}
+if hasattr(builtins, "frozendict"):
+    HOLDERS["frozendict"] = (lambda callback: builtins.frozendict(a=callback), itemgetter("a"))
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("is_builtin", [False, True])
+@pytest.mark.parametrize("holder", HOLDERS)
+def test_a_callback_acts_on_its_own_node_wherever_it_is_kept(holder, is_builtin):
+    wrap, unwrap = HOLDERS[holder]
+
+    class Keeper(Node):
+        def on_start(self, _io):
+            self.done = []
+            self.held = wrap(self.done.append if is_builtin else lambda x: self.done.append(x))  # noqa: PLW0108 - a closure
+
+        def on_request(self, _io, request):
+            unwrap(self.held)(request[0])
+
+    before = vars(copy).get("_atomic_types")
+    assert_fails(explore(Keeper, lambda node: node.done != ["b", "a"]), 2)
+    assert vars(copy).get("_atomic_types") is before
+
+
+def test_callbacks_that_differ_only_in_a_folded_constant_are_told_apart():
+    for one, other in [(lambda x: x[:1], lambda x: x[:2]), (lambda: (1, 2), lambda: (1, 3))]:
+        assert frozen_exactly(one) != frozen_exactly(other)
 
 
 def test_a_handler_that_changes_a_message_leaves_other_runs_alone():

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import builtins
+import copy
 from collections import deque
-from collections.abc import Callable, Container, Hashable, Sequence
-from contextlib import suppress
-from copy import deepcopy
+from collections.abc import Callable, Container, Hashable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import is_dataclass
 from enum import Enum
 from functools import cache, lru_cache, partial
 from logging import Logger
 from random import Random
+from threading import RLock
 from types import (
     BuiltinMethodType,
     CellType,
+    CodeType,
     FunctionType,
     MemberDescriptorType,
     MethodType,
@@ -26,6 +29,9 @@ from spanproof.protocols import Node
 SHARED: Final = ("cluster", "settings")
 _CLASSES_MAX: Final = 1024
 _COPY_HOOKS: Final = ("__deepcopy__", "__setstate__", "__getnewargs__", "__getnewargs_ex__")
+_FUNCTIONS: Final = frozenset({FunctionType, BuiltinMethodType})
+_CHANGING_COPY: Final = RLock()
+_FROZEN_DICT: Final = getattr(builtins, "frozendict", dict)  # new in Python 3.15
 
 
 class Id(int):
@@ -123,12 +129,42 @@ def copied(value: Any, copies: dict[int, Any]) -> Any:
             }
         )
     else:
-        new = value if _is_immutable(value) else deepcopy(value, copies)
+        new = value if _is_immutable(value) else copy.deepcopy(value, copies)
     return new
 
 
 def copied_node(node: Any, callables: Sequence[Any], copies: dict[int, Any]) -> Any:
     """A copy whose `callables` act on the copy. `deepcopy` would leave them with the original."""
+    if not callables:
+        return copied(node, copies)
+    with _functions_in_memo():
+        return _copied_with_callables(node, callables, copies)
+
+
+@contextmanager
+def _functions_in_memo() -> Iterator[None]:
+    """Let `deepcopy` replace a function by the one in its memo, as it does up to Python 3.13.
+
+    From 3.14 on, it returns a function before it looks there. A copier of our own would not do,
+    since the `__deepcopy__` of a node's objects calls that of the standard library. Other callers
+    notice nothing: a function that is not in the memo remains its own copy.
+    """
+    private = vars(copy)
+    with _CHANGING_COPY:
+        atomic = private.get("_atomic_types", frozenset())
+        if hidden := _FUNCTIONS & atomic:
+            private["_deepcopy_dispatch"].update(dict.fromkeys(hidden, lambda each, _memo: each))
+            private["_atomic_types"] = atomic - hidden
+        try:
+            if copy.deepcopy(frozen, {id(frozen): renamed}) is frozen:  # states would be missed
+                raise TypeError("this version of Python cannot replace the callbacks in it")
+            yield
+        finally:
+            if hidden:
+                private["_atomic_types"] = atomic
+
+
+def _copied_with_callables(node: Any, callables: Sequence[Any], copies: dict[int, Any]) -> Any:
     functions = {id(each): each for each in callables if isinstance(each, FunctionType)}
     for key, old in functions.items():
         cells = tuple(copies.setdefault(id(cell), CellType()) for cell in old.__closure__ or ())
@@ -210,7 +246,7 @@ def _callable(value: Any, aside: Aside) -> Hashable:
     if isinstance(value, FunctionType):
         name = (value.__qualname__, value.__code__.co_firstlineno, value.__code__.co_code)
         held = [*_captured(value).values(), value.__defaults__, value.__kwdefaults__]
-        held += [each for each in value.__code__.co_consts if type(each) in _ATOMS]
+        held += _list_constants(value.__code__)
         held += value.__code__.co_names
         is_bound = bool(value.__closure__ or value.__defaults__ or value.__kwdefaults__)
     else:
@@ -224,6 +260,12 @@ def _callable(value: Any, aside: Aside) -> Hashable:
     snapshot = name, frozen(parts, aside)
     aside.entered.pop()
     return snapshot
+
+
+def _list_constants(code: CodeType) -> list[Any]:
+    """Python folds tuples into one constant, and slices too from 3.14 on."""
+    constants = (each for each in code.co_consts if not isinstance(each, CodeType))
+    return [each if type(each) in _ATOMS else repr(each) for each in constants]
 
 
 def _captured(function: FunctionType) -> dict[int, Any]:
@@ -250,7 +292,7 @@ def _freezer(kind: Any) -> _Freezer:
     containers: tuple[tuple[Any, _Freezer], ...] = (
         (list | tuple | deque | bytearray, _sequence),
         (set | frozenset, _set),
-        (dict, _mapping),
+        (dict | _FROZEN_DICT, _mapping),
         (
             partial | Random | BaseException,
             lambda each, aside: frozen(each.__reduce__(), aside),
