@@ -5,6 +5,7 @@ import os
 import shutil
 import socket
 import subprocess
+import sysconfig
 from collections import Counter
 from contextlib import closing, suppress
 from http.client import HTTPConnection
@@ -126,7 +127,7 @@ def forward(port, signal):
 @pytest.mark.parametrize("protocol", ["http", "grpc"])
 def test_rotel_forwards_every_signal(doors, protocol):
     if not (package := importlib.util.find_spec("rotel")):
-        pytest.skip("needs rotel")
+        pytest.skip("needs rotel, which has wheels only for Linux on x86-64, up to Python 3.13")
     with socket.create_server((HOME, 0)) as one, socket.create_server((HOME, 0)) as other:
         http, grpc = one.getsockname()[1], other.getsockname()[1]
     command = [
@@ -140,7 +141,9 @@ def test_rotel_forwards_every_signal(doors, protocol):
         f"--otlp-exporter-custom-headers=authorization=Bearer {TOKEN}",
         "--batch-timeout=10ms",
     ]
-    with subprocess.Popen(command, env={}) as rotel:
+    # It links the libpython of its wheel's version, which only a system's Python puts on the path.
+    libraries = {"LD_LIBRARY_PATH": sysconfig.get_config_var("LIBDIR")}
+    with subprocess.Popen(command, env=libraries) as rotel:
         try:
             for signal in REQUESTS:
                 wait_until(lambda signal=signal: forward(http, signal))

@@ -7,6 +7,7 @@ import json
 import re
 import subprocess
 import sys
+from enum import EnumType
 from importlib import import_module
 
 import pytest
@@ -45,7 +46,8 @@ def refused(function, arguments):
 def test_a_name_keeps_its_arguments_and_members(place, shape):
     module, name = place.split(":")
     value = getattr(import_module(module), name)
-    assert refused(value, shape["arguments"]) == set()
+    if not isinstance(value, EnumType):  # those arguments are Python's, and differ by its version
+        assert refused(value, shape["arguments"]) == set()
     for member, arguments in shape.get("members", {}).items():
         assert refused(dict(inspect.getmembers(value))[member], arguments) == set(), member
     fields = {*dir(value), *getattr(value, "__dataclass_fields__", ())}
