@@ -19,6 +19,7 @@ import re
 import shlex
 import subprocess
 import sys
+import zlib
 from pathlib import Path
 from typing import NamedTuple
 
@@ -32,6 +33,10 @@ from tests.support.selection import (
 )
 
 N_SLICES = 40
+PYTHONS = ("3.11.2", "3.12", "3.13", "3.14", "3.15")
+"""The first is Debian 12's, whose `re` has bugs that later releases of 3.11 do not have."""
+N_PYTHON_SLICES = 8
+"""Of the files of tests. It shares no factor with the number of Pythons, so every pair occurs."""
 EVERYTHING = "tests"
 KERNELS = "src/spanproof/kernels/"
 ALWAYS = {"tests/whole/test_docs.py", "tests/whole/test_transcripts.py"}
@@ -74,6 +79,10 @@ OUTSIDE_THE_PACKAGE = {
     r"benchmarks/|\.github/|\.[\w.-]+$|\w+\.json$|LICENSE": "tests/whole/test_tooling.py",
 }
 
+_SECRETS = "credential|secret|password"
+_MASKING = r"calls/|.*/test_(masks|urls|regression_tests|repeats)\.py"
+"""Paths in tests/ that test masking, or the patterns that it needs, under another name."""
+
 _PACKAGING = r"building/|pyproject\.toml|run$|\.ci/(run|wheel|requirements)"
 STAGES = {
     "workflows": r"\.github/|action|\.ci/run",
@@ -83,6 +92,7 @@ STAGES = {
     "demo": rf"{_PACKAGING}|examples/(shop|races)/",
 }
 """Stages of `.ci/run`, and the paths whose change calls for them."""
+USUAL_STAGES = ["lint", "tests", "credentials", "pythons"]
 
 
 class Plan(NamedTuple):
@@ -150,21 +160,45 @@ def list_kernel_tests() -> list[str]:
     )
 
 
+def list_test_files() -> list[str]:
+    return sorted(_name_tests(list_python_files(ROOT / "tests")))
+
+
+def list_credential_tests() -> list[str]:
+    """Return the files, and the tests of other files, whose names speak of secrets."""
+    tests = []
+    for name in list_test_files():
+        if re.search(_SECRETS, name) or re.match(_MASKING, name.removeprefix("tests/")):
+            tests.append(name)
+        elif not name.startswith("tests/browser/"):  # a browser is not always installed
+            source = (ROOT / name).read_text("utf-8")
+            functions = re.findall(rf"^def (test_\w*(?:{_SECRETS})\w*)", source, re.MULTILINE)
+            tests += [f"{name}::{function}" for function in functions]
+    return tests
+
+
+def choose_python(n_commits: int) -> tuple[str, list[str]]:
+    """Return the Python whose turn it is, and the files of tests that are outside its slice."""
+    nth = n_commits % N_PYTHON_SLICES
+    others = [n for n in list_test_files() if zlib.crc32(n.encode()) % N_PYTHON_SLICES != nth]
+    return PYTHONS[n_commits % len(PYTHONS)], others
+
+
 def make_plan(changes: list[str] | None) -> Plan:
     """`changes` is None if they are not known."""
     if changes is None:
-        return Plan(["lint", "tests", *STAGES], [EVERYTHING], [])
+        return Plan([*USUAL_STAGES, *STAGES], [EVERYTHING], [])
     tests = ALWAYS.union(*map(select_thorough, changes))
     outermost = [t for t in tests if not any(t.startswith((f"{o}/", f"{o}::")) for o in tests)]
     stages = [stage for stage, paths in STAGES.items() if any(re.match(paths, n) for n in changes)]
     if kernel_tests := select_kernel_tests(changes):
         stages += ["interpreted", "bounds"]
-    return Plan(["lint", "tests", *stages], sorted(outermost), kernel_tests)
+    return Plan([*USUAL_STAGES, *stages], sorted(outermost), kernel_tests)
 
 
 def main(arguments: list[str]) -> None:
     if arguments == ["--all"]:
-        stages = ["lint", "tests", *STAGES, "interpreted", "bounds", "long"]
+        stages = [*USUAL_STAGES, *STAGES, "interpreted", "bounds", "long"]
         plan, reason = Plan(stages, [EVERYTHING], list_kernel_tests()), "everything"
     elif base := find_base():
         changes = changed_files(base=base)
@@ -173,11 +207,20 @@ def main(arguments: list[str]) -> None:
             reason += f"; {wide[0]} can affect any test"
     else:
         plan, reason = make_plan(None), "this clone lacks the commit to compare with"
-    for name, words in plan._asdict().items():
+    # Each commit takes the next slices and Python, and the same commit always the same ones.
+    n_commits = int(_ask_git(ROOT, "rev-list", "--count", "HEAD") or 0)
+    python, outside_slice = choose_python(n_commits)
+    lists = {
+        **plan._asdict(),
+        "credential_tests": list_credential_tests(),
+        "pythons": PYTHONS if arguments else [python],
+        "outside_slice": outside_slice,
+    }
+    for name, words in lists.items():
         print(f"{name}=({shlex.join(words)})")
     print(f"reason={shlex.quote(reason)}")
-    # Each commit takes the next slice, and the same commit always the same one.
-    print(f"slice={int(_ask_git(ROOT, 'rev-list', '--count', 'HEAD') or 0) % N_SLICES}")
+    print(f"oldest_python={PYTHONS[0]}")
+    print(f"slice={n_commits % N_SLICES}")
 
 
 if __name__ == "__main__":

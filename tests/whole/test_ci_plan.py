@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 import subprocess
+import tomllib
+from itertools import product
 
 import pytest
 from tests.support import ci_plan
@@ -69,7 +71,7 @@ def test_each_kind_of_clone_knows_its_changes_or_that_it_cannot(tmp_path, monkey
 def test_a_change_selects_its_folders_and_stages(name, folders, stages):
     plan = ci_plan.make_plan([name])
     selected = [path.removeprefix("tests/") for path in plan.thorough if not path.endswith(".py")]
-    assert (selected, plan.stages) == (folders.split(), ["lint", "tests", *stages.split()])
+    assert (selected, plan.stages) == (folders.split(), [*ci_plan.USUAL_STAGES, *stages.split()])
 
 
 def test_tests_that_import_a_module_or_read_a_file_are_selected_wherever_they_are():
@@ -95,6 +97,34 @@ def test_only_a_changed_kernel_is_run_again():
     folders = {path.rpartition("/")[0] for path in select("turing.py")}
     assert folders == {"tests/kernels", "tests/topics/machines"}
     assert select("_steps.py") == ci_plan.list_kernel_tests()
+
+
+def test_every_file_of_tests_meets_every_python_within_forty_commits(monkeypatch):
+    files = ci_plan.list_test_files()
+    monkeypatch.setattr(ci_plan, "list_test_files", lambda: files)
+    turns = [ci_plan.choose_python(n_commits) for n_commits in range(1003, 1043)]
+    tried = [(python, file) for python, outside in turns for file in {*files} - {*outside}]
+    assert sorted(tried) == sorted(product(ci_plan.PYTHONS, files))
+    assert {python for python, _outside in turns[:5]} == set(ci_plan.PYTHONS)
+
+
+def test_the_pythons_that_are_tried_are_those_that_the_package_names():
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
+    named = re.findall(r"Python :: (3\.\d+)", " ".join(project["classifiers"]))
+    assert named == [".".join(version.split(".")[:2]) for version in ci_plan.PYTHONS]
+
+
+def test_new_tests_of_credentials_are_selected_by_their_names(tmp_path, monkeypatch):
+    functions = "def test_a_password_is_hidden(): ...\ndef test_a_sum(): ...\n"
+    for name in ("a/test_secrets_in_sql.py", "a/test_page.py", "a/secrets.py", "calls/test_a.py"):
+        (path := tmp_path / "tests" / name).parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(functions)
+    monkeypatch.setattr(ci_plan, "ROOT", tmp_path)
+    assert ci_plan.list_credential_tests() == [
+        "tests/a/test_page.py::test_a_password_is_hidden",
+        "tests/a/test_secrets_in_sql.py",
+        "tests/calls/test_a.py",
+    ]
 
 
 def test_the_plan_names_every_stage_of_the_script_and_only_folders_that_exist(capsys):

@@ -16,7 +16,8 @@ def run_ci(folder, *arguments, lint="true"):
     """Return the status and output of a run whose plan is lint and demo; micromamba fails."""
     stubs = {
         "run": f'echo "ran $1" >&2; if [ "$1" = lint ]; then {lint}; fi',
-        ".venv/bin/python": "echo 'stages=(lint demo) thorough=(tests) reason=test slice=0'",
+        ".venv/bin/python": "echo 'stages=(lint demo) thorough=(tests) reason=test slice=0'"
+        " oldest_python=3.0.0",
         ".venv/bin/micromamba": "false",
     }
     shutil.copytree(ROOT / ".ci", folder / ".ci")
@@ -57,6 +58,14 @@ def test_a_stage_without_its_tools_does_not_count_as_passed(tmp_path):
     status, output = run_ci(tmp_path, "--all", "workflows", "demo")
     assert (status, "passed" in output) == (0, False)
     assert output.splitlines()[-1].startswith("not checked: the workflows")
+
+
+@pytest.mark.parametrize("stage", ["credentials", "pythons:3.0"])
+def test_a_python_that_cannot_be_had_does_not_count_as_passed(tmp_path, stage):
+    status, output = run_ci(tmp_path, "--all", stage)
+    assert (status, "passed" in output, "ran test" in output) == (0, False, False)
+    assert output.splitlines()[-1].startswith("not checked: ")
+    assert "on Python 3.0" in output.splitlines()[-1]
 
 
 def test_ctrl_c_ends_the_whole_run(tmp_path):
