@@ -25,7 +25,10 @@ SIZES = (6, 12, 48)
 
 
 def wide(n: int, first: dict | None = None) -> dict:
-    """Every third queue blocks; `first` holds the settings of the first exporter."""
+    """Every third queue blocks; `first` holds the settings of the first exporter.
+
+    Do not copy this load: a blocking queue behind `batch` holds up a real Collector's shutdown.
+    """
     exporters = {
         f"otlp/{i}": {"sending_queue": {"block_on_overflow": i % 3 == 2}} for i in range(n)
     }

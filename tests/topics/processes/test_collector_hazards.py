@@ -43,7 +43,9 @@ def notes(got, component):
 
 
 def applied(text, exporter, hint):
-    """The file with the settings in the first clause of a help."""
+    """The file with the settings in the first clause of a help, after any removal of batch."""
+    if hint.startswith("remove batch"):
+        text, hint = text.replace('["batch"]', "[]"), hint.partition("; ")[2]
     settings = re.split(r"; | \(since | on ", hint.removeprefix("set "))[0].split(" and ")
     pairs = (one.split(": ", 1) for one in settings)
     return text + "".join(f"\nexporters::{exporter}::{k.replace('.', '::')}: {v}" for k, v in pairs)
@@ -51,6 +53,10 @@ def applied(text, exporter, hint):
 
 # cause, component, words, the last events of the run, a file with the note, and a twin without it
 CASES = [
+    ("shutdown", "batch", "the shutdown waits for batch", "",
+     config(processors="batch: "), config(processors="batch: ", exporter="otlp: {endpoint: a}")),
+    ("deadline", "batch", "duplicates", "",
+     config(processors="batch: "), tail(processors="batch: ")),
     ("late", "tail_sampling", "decision_wait (7s)", "lost.tail_sampling.late ack.otlp",
      sampler("latency"), sampler("probabilistic")),
     ("restart", "filelog", "start_at", "lost.filelog.restart",
@@ -134,7 +140,8 @@ def test_every_cause_has_a_case():
 
 def test_a_pass_names_its_notes_in_the_first_line(ask):
     first = ask(sampler("latency"), form="text").splitlines()[0]
-    assert re.fullmatch("passed: neither .*; but see the notes on late spans", first)
+    causes = "a shutdown during an outage and late spans"
+    assert re.fullmatch(f"passed: neither .*; but see the notes on {causes}", first)
 
 
 def test_what_is_particular_comes_first(ask):

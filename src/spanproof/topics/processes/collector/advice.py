@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
+from spanproof.topics.processes.collector import queueing
 from spanproof.topics.processes.collector.configuration import Component
+from spanproof.topics.processes.collector.problems import listed
+from spanproof.topics.processes.collector.queueing import Site
 from spanproof.topics.processes.collector.terms import Event
 
 _NAMED_MAX: Final = 3
@@ -50,21 +53,24 @@ def message(event: Event) -> str:
         return f"{event.component} {DUPLICATES[event.kind]}"
     if event.cause == "shutdown" and event.component.role == "receiver":
         return f"{event.component} {skipping(event.component)}"
-    when = _WHEN[event.cause].format(of=_others(event, "of"))
+    when = _WHEN[event.cause].format(of=_of_others(event))
     if event.cause == "permanent" and all(one.facts.retries_all for one in event.blamed):
-        when = f"that the backend{_others(event, 'of')} never accepts"
+        when = f"that the backend{_of_others(event)} never accepts"
     errors = {one.facts.permanent for one in event.blamed}
     if event.cause == "permanent" and len(errors) == 1 and all(errors):
         when += f" ({errors.pop()})"
     return f"{event.component} {_VERBS[event.kind]} data {when}"
 
 
-def remedy(event: Event, exporters: Iterable[Component]) -> str:
+def remedy(event: Event, exporters: Iterable[Component], sites: Mapping[Component, Site]) -> str:
     """What prevents it; "" if it is intended or no setting does. The data reaches `exporters`."""
     component, cause = event.component, event.cause
     standard = all(one.known and _has_sending_queue(one) for one in exporters)
     if event.kind == "resent" and standard:
-        return "give every branch a queue with block_on_overflow: true, after any memory_limiter"
+        return (
+            "make refusals rare with a large queue on every branch, after any memory_limiter; "
+            "blocking queues do not help, because clients give up and send again"
+        )
     if event.kind == "dup" and component.role == "receiver":
         return _STORAGE
     if event.kind != "lost" or cause == "permanent":
@@ -78,21 +84,119 @@ def remedy(event: Event, exporters: Iterable[Component]) -> str:
     if cause == "crash" and (not component.queue or component.holds):
         batch = "remove it, and set sending_queue.batch and sending_queue.storage on the exporters"
         return (batch if standard else "remove it") if component.batch else ""
-    groups: dict[str, set[Component]] = {}
-    for one in sorted(event.blamed or [component]):
-        if one.known:
-            groups.setdefault(_setting(one, cause), set()).add(one)
-    hints = [
-        f"set {setting}{_others(event._replace(blamed=frozenset(group)), 'on', placed=True)}"
-        if setting
-        else f"no setting makes {', '.join(one.name for one in sorted(group))} retry indefinitely"
-        for setting, group in groups.items()
-    ]
-    if cause not in _SETTINGS and any(one.facts.retries_all for one in event.blamed):
-        hints.append("a request that the backend never accepts is then retried for ever")
-    if any(s.startswith(_ENDLESS) and one.levels for s, group in groups.items() for one in group):
+    return preventing(cause, event.blamed or [component], sites, about=component)
+
+
+def preventing(
+    cause: str, blamed: Iterable[Component], sites: Mapping[Component, Site], about: Component
+) -> str:
+    """The settings against an error of these components, in a finding `about` one component.
+
+    None of them leaves a component that holds data waiting for a backend: see hazards/hangs.py.
+    """
+    known = [one for one in sorted(blamed) if one.known]
+    exposed = {
+        one: site
+        for one in known
+        if (site := sites.get(one, Site())).holders and _would_hold_caller(one, cause)
+    }
+    settings = {
+        one: _behind_holders(one, cause, exposed[one]) if one in exposed else _setting(one, cause)
+        for one in known
+    }
+    hints = _edits(settings, exposed, about)
+    if cause not in _SETTINGS:
+        if limited := [one.name for one in known if one.facts.retry == "limited"]:
+            hints.append(f"no setting makes {', '.join(limited)} retry indefinitely")
+        if any(one.facts.retries_all for one in known):
+            hints.append("a request that the backend never accepts is then retried for ever")
+    if any(one.levels and setting.startswith(_ENDLESS) for one, setting in settings.items()):
         hints.append("while one backend fails, the others then get duplicates")
-    return "; ".join(hints)
+    return "; ".join(hints + _prices(exposed))
+
+
+def ending_waits(
+    exporters: Sequence[Component], sites: Mapping[Component, Site], about: Component
+) -> str:
+    """How the components that hold data no longer wait for these exporters."""
+    exposed = {one: sites[one] for one in exporters}
+    settings = {one: _sparing_holders(one, site) for one, site in exposed.items()}
+    return "; ".join(_edits(settings, exposed, about) + _prices(exposed))
+
+
+def _would_hold_caller(one: Component, cause: str) -> bool:
+    """Whether its caller can wait through an outage after the usual setting against a loss."""
+    if cause in ("queue_full", "too_large"):  # the queue then blocks, or is turned off
+        return True
+    if cause in ("crash", "shutdown"):  # these two kinds of queue are then turned off
+        behind_waiting_queue = one.front and not queueing.refuses_when_full(one.front)
+        return one.facts.queue_key == "remote_write_queue" or bool(behind_waiting_queue)
+    if one.facts.retry == "limited":  # there is no such setting
+        return False
+    if one.nested and not one.front and one.levels and not one.levels.changing:
+        return True  # the queue of each backend then blocks
+    return not queueing.refuses_when_full(one.front or one.queue)
+
+
+def _behind_holders(one: Component, cause: str, site: Site) -> str:
+    """What replaces the usual setting, given that the holders which only batch are removed."""
+    if not (site.needed or queueing.is_standard(one)):  # then only receivers wait
+        return _setting(one, cause)
+    if cause in _SETTINGS:
+        return _sparing_holders(one, site)
+    retries = f"protocol.otlp.{_ENDLESS}" if one.nested else _setting(one, cause)
+    return " and ".join(filter(None, (retries, _sparing_holders(one, site))))
+
+
+def _sparing_holders(one: Component, site: Site) -> str:
+    """The settings of a queue for which no holder waits; "" if it needs none."""
+    if queueing.is_standard(one):
+        settings = queueing.stored_queue(one, site)
+    elif site.needed and one.facts.queue and not queueing.refuses_when_full(one.front or one.queue):
+        settings = queueing.never_waiting(one)
+    else:
+        settings = []
+    if not (key := one.facts.queue_key):  # a processor that is a queue
+        return " and ".join(settings)
+    return f"{key}: {queueing.braced(settings)}" if settings else ""
+
+
+def _edits(
+    settings: Mapping[Component, str], exposed: Mapping[Component, Site], about: Component
+) -> list[str]:
+    groups: dict[str, list[Component]] = {}
+    for one, setting in settings.items():
+        if setting:
+            groups.setdefault(setting, []).append(one)
+    edits = [f"set {setting}{_on(group, about)}" for setting, group in groups.items()]
+    if not (batchers := sorted({one for site in exposed.values() for one in site.batchers})):
+        return edits
+    removal = f"remove {', '.join(one.name for one in batchers)} from the pipelines"
+    if any(map(queueing.is_standard, exposed)):
+        removal += ", and let sending_queue.batch do its work (since v0.138.0)"
+    if any(one.body.at("metadata_keys").entries for one in batchers):
+        edits.append("move metadata_keys to sending_queue.batch.partition")
+    return [removal, *edits]
+
+
+def _prices(exposed: Mapping[Component, Site]) -> list[str]:
+    """What a queue that does not block needs, and what it costs."""
+    prices = []
+    standard = list(filter(queueing.is_standard, exposed))
+    if standard:
+        started = all(one.queue and one.queue.storage for one in standard)
+        start = "" if started else "start a file_storage extension, and "
+        prices.append(f"{start}keep the queue well below the free disk space")
+    if needed := listed(one.name for site in exposed.values() for one in site.needed):
+        prices.append(
+            f"a full queue still loses the data of {needed}, and waiting for room is unsafe at a "
+            "shutdown, so make the queue large enough for the longest outage"
+        )
+    elif any(site.should_block for site in exposed.values()):
+        prices.append("then check again, because a receiver here cannot retry")
+    elif standard:
+        prices.append("a full queue then refuses data, so clients must retry")
+    return prices
 
 
 def skipping(receiver: Component) -> str:
@@ -105,7 +209,17 @@ def resuming(receiver: Component) -> str:
     return _STORAGE + (", and start_at: beginning" if tails else " (since v0.151.0)")
 
 
-def retrying_each_backend(balancer: Component) -> str:
+def waiting_for_each_backend(balancer: Component, site: Site) -> str:
+    """The help against duplicates from a balancer of fixed backends."""
+    exposed = {} if queueing.refuses_when_full(queueing.outermost(balancer)) else {balancer: site}
+    if exposed and site.needed:
+        needed = listed(one.name for one in site.needed)
+        return f"no setting prevents this unless {needed} waits, which is unsafe at a shutdown"
+    edits = _edits({balancer: _retrying_each_backend(balancer)}, exposed, balancer)
+    return "; ".join([*edits, "the slowest backend then sets the pace"])
+
+
+def _retrying_each_backend(balancer: Component) -> str:
     """How a balancer of fixed backends outlasts an outage without duplicates."""
     settings = [f"protocol.otlp.{_ENDLESS}"]
     if balancer.nested:
@@ -136,7 +250,7 @@ def _on_balancer(one: Component, cause: str) -> str:
     assert one.levels
     buffered = one.nested and one.queue and not one.queue.waits
     if not one.levels.changing:
-        setting = retrying_each_backend(one)
+        setting = _retrying_each_backend(one)
     else:
         setting = f"protocol.otlp.{_ENDLESS}" if buffered and cause != "queue_full" else _ENDLESS
     front = cause == "queue_full" and one.front and not one.front.blocks
@@ -161,6 +275,9 @@ def _setting(one: Component, cause: str) -> str:
         setting = "remote_write_queue.enabled: false"
     else:
         setting = f"{facts.queue_key}.{_SETTINGS[cause]}".lstrip(".")
+        if cause == "too_large":  # its present size counts something else
+            size = f"{facts.queue_key}.queue_size".lstrip(".")
+            setting += f" and {size}: {queueing.QUEUE_REQUESTS}"
     return setting + (" and protocol.otlp.sending_queue.enabled: false" if one.nested else "")
 
 
@@ -178,13 +295,17 @@ def waiting(exporter: Component) -> str:
     return f"{exporter} makes its caller wait until {until[exporter.retry]} ({why})"
 
 
-def _others(event: Event, preposition: str, *, placed: bool = False) -> str:
-    def named(one: Component) -> str:
-        near = one.place.path == event.component.place.path
-        where = f"line {one.place.line}" if near else one.place
-        return f"{one.name} ({where})" if placed else one.name
+def _on(components: Iterable[Component], about: Component) -> str:
+    def placed(one: Component) -> str:
+        near = one.place.path == about.place.path
+        return f"{one.name} (line {one.place.line})" if near else f"{one.name} ({one.place})"
 
-    names = [named(one) for one in sorted(event.blamed - {event.component})]
-    if len(names) > _NAMED_MAX and not placed:
+    names = [placed(one) for one in components if one is not about]
+    return f" on {', '.join(names)}" if names else ""
+
+
+def _of_others(event: Event) -> str:
+    names = [one.name for one in sorted(event.blamed - {event.component})]
+    if len(names) > _NAMED_MAX:
         names[_NAMED_MAX - 1 :] = [f"{len(names) - _NAMED_MAX + 1} others"]
-    return f" {preposition} {(', ' if placed else ' or ').join(names)}" if names else ""
+    return f" of {' or '.join(names)}" if names else ""

@@ -8,7 +8,7 @@ not `permanent`. For two tiers, the loss paths are compared with those of each t
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import cache
@@ -18,9 +18,11 @@ from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.collector import advice
 from spanproof.topics.processes.collector.configuration import Component
 from spanproof.topics.processes.collector.fates import Fates, Listing
+from spanproof.topics.processes.collector.hazards.hangs import Stuck, find_stuck, notes_on
 from spanproof.topics.processes.collector.hazards.tracing import Traced, trace_hazards
 from spanproof.topics.processes.collector.model import Gateway, Inlet, Model
 from spanproof.topics.processes.collector.process import CAPACITY, Collector
+from spanproof.topics.processes.collector.queueing import Site, find_sites
 from spanproof.topics.processes.collector.replicas import DUPLICATED
 from spanproof.topics.processes.collector.review import Review, review
 from spanproof.topics.processes.collector.stalls import Census, census, wait_for
@@ -73,6 +75,7 @@ class Analysis:
     census: Census | None = None
     lacking: list[str] = field(default_factory=list)
     hazards: list[Traced] = field(default_factory=list)
+    stuck: list[Stuck] = field(default_factory=list)  # at a shutdown during an outage
 
     def names(self, kind: str) -> list[str]:
         return sorted({finding.name for finding in self.findings if finding.kind == kind})
@@ -83,9 +86,14 @@ class Analysis:
         return [one for one in self.findings if one.unsafe and one.basis == "proven"]
 
     @property
+    def lost_while_stuck(self) -> list[Stuck]:
+        """The proven losses at a shutdown that the process does not show, if they are asked for."""
+        return [one for one in self.stuck if self.model.shutdown and one.proven and one.loses]
+
+    @property
     def safe(self) -> bool | None:
         """None if it is unknown."""
-        if self.losses or self.review.proven:
+        if self.losses or self.lost_while_stuck or self.review.proven:
             return False
         doubted = self.model.unknown_pipelines or any(one.unsafe for one in self.findings)
         return None if doubted or self.review.problems or self.doubts_outages else True
@@ -108,12 +116,16 @@ class Analysis:
 
     @property
     def deadlock_free(self) -> bool:
-        """Follows from the absence of cycles (see `stalls`); a census checks it."""
-        return not (self.census and self.census.deadlocks)
+        """Follows from the absence of cycles (see `stalls`), which a census checks.
+
+        A shutdown, if it is asked about, can close a cycle: see hazards/hangs.py.
+        """
+        hangs = self.model.shutdown and any(one.proven and one.hangs for one in self.stuck)
+        return not (hangs or (self.census and self.census.deadlocks))
 
     @property
     def verdict(self) -> Verdict:
-        if self.safe is False or not self.deadlock_free:
+        if self.safe is False or (self.census and self.census.deadlocks):
             return Verdict.VIOLATED
         doubted = self.lacking or not self.safe or any(note.guess for note in self.model.notes)
         return Verdict.UNKNOWN if doubted else Verdict.HOLDS
@@ -128,10 +140,14 @@ def analyse(
     explore: bool = False,
 ) -> Analysis:
     """The findings; on demand also the fate sets and a census of states. Raises BoundError."""
-    analysis = Analysis(model, capacity, list(_findings(model, bounds)), review(model))
+    sites = find_sites(model)
+    analysis = Analysis(model, capacity, list(_findings(model, sites, bounds)), review(model))
     _add_waits(analysis, bounds)
     with within_bounds(analysis.lacking):
-        analysis.hazards = trace_hazards(model, bounds)
+        analysis.hazards = trace_hazards(model, sites, bounds)
+    analysis.stuck = find_stuck(model)
+    notes = (note for one in analysis.stuck for note in notes_on(one, sites))
+    analysis.hazards[:0] = [Traced(note, None) for note in notes]
     if model.gateway:
         analysis.losses_apart = _losses_apart(model, model.gateway, bounds)
     if fates:
@@ -154,7 +170,7 @@ def within_bounds(lacking: list[str]) -> Iterator[None]:
             lacking.append(str(error))
 
 
-def _findings(model: Model, bounds: Bounds) -> Iterator[Finding]:
+def _findings(model: Model, sites: Mapping[Component, Site], bounds: Bounds) -> Iterator[Finding]:
     witnesses = Witnesses(bounds)
     found: dict[tuple[Component, str, str], list[tuple[Event, Thread, Witness]]] = {}
     for inlet in model.inlets.values():
@@ -178,7 +194,7 @@ def _findings(model: Model, bounds: Bounds) -> Iterator[Finding]:
         assert _shows(run.trace, event), run
         kind, cause = _KINDS[event.kind], event.cause or event.kind
         reached = {e.component for case in cases for e in witnesses.of(case[1]) if e.kind == "out"}
-        hint = advice.remedy(event, reached)
+        hint = advice.remedy(event, reached, sites)
         finding = Finding(kind, event.component, cause, run.fault, hint, run)
         finding = finding._replace(by_default=_is_by_default(event))
         if not event.component.known or not any(c.known for c in event.blamed or [event.component]):

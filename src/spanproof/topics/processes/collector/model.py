@@ -111,6 +111,15 @@ class Model:
         gateway = behind and behind._replace(model=behind.model.with_hazards(hazards))
         return Model(self.config, gateway, shutdown=self.shutdown, hazards=hazards)
 
+    def target_of(self, exporter: Component) -> Component | None:
+        """The gateway's receiver to which an exporter sends."""
+        if not (gateway := self.gateway):
+            return None
+        receivers = gateway.model.config.used("receiver").values()
+        return next(
+            (one for one in receivers if one.name == gateway.links.get(exporter.name)), None
+        )
+
     def meets_unknown(self, inlet: Inlet) -> bool:
         """Whether a unit that enters here can reach an unknown pipeline, or such a gateway."""
         config = self.config
@@ -200,7 +209,7 @@ class Model:
         seen = (result.blamed for result in level.results if result.cause in _OUTAGES)
         for exporter in sorted(level.backends.difference(*seen)):
             message = f"{failover} gets no error from the backend of {exporter} when it is down"
-            hint = "turn the exporter's queue off, limit its retries, and batch before the failover"
+            hint = "turn the exporter's queue off, and limit its retries"
             self.notes.append(Note(exporter.place, message, hint))
 
     def _next_tier(self, exporter: Component, signal: str) -> list[Callee] | None:

@@ -21,6 +21,7 @@ from spanproof.topics.processes.lts.runs import Run
 
 _HEADINGS: Final = {  # what is particular to a file comes before what most files have
     "unsafe": "lost without a crash",
+    "stuck": "at a shutdown during an outage",
     "duplicates": "delivered more than once",
     "hazards": "notes on what depends on the data, its timing or the kind of error",
     "dropped": "dropped on purpose",
@@ -79,7 +80,8 @@ def _sections(analysis: Analysis, path: str, *, runs: bool) -> dict[str, list[st
             lines[_section_of(one)] += _finding(one, path, runs=runs)
     for hazard, run in analysis.hazards:
         note = Finding("note", hazard.component, hazard.cause, hazard.message, hazard.help, run)
-        lines["common" if hazard.common else "hazards"] += _finding(note, path, runs=runs)
+        section = "common" if hazard.common else "hazards"
+        lines["stuck" if hazard.cause == "shutdown" else section] += _finding(note, path, runs=runs)
     lines["notes"] += _note_lines(analysis.model.notes, path)
     return lines
 
@@ -98,11 +100,16 @@ def _summary(analysis: Analysis) -> Iterator[str]:
             "two tiers: the ways to lose data are those of the agent plus those of the "
             f"gateway{but}"
         )
+    hangs = any(one.hangs for one in analysis.stuck)
     if census := analysis.census:
         yield (
             f"{plural(census.states, 'state')} with buffers of capacity {analysis.capacity}: "
             f"{plural(census.deadlocks, 'deadlock')}, {plural(census.stalls, 'stall')}"
         )
+        if hangs:
+            yield "these states leave out the shutdown, which can hang (see above)"
+    elif hangs:
+        yield "a shutdown can hang (see above)"
     else:
         stalls = analysis.names("caller_waits") or analysis.model.unknown_pipelines
         no_deadlock = "no deadlock between components (they form no cycle)"
@@ -120,14 +127,18 @@ def _headline(analysis: Analysis) -> str:
     if review.problems:
         found = review.proven or review.problems
         problems = plural(len(found), "problem" if review.proven else "possible problem")
-        if analysis.losses and not review.proven:
+        loses = analysis.losses or analysis.lost_while_stuck
+        if loses and not review.proven:
             return f"{_losses(analysis)}; {problems} {topic}"
-        more = analysis.losses or analysis.model.unknown_pipelines
+        more = loses or analysis.model.unknown_pipelines
         return f"{problems} {topic}" + (f"; {_losses(analysis)}" if more else "")
     headline = _losses(analysis)
     if review.assumptions and analysis.verdict is Verdict.HOLDS:
         headline += f", under {plural(len(review.assumptions), 'assumption')} (see below)"
-    if own := [hazard for hazard, _ in analysis.hazards if not hazard.common]:
+    own = [hazard for hazard, _ in analysis.hazards if not hazard.common]
+    if analysis.lost_while_stuck:  # the headline has it already
+        own = [hazard for hazard in own if hazard.cause != "shutdown"]
+    if own:
         word = "but" if analysis.verdict is Verdict.HOLDS else "also"
         headline += f"; {word} see the notes on {listed(CAUSES[one.cause] for one in own)}"
     scrapers = listed(one.name for one in analysis.model.components if one.behaviour == "scrape")
@@ -147,8 +158,13 @@ def _problems(problems: Sequence[Problem], path: str) -> list[str]:
 
 def _losses(analysis: Analysis) -> str:
     unexcused = "to lose data without a crash or a permanent error"
-    if losses := analysis.losses:
-        return f"{plural(len(losses), 'way')} {unexcused}"
+    proven = [f"{plural(len(analysis.losses), 'way')} {unexcused}"] if analysis.losses else []
+    if stuck := analysis.lost_while_stuck:
+        hangs = "hangs, and " if any(one.hangs for one in stuck) else ""
+        holders = listed(one.holder.name for one in stuck)
+        proven.append(f"a shutdown during an outage {hangs}loses the data in {holders}")
+    if proven:
+        return "; ".join(proven)
     if unknown := analysis.model.unknown_pipelines:
         return f"{plural(len(unknown), 'pipeline')} could not be checked"
     if analysis.doubts_outages:

@@ -13,6 +13,7 @@ from spanproof.topics.processes.collector import advice
 from spanproof.topics.processes.collector.configuration import Component
 from spanproof.topics.processes.collector.hazards.hazard import Hazard
 from spanproof.topics.processes.collector.problems import listed
+from spanproof.topics.processes.collector.queueing import Site
 
 _IGNORES_SINCE: Final = {"transform": 153, "filter": 153, "routing": 157}  # error_mode's default
 _MAKE_DELTAS: Final = ("statsd", "count", "sum", "cumulative_to_delta")
@@ -42,7 +43,7 @@ def of_statements(one: Component, release: int | None) -> Iterator[Hazard]:
         yield Hazard(one, "statement", "fail", what, hint, common=not (mode or release))
 
 
-def of_exporter(one: Component, signals: Collection[str]) -> Iterator[Hazard]:
+def of_exporter(one: Component, signals: Collection[str], site: Site) -> Iterator[Hazard]:
     if one.facts.retries_all and one.retry == "endless":
         what = (
             "retries for ever a request that the backend will never accept, "
@@ -54,8 +55,8 @@ def of_exporter(one: Component, signals: Collection[str]) -> Iterator[Hazard]:
         what = f"sends {parts}; if one fails, a retry delivers the others again"
         yield Hazard(one, "part", "partial" if one.retry == "off" else "resend", what, "")
     if one.facts.type == "load_balancing":
-        yield from _balancer(one)
-    yield from _unretried(one)
+        yield from _balancer(one, site)
+    yield from _unretried(one, site)
 
 
 def of_deltas(exporter: Component, unconverted: Sequence[Component]) -> Iterator[Hazard]:
@@ -84,7 +85,7 @@ def _parts(one: Component, signals: Collection[str]) -> str:
     return "a request as several messages" if keyed or by_record else ""
 
 
-def _unretried(one: Component) -> Iterator[Hazard]:
+def _unretried(one: Component, site: Site) -> Iterator[Hazard]:
     """Errors that pass with time, but that the exporter's retries do not cover."""
     throttled = "does not retry when the backend limits its rate (HTTP 429)"
     statuses = one.body.at("retry", "retry_on_status")
@@ -94,7 +95,7 @@ def _unretried(one: Component) -> Iterator[Hazard]:
             yield Hazard(one, "throttled", "fail", throttled, hint)
             if one.retry == "off":
                 what = "makes every error permanent, so no sender retries an outage"
-                hint = "set retry_on_failure: {enabled: true, max_elapsed_time: 0} and timeout: 0"
+                hint = advice.preventing("not_retried", [one], {one: site}, about=one)
                 yield Hazard(one, "outage", "fail", what, hint)
             elif not (timeout := one.body.at("timeout")).is_zero:
                 what = (
@@ -115,7 +116,7 @@ def _unretried(one: Component) -> Iterator[Hazard]:
             yield Hazard(one, "outage", "discard", what, hint)
 
 
-def _balancer(one: Component) -> Iterator[Hazard]:
+def _balancer(one: Component, site: Site) -> Iterator[Hazard]:
     """Its top level can give data to another backend, but only by sending all of it again."""
     assert one.levels
     outer, can_fail, changing = one.levels
@@ -127,7 +128,7 @@ def _balancer(one: Component) -> Iterator[Hazard]:
         yield Hazard(one, "stuck", "other", what, hint)
     if can_fail and len(one.body.at("resolver", "static", "hostnames").entries) != 1:
         fault = "the queue of one is full" if buffered else "one fails"
-        hint = f"set {advice.retrying_each_backend(one)}; the slowest backend then sets the pace"
+        hint = advice.waiting_for_each_backend(one, site)
         if changing:
             hint = (
                 "no setting prevents both this and loss while backends change; if loss does less "

@@ -13,6 +13,8 @@ from spanproof.topics.processes.collector.configuration import Component
 # other:   no event describes it, as with a record that is cut in two
 Effect = Literal["discard", "fail", "partial", "resend", "other"]
 CAUSES: Final = {  # with their words in the first line of a report
+    "shutdown": "a shutdown during an outage",
+    "deadline": "duplicates",
     "part": "duplicates",
     "late": "late spans",
     "expired": "series that expire",

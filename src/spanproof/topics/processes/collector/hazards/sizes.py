@@ -81,27 +81,43 @@ def of_exporter(
         yield Hazard(one, "oversized", "fail", f"cannot send an event above {keys}", hint)
     if not (limit := _limit(one, target)):
         return
-    as_json = any("json" in one.body.at(*path).word for path in _ENCODINGS)
+    as_json = _sends_json(one)
     if (most := _batch_bytes(one.body)) and not (as_json or most > limit.size):
         batch = _Limit(most, "sending_queue.batch.max_size", "", shown=True)
-        what = f"cannot split a record above {batch}, and drops it with the rest of its batch"
+        what = f"cannot split a record above {batch}, and drops it (in v0.159.0, with others)"
         hint = "shorten values with truncate_all in a transform processor"
         yield Hazard(one, "oversized", "fail", what, hint)
         return
     why, particular = _growth(one, earlier, limit)
     if not (why or limit.shown):
         return
-    room = limit.size * (_JSON_SHARE if as_json else _HEADROOM)
+    room = _room(one, limit)
     hint = f"raise {limit.setting}"
     if one.queue and not 0 < most <= room:  # without a queue, the advice would turn one on
         key = f"{'protocol.otlp.' * one.nested}sending_queue.batch"
         size = "BYTES" if math.isnan(room) else int(room)
         least = "min_size: 0, " if room < _MIN_SIZE else ""
         hint = f"set {key}: {{sizer: bytes, {least}max_size: {size}}} (since v0.138.0), or {hint}"
+    elif one.holds_caller:  # a batch processor before it could hang: see hangs.py
+        hint += ", or send fewer items at once"
     else:
         hint += ", or send fewer items at once (send_batch_max_size in a batch processor)"
     what = f"cannot deliver a request above {limit}, and no retry helps" + (why and f"; {why}")
     yield Hazard(one, "oversized", "fail", what, hint, common=not (particular or limit.shown))
+
+
+def batch_room(exporter: Component, target: Component | None) -> int:
+    """The bytes of a batch that stays below the backend's limit; 0 if that is not known."""
+    limit = _limit(exporter, target)
+    return int(_room(exporter, limit)) if limit and 0 < limit.size < math.inf else 0
+
+
+def _room(exporter: Component, limit: _Limit) -> float:
+    return limit.size * (_JSON_SHARE if _sends_json(exporter) else _HEADROOM)
+
+
+def _sends_json(exporter: Component) -> bool:
+    return any("json" in exporter.body.at(*path).word for path in _ENCODINGS)
 
 
 def _limit(exporter: Component, target: Component | None) -> _Limit | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from spanproof.topics.processes.collector import flows
@@ -11,6 +11,7 @@ from spanproof.topics.processes.collector.hazards import failures, sizes, slips,
 from spanproof.topics.processes.collector.hazards.hazard import Hazard
 from spanproof.topics.processes.collector.model import Model
 from spanproof.topics.processes.collector.process import Collector
+from spanproof.topics.processes.collector.queueing import Site
 from spanproof.topics.processes.collector.terms import Thread
 from spanproof.topics.processes.collector.ways import scheduled
 from spanproof.topics.processes.collector.witnesses import Witness, Witnesses
@@ -27,9 +28,9 @@ class Traced(NamedTuple):
     run: Run | None
 
 
-def trace_hazards(model: Model, bounds: Bounds) -> list[Traced]:
+def trace_hazards(model: Model, sites: Mapping[Component, Site], bounds: Bounds) -> list[Traced]:
     """Leaves out a partial delivery that nobody repeats. Raises BoundError."""
-    hazards = list(_find(model))
+    hazards = list(_find(model, sites))
     # A receiver's own errors go apart: they would be the shortest runs for an exporter's too.
     runs = _find_runs(model, [one for one in hazards if one.component.role == "receiver"], bounds)
     runs |= _find_runs(model, [one for one in hazards if one.component.role != "receiver"], bounds)
@@ -64,18 +65,20 @@ def _find_runs(model: Model, hazards: list[Hazard], bounds: Bounds) -> dict[Haza
     return runs
 
 
-def _find(model: Model) -> Iterator[Hazard]:
+def _find(model: Model, sites: Mapping[Component, Site]) -> Iterator[Hazard]:
     uses: dict[Component, list[flows.Stage]] = {}
     for stage in flows.stages(model.config):
         uses.setdefault(stage.component, []).append(stage)
     for one in model.config.components.values():
         if one.known:
-            yield from _of_component(one, uses.get(one, []), model)
+            yield from _of_component(one, uses.get(one, []), model, sites.get(one, Site()))
     if model.gateway:
-        yield from _find(model.gateway.model)
+        yield from _find(model.gateway.model, sites)
 
 
-def _of_component(one: Component, uses: list[flows.Stage], model: Model) -> Iterator[Hazard]:
+def _of_component(
+    one: Component, uses: list[flows.Stage], model: Model, site: Site
+) -> Iterator[Hazard]:
     config, signals = model.config, {stage.pipeline.signal for stage in uses}
 
     def earlier(stops: Callable[[Component], object] = lambda _: False) -> list[Component]:
@@ -92,9 +95,9 @@ def _of_component(one: Component, uses: list[flows.Stage], model: Model) -> Iter
         yield from slips.of_printer(one, earlier())
     if one.behaviour != "send":
         return
-    if not (target := _target(one, model)):
+    if not (target := model.target_of(one)):
         yield from slips.of_destination(one)
-    yield from failures.of_exporter(one, signals)
+    yield from failures.of_exporter(one, signals, site)
     yield from sizes.of_exporter(one, earlier(lambda other: other.batch), target)
     if one.facts.type == "prometheus_remote_write":
         yield from failures.of_deltas(one, earlier(_sets_temporality))
@@ -102,10 +105,3 @@ def _of_component(one: Component, uses: list[flows.Stage], model: Model) -> Iter
 
 def _sets_temporality(one: Component) -> bool:
     return one.facts.type == "delta_to_cumulative" or one.behaviour == "aggregate"
-
-
-def _target(exporter: Component, model: Model) -> Component | None:
-    if not (gateway := model.gateway):
-        return None
-    receivers = gateway.model.config.used("receiver").values()
-    return next((one for one in receivers if one.name == gateway.links.get(exporter.name)), None)

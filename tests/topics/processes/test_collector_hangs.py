@@ -1,0 +1,283 @@
+"""A shutdown during an outage: which configurations hang, and advice that never leads there."""
+
+from __future__ import annotations
+
+import copy
+import itertools
+import json
+import re
+from functools import partial
+
+import pytest
+import yaml
+from tests.support.collector_files import answer
+
+ENDLESS = {"max_elapsed_time": 0}
+BLOCKS = {"block_on_overflow": True}
+STORED = {"storage": "file_storage"}
+BACKENDS = {"static": {"hostnames": ["a", "b"]}}
+BODIES = {
+    "otlp": {"protocols": {"grpc": None}},
+    "filelog": {"include": ["a"], "storage": "file_storage"},
+    "memory_limiter": {"check_interval": "1s", "limit_mib": 99},
+    "queuebatch/refuses": {"block_on_overflow": False},
+    "queuebatch/waits": {"wait_for_result": True},
+    "queuebatch/stored": STORED,
+    "batch/cut": {"send_batch_size": 100, "send_batch_max_size": 200},
+}
+CONNECTORS = {"forward": "", "spanmetrics": "metrics", "servicegraph": "metrics", "datadog": ""}
+
+
+@pytest.fixture
+def ask(tmp_path, capsys):
+    asked = partial(answer, tmp_path, capsys)
+    return lambda config, *options, **form: asked(json.dumps(config), *options, **form)
+
+
+def otlp(queue, retry=ENDLESS):
+    return {"otlp": {"endpoint": "a", "sending_queue": queue, "retry_on_failure": retry}}
+
+
+def balancer(inner, **top):
+    return {"load_balancing": {"resolver": BACKENDS, "protocol": {"otlp": inner}, **top}}
+
+
+def chain(stages, exporters, receiver="otlp", signal="traces"):
+    """A receiver, then these processors and connectors in a row, then the exporters."""
+    config = {
+        "receivers": {receiver: BODIES.get(receiver)},
+        "processors": {},
+        "connectors": {},
+        "exporters": exporters,
+        "extensions": {"file_storage": None},
+    }
+    last = {"receivers": [receiver], "processors": []}
+    pipelines = {signal: last}
+    for name in stages.split():
+        if name in CONNECTORS:
+            config["connectors"][name], last["exporters"] = None, [name]
+            signal = CONNECTORS[name] or signal
+            last = pipelines[f"{signal}/{name}"] = {"receivers": [name], "processors": []}
+        else:
+            config["processors"][name] = BODIES.get(name)
+            last["processors"].append(name)
+    last["exporters"] = list(exporters)
+    service = {"extensions": ["file_storage"], "pipelines": pipelines}
+    return json.loads(json.dumps(config | {"service": service}))
+
+
+def stuck(got):
+    return [one["component"] for one in got["notes"] if one.get("cause") == "shutdown"]
+
+
+SAFE = otlp(BLOCKS | STORED)
+INNER = {"sending_queue": BLOCKS, "retry_on_failure": ENDLESS}
+KINDS = [
+    ("batch", SAFE, "batch"),
+    ("batch", otlp(BLOCKS), "batch"),
+    ("batch", otlp({"enabled": False}), "batch"),
+    ("batch", otlp({"wait_for_result": True}), "batch"),
+    ("batch", otlp(STORED), ""),
+    ("batch", otlp(BLOCKS, {}), ""),
+    ("batch", otlp(BLOCKS, {"enabled": False}), ""),
+    ("memory_limiter", SAFE, ""),
+    ("batch forward filter", SAFE, "batch"),
+    ("tail_sampling batch", SAFE, "batch tail_sampling"),
+    ("batch spanmetrics", SAFE, "batch spanmetrics"),
+    ("batch servicegraph", SAFE, "servicegraph"),
+    ("batch groupbytrace", SAFE, "groupbytrace"),
+    ("datadog", SAFE, ""),
+    ("batch queuebatch", SAFE, "batch queuebatch"),
+    ("batch queuebatch/refuses", SAFE, "queuebatch/refuses"),
+    ("batch queuebatch/waits", SAFE, "batch"),
+    ("batch", balancer(INNER), "batch"),
+    ("batch", balancer(INNER, timeout="5s"), ""),
+    ("batch", balancer(INNER, sending_queue={"enabled": True}), ""),
+    ("batch", balancer({"retry_on_failure": ENDLESS}, sending_queue=BLOCKS), ""),
+    ("batch", balancer({"retry_on_failure": ENDLESS}, retry_on_failure={"enabled": True}), "batch"),
+]
+
+
+@pytest.mark.parametrize(("stages", "exporters", "holders"), KINDS)
+def test_who_is_stuck_at_a_shutdown(ask, stages, exporters, holders):
+    got = ask(chain(stages, exporters), "--shutdown")
+    assert sorted(stuck(got)) == holders.split()
+    assert not holders or (got["verdict"], got["safe"]) == ("violated", False)
+    assert got["deadlock_free"] == (holders in ("", "servicegraph", "groupbytrace"))
+
+
+@pytest.mark.parametrize("queue", [BLOCKS, BLOCKS | STORED])
+@pytest.mark.parametrize("more", [(), ("--explore", "--capacity", "1")])
+def test_the_report_explains_the_hang_and_fails_only_when_asked(ask, queue, more):
+    config = chain("batch", otlp(queue))
+    plain = ask(config, *more, form="text")
+    asked = ask(config, "--shutdown", *more, form="text")
+    assert re.match("passed: .*notes on a shutdown during an outage and duplicates", plain)
+    assert re.match("failed: .*hangs, and loses the data in batch", asked)
+    for text in (plain, asked):
+        assert "batch waits for the full queue of otlp" in text
+        assert "no deadlock" not in text
+        assert "can hang" in text.splitlines()[-1]
+
+
+def test_a_holder_with_storage_hangs_without_a_loss(ask):
+    got = ask(chain("queuebatch/stored", SAFE), "--shutdown")
+    assert (got["verdict"], got["deadlock_free"]) == ("holds", False)
+
+
+def test_a_hang_behind_an_unknown_processor_is_not_proven(ask):
+    got = ask(chain("batch acme", SAFE), "--shutdown")
+    assert (got["verdict"], stuck(got)) == ("unknown", ["batch"])
+
+
+def test_a_gateway_can_hang(ask, tmp_path):
+    (gateway := tmp_path / "b.yaml").write_text(json.dumps(chain("batch", SAFE)))
+    got = ask(chain("", otlp(STORED)), "--shutdown", "--gateway", str(gateway))
+    assert (got["verdict"], stuck(got)) == ("violated", ["gateway:batch"])
+
+
+def merge(old, new):
+    if not (isinstance(old, dict) and isinstance(new, dict)):
+        return new
+    return old | {key: merge(old.get(key), value) for key, value in new.items()}
+
+
+def followed(config, entry):
+    """The configuration after the edits that the help of a finding or note spells out."""
+    config = copy.deepcopy(config)
+    for clause in (entry["help"] or "").split("; "):
+        if removal := re.match("remove (.+) from the pipelines", clause):
+            for pipeline in config["service"]["pipelines"].values():
+                kept = (p for p in pipeline["processors"] if p not in removal[1].split(", "))
+                pipeline["processors"] = list(kept)
+        elif clause.startswith("set "):
+            spelt = clause.replace(" to a file_storage extension", ": file_storage")
+            settings, _, names = spelt[4:].split(" (since")[0].partition(" on ")
+            role = "receivers" if names == "the receiver" else "exporters"
+            for name in re.findall(r"(\S+) \(line", names) or [entry["component"]]:
+                section = config[role] if name in config[role] else config["processors"]
+                for path, value in (one.split(": ", 1) for one in settings.split(" and ")):
+                    edit = yaml.safe_load(value)
+                    for key in reversed(path.split(".")):
+                        edit = {key: edit}
+                    section[name] = merge(section[name], edit)
+    return config
+
+
+def helps(got):
+    """The entries with advice against a loss, a hang or duplicates."""
+    notes = [one for one in got["notes"] if one.get("cause") in ("shutdown", "part", "outage")]
+    return [one for one in got["findings"] + notes if one["help"]]
+
+
+def repaired(ask, config):
+    """Follows the first help that changes something, until the check passes."""
+    for _ in range(6):
+        if (got := ask(config, "--shutdown"))["verdict"] == "holds":
+            break
+        edited = (followed(config, one) for one in helps(got) if one["cause"] != "crash")
+        config = next((one for one in edited if one != config), config)
+    return config
+
+
+QUEUES = [
+    {},
+    BLOCKS,
+    BLOCKS | STORED,
+    {"enabled": False},
+    {"wait_for_result": True},
+    BLOCKS | {"sizer": "items"},
+    {"sizer": "bytes", "queue_size": 5000},
+]
+SOURCES = [("otlp", "traces"), ("filelog", "logs"), ("statsd", "metrics")]
+
+
+@pytest.mark.parametrize("queue", QUEUES)
+@pytest.mark.parametrize("stages", ["batch", "batch forward queuebatch"])
+@pytest.mark.parametrize("source", SOURCES)
+def test_the_advice_gives_a_file_that_passes(ask, source, stages, queue):
+    config = repaired(ask, chain(stages, otlp(queue, {}), *source))
+    for options in ((), ("--shutdown",)):
+        got = ask(config, *options)
+        if source[0] == "statsd" and queue.get("sizer") == "bytes":
+            assert got["verdict"] != "violated"
+        else:
+            assert got["verdict"] == "holds"
+        assert not stuck(got)
+
+
+@pytest.mark.parametrize("queue", [BLOCKS, BLOCKS | STORED])
+def test_one_help_replaces_a_blocking_queue_behind_batch(ask, queue):
+    config = chain("batch", otlp(queue))
+    (note,) = (one for one in ask(config)["notes"] if one["cause"] == "shutdown")
+    assert note["help"].endswith("clients must retry")
+    got = ask(config := followed(config, note), "--shutdown")
+    assert (got["verdict"], got["refused"]) == ("holds", ["otlp.queue_full"])
+    assert config["exporters"]["otlp"]["sending_queue"]["sizer"] == "bytes"
+
+
+EXPORTERS = [
+    otlp({}),
+    otlp(BLOCKS, {}),
+    otlp({"enabled": False}, {}),
+    otlp({"wait_for_result": True}, {"enabled": False}),
+    {"prometheusremotewrite": {"retry_on_failure": ENDLESS}},
+    {
+        "prometheusremotewrite": {
+            "remote_write_queue": {"enabled": False},
+            "retry_on_failure": {"enabled": False},
+        }
+    },
+    balancer({}),
+    balancer({"retry_on_failure": ENDLESS}, sending_queue=BLOCKS),
+    balancer(
+        {"sending_queue": {"enabled": False}},
+        retry_on_failure={"enabled": True, "max_elapsed_time": "1m"},
+    ),
+]
+
+
+@pytest.mark.parametrize("exporters", EXPORTERS)
+@pytest.mark.parametrize("stages", ["batch", "interval", "batch forward interval"])
+def test_no_two_helps_in_turn_lead_to_a_hang(ask, stages, exporters):
+    level = [chain(stages, exporters, signal="metrics")]
+    for _ in range(3):
+        answers = [(config, ask(config)) for config in level]
+        for config, got in answers:
+            assert got["well_formed"], config
+            assert not stuck(got), config
+        edited = (followed(config, one) for config, got in answers for one in helps(got))
+        level = list({json.dumps(one): one for one in edited if one not in level}.values())
+
+
+def test_a_queue_shared_with_a_pipeline_that_batches_is_not_told_to_block(ask):
+    config = chain("", otlp({}), "statsd", "metrics")
+    (alone,) = (one for one in ask(config)["findings"] if one["cause"] == "queue_full")
+    assert "block_on_overflow: true" in alone["help"]
+    config = merge(config, chain("tail_sampling", otlp({})))
+    assert "block_on_overflow: true" not in ask(config, form="text")
+
+
+def test_no_branch_is_told_to_block(ask):
+    exporters = otlp({}) | {"otlp/2": {"endpoint": "b"}}
+    for stages, options in itertools.product(("", "batch"), ((), ("--shutdown",))):
+        assert "block_on_overflow: true" not in ask(chain(stages, exporters), *options, form="text")
+
+
+@pytest.mark.parametrize(
+    ("stages", "exporters", "batch"),
+    [
+        ("batch", {"kafka": {}}, {"sizer": "bytes", "min_size": 250_000, "max_size": 750_000}),
+        (
+            "batch/cut",
+            {"zipkin": {"endpoint": "a"}},
+            {"sizer": "items", "min_size": 100, "max_size": 200},
+        ),
+        ("batch", otlp({"batch": {"min_size": 7}}), {"sizer": "items", "min_size": 7}),
+    ],
+)
+def test_the_advised_batch_keeps_to_the_limits_that_are_known(ask, stages, exporters, batch):
+    config = chain(stages, exporters)
+    (loss,) = (one for one in ask(config)["findings"] if one["cause"] == "queue_full")
+    (exporter,) = followed(config, loss)["exporters"].values()
+    assert exporter["sending_queue"]["batch"] == batch
