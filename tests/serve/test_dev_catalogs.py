@@ -15,8 +15,8 @@ import pytest
 from tests.support.dev_runs import DEV
 from tests.support.server import PATIENCE_S, clean_environment
 
-from spanproof.calls.catalog import Index
-from spanproof.calls.query_blocks import Column
+from spanproof.calls.catalog import Index, Key
+from spanproof.calls.query_blocks import Column, Condition
 from spanproof.serve.dev.catalogs import reading
 from spanproof.serve.dev.catalogs.logins import Login
 from spanproof.topics.requests.missing_index.advice import advise_index
@@ -27,7 +27,10 @@ FOLDED = (
     """CREATE INDEX f ON "Order" (upper(mail) DESC, "Body") WHERE paid AND id <> length('up')"""
 )
 UNIQUE = Index(("id",), is_unique=True), Index(("up", "mail"), is_unique=True)
-PARTIAL = Index(("upper(mail)", "body"), predicate=("id", "paid"))
+PARTIAL = Index(
+    ("upper(mail)", "body"), predicate=("id", "paid"), details=(Key(order="DESC"), Key())
+)
+FOLDED_BODY = Condition(Column("", "Body", "lower"), "=")
 
 
 def compare(catalog, *indexes):
@@ -64,9 +67,8 @@ def test_sqlite_is_read_without_a_lock_or_a_new_file(tmp_path, journal):
             "CREATE VIEW broken AS SELECT * FROM nothing_at_all; BEGIN EXCLUSIVE"
         )
         before = {path: path.read_bytes() for path in tmp_path.iterdir()}
-        compare(
-            reading.read_sqlite(("a #%.db", "", ""), Login(folder=str(tmp_path))), *UNIQUE, PARTIAL
-        )
+        catalog = reading.read_sqlite(("a #%.db", "", ""), Login(folder=str(tmp_path)))
+        compare(catalog, Index(("id",), is_unique=True, method="rowid"), UNIQUE[1], PARTIAL)
         assert {path: path.read_bytes() for path in tmp_path.iterdir()} == before
 
 
@@ -75,8 +77,9 @@ def test_postgresql_is_read_and_a_migration_is_not_waited_for(postgres):
     postgres.execute(f"CREATE SCHEMA shop; SET search_path = shop; {TABLE}; {FOLDED}")
     where = (postgres.info.dbname, postgres.info.host, ""), Login("test")
     table = compare(reading.read_postgresql(*where), *UNIQUE, PARTIAL)
-    postgres.execute(advise_index("postgresql", table, Column("", "Body", "lower")).split(": ")[1])
-    compare(reading.read_postgresql(*where), *UNIQUE, PARTIAL, Index(("lower(body)",)))
+    postgres.execute(advise_index("postgresql", table, FOLDED_BODY).split(": ")[1])
+    hashed = Index(("lower(body)",), method="hash", details=(Key(lacks=("range", "order")),))
+    compare(reading.read_postgresql(*where), *UNIQUE, PARTIAL, hashed)
     postgres.execute('BEGIN; LOCK "Order"')
     with pytest.raises(psycopg.errors.LockNotAvailable):
         reading.read_postgresql(*where)
@@ -94,10 +97,12 @@ def test_mariadb_is_read_and_takes_the_index_for_a_text(mysql_socket):
             connection.query(statement)
         where = ("listed", mysql_socket, ""), Login("test")
         table = compare(reading.read_mysql(*where), *UNIQUE)
-        words, statement = advise_index("mariadb", table, Column("", "Body", "lower")).split(": ")
+        words, statement = advise_index("mariadb", table, FOLDED_BODY).split(": ")
         assert "without lower()" in words
         connection.query(statement)
-        compare(reading.read_mysql(*where), *UNIQUE, Index(("body",)))
+        compare(
+            reading.read_mysql(*where), *UNIQUE, Index(("body",), details=(Key(lacks=("order",)),))
+        )
 
 
 @pytest.mark.thorough

@@ -6,8 +6,7 @@ import tempfile
 from contextlib import closing
 from functools import cache
 
-import msgspec
-
+from spanproof.calls.catalog import encode_catalog
 from spanproof.serve.dev.catalogs.logins import Login
 from spanproof.serve.dev.catalogs.reading import read_sqlite
 
@@ -32,7 +31,7 @@ def record_catalog(script):
     with tempfile.TemporaryDirectory() as folder:
         with closing(sqlite3.connect(f"{folder}/db")) as database:
             database.executescript(f"PRAGMA synchronous = OFF; {script}")
-        return msgspec.json.encode(read_sqlite(("db", "", ""), Login(folder=folder))).decode()
+        return encode_catalog(read_sqlite(("db", "", ""), Login(folder=folder)))
 
 
 class GrowthScenes:

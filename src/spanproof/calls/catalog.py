@@ -2,15 +2,22 @@
 
 `dev` adds it as JSON to the span of the query (`serve/dev/catalogs/`). So each trace can be checked
 alone, and against the indexes of its own time.
+
+Version 1 has no `version`. Version 2 adds how each index and key is built, and the collations and
+long types of columns. It only adds fields, so the readers of version 1 can read it too.
 """
 
 from __future__ import annotations
 
 import re
-from typing import Final, Literal
+from itertools import chain, repeat
+from typing import Annotated, Final, Literal
 
 import msgspec
-from msgspec import Struct
+from msgspec import Meta, Struct
+from msgspec.structs import replace
+
+VERSION: Final = 2
 
 Kind = Literal["", "few", "time", "long"]
 """Of a column: a boolean or enumeration; a timestamp; text of which MySQL indexes only a prefix."""
@@ -18,12 +25,35 @@ Kind = Literal["", "few", "time", "long"]
 _TIME_NAME: Final = r"(?i).*ed_(?:at|on|time)|created(?:at)?|(?:.*_)?timestamp"
 
 
+class Key(Struct, frozen=True, omit_defaults=True):
+    """How an index keeps one of its keys.
+
+    collation  its name in lower case, or "" for the database's default
+    order      "", "DESC", "NULLS FIRST" or "DESC NULLS LAST"; NULLS only where it is unusual
+    lacks      which of "=", "range" and "order" its method or its operator class cannot serve
+    """
+
+    collation: str = ""
+    order: str = ""
+    lacks: tuple[str, ...] = ()
+
+
 class Index(Struct, frozen=True, omit_defaults=True):
-    """A key is a column, `upper(column)`, `lower(column)` or another expression, in lower case."""
+    """A key is a column, `upper(column)`, `lower(column)` or another expression, in lower case.
+
+    `method` is "" for a B-tree, "rowid" for SQLite's INTEGER PRIMARY KEY, and else the database's
+    name for it, such as "hash". `details` has a `Key` for each key, unless all are plain.
+    """
 
     keys: tuple[str, ...]
     is_unique: bool = False
     predicate: tuple[str, ...] = ()  # the columns in the condition of a partial index
+    method: str = ""
+    details: tuple[Key, ...] = ()
+    is_invisible: bool = False  # to MySQL's planner; MariaDB says "ignored"
+
+    def list_keys(self) -> list[tuple[str, Key]]:
+        return [*zip(self.keys, chain(self.details, repeat(Key())), strict=False)]
 
 
 class Model(Struct, frozen=True, omit_defaults=True):
@@ -41,7 +71,11 @@ class Model(Struct, frozen=True, omit_defaults=True):
 
 
 class Table(Struct, frozen=True, omit_defaults=True):
-    """`schema` is empty if the name alone finds it. `has_inserts`: `dev` has seen one so far."""
+    """`schema` is empty if the name alone finds it. `has_inserts`: `dev` has seen one so far.
+
+    `collations` has those of columns that are not the default, as in `Key`. `long_types` has the
+    type of each column in PostgreSQL whose values can be too long for a B-tree.
+    """
 
     name: str
     columns: dict[str, Kind]
@@ -50,6 +84,8 @@ class Table(Struct, frozen=True, omit_defaults=True):
     schema: str = ""
     model: Model | None = None
     has_inserts: bool = False
+    collations: dict[str, str] = {}
+    long_types: dict[str, str] = {}
 
     @property
     def has_timestamp(self) -> bool:
@@ -74,17 +110,35 @@ class Catalog(Struct, frozen=True, omit_defaults=True):
     system: Literal["", "postgresql", "sqlite", "mysql", "mariadb"] = ""
     tables: tuple[Table, ...] = ()
     problem: str = ""
+    version: int = 1
 
     def find_table(self, schema: str, name: str) -> Table | None:
         named = [table for table in self.tables if table.name.lower() == name.lower()]
         return min(named, key=lambda table: table.schema.lower() != schema.lower(), default=None)
 
 
+class _Versioned(Struct):
+    version: Annotated[int, Meta(ge=1)] = 1
+
+
+def encode_catalog(catalog: Catalog) -> str:
+    return msgspec.json.encode(replace(catalog, version=VERSION)).decode()
+
+
 def decode_catalog(text: str) -> Catalog:
+    """The version is read first, since the fields of a later one may have any shape and meaning."""
     try:
+        if (version := msgspec.json.decode(text, type=_Versioned).version) > VERSION:
+            problem = f"the recorded catalog has version {version}, which needs a newer spanproof"
+            return Catalog(problem=problem)
         return msgspec.json.decode(text, type=Catalog)
     except (msgspec.DecodeError, RecursionError):
         return Catalog(problem="the recorded catalog is damaged")
+
+
+def name_collation(name: str) -> str:
+    """Return it as in `Key`. The default is SQLite's BINARY, or PostgreSQL's "default"."""
+    return "" if name.lower() in ("binary", "default") else name.lower()
 
 
 def is_for_administrators(path: str) -> bool:

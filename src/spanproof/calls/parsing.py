@@ -13,7 +13,7 @@ import sqlglot
 from sqlglot import exp
 
 from spanproof.calls.catalog import Catalog, Table
-from spanproof.calls.query_blocks import Block, Column, Condition, Join
+from spanproof.calls.query_blocks import ANY_COLLATION, Block, Column, Condition, Join
 
 _Node: TypeAlias = Any  # its base class differs between releases of sqlglot
 _DIALECTS: Final = {"postgresql": "postgres", "mariadb": "mysql"}
@@ -69,12 +69,29 @@ def _split(node: _Node, connective: type[exp.Connector]) -> Iterator[_Node]:
             yield node
 
 
+def _unwrap(node: _Node) -> tuple[_Node, str]:
+    """Return it without its parentheses and its COLLATE, and the name of that collation."""
+    while isinstance(node, exp.Paren):
+        node = node.this
+    if not isinstance(node, exp.Collate):
+        return node, ""
+    name = node.expression
+    if name.text("table").lower() not in ("", "pg_catalog"):  # the catalog has no schemas for these
+        return node.this, ANY_COLLATION
+    is_quoted = any(one.quoted for one in name.find_all(exp.Identifier))
+    return node.this, name.name if is_quoted else name.name.lower()
+
+
 class _Reader:
     """Reads one block."""
 
     def __init__(self, node: _Node, catalog: Catalog) -> None:
         self._node, self._sources = node, dict[str, Table | None]()
         self._unknown: list[str] = []
+        # Version 1 does not say how an index sorts. In MySQL, it cannot have its own collation.
+        self._knows_collations = catalog.version > 1 and catalog.system in ("postgresql", "sqlite")
+        # SQLite finds the nulls at either end of any index.
+        self._knows_nulls = catalog.version > 1 and catalog.system == "postgresql"
         shadowed = {cte.alias.lower() for cte in node.root().find_all(exp.CTE)}
         for source in _list_own(node, exp.Table | exp.Subquery):
             alias = source.alias_or_name.lower()
@@ -140,6 +157,32 @@ class _Reader:
 
     def _read_conditions(self, test: _Node) -> list[Condition]:
         """One if it compares a column with values; otherwise one for each column in it."""
+        if self._knows_collations and (collated := self._read_collated(test)):
+            return [collated]
+        conditions = self._classify_test(test)
+        # A column of an outer block, or a subquery, may bring its own collation.
+        n_columns = len(_list_own(test, exp.Column))
+        if test.find(exp.Collate, exp.Select) or n_columns > len(conditions):
+            return [one._replace(collation=ANY_COLLATION) for one in conditions]
+        return conditions
+
+    def _read_collated(self, test: _Node) -> Condition | None:
+        """A comparison of one column with values, where one COLLATE holds for all of it."""
+        kinds = exp.In, exp.EQ, exp.Between, *_RANGES
+        if not isinstance(test, kinds) or test.args.get("negate"):
+            return None
+        if len([*test.find_all(exp.Collate)]) != 1 or len(self._list_columns(test)) != 1:
+            return None
+        sides = [_unwrap(side) for side in (test.this, test.expression) if side]
+        column = next(filter(None, (self._read_column(side) for side, _name in sides)), None)
+        collation = "".join(name for _side, name in sides)
+        if not column or collation in ("", ANY_COLLATION):
+            return None
+        if isinstance(test, exp.In) or isinstance(test.expression, exp.Any):
+            return Condition(column, "in", collation)
+        return Condition(column, "=" if isinstance(test, exp.EQ) else "range", collation)
+
+    def _classify_test(self, test: _Node) -> list[Condition]:
         columns = self._list_columns(test)
         if isinstance(test, exp.Not) and self._read_column(test.this):
             return [Condition(columns[0], "flag")]
@@ -167,15 +210,23 @@ class _Reader:
         )
         return [Condition(one, "computed" if is_computed else "other") for one in columns]
 
-    def _read_order(self) -> Column | None:
+    def _read_order(self) -> Condition | None:
         if not (order := self._node.args.get("order")):
             return None
-        first, selected = order.expressions[0].this, self._node.expressions
+        ordered, selected = order.expressions[0], self._node.expressions
+        first, collation = _unwrap(ordered.this) if self._knows_collations else (ordered.this, "")
         if first.is_int and 0 < first.to_py() <= len(selected):  # a position in the SELECT
             first = selected[first.to_py() - 1].unalias()
         elif isinstance(first, exp.Column) and not first.table:
             first = next((one.this for one in selected if one.alias == first.name), first)
-        return self._read_column(first)
+        if self._knows_collations and not collation:
+            first, collation = _unwrap(first)
+        if collation == ANY_COLLATION or not (column := self._read_column(first)):
+            return None
+        descends, nulls = bool(ordered.args.get("desc")), ""
+        if self._knows_nulls and descends != bool(ordered.args.get("nulls_first")):
+            nulls = "DESC NULLS LAST" if descends else "NULLS FIRST"
+        return Condition(column, "order", collation, nulls)
 
     def _list_columns(self, node: _Node) -> list[Column]:
         return [*filter(None, map(self._read_column, _list_own(node, exp.Column)))]

@@ -5,10 +5,12 @@ A *query block* is one SELECT, UPDATE or DELETE without its subqueries, which ar
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Literal, NamedTuple
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 if TYPE_CHECKING:
     from spanproof.calls.catalog import Table
+
+ANY_COLLATION: Final = "*"
 
 
 class Column(NamedTuple):
@@ -28,11 +30,17 @@ class Condition(NamedTuple):
     """A test of a column against values from outside the block.
 
     A "flag" is a truth test or IS NULL, and "not" any negation. "computed" compares a function of
-    the column, as in `date(made) = ?`. "other" is the rest, such as LIKE.
+    the column, as in `date(made) = ?`. "other" is the rest, such as LIKE. "order" is the first
+    column of an ORDER BY.
+
+    collation  the name after COLLATE; "" for the column's own; ANY_COLLATION if it is not known
+    nulls      "NULLS FIRST" or "DESC NULLS LAST", if a plain index cannot give that order
     """
 
     column: Column
-    test: Literal["=", "in", "range", "flag", "not", "computed", "other"]
+    test: Literal["=", "in", "range", "flag", "not", "computed", "other", "order"]
+    collation: str = ""
+    nulls: str = ""
 
 
 class Join(NamedTuple):
@@ -63,7 +71,7 @@ class Block(NamedTuple):
     alternatives: list[list[list[Condition]]]
     on_joined: list[Condition]
     joins: list[Join]
-    first_order: Column | None
+    first_order: Condition | None
     selected: set[str]
     aggregated: set[str]
     is_plain: bool

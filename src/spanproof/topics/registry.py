@@ -338,6 +338,7 @@ REVISIONS: Final = {
     # 4: prepared statements, HTTP calls at once, operations that dominate a request.
     "pattern.n_plus_one": 4,
     "pattern.slow_query": 2,  # prepared statements, and a statement that is only often slow
+    "pattern.missing_index": 2,  # an index of another method, collation or order
     "pattern.duplicate_query": 2,  # prepared statements
     "skew.explained": 2,  # children that start slightly early
     "pattern.backlog": 2,  # a consumer that has stopped
@@ -346,6 +347,7 @@ REVISIONS: Final = {
     # The items of containers that `record --memory` names.
     **dict.fromkeys(("race.schedulable", "race.sync_preserving", "race.predictable"), 2),
     **dict.fromkeys(("race.happens_before", "race.lockset"), 2),
+    "convention.credentials": 2,  # in statements and their parameters
     "raft.no_leader": 2,  # a few elections within moments, which are not endless
 }
 """The current revision of each rule that has grown (report/revisions.py). All others have 1."""

@@ -45,8 +45,18 @@ class Statement(NamedTuple):
         return table.has_inserts or table.name.lower() in self.inserted
 
 
-Flaw = tuple[tuple[str, ...], int, dict[str, Any]]
-"""What names its finding within a service; its weight, by which the worst is chosen; its facts."""
+class Flaw(NamedTuple):
+    """`names` tell its finding from the others of a service. The worst has the greatest `weight`.
+
+    `revision` is the first one of its rule that finds it (report/revisions.py).
+    """
+
+    names: tuple[str, ...]
+    weight: int
+    facts: dict[str, Any]
+    revision: int = 1
+
+
 FindFlaws = Callable[[Statement], Iterable[Flaw]]
 AreExempt = Callable[[Requests, Int32], Mask]
 
@@ -132,21 +142,22 @@ def _tally_flaws(
         if isinstance(statement, Statement):
             database = requests.attributes.database.at(rows[0])
             inserted = frozenset(table for own, table in inserts if own == database)
-            for flaw in {f[0]: f for f in find(statement._replace(inserted=inserted))}.values():
+            for flaw in {f.names: f for f in find(statement._replace(inserted=inserted))}.values():
                 found.append((rows[~exempt(requests, rows)] if exempt else rows, flaw))
     if not any(rows.size for rows, _flaw in found):
         return {}
     # By case: its query, and its place in `found`.
     queries = np.concatenate([rows for rows, _flaw in found])
     place = np.repeat(np.arange(len(found)), [rows.size for rows, _flaw in found])
-    weights = np.array([flaw[1] for _rows, flaw in found])[place]
+    weights = np.array([flaw.weight for _rows, flaw in found])[place]
+    revisions = np.array([flaw.revision for _rows, flaw in found])[place]
 
     def describe(case: int) -> Example:
-        query, (names, _weight, facts) = Operation(requests, queries[case]), found[place[case]][1]
-        facts = facts | {"library": requests.attributes.orm.at(query.row)}
+        query, flaw = Operation(requests, queries[case]), found[place[case]][1]
+        facts = flaw.facts | {"library": requests.attributes.orm.at(query.row)}
         return describe_outgoing(query, [query.row], facts)._replace(
-            key=(query.service, *names), operations=frozenset({name_result(query.in_route)})
+            key=(query.service, *flaw.names), operations=frozenset({name_result(query.in_route)})
         )
 
     keys = place, requests.service.codes[queries], name_requests(requests, queries).codes
-    return tally(requests, queries, keys, describe, sizes=(weights,))
+    return tally(requests, queries, keys, describe, sizes=(weights,), revisions=revisions)

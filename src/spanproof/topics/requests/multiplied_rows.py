@@ -55,7 +55,7 @@ def find_products(statement: Statement) -> Iterator[Flaw]:
             if len(tables) >= 2 and (counted or not block.aggregated):
                 facts = {"tables": tables, "aggregates": bool(counted)}
                 example = _write_subquery(block, counted[0]) if counted else ""
-                yield tuple(tables), bool(counted), facts | {"subquery": example}
+                yield Flaw(tuple(tables), bool(counted), facts | {"subquery": example})
 
 
 def _list_below(source: str, parents: dict[str, str]) -> set[str]:

@@ -34,7 +34,8 @@ def find_whole_tables(statement: Statement) -> Iterator[Flaw]:
             groups = [[block.conditions], *block.alternatives]
             if not any(all(_has_key(block, one) for one in branches) for branches in groups):
                 is_filtered = bool(block.conditions or block.alternatives)
-                yield (table.name,), not is_filtered, {"table": table.name, "filtered": is_filtered}
+                facts = {"table": table.name, "filtered": is_filtered}
+                yield Flaw((table.name,), not is_filtered, facts)
 
 
 def _has_key(block: Block, conditions: list[Condition]) -> bool:

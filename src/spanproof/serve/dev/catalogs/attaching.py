@@ -21,6 +21,7 @@ from spanproof.calls.catalog import (
     Catalog,
     Model,
     Table,
+    encode_catalog,
     is_for_administrators,
     name_inserted_table,
 )
@@ -247,11 +248,11 @@ class Catalogs:
             if nth == 0 or schema.lower() in words
         )
         if tables:
-            return msgspec.json.encode(Catalog(database.last.system, tables)).decode()
+            return encode_catalog(Catalog(database.last.system, tables))
         for name in read_query(statement).tables:
             if not name.startswith(_SYSTEM_TABLES):
                 problem = database.last.problem or f"{name} is no ordinary table, or is gone"
-                return msgspec.json.encode(Catalog(problem=problem)).decode()
+                return encode_catalog(Catalog(problem=problem))
         return ""
 
     def _find_model(self, table: str) -> Model | None:

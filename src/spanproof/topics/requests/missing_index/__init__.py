@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from spanproof.findings import Finding, Harm
 from spanproof.findings.frames import label_place
@@ -22,17 +22,29 @@ from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.growth import Flaw, Statement, count_unchecked, search_statements
 from spanproof.topics.requests.wording import name_place
 
+if TYPE_CHECKING:
+    from spanproof.topics.requests.missing_index.access import Need
+
+_MISMATCHES: Final = {
+    "invisible": "is invisible to the planner",
+    "method": "is of a kind that cannot do this",
+    "collation": "has another collation than this query",
+    "nulls": "has its nulls at the other end",
+}
 _PURPOSES: Final = {"filter": "find rows by", "join": "join rows by", "order": "sort it by"}
 
 
 def find_unserved(statement: Statement) -> Iterator[Flaw]:
     from spanproof.topics.requests.missing_index.access import list_needs
-    from spanproof.topics.requests.missing_index.advice import advise_index, write_sql
+    from spanproof.topics.requests.missing_index.advice import advise_index, design_index, write_sql
+    from spanproof.topics.requests.missing_index.keys import forget_details
 
     for block in statement.blocks:
-        for table, column, purpose in list_needs(block):
+        for need in list_needs(block):
+            (table, condition, purpose), column = need, need.column
             has_inserts, model = statement.has_inserts(table), table.model
             if n_signs := has_inserts + table.has_timestamp:
+                design = design_index(statement.system, table, condition)
                 facts = {
                     "table": table.name,
                     "column": column.key if column.function else column.name,
@@ -40,10 +52,25 @@ def find_unserved(statement: Statement) -> Iterator[Flaw]:
                     "has_inserts": has_inserts,
                     "has_timestamp": table.has_timestamp,
                     "model_at": f"{model.path}:{model.line}" if model and model.line else "",
-                    "sql": write_sql(statement.system, table, column),
-                    "advice": advise_index(statement.system, table, column),
+                    "sql": write_sql(statement.system, table, design),
+                    "advice": advise_index(statement.system, table, condition),
                 }
-                yield (table.name, column.key), n_signs, facts
+                if mismatch := _explain_need(need):
+                    facts["mismatch"] = mismatch
+                # Of several queries on one column, the advice is for the one that asks the most.
+                weight = 2 * n_signs + bool(design.nulls or design.is_too_long)
+                is_old = any(one.column == column for one in list_needs(forget_details(block)))
+                yield Flaw((table.name, column.key), weight, facts, revision=1 if is_old else 2)
+
+
+def _explain_need(need: Need) -> str:
+    """Return why an index that begins with the column does not serve, or "" if there is none."""
+    from spanproof.topics.requests.missing_index.keys import find_mismatch
+
+    table, first = need.table, (need.column.key,)
+    indexes = (index for index in table.indexes if index.keys[:1] == first)
+    reasons = (find_mismatch(table, one, one.list_keys()[0][1], need.condition) for one in indexes)
+    return next(filter(None, reasons), "")
 
 
 def _describe(total: Total) -> Finding:
@@ -53,6 +80,8 @@ def _describe(total: Total) -> Finding:
     message = f"{name_place(total)} reads all of {table} to {purpose}"
     doubt = "it has no timestamp column" if facts["has_inserts"] else "no user has added to it"
     details = [f"No index serves {facts['call']}"]
+    if "mismatch" in facts:
+        details.append(f"The index on {facts['column']} {_MISMATCHES[facts['mismatch']]}.")
     if not grows:
         details.append(f"The table may stay small: {doubt}.")
     finding = total.finding(

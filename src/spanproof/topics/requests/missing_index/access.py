@@ -12,21 +12,28 @@ from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import Final, NamedTuple
 
-from spanproof.calls.catalog import Table
-from spanproof.calls.query_blocks import Block, Column, Condition
+from spanproof.calls.catalog import Index, Table
+from spanproof.calls.query_blocks import ANY_COLLATION, Block, Column, Condition, Join
+from spanproof.topics.requests.missing_index.keys import find_mismatch
 
 _OF_FEW_VALUES: Final = (
     r"(?i).*(?:status|state|type|kind|locale|visibility|type_id)|(?:is|has)_.*"
     r"|(?:.*_)?(?:role|scope|level|mode)"
 )
+_FIXING: Final = ("=", "in", "flag")
+_BY_ANY_KEY: Final = ("bloom", "brin", "gin")  # methods in which the order of the keys is no matter
 
 
 class Need(NamedTuple):
     """`purpose` is "filter", "join" or "order"."""
 
     table: Table
-    column: Column
+    condition: Condition
     purpose: str
+
+    @property
+    def column(self) -> Column:
+        return self.condition.column
 
 
 def list_unserved(block: Block) -> list[tuple[Table, Column]]:
@@ -54,12 +61,18 @@ def list_needs(block: Block) -> list[Need]:
             return [need for [need] in chosen]
 
     order = block.first_order
-    if order and _find_served(block, [*block.conditions, Condition(order, "range")]):
-        return [*_follow_joins(block, {order.source})]
+    if order and _find_served(block, [*block.conditions, order]):
+        return [*_follow_joins(block, {order.column.source})]
     if (needs := _choose_filter(block, block.conditions)) or not order:
-        return needs
-    sorting = _choose_filter(block, [Condition(order, "range")])
-    return [need._replace(purpose="order") for need in sorting]
+        return [_add_order(need, order) for need in needs]
+    return [need._replace(purpose="order") for need in _choose_filter(block, [order])]
+
+
+def _add_order(need: Need, order: Condition | None) -> Need:
+    """The index for a range can give the order of its column too."""
+    if order and (order.column, order.collation) == (need.column, need.condition.collation):
+        return need._replace(condition=need.condition._replace(nulls=order.nulls))
+    return need
 
 
 def _find_starts(block: Block) -> set[str]:
@@ -81,7 +94,8 @@ def _has_few_values(table: Table, column: Column) -> bool:
 
 
 def _is_selective(table: Table, condition: Condition) -> bool:
-    return condition.test in ("=", "in", "range") and not _has_few_values(table, condition.column)
+    is_narrow = condition.test in ("=", "in", "range", "order")
+    return is_narrow and not _has_few_values(table, condition.column)
 
 
 def _find_served(block: Block, conditions: Sequence[Condition]) -> set[str]:
@@ -96,19 +110,33 @@ def _find_served(block: Block, conditions: Sequence[Condition]) -> set[str]:
 def _is_served(table: Table | None, conditions: Sequence[Condition]) -> bool:
     if table is None or any(one.column.name not in table.columns for one in conditions):
         return True
-    selective = {one.column.key for one in conditions if _is_selective(table, one)}
-    fixed = {one.column.key for one in conditions if one.test in ("=", "in", "flag")}
-    # A special index may serve another operator, and an index on an expression any function.
-    selective |= {one.column.key for one in conditions if one.test == "other"}
-    unusual = {one.column.name.lower() for one in conditions if one.test in ("other", "computed")}
     tested = {one.column.name for one in conditions}
-    for index in (one for one in table.indexes if tested.issuperset(one.predicate)):
-        if index.is_unique and fixed.issuperset(index.keys):
+    indexes = (one for one in table.indexes if tested.issuperset(one.predicate))
+    return any(_serves(table, index, conditions) for index in indexes if not index.is_invisible)
+
+
+def _serves(table: Table, index: Index, conditions: Sequence[Condition]) -> bool:
+    # By key: the conditions for which it can be searched.
+    usable = [
+        [c for c in conditions if c.column.key == name and not find_mismatch(table, index, key, c)]
+        for name, key in index.list_keys()
+    ]
+    are_fixed = [any(one.test in _FIXING for one in own) for own in usable]
+    if index.is_unique and all(are_fixed):
+        return True
+    unusual = {one.column.name.lower() for one in conditions if one.test in ("other", "computed")}
+    for name, own, is_fixed in zip(index.keys, usable, are_fixed, strict=True):
+        # A special index may serve another operator.
+        if any(_is_selective(table, one) or one.test == "other" for one in own):
             return True
         # An index on (status, created) serves `created` if the query fixes the status.
-        key = next((key for key in index.keys if key in selective or key not in fixed), "")
-        if key in selective or unusual.intersection(re.findall(r"\w+", key)) - {key}:
+        if is_fixed:
+            continue
+        # An index on an expression may serve any function.
+        if unusual.intersection(re.findall(r"\w+", name)) - {name}:
             return True
+        if index.method not in _BY_ANY_KEY:
+            return False
     return False
 
 
@@ -119,8 +147,9 @@ def _narrows_somewhat(block: Block, condition: Condition) -> bool:
         column.name in index.predicate
         or (
             index.keys[:1] == (column.key,)
-            and condition.test in ("=", "in", "flag")
+            and condition.test in _FIXING
             and not index.predicate
+            and not find_mismatch(table, index, index.list_keys()[0][1], condition)
         )
         for index in table.indexes
     )
@@ -129,21 +158,32 @@ def _narrows_somewhat(block: Block, condition: Condition) -> bool:
 def _choose_filter(block: Block, conditions: Sequence[Condition]) -> list[Need]:
     """Return the one best column, if any: an equality before a range, and a foreign key first."""
     ranked = [
-        ((one.test == "range", not table.is_reference(one.column.name)), table, one.column)
+        ((one.test == "range", not table.is_reference(one.column.name)), table, one)
         for one in conditions
         if (table := block.sources[one.column.source])
         and _is_selective(table, one)
         and not any(one.column.name in index.predicate for index in table.indexes)
     ]
     ranked.sort(key=lambda item: item[0])
-    return [Need(table, column, "filter") for _rank, table, column in ranked[:1]]
+    return [Need(table, condition, "filter") for _rank, table, condition in ranked[:1]]
+
+
+def _read_join(block: Block, join: Join) -> Condition:
+    """If the two columns have different collations, either one may decide."""
+    collations = {
+        table.collations.get(end.name, "")
+        if (table := block.sources[end.source])
+        else ANY_COLLATION
+        for end in join
+    }
+    return Condition(join.end, "=", ANY_COLLATION if len(collations) > 1 else "")
 
 
 def _follow_joins(block: Block, starts: set[str]) -> Iterator[Need]:
     """Go on to the tables that an index leads to, and to another only when none is left."""
     reached = set(starts)
     while ends := [
-        Condition(join.end, "=")
+        _read_join(block, join)
         for join in block.joins
         if join.start.source in reached and join.end.source not in reached
     ]:

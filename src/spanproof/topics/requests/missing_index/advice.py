@@ -1,7 +1,7 @@
 """The line that adds an index: for the user's model, or else as SQL.
 
 Source: Django, "Model index reference"; SQLAlchemy, "Defining Constraints and Indexes"; CREATE
-INDEX in the manuals of PostgreSQL, SQLite, MySQL and MariaDB.
+INDEX in the manuals of PostgreSQL, SQLite, MySQL and MariaDB; PostgreSQL, "Hash Indexes".
 """
 
 from __future__ import annotations
@@ -9,74 +9,194 @@ from __future__ import annotations
 import json
 import re
 import zlib
-from typing import Final
+from typing import Final, NamedTuple
 
-from spanproof.calls.catalog import Model, Table
-from spanproof.calls.query_blocks import Column
+from spanproof.calls.catalog import Model, Table, name_collation
+from spanproof.calls.query_blocks import ANY_COLLATION, Column, Condition
+from spanproof.topics.requests.missing_index.keys import find_mismatch
 
 _MYSQL: Final = ("mysql", "mariadb")
 _DJANGO_NAME_MAX: Final = 30
 _NAME_MAX: Final = 63
 _PREFIX: Final = 191  # characters of utf8mb4 that fit a key in each of InnoDB's row formats
+# By PostgreSQL's type: a start of the value that sorts like it, and always fits into a B-tree.
+_STARTS: Final = {
+    **dict.fromkeys(("bpchar", "bytea", "text", "varchar"), "substr({}, 1, 600)"),
+    "citext": "lower(substr({}, 1, 600))",
+}
+_WHY_HASH: Final = "a plain index would refuse values over 2,704 bytes"
 
 
-def advise_index(system: str, table: Table, column: Column) -> str:
-    model, sql = table.model, write_sql(system, table, column)
+class Design(NamedTuple):
+    """The index for a condition.
+
+    collation, nulls  as in the condition, or "" if a plain index has them
+    is_hash           it stores only a hash, so it takes values of any length, but serves only `=`
+    is_too_long       it must sort, but cannot hold every value of the column whole
+    is_second         the column has an index that does not serve, and may have the usual name
+    """
+
+    column: Column
+    collation: str = ""
+    nulls: str = ""
+    is_hash: bool = False
+    is_too_long: bool = False
+    is_second: bool = False
+
+
+def design_index(system: str, table: Table, condition: Condition) -> Design:
+    column, collation = condition.column, condition.collation
+    is_own = name_collation(collation) == table.collations.get(column.name, "")
+    if collation == ANY_COLLATION or (is_own and not column.function):
+        collation = ""
+    is_second = any(index.keys[:1] == (column.key,) for index in table.indexes)
+    design = Design(column, collation, condition.nulls, is_second=is_second)
+    if _needs_prefix(system, table, column):  # which serves all but an order
+        return design._replace(is_too_long=condition.test == "order")
+    if not _can_overflow(table, column):
+        return design
+    if condition.test in ("=", "in"):
+        return design._replace(is_hash=True, nulls="")
+    return design._replace(is_too_long=True)
+
+
+def _can_overflow(table: Table, column: Column) -> bool:
+    """Whether a B-tree of PostgreSQL could refuse a row that the table takes today."""
+    trees = (index for index in table.indexes if not index.method and not index.predicate)
+    is_in_tree = any({column.key, column.name.lower()} & {*index.keys} for index in trees)
+    is_copy = column.name in table.foreign_keys  # of a value that is in the other table's B-tree
+    return column.name in table.long_types and not is_in_tree and not is_copy
+
+
+def advise_index(system: str, table: Table, condition: Condition) -> str:
+    column, design = condition.column, design_index(system, table, condition)
     if system in _MYSQL and column.function:
         # MariaDB has no index on an expression.
         advice = f"compare {column.name} without {column.function}(), if its collation ignores case"
-        if any(index.keys[:1] == (column.name.lower(),) for index in table.indexes):
+        plain = condition._replace(column=column._replace(function=""))
+        firsts = ((index, *one) for index in table.indexes for one in index.list_keys()[:1])
+        if any(
+            name == plain.column.key and not find_mismatch(table, index, key, plain)
+            for index, name, key in firsts
+        ):
             return advice
-        return f"{advice}, and {advise_index(system, table, column._replace(function=''))}"
-    if model is None or _needs_prefix(system, table, column):
-        advice = f"run in a migration: {sql}"
-    elif model.orm == "django":
-        advice = _advise_django(model, table, column)
+        return f"{advice}, and {advise_index(system, table, plain)}"
+    if design.is_too_long:
+        return _advise_for_long_values(system, table, design, condition)
+    if _needs_prefix(system, table, column):
+        advice = f"run in a migration: {write_sql(system, table, design)}"
     else:
-        advice = _advise_sqlalchemy(model, table, column)
-    if column.name in table.foreign_keys:
+        advice = _advise_line(system, table, design)
+    if design.is_hash:
+        return f"use a hash index, since {_WHY_HASH}; {advice}"
+    if column.name in table.foreign_keys and not design.is_second:
         return f"{advice} (only MySQL and MariaDB index a foreign key by themselves)"
     return advice
 
 
-def write_sql(system: str, table: Table, column: Column) -> str:
-    mark = "`" if system in _MYSQL else '"'
+def _advise_for_long_values(system: str, table: Table, design: Design, condition: Condition) -> str:
+    name = design.column.name
+    if system in _MYSQL:
+        return (
+            f"no index can sort a TEXT or BLOB, so make {name} a VARCHAR({_PREFIX}) if its values "
+            f"fit; then {_advise_line(system, table, design)}"
+        )
+    usual = _advise_line(system, table, design._replace(is_too_long=False))
+    advice = f"only if {name} always has under 2,700 bytes (longer rows would be refused), {usual}"
+    if not (start := _write_key(system, table, design)):
+        return advice
+    use = f"sort by {start} first" if condition.test == "order" else f"compare {start} as well"
+    return f"{advice}; otherwise {use}, and run in a migration: {write_sql(system, table, design)}"
 
-    def quote(name: str) -> str:
-        return mark + name.replace(mark, 2 * mark) + mark
 
-    key = quote(column.name)
-    if _needs_prefix(system, table, column):
-        key += f"({_PREFIX})"
-    elif column.function and system not in _MYSQL:
+def _advise_line(system: str, table: Table, design: Design) -> str:
+    model = table.model
+    if model and model.orm != "django":
+        return _advise_sqlalchemy(model, table, design)
+    if model and re.fullmatch(r"[\w-]*", design.collation):  # Django refuses other names
+        return _advise_django(model, table, design)
+    return f"run in a migration: {write_sql(system, table, design)}"
+
+
+def write_sql(system: str, table: Table, design: Design) -> str:
+    """Return "" if no index is safe."""
+    if not (key := _write_key(system, table, design)):
+        return ""
+    name = _name_index(f"ix_{table.name}", design, _NAME_MAX)
+    target = ".".join(_quote(system, part) for part in (table.schema, table.name) if part)
+    method = " USING hash" * design.is_hash
+    return f"CREATE INDEX {name} ON {target}{method} ({f'{key} {design.nulls}'.rstrip()})"
+
+
+def _write_key(system: str, table: Table, design: Design) -> str:
+    column = design.column
+    key = _quote(system, column.name)
+    if system in _MYSQL:
+        has_prefix = _needs_prefix(system, table, column) and not design.is_too_long
+        return key + f"({_PREFIX})" * has_prefix
+    if column.function:
         key = f"{column.function}({key})"
-    target = ".".join(map(quote, filter(None, (table.schema, table.name))))
-    return f"CREATE INDEX {_name_index(f'ix_{table.name}', column, _NAME_MAX)} ON {target} ({key})"
+    if design.is_too_long:
+        key = _STARTS.get(table.long_types[column.name], "").format(key)
+    return f"{key} COLLATE {_quote(system, design.collation)}" if key and design.collation else key
+
+
+def _quote(system: str, name: str) -> str:
+    mark = "`" if system in _MYSQL else '"'
+    return mark + name.replace(mark, 2 * mark) + mark
 
 
 def _needs_prefix(system: str, table: Table, column: Column) -> bool:
     return system in _MYSQL and table.columns[column.name] == "long"
 
 
-def _advise_django(model: Model, table: Table, column: Column) -> str:
-    field = json.dumps(dict(model.fields).get(column.name, column.name), ensure_ascii=False)
-    key = f"models.functions.{column.function.title()}({field})"
-    name = _name_index(table.name, column, _DJANGO_NAME_MAX)
-    line = f'models.Index({key if column.function else f"fields=[{field}]"}, name="{name}")'
+def _advise_django(model: Model, table: Table, design: Design) -> str:
+    column = design.column
+    key = field = json.dumps(dict(model.fields).get(column.name, column.name), ensure_ascii=False)
+    if column.function:
+        key = f"models.functions.{column.function.title()}({key})"
+    if design.collation:
+        key = f'models.functions.Collate({key}, "{design.collation}")'
+    if design.nulls:
+        key = f"models.F({key})" if key == field else key
+        key += ".desc(nulls_last=True)" if "LAST" in design.nulls else ".asc(nulls_first=True)"
+    name = _name_index(table.name, design, _DJANGO_NAME_MAX)
+    arguments = f'{f"fields=[{field}]" if key == field else key}, name="{name}"'
+    if design.is_hash:  # since 6.0, Django checks that the application is installed
+        return (
+            f"add HashIndex({arguments}) from django.contrib.postgres.indexes to "
+            f'{model.name}.Meta.indexes, and "django.contrib.postgres" to INSTALLED_APPS, then run '
+            "makemigrations and migrate"
+        )
+    line = f"models.Index({arguments})"
     return f"add {line} to {model.name}.Meta.indexes, then run makemigrations and migrate"
 
 
-def _advise_sqlalchemy(model: Model, table: Table, column: Column) -> str:
-    field = f"{model.name}.{dict(model.fields).get(column.name, column.name)}"
-    if not column.function:
+def _advise_sqlalchemy(model: Model, table: Table, design: Design) -> str:
+    column = design.column
+    key = field = f"{model.name}.{dict(model.fields).get(column.name, column.name)}"
+    if column.function:
+        key = f"func.{column.function}({key})"
+    if design.collation:
+        key += f".collate({json.dumps(design.collation, ensure_ascii=False)})"
+    if design.nulls:
+        key += ".desc().nulls_last()" if "LAST" in design.nulls else ".nulls_first()"
+    if design.is_hash:
+        key += ', postgresql_using="hash"'
+    if key == field and not design.is_second:
         return f"set index=True on {field}, and add that index in a migration"
-    name = _name_index(f"ix_{table.name}", column, _NAME_MAX)
-    line = f'Index("{name}", func.{column.function}({field}))'
+    line = f'Index("{_name_index(f"ix_{table.name}", design, _NAME_MAX)}", {key})'
     return f"add {line} below the class {model.name}, and add that index in a migration"
 
 
-def _name_index(prefix: str, column: Column, n_max: int) -> str:
-    whole = "_".join(filter(None, (prefix, column.name, column.function))).lower()
+def _name_index(prefix: str, design: Design, n_max: int) -> str:
+    """Each design has another name, since a column may need several indexes."""
+    column = design.column
+    traits = [design.collation, "nulls" * bool(design.nulls), "hash" * design.is_hash]
+    traits += ["long" * design.is_too_long]
+    if design.is_second and not any(traits):
+        traits = ["plain"]
+    whole = "_".join(filter(None, (prefix, column.name, column.function, *traits))).lower()
     name = re.sub(r"^(?![a-z])", "ix", re.sub(r"[^a-z0-9]", "_", whole))
     if name == whole and len(name) <= n_max:
         return name
