@@ -102,7 +102,7 @@ def shorten(label: str, room: int = _SHORT) -> str:
 def shorten_statement(label: str) -> str:
     """A long statement as findings have it, with its tables and condition. Other labels stay."""
     is_long = len(label) > _SHORT // 2 and is_sql(label)
-    return summarise_statement(hide_credentials(label), _SHORT) if is_long else label
+    return summarise_statement(label, _SHORT) if is_long else label
 
 
 class _Servers:

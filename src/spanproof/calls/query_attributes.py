@@ -18,6 +18,7 @@ HIDDEN_VALUE: Final = re.compile(
 )
 
 _HASHES_KEPT_MAX: Final = 2**15  # spans
+_PARAMETERS_MAX: Final = 200  # keys
 
 
 class QueryAttributes(AttributeColumns):
@@ -37,6 +38,11 @@ class QueryAttributes(AttributeColumns):
         keys = self.find_keys(lambda key: key.startswith((*names.PARAMETERS, *names.VALUES_HASH)))
         is_hidden = self.texts(keys[:1]).take(rows).matches(HIDDEN_VALUE.fullmatch)
         return np.where(is_hidden, -1, self.hash_values(keys, rows))
+
+    def read_first_parameters(self) -> Texts:
+        """One of the values that are recorded beside a statement, or the list of all."""
+        keys = self.find_keys(lambda key: key.startswith(names.RECORDED_VALUES))
+        return self.texts_or_lists(tuple(sorted(keys)[:_PARAMETERS_MAX]))
 
     @property
     def values_hash(self) -> Texts:

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from typing import Final
 
+from spanproof.findings.credentials import hide_credentials
 from spanproof.guards.repeats import repeat_possessively
 from spanproof.table.texts import MASK
 
@@ -248,7 +249,7 @@ def drop_columns(statement: str, kept_max: int = 0) -> str:
 
 def summarise_statement(shape: str, room: int) -> str:
     """The tables and the condition, in at most `room` characters, without lists of columns."""
-    text = shape[:_JUDGED_MAX]
+    text = hide_credentials(shape[:_JUDGED_MAX])  # while it has its columns and quotes
     if is_sql(text):
         text = drop_columns(re.sub('["`]', "", text), _COLUMN_MAX)
         text = re.sub(r"(?i)^(INSERT[^(]*)\([^(),]*,[^()]*\)", r"\1(…)", text)

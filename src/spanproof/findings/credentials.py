@@ -1,5 +1,7 @@
 """What looks like a credential in a span, and text with those hidden. Patterns take linear time.
 
+Those in database statements are found by statement_secrets.py.
+
 Sources: OpenTelemetry's semantic conventions for `url.full`; RFC 6750, sections 2.1 and 2.3.
 """
 
@@ -9,7 +11,9 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
-from spanproof.vocabulary.calls import PEER
+from spanproof.findings.secret_words import find_random, judge_column
+from spanproof.findings.statement_secrets import binds_secret, find_secrets, is_value
+from spanproof.vocabulary.calls import PEER, RECORDED_VALUES, STATEMENT
 
 HIDDEN: Final = "REDACTED"  # as the semantic conventions write it
 _TOKEN_MIN: Final = 8  # characters
@@ -64,7 +68,8 @@ _SHAPES: Final = (
 _RANDOM: Final = r"(?=[a-zA-Z._-]*+\d)"  # what follows has a digit, which few words have
 _IN_MAP: Final = (  # as JSON, Python or Node prints one
     r"""(?i)(?:(?<=['"])|(?<=[{{,] ))(?:{names})['"]?: ?\[?"""
-    r"""(?P<quote>['"])(?P<value>(?>(?:(?!(?P=quote))[^\\]|\\.){{{least},}}))(?P=quote)"""
+    r"""(?P<quote>['"])(?=(?:(?!(?P=quote))[^\\]|\\.){{{least}}})"""
+    r"""(?P<value>(?>(?:[^\\'"]++|(?!(?P=quote))['"]|\\.)*))(?P=quote)"""
 )
 _STRING: Final = r"""(?P<quote>['"])(?P<value>[^'"\n]{1,200}+)(?P=quote)"""
 _IN_MESSAGES: Final = (  # these are only hidden
@@ -88,7 +93,8 @@ _IN_MESSAGES: Final = (  # these are only hidden
     ),
     _Shape(  # in a URL that is itself the value of a parameter
         ("auth%3d", "authorization%3d", "jwt%3d"),
-        rf"(?i)%(?:3F|26)(?:{_AUTH_NAMES})%3D(?P<value>(?>(?:(?!%26){_CHARACTER})+))",
+        rf"(?i)%(?:3F|26)(?:{_AUTH_NAMES})%3D(?!%26)"
+        rf"(?P<value>{_CHARACTER}+?)(?=%26|(?!{_CHARACTER}))",
     ),
     _Shape(("authorization",), r"(?i)authorization: Token (?P<value>[\w.~+/-]{16,}+=*+)"),
     _Shape(  # in source code
@@ -152,7 +158,12 @@ def is_secret_key(key: str) -> bool:
 
 def may_be_secret(key: str) -> bool:
     """Whether `hide_value` may hide more than `hide_credentials` under this key."""
-    return key in _HOSTS or is_secret_key(key)
+    return key in _HOSTS or key in STATEMENT or is_parameter(key) or is_secret_key(key)
+
+
+def is_parameter(key: str) -> bool:
+    """Whether this attribute records one or all of the values that are bound to a statement."""
+    return key.startswith(RECORDED_VALUES)
 
 
 def name_credential(key: str, text: str) -> str:
@@ -161,8 +172,14 @@ def name_credential(key: str, text: str) -> str:
     return next((name for name, _match in found), "")
 
 
-def hide_value(key: str, text: str) -> str:
-    """The value of an attribute, as it may be shown."""
+def hide_value(key: str, text: str, statement: str = "") -> str:
+    """The value of an attribute, as it may be shown. `statement` is that of the same span."""
+    if key in STATEMENT:
+        return _replace(text, _find_spans(text, is_statement=True))
+    if is_parameter(key):
+        if is_value(text) and _is_secret_parameter(key, statement):
+            return HIDDEN
+        return _replace(text, [*find_random(text), *_find_spans(text, is_statement=True)])
     is_short_token = len(text) < _TOKEN_MIN and not re.search(f"(?i){_LOGIN_NAMES}", key)
     if text and not is_short_token and is_secret_key(key):
         return HIDDEN
@@ -171,14 +188,9 @@ def hide_value(key: str, text: str) -> str:
 
 def hide_credentials(text: str) -> str:
     """Call it before a text is cut, since a part of a credential may not look like one."""
-    if text.isalnum() or not _MAY_HAVE.search(text):  # most texts of a large trace are ids
+    if text.isalnum():  # most texts of a large trace are ids
         return text
-    matches = [match for _name, match in _find((*_SHAPES, *_IN_MESSAGES), text)]
-    pieces, at = [], 0
-    for start, end in sorted(match.span("value") for match in matches):
-        pieces += [text[at:start], HIDDEN] * (start >= at)
-        at = max(at, end)
-    return "".join(pieces) + text[at:]
+    return _replace(text, _find_spans(text, is_statement=False))
 
 
 def hide_in_data(value: Any, depth: int = 0) -> Any:
@@ -190,6 +202,29 @@ def hide_in_data(value: Any, depth: int = 0) -> Any:
     if depth < _DEPTH_MAX and type(value) in (list, tuple):
         return type(value)(hide_in_data(own, depth + 1) for own in value)
     return value
+
+
+def _is_secret_parameter(key: str, statement: str) -> bool:
+    """Drivers count parameters from 0 or from 1, or name them `p1`, so one secret hides all."""
+    return bool(judge_column(key.rpartition(".")[2])) or binds_secret(statement)
+
+
+def _find_spans(text: str, *, is_statement: bool) -> list[tuple[int, int]]:
+    """The start and end of each credential. They may overlap."""
+    matches = _find((*_SHAPES, *_IN_MESSAGES), text) if _MAY_HAVE.search(text) else ()
+    secrets = find_secrets(text, is_statement=is_statement)
+    return [
+        *(match.span("value") for _name, match in matches),
+        *((one.start, one.end) for one in secrets if not one.is_bound),
+    ]
+
+
+def _replace(text: str, spans: list[tuple[int, int]]) -> str:
+    pieces, at = [], 0
+    for start, end in sorted(spans):
+        pieces += [text[at:start], HIDDEN] * (start >= at)
+        at = max(at, end)
+    return "".join(pieces) + text[at:]
 
 
 def _find(shapes: tuple[_Shape, ...], text: str) -> Iterator[tuple[str, re.Match[str]]]:

@@ -15,6 +15,10 @@ FAIL_ON: Final[dict[str, FailOn]] = {
     "note": Severity.NOTE,
 }
 
+# Secrets in statements are shown, but are no bug of the program: a setting of the instrumentation
+# records them, and those of a test run are made up.
+_NO_BUGS: Final = frozenset({("convention.credentials", Harm.HYGIENE)})
+
 
 class Gate(NamedTuple):
     """`later_codes` fail nothing: their rules found none of this when the baseline was written."""
@@ -42,4 +46,5 @@ class Gate(NamedTuple):
     def stops(self, code: str, severity: Severity, harm: Harm) -> bool:
         """Whether such a finding fails its check."""
         is_spared = code in self.later_codes or (harm is Harm.MINOR and not self.counts_minor)
+        is_spared = is_spared or (self.spares_minor and (code, harm) in _NO_BUGS)
         return severity >= self.severity and not is_spared

@@ -59,7 +59,7 @@ def check(
     - `model`: with "drift", clocks may gain or lose up to 500 ppm.
     - `threads`: what you know about the recorded threads.
     - `fail_on`: the lowest severity that fails a check. The default is error. With "bug", every
-      finding fails that is not minor.
+      finding fails that is not minor, but for a secret in a statement.
     - `limit`: how many findings of each code are listed, or None for all. Counts are not limited.
     - `draw`: fill the report's `drawings`, and prepare `html()`. With "html", only the latter.
     - `budget`: the seconds that each check may take. One that takes longer is stopped, and unknown.

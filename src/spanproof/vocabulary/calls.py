@@ -31,6 +31,8 @@ PARAMETERS: Final = (
     "db.statement.parameters",
     "db.postgresql.values",
 )
+# With those of otelpgx and of nhatthm's otelsql, which no rule compares.
+RECORDED_VALUES: Final = (*PARAMETERS, "pgx.query.parameters", "db.sql.args.")
 DATABASE: Final = ("db.namespace", "db.name")
 DB_STATUS: Final = ("db.response.status_code",)
 SUMMARY: Final = ("db.query.summary", "db.stored_procedure.name")
@@ -55,6 +57,7 @@ SOURCE_LINE: Final = ("code.line.number", "code.lineno")
 # Of the probe of `spanproof dev` (probe/calls.py, probe/origins.py, probe/spans.py).
 RELATION: Final = ("spanproof.orm.relation",)
 RELATION_FIX: Final = ("spanproof.orm.fix",)
+DECLARATION: Final = ("spanproof.orm.declaration",)
 ORM: Final = ("spanproof.orm.name",)
 BUILT_AT: Final = ("spanproof.orm.built_at",)
 TRAITS: Final = ("spanproof.orm.traits",)

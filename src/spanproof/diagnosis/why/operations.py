@@ -11,7 +11,6 @@ from spanproof.calls.label_words import shorten
 from spanproof.calls.labels import Labels
 from spanproof.calls.statements import is_sql, mask_statement, summarise_statement
 from spanproof.calls.tables import Query, read_query
-from spanproof.findings.credentials import hide_credentials
 from spanproof.table.texts import Style
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -47,7 +46,7 @@ class Operations(list[str]):
         """Return a short label for a sentence. A query that names no table gets its database."""
         name, query = shorten(self[operation]), self.read_query(operation)
         if query and query.tables and is_sql(shape := self._read_shape(operation)):
-            return summarise_statement(hide_credentials(shape), _STATEMENT_MAX)
+            return summarise_statement(shape, _STATEMENT_MAX)
         system = self.systems[operation] if query and not query.tables else ""
         return f"{name} on {system}" if system not in name else name
 

@@ -13,13 +13,14 @@ import numpy as np
 from spanproof.arrays import Mask
 from spanproof.drawing.waterfall.model import Attributes, Contents, Event, Link
 from spanproof.errors import TraceError
-from spanproof.findings.credentials import hide_value
+from spanproof.findings.credentials import hide_credentials, hide_value
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.order.names import spelt
 from spanproof.table.identity import raw_ids
 from spanproof.table.table import Table
 from spanproof.table.values import python_value
+from spanproof.vocabulary.calls import STATEMENT
 
 ATTRIBUTES_MAX: Final = 64  # of one span, resource, event or link
 ITEMS_MAX: Final = 32  # events, and links, of one span
@@ -112,10 +113,11 @@ class SpanContents:
 
     def _attributes(self, batch: str, owner: int) -> Attributes:
         rows = self._owned(batch, owner)
-        keys = ((self._cell(batch, "key", row), row) for row in rows[:ATTRIBUTES_MAX])
+        keys = [(self._cell(batch, "key", row), row) for row in rows]
+        statement = next((self._value(batch, row) for key, row in keys if key in STATEMENT), "")
         pairs = tuple(
-            (self._name(key), self._text(hide_value(key, self._value(batch, row))))
-            for key, row in keys
+            (self._name(key), self._text(hide_value(key, self._value(batch, row), statement)))
+            for key, row in keys[:ATTRIBUTES_MAX]
             if self._has_room()
         )
         return Attributes(pairs, len(rows) - len(pairs))
@@ -140,6 +142,7 @@ class SpanContents:
 
     def _text(self, text: str) -> str:
         """With its lines and their indentation, as a stack trace or a query needs them."""
+        text = hide_credentials(text)
         lines = text[:VALUE_MAX].replace("\r\n", "\n").replace("\t", "  ").split("\n")
         shown = "\n".join(printable(line, 2 * VALUE_MAX) for line in lines)
         if len(text) > VALUE_MAX:

@@ -10,12 +10,13 @@ import numpy as np
 import pyarrow as pa
 
 from spanproof.errors import TraceError
-from spanproof.findings.credentials import hide_credentials, hide_value, may_be_secret
+from spanproof.findings.credentials import hide_credentials, hide_value, is_parameter, may_be_secret
 from spanproof.table import views
 from spanproof.table.batches import Batches, with_column
 from spanproof.table.schema import ATTRIBUTES
 from spanproof.table.texts import Texts
 from spanproof.table.values import python_value
+from spanproof.vocabulary.calls import STATEMENT
 from spanproof.vocabulary.otlp import ValueType
 
 B = TypeVar("B", bound=Batches)
@@ -37,8 +38,19 @@ def hide_in_attributes(batch: pa.RecordBatch) -> pa.RecordBatch:
     key = _read_texts(batch.column("key"))
     rows = np.flatnonzero(key.matches(may_be_secret) | views.valid(batch.column("ser")))
     suspects, hide = views.taken(batch, rows), cache(_hide_any_value)
-    columns = (suspects.column(name).to_pylist() for name in ("key", "str", "ser"))
-    texts = {row: text for row, text in zip(rows, map(hide, *columns), strict=True) if text}
+    owners, keys, strings, numbers, wires = (
+        suspects.column(name).to_pylist() for name in ("parent_id", "key", "str", "int", "ser")
+    )
+    statements = {owners[nth]: text for nth, text in enumerate(strings) if keys[nth] in STATEMENT}
+    texts = {}
+    for row, owner, name, text, number, wire in zip(
+        rows, owners, keys, strings, numbers, wires, strict=True
+    ):
+        statement, own = "", text
+        if is_parameter(name):  # a PIN may be a number
+            statement, own = statements.get(owner) or "", text if number is None else str(number)
+        if hidden := hide(name, own, wire, statement):
+            texts[row] = hidden
     if not texts:
         return batch
     old, changed = _read_texts(batch.column("str")), [*texts]
@@ -46,10 +58,13 @@ def hide_in_attributes(batch: pa.RecordBatch) -> pa.RecordBatch:
     codes[changed], types[changed] = len(old.dictionary) + np.arange(len(texts)), ValueType.STR
     dictionary = pa.concat_arrays([old.dictionary, views.strings(texts.values())])
     wire = [None if row in texts else own for row, own in enumerate(batch["ser"].to_pylist())]
+    is_kept = np.ones(batch.num_rows, np.bool_)
+    is_kept[changed] = False
     new = {
         "str": pa.DictionaryArray.from_arrays(views.column(codes, codes >= 0), dictionary),
         "type": views.column(types),
         "ser": pa.array(wire, pa.binary()),
+        "int": views.column(views.values(batch["int"], 0), views.valid(batch["int"]) & is_kept),
     }
     for name, column in new.items():
         batch = with_column(batch, name, column)
@@ -63,10 +78,10 @@ def spell_nested(wire: bytes) -> str:
         return "… (nested too deeply to show)"
 
 
-def _hide_any_value(key: str, text: str | None, wire: bytes | None) -> str:
+def _hide_any_value(key: str, text: str | None, wire: bytes | None, statement: str) -> str:
     """Or "" if it has nothing to hide."""
     shown = spell_nested(wire) if wire else text or ""
-    return hidden if (hidden := hide_value(key, shown)) != shown else ""
+    return hidden if (hidden := hide_value(key, shown, statement)) != shown else ""
 
 
 def _hide_in_texts(column: pa.DictionaryArray) -> pa.DictionaryArray:

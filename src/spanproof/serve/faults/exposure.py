@@ -155,4 +155,4 @@ def _add_cases(exposure: Exposure, is_hit: Mask, counts: Mask) -> Exposure:
 
 def _name_endpoint(service: str, request: str) -> str:
     name = " · ".join(filter(None, (service, request))) or "a span without a name"
-    return hide_credentials(name[:_NAME_MAX])
+    return hide_credentials(name)[:_NAME_MAX]

@@ -14,7 +14,7 @@ import numpy as np
 from spanproof.arrays import Int64, Integers
 from spanproof.calls.attributes import CallAttributes
 from spanproof.errors import UsageError
-from spanproof.findings.credentials import HIDDEN, hide_value, is_secret_key
+from spanproof.findings.credentials import HIDDEN, hide_value, is_parameter, is_secret_key
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.formats.otlp.outline import read_outline, select_items
@@ -210,7 +210,7 @@ def _suggest_keys(sample: _Sample, typed: str) -> Iterator[tuple[str, str, int]]
 def _suggest_values(sample: _Sample, last: language.Unfinished) -> Iterator[tuple[str, str, int]]:
     """(label, what to type, count). A wildcard stands for what is not shown."""
     key = (last.key or "").lower()
-    if is_secret_key(key) or key == _ARGUMENTS:
+    if is_secret_key(key) or is_parameter(key) or key == _ARGUMENTS:
         return
     counts = sample.count_field(last.field) if last.field else sample.count_attribute(key)
     shown = Counter[str]()
