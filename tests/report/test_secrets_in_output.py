@@ -9,6 +9,7 @@ from urllib.parse import quote
 
 import pytest
 from tests.support.field_worlds import CLIENT, SERVER, T0, host
+from tests.support.inner_pytest import run_pytest
 from tests.support.parts import differences
 from tests.support.request_worlds import Script
 from tests.support.server import running_server
@@ -38,7 +39,9 @@ def make_world(first=0, slowness=1):
         for nth in range(12):
             text = statement.replace("7", str(nth), 1)
             query = {"db.system": "sqlite", "db.statement": text}
-            error = f"{'failed ' * (at // 1000)}in:\n{text}\nKey (token)=(plum) already exists."
+            error = (
+                f"{'failed ' * (at // 1000 % 30)}in:\n{text}\nKey (token)=(plum) already exists."
+            )
             events = ({"exception.message": error, "exception.stacktrace": f"Error: {error}"},)
             more = {"error": error, "exceptions": events} if nth == 11 else {}
             start = at + 20 * slowness * nth
@@ -147,6 +150,21 @@ def test_a_server_shows_no_secret_but_stores_it(tmp_path):
         assert hook.requests
         bodies = (*(body for _status, body in answers), *(one.body for one in hook.requests))
         assert not find_leak(b"".join(bodies).decode() + "".join(server.lines))
+
+
+@pytest.mark.thorough
+def test_the_plugin_shows_no_secret(tmp_path):
+    (tmp_path / "values.json").write_text(json.dumps(LOOPS))
+    (tmp_path / "with_values.py").write_text(
+        "import json, pathlib, pytest, shelf\n"
+        "@pytest.mark.spanproof(fail_on='note')\n"
+        "def test_values():\n"
+        "    for text in json.loads(pathlib.Path('values.json').read_text()):\n"
+        "        shelf.request(12, attributes={'db.query.text': text})\n"
+    )
+    run = run_pytest(tmp_path, "with_values.py")
+    run.expect({"test_values": ["convention.credentials", "REDACTED"]})
+    assert not find_leak(run.output + run.problems["test_values"])
 
 
 def make_query(attributes):

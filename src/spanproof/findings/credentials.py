@@ -122,8 +122,8 @@ STEMS: Final = tuple(dict.fromkeys(stem.encode() for shape in _SHAPES for stem i
 """In lower case. `name_credential` finds nothing in a text without any of these."""
 
 _NOT_SHOWN: Final = (
-    r"(?is)(?:\w+ )?['\"]?(?:.*(?:redacted|\*\*\*).*|(?>(?:[*x?.…]|%2A)*)|\{[a-z_]*+\}|<[^>]*+>"
-    r"|(?>(?:%5B|\W)*)(?:masked|filtered|hidden|scrubbed|removed)\b.*"
+    r"(?is)(?:\w+ )?['\"]?(?:.*(?:redacted|\*\*\*).*|(?>(?:[*x?.…]++|%2A)*)|\{[a-z_]*+\}"
+    r"|<[^>]*+>|(?>(?:%5B|%|[^\w%]++)*)(?:masked|filtered|hidden|scrubbed|removed)\b.*"
     r"|none|null|true|false|\$\d++|[:@][a-z_]++|%s|%\(\w++\)?s?)['\"]?"  # also SQL's placeholders
 )
 _MAY_HAVE: Final = re.compile(
