@@ -10,7 +10,7 @@ import pytest
 
 from spanproof.findings.credentials import hide_credentials, hide_value
 from spanproof.findings.secret_words import Secrecy, find_random, judge_column
-from spanproof.findings.statement_secrets import name_secret
+from spanproof.findings.statement_secrets import name_secret, unify_values
 from spanproof.probe.statements import read_statement
 
 RANDOM = "q7Zt0XkP3vB9mW2cJ8nR5yL1dF6hG4sA"
@@ -111,6 +111,7 @@ def test_only_the_secrets_are_hidden(marked):
     assert hide_credentials(text) == hidden
     assert hide_credentials(hidden) == hidden
     assert name_secret(hidden) == ""
+    assert name_secret(unify_values(text)) == name_secret(text)
 
 
 @pytest.mark.parametrize("quote", ["query failed: {}".format, json.dumps, repr, "a\n{}\n".format])

@@ -81,6 +81,8 @@ _MARK: Final = (  # for a value that was left out, or that the program's source 
     r"(?is)[*?.,…%_\s\x1a]*+|x++|\W?(?:redacted|masked|filtered|hidden|scrubbed|removed)\W?[.…]*+"
     r"""|%s|%\(\w++\)s|\$\d++|[$#]?\{[\w.]*+\}|["']?\s++[+%.]\s.*|\[\d++ other.*|<\w++>"""
 )
+_ANY_VALUE: Final = "'any0value'"
+_LITERAL: Final = r"'(?P<long>(?=[^'\d@]*+[\d@])[\w@][\w@$.:+/= -]{7,}+)'|'[^']*+'|\b\d++\b"
 _TRACE_ID: Final = r"""(?i)trace_?(?:parent|id)\W{1,6}(?:00-)?$"""
 _ESCAPE: Final = r"""\\(?:u00(?:22|27)|["'\\nrt])"""
 _UNESCAPED: Final = {"n": "\n", "r": " ", "t": " ", "u0022": '"', "u0027": "'"}
@@ -130,7 +132,18 @@ def binds_secret(statement: str) -> bool:
 
 def may_show_secret(template: str) -> bool:
     """False only if no statement of this form shows one. Its literals are masked (`Style`)."""
-    return bool(name_secret(template.replace("\x1a", "'any0value'")))
+    return bool(name_secret(template.replace("\x1a", _ANY_VALUE)))
+
+
+def unify_values(statement: str) -> str:
+    """With equal values for those that `name_secret` treats alike, so that it reads fewer."""
+
+    def unify(found: re.Match[str]) -> str:
+        if found[0].isdigit():
+            return "1" * min(len(found[0]), max(_DIGITS_MIN.values()))
+        return _ANY_VALUE if found["long"] else found[0]
+
+    return re.sub(_LITERAL, unify, statement)
 
 
 def is_value(text: str) -> bool:
@@ -222,7 +235,8 @@ def _find_unescaped(
 ) -> Iterator[Secret]:
     """In a text that was put into a string. It begins at `start`."""
     places: list[int] = []  # by character of `plain`: its place in `text`
-    pieces, at = [], 0
+    pieces: list[str] = []
+    at = 0
     for found in re.finditer(escape, text):
         places += range(at, found.start() + 1)
         pieces += text[at : found.start()], _UNESCAPED.get(found[0][1:], found[0][-1])

@@ -112,13 +112,14 @@ def tally_statements(part: Recording) -> Tally:
 
 def _find_in_statements(attributes: CallAttributes) -> Iterator[tuple[str, Int32, Texts]]:
     """(where the secret is, the spans with one there, its column)."""
-    rows = rows_where(attributes.statement.may_contain(_STEMS_OF_STATEMENTS))
+    forms = attributes.statement.templates(Style.SHAPE)  # far fewer than the statements
+    rows = rows_where(forms.may_contain(_STEMS_OF_STATEMENTS))
     if not rows.size:
         return
-    statements = attributes.statement.take(rows)
-    forms = statements.templates(Style.SHAPE)  # far fewer than the statements
+    statements, forms = attributes.statement.take(rows), forms.take(rows)
     may_show = statements.only(forms.matches(statement_secrets.may_show_secret))
-    shown = combine_texts(statement_secrets.name_secret, may_show)
+    unified = combine_texts(statement_secrets.unify_values, may_show)
+    shown = combine_texts(statement_secrets.name_secret, unified)
     has_values = attributes.read_first_parameters().take(rows).matches(statement_secrets.is_value)
     bound = combine_texts(
         statement_secrets.name_bound_secret, statements.only(has_values & ~shown.present)
