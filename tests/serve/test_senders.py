@@ -128,6 +128,10 @@ def forward(port, signal):
 def test_rotel_forwards_every_signal(doors, protocol):
     if not (package := importlib.util.find_spec("rotel")):
         pytest.skip("needs rotel, which has wheels only for Linux on x86-64, up to Python 3.13")
+    # Its program links this library, which only a system's Python puts on the loader's path.
+    folder, version = sysconfig.get_config_vars("LIBDIR", "py_version_short")
+    if not Path(folder, f"libpython{version}.so.1.0").exists():
+        pytest.skip(f"rotel needs libpython{version}.so.1.0, which this Python comes without")
     with socket.create_server((HOME, 0)) as one, socket.create_server((HOME, 0)) as other:
         http, grpc = one.getsockname()[1], other.getsockname()[1]
     command = [
@@ -141,9 +145,7 @@ def test_rotel_forwards_every_signal(doors, protocol):
         f"--otlp-exporter-custom-headers=authorization=Bearer {TOKEN}",
         "--batch-timeout=10ms",
     ]
-    # It links the libpython of its wheel's version, which only a system's Python puts on the path.
-    libraries = {"LD_LIBRARY_PATH": sysconfig.get_config_var("LIBDIR")}
-    with subprocess.Popen(command, env=libraries) as rotel:
+    with subprocess.Popen(command, env={"LD_LIBRARY_PATH": folder}) as rotel:
         try:
             for signal in REQUESTS:
                 wait_until(lambda signal=signal: forward(http, signal))
