@@ -12,7 +12,7 @@ from spanproof.findings.fixes import Fix
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.harm import Harm, Impact, Rate
 from spanproof.findings.printable import label, printable
-from spanproof.findings.spans import SourceLine, SpanLine
+from spanproof.findings.spans import FormerSpan, SourceLine, SpanLine
 from spanproof.findings.templates import Template
 from spanproof.findings.verdicts import UNLISTED, Code, Severity, find_harm
 
@@ -64,6 +64,7 @@ class NamedFinding:
     brief: str = field(default="", compare=False, repr=False)
     share: str = field(default="", compare=False, repr=False)  # of what entered the system
     tests: tuple[str, ...] = field(default=(), compare=False, repr=False)  # its example's first
+    former: tuple[FormerSpan, ...] = field(default=(), compare=False, repr=False)  # of its spans
 
     def __post_init__(self) -> None:
         if len(self.trace_ids) != len(self.spans):

@@ -28,6 +28,30 @@ class SourceLine(NamedTuple):
         return f"{self.path}:{self.line}" if self.line else self.path
 
 
+class FormerSpan(NamedTuple):
+    """What the first release of the probes made of a span (report/former_names.py).
+
+    requests, calls    pairs of a name in today's keys, and one that stood in its place
+    operations         what may stand for it in today's key of an error
+    former_operations  what stood there, if it is a request that was renamed
+    error              Python: its exception's class, if that words its own message.
+                       Node: set if only the status of its failure was seen
+    is_unseen          it was not recorded, or its failure was not
+    had_jobs           calls of its request belonged to jobs instead
+    """
+
+    requests: tuple[tuple[str, str], ...] = ()
+    calls: tuple[tuple[str, str], ...] = ()
+    operations: tuple[str, ...] = ()
+    former_operations: tuple[str, ...] = ()
+    error: str = ""
+    is_of_node: bool = False
+    is_call: bool = False
+    is_query: bool = False
+    is_unseen: bool = False
+    had_jobs: bool = False
+
+
 class NamedSpan(NamedTuple):
     """A span that a finding refers to. `stack` is innermost first, as far as it was recorded."""
 
@@ -38,3 +62,4 @@ class NamedSpan(NamedTuple):
     source: SourceLine | None = None
     callers: str = ""  # a line `file:line function` for each frame that led to its source
     test: str = ""  # during which its request began
+    former: FormerSpan | None = None  # only for a baseline of the first probes

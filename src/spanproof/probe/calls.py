@@ -50,8 +50,8 @@ def start_call(
             attributes.pop(key, None)
     if place.rank == TOOL:
         return Span(name, kind, attributes)
-    root = parent.work.root if parent and parent.work else None
-    if root and root.kind == INTERNAL and RELATION in attributes and is_made_by_test(place):
+    root = parent.work.root if RELATION in attributes and parent and parent.work else None
+    if root and root.kind == INTERNAL and is_made_by_test(place):
         parent = None  # the test has opened a span of its own
     elif parent is None:
         parent = find_job(place, is_lazy_load=RELATION in attributes)
@@ -64,6 +64,8 @@ def start_call(
         parent.work.traced.add(series)
         if callers := describe_callers(place):
             attributes["spanproof.code.callers"] = callers
+        if not parent.work.former.is_in_hook:
+            parent.work.former.note_call(place, callers, attributes)
     if parent and not parent.is_hooked and parent.kind == kind and parent.name != "connect":
         return adopt(parent, attributes)
     return Span(name, kind, attributes, parent).begin()

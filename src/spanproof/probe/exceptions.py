@@ -20,6 +20,7 @@ from .statements import is_plain
 
 _FRAMES_MAX: Final = 40
 _DEPTH_MAX: Final = 3
+_MESSAGE_MAX: Final = 1000
 _CAUSED: Final = "\n\nThe above exception was the direct cause of the following exception:\n\n"
 # What the built-in exceptions show besides their arguments.
 _SHOWN: Final = ("errno", "strerror", "filename", "filename2", "msg", "encoding", "reason")
@@ -61,23 +62,33 @@ def describe_error(error: BaseException) -> tuple[str, dict[str, Any]]:
     return ": ".join(filter(None, (get_class_name(kind), message))), event
 
 
+def is_reworded(error: BaseException, message: str) -> bool:
+    """Return whether its message from `describe_error` may differ from the start of its `str`."""
+    return len(message) >= _MESSAGE_MAX or not _has_plain_wording(error)
+
+
 def _write_message(error: BaseException) -> str:
     """A long one loses its middle, since its cause often comes last."""
     text = mask_message(_read_message(error, _DEPTH_MAX))
-    return text if len(text) <= 1000 else f"{text[:499]}…{text[-500:]}"
+    return text if len(text) <= _MESSAGE_MAX else f"{text[:499]}…{text[-500:]}"
 
 
 def _read_message(error: Any, depth: int) -> str:
     """Python's own wording of plain values; else the texts and errors among the arguments."""
     if not is_a(error, BaseException):
         return read_text(error)
-    arguments = vars(BaseException)["args"].__get__(error)
-    owner = peek(find_in_class(type(error), "__str__"), "__objclass__")
-    is_built_in = owner is not None and get_module_name(owner) == "builtins"
-    if is_built_in and is_plain(
-        [*arguments, *(peek(error, n) for n in _SHOWN if n in vars(owner))]
-    ):
+    if _has_plain_wording(error):
         return str(error)
+    arguments = vars(BaseException)["args"].__get__(error)
     texts = (_read_message(one, depth - 1) for one in arguments) if depth else ()
     stored = peek_first(error, "message", "msg", "detail", "description", "log_message")
     return ", ".join(filter(None, texts)) or read_text(stored)
+
+
+def _has_plain_wording(error: BaseException) -> bool:
+    """Whether `str` runs only Python's own code for it."""
+    owner = peek(find_in_class(type(error), "__str__"), "__objclass__")
+    if owner is None or get_module_name(owner) != "builtins":
+        return False
+    arguments = vars(BaseException)["args"].__get__(error)
+    return is_plain([*arguments, *(peek(error, n) for n in _SHOWN if n in vars(owner))])

@@ -38,8 +38,11 @@ class Layer(Enum):
     SERVER, TEST_CLIENT, FRAMEWORK = range(3)
 
 
-def serve_wsgi(call: Call, layer: Layer = Layer.FRAMEWORK) -> Steps:
-    """The hook for a call of an application. A framework's method has `self` first."""
+def serve_wsgi(call: Call, layer: Layer = Layer.FRAMEWORK, *, is_former: bool = False) -> Steps:
+    """The hook for a call of an application. A framework's method has `self` first.
+
+    `is_former` is that of `run_work`.
+    """
     first = int(layer is Layer.FRAMEWORK)
     environ = call.get(first, "environ")
     method, scheme, header, upgrade = (
@@ -52,7 +55,7 @@ def serve_wsgi(call: Call, layer: Layer = Layer.FRAMEWORK) -> Steps:
     head = Head(method, path, scheme or "http", header, read_wsgi_path(environ, "QUERY_STRING"))
     span, is_owner = open_request(head, is_framework=layer is Layer.FRAMEWORK)
     if not is_owner:
-        with run_work(call, span):
+        with run_work(call, span, is_former=is_former):
             yield
         return
     stream = Stream(span, is_served=layer is Layer.SERVER)
@@ -64,7 +67,7 @@ def serve_wsgi(call: Call, layer: Layer = Layer.FRAMEWORK) -> Steps:
         yield
 
     _hook_argument(call, first + 1, "start_response", start_response)
-    with run_work(call, span):
+    with run_work(call, span, is_former=is_former):
         yield
     if _is_streamed(call.result, peek_item(environ, "wsgi.file_wrapper")):
         stream.pause()
@@ -88,7 +91,9 @@ def _is_streamed(body: object, file_wrapper: object) -> bool:
     return find_in_class(type(body), "__iter__") is not None
 
 
-def serve_asgi(call: Call, layer: Layer = Layer.FRAMEWORK, *, has_routes: bool = False) -> Steps:
+def serve_asgi(
+    call: Call, layer: Layer = Layer.FRAMEWORK, *, has_routes: bool = False, is_former: bool = False
+) -> Steps:
     """The same for ASGI. With `has_routes`, a request without one is not named by its path."""
     first = int(layer is Layer.FRAMEWORK)
     scope = call.get(first, "scope")
@@ -104,7 +109,7 @@ def serve_asgi(call: Call, layer: Layer = Layer.FRAMEWORK, *, has_routes: bool =
         note_route(span, "")
     if is_owner:
         _hook_argument(call, first + 2, "send", _Response(span).send)
-    with run_work(call, span):
+    with run_work(call, span, is_former=is_former):
         yield
     if is_owner:
         _finish(span, call, layer)

@@ -17,6 +17,7 @@ from typing import Final
 
 from . import otlp, spool
 from .files import APPLICATION, DISPATCHER, LIBRARY, UNHOOKED_WORKERS, USER, find_installed
+from .former import name_function
 from .frame_notes import get_notes
 from .libraries import UNHOOKED_QUEUES
 from .objects import find_in_class
@@ -55,9 +56,10 @@ class Job(Work):
             otlp.write_with_open_root(span, self.root)
 
     def add(self, span: Span, _state: str) -> None:
-        self.open_calls.discard(span)
-        self.root.end = max(self.root.end, span.end)
-        otlp.write_with_open_root(span, self.root)
+        self.open_calls.discard(id(span))
+        root = self.root
+        root.end = max(root.end, span.end)
+        otlp.write_with_open_root(span, root)
 
 
 def find_job(place: Place, *, is_lazy_load: bool = False) -> Span | None:
@@ -76,12 +78,14 @@ def find_job(place: Place, *, is_lazy_load: bool = False) -> Span | None:
     if frame is None or namer is None or _is_imported(frame):
         return None
     notes = get_notes(frame)
-    job = notes.get(Job)
-    if job is None or job.is_over():
-        job = notes[Job] = Job(Span(_name_job(namer, place), INTERNAL, {}))
+    root: Span | None = notes.get(Job)
+    if not (root and root.work) or root.work.is_over():
+        root = notes[Job] = Span(_name_job(namer, place), INTERNAL, {})
+        job = Job(root)
+        job.former.is_in_hook = True
         job.spare_ids = iter(())  # a job goes on in a fork, which would use the same ones
-        job.root.begin()
-    return job.root
+        root.begin()
+    return root
 
 
 def end_job() -> None:
@@ -197,7 +201,4 @@ def _name_job(frame: FrameType, place: Place) -> str:
     code = frame.f_code
     if rank_path(code.co_filename) == LIBRARY and code.co_filename not in _TYPED:
         return os.path.basename(place.path)  # a template
-    if code.co_name != "<module>":
-        return str(getattr(code, "co_qualname", code.co_name)).partition(".<locals>.<")[0]
-    name = os.path.basename(code.co_filename)
-    return " ".join([name, *sys.argv[1:2]]) if name == "manage.py" else name
+    return name_function(code)

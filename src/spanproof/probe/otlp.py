@@ -49,14 +49,14 @@ class RequestWriter:
     """Writes the spans of one request. What their lines share is renewed only with the root."""
 
     def __init__(self, root: Span) -> None:
-        self._root, self._path, self._opening = root, "", ""
+        self._root_id, self._path, self._opening = root.span_id, "", ""
 
     def write(self, span: Span, state: str) -> None:
         """Write a span as it is now. `serve/dev/requests.py` explains the states."""
         if spool.folder:
-            if span is self._root or not self._opening:
+            if span.span_id == self._root_id or not self._opening:
                 self._path = spool.name_file()
-                self._opening = f'{{"request":"{self._root.span_id}",{_encode_opening()}'
+                self._opening = f'{{"request":"{self._root_id}",{_encode_opening()}'
             spool.append(
                 f"{self._opening}{_encode_span(span)}{_CLOSING},"
                 f'"span":"{span.span_id}","state":"{state}"}}\n',
@@ -66,7 +66,7 @@ class RequestWriter:
     def write_row_counts(self, counts: dict[str, int]) -> None:
         """`dev` adds them to these spans, which is cheaper than writing each a second time."""
         pairs = ",".join(f'"{span_id}":{n_rows}' for span_id, n_rows in counts.items())
-        spool.append(f'{{"request":"{self._root.span_id}","rows":{{{pairs}}}}}\n', self._path)
+        spool.append(f'{{"request":"{self._root_id}","rows":{{{pairs}}}}}\n', self._path)
 
 
 def write_with_open_root(span: Span, root: Span) -> None:

@@ -38,7 +38,8 @@ class _Pool:
     def __init__(self, request: str = "", made_at: Place = NOWHERE) -> None:
         self.request, self.made_at = request, made_at  # if a request has made it: the root's id
         self.maker: _Maker | None = None
-        self.held: dict[int, tuple[Checkout, Work | None]] = {}  # by the id of what is returned
+        # By the id of what is returned: its checkout, and the root of the request that has it.
+        self.held: dict[int, tuple[Checkout, Span | None]] = {}
 
 
 _pools: Final[Notes[_Pool]] = Notes()
@@ -47,8 +48,9 @@ _taken: Final[ContextVar[tuple[Checkout, ...]]] = ContextVar("spanproof.checkout
 
 
 def note_new_pool(pool: object) -> None:
-    if (work := _find_request()) and (place := _locate(work)[0]).path:
-        _pools.put(pool, _Pool(work.root.span_id, place))
+    root, work = _find_request()
+    if root and (place := _locate(work)[0]).path:
+        _pools.put(pool, _Pool(root.span_id, place))
 
 
 def take_connection(
@@ -58,7 +60,8 @@ def take_connection(
 
     `open_result` returns what `return_connection` will get, and the attributes of its database.
     """
-    pool, work = _pools.get(owner) or _pools.put(owner, _Pool()), _find_request()
+    pool = _pools.get(owner) or _pools.put(owner, _Pool())
+    root, work = _find_request()
     place, is_django = _locate(work)
     facts = {
         "place": write_place(place),
@@ -70,12 +73,12 @@ def take_connection(
     inherited = tuple(one for one in _taken.get() if not one.end)[-_EARLIER_MAX:]
     if work:
         work.checkouts = work.checkouts or Checkouts()
-        own = (one for one, holder in pool.held.copy().values() if holder is work)
+        own = (one for one, holder in pool.held.copy().values() if holder is root)
         checkout.earlier = [(one, one in inherited) for one in islice(own, _EARLIER_MAX)]
     yield
     if call.error is None:
         handle, database = open_result(call.result)
-        checkout.start, pool.held[id(handle)] = read_clock(), (checkout, work)
+        checkout.start, pool.held[id(handle)] = read_clock(), (checkout, root)
         _taken.set((*inherited, checkout))
         if work and work.checkouts:
             work.checkouts.open[checkout] = None
@@ -92,16 +95,16 @@ def take_connection(
 def return_connection(owner: object, handle: object) -> None:
     """A finalizer may call this, on any thread."""
     if (pool := _pools.get(owner)) and (held := pool.held.pop(id(handle), None)):
-        checkout, work = held
+        checkout, root = held
         checkout.end = read_clock()
         checkout.is_handed_on = not checkout.runner[1] and checkout not in _taken.get()
-        if work and work.checkouts:
-            work.checkouts.close(checkout)
+        if root and root.work and root.work.checkouts:
+            root.work.checkouts.close(checkout)
 
 
 def note_server_cursor() -> None:
     """The running request reads a result bit by bit, for which it needs its newest connection."""
-    if (work := _find_request()) and work.checkouts:
+    if (work := _find_request()[1]) and work.checkouts:
         for checkout in [*work.checkouts.open][-1:]:
             checkout.facts["has_cursor"] = True
 
@@ -118,10 +121,12 @@ def note_chunk(root: Span, content_type: str) -> None:
                 root.work.announce(root)
 
 
-def _find_request() -> Work | None:
-    """A task counts as one, but a script or a thread does not."""
+def _find_request() -> tuple[Span, Work] | tuple[None, None]:
+    """Return its root and its work. A task counts as one, but a script or a thread does not."""
     span = find_parent()
-    return span.work if span and span.work and span.work.root.kind != INTERNAL else None
+    if span and span.work and (root := span.work.root).kind != INTERNAL:
+        return root, span.work
+    return None, None
 
 
 def _locate(work: Work | None) -> tuple[Place, bool]:
@@ -174,8 +179,8 @@ def _describe_making(pool: _Pool, work: Work, database: dict[str, Any]) -> dict[
 def _list_holders(pool: _Pool) -> list[dict[str, Any]]:
     counts: Counter[tuple[str, str, bool]] = Counter()
     longest: dict[object, int] = {}
-    for checkout, work in pool.held.copy().values():
-        name, has_ended = (work.root.name, work.root.is_finished) if work else ("", False)
+    for checkout, root in pool.held.copy().values():
+        name, has_ended = (root.name, root.is_finished) if root else ("", False)
         key = name, checkout.facts["place"], has_ended
         counts[key] += 1
         longest[key] = max(longest.get(key, 0), checkout.count_ms())

@@ -99,11 +99,20 @@ def work_for(span: Span | None, place: Place = NOWHERE) -> Iterator[None]:
 
 
 @contextmanager
-def run_work(call: Call, span: Span) -> Iterator[None]:
-    """Within a hook: its call works for the span, is sampled, and gives the span its error."""
+def run_work(call: Call, span: Span, *, is_former: bool = False) -> Iterator[None]:
+    """Within a hook: its call works for the span, is sampled, and gives the span its error.
+
+    `is_former` says that the first probe had this hook too.
+    """
+    assert span.work
+    former = span.work.former
+    was_in_hook = former.is_in_hook
+    if is_former:
+        former.was_seen = former.is_in_hook = True
     with work_for(span), watch(call, span):
         yield
     span.fail(call.error)
+    former.is_in_hook = was_in_hook
 
 
 def find_request() -> Span | None:
@@ -122,9 +131,14 @@ def find_unrouted_request() -> Span | None:
     return span
 
 
-def note_route(span: Span, route: str, handler: object = None) -> None:
-    """`handler` is the request's function or class. "" says that no route fits the path."""
+def note_route(span: Span, route: str, handler: object = None, *, former: str = "") -> None:
+    """`handler` is the request's function or class. "" says that no route fits the path.
+
+    `former` is the route as the first probe had it, if it did.
+    """
     assert span.work
+    if former:
+        span.work.former.route = former
     if handler is not None:
         span.work.handler = locate_definition(handler)
     if not route:
@@ -180,6 +194,7 @@ def end_response(span: Span) -> None:
     if span.work and not span.end:
         begin_response(span)
         span.end = read_clock()
+        span.work.former.describe(span.name, span.attributes)  # a kill may follow
         span.work.announce(span)
 
 

@@ -45,7 +45,7 @@ def watch(call: Call, span: Span) -> Iterator[None]:
     if work is None or not spool.folder:
         yield
     elif call.is_async:
-        call.drive = partial(_Driver, work)
+        call.drive = partial(_Driver, work.root)
         yield
     else:
         frame: Any = sys._getframe()
@@ -143,8 +143,9 @@ def _make_step(resume: Callable[..., Any]) -> Callable[..., Any]:
 class _Driver:
     """Awaits a coroutine, and times its steps. During a step, its loop runs nothing else."""
 
-    def __init__(self, work: Work, coroutine: Any) -> None:
-        self.work, self.coroutine = work, coroutine
+    def __init__(self, root: Span, coroutine: Any) -> None:
+        self.work: Any = root.work
+        self._root, self.coroutine = root, coroutine  # the work needs its root to stay
 
     def __getattr__(self, name: str) -> Any:
         """For `close`, and for tools that follow a task's coroutines."""

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import os
+from _weakref import ref
 from collections import Counter
 from collections.abc import Callable
 from contextvars import ContextVar
 from typing import Any, Final
 
-from . import otlp, spool
+from . import former, otlp, spool
 from .checkouts import CHECKOUTS, Checkouts
-from .exceptions import describe_error, unwrap_group
-from .objects import is_a
+from .exceptions import describe_error, is_reworded, unwrap_group
+from .objects import get_class_name, is_a
 from .places import NOWHERE, Place
 from .rows import RowCounts
 from .sampling import stop_watching, weigh_places
@@ -54,7 +55,7 @@ class Span:
     """
 
     __slots__ = (
-        "attributes", "before", "end", "error", "events", "foreign", "is_finished",
+        "__weakref__", "attributes", "before", "end", "error", "events", "foreign", "is_finished",
         "is_hooked", "kind", "logged_error", "name", "parent", "parent_id", "span_id", "start",
         "trace_id", "work",
     )  # fmt: skip
@@ -121,6 +122,14 @@ class Span:
         self.error, described = describe_error(error)
         self.attributes["error.type"] = described["exception.type"]
         self.events += (("exception", self.end or read_clock(), described),)
+        self.note_wording(error, described["exception.message"])
+        if (work := self.work) and self is work.root and not work.former.is_in_hook:
+            self.attributes[former.UNSEEN] = True
+
+    def note_wording(self, error: BaseException, message: str) -> None:
+        """The first probe called `str`, so its baselines may have another message."""
+        if is_reworded(error, message):
+            self.attributes[former.ERROR] = get_class_name(type(error))
 
     @property
     def traceparent(self) -> str:
@@ -129,14 +138,19 @@ class Span:
 
 
 class Work:
-    """A request or task. Spans are written as they begin and end, since a kill may follow."""
+    """A request or task. Spans are written as they begin and end, since a kill may follow.
+
+    It refers to its root weakly: a cycle would be garbage that a program's tests for leaks find.
+    Each span keeps the root alive through its parents, so keep a span, and not just the work.
+    """
 
     def __init__(self, root: Span) -> None:
-        self.root, root.work = root, self
+        self._root: Callable[[], Any] = ref(root)
+        root.work = self
         if test := RunningTest.name:
             root.attributes[TEST_NAME] = test
         self.spare_ids = iter(make_ids(32))  # enough for most requests
-        self.open_calls: set[Span] = set()
+        self.open_calls: set[int] = set()  # the ids of their spans
         self.is_answered = False  # its response has begun
         self.rows, self.recording = RowCounts(), recorded.get()
         self.traced: set[object] = set()  # the calls whose callers it has recorded
@@ -151,6 +165,9 @@ class Work:
         self.handler = NOWHERE
         self.has_framework = self.awaits_route = False
         self.mount = "", ""  # the part of the path that mounts have matched, and its template
+        self.former = former.FormerRequest()
+        if root.foreign is not None:  # the first probe copied the spans of the program's SDK too
+            self.former.was_seen = self.former.is_in_hook = True
 
         # For `sampling`:
         self.marked: set[int] = set()  # the ids of the frames that run for it
@@ -160,15 +177,20 @@ class Work:
         if self.recording:
             self.recording.note_work(root)
 
+    @property
+    def root(self) -> Span:
+        return self._root()  # type: ignore[no-any-return] # the caller has one of its spans
+
     def is_over(self) -> bool:
         """Return whether later calls no longer belong to it."""
-        return self.root.is_finished and read_clock() > self.root.end + _LATE_NS
+        root: Span = self._root()
+        return root.is_finished and read_clock() > root.end + _LATE_NS
 
     def note_start(self, span: Span) -> None:
-        if span is not self.root:
+        if span is not self._root():
             if self.waits or span.start - self.idle_since >= _SAMPLED_NS:
                 self.explain_time(span.start)
-            self.open_calls.add(span)
+            self.open_calls.add(id(span))
         if span.attributes.get("db.query.text") not in _quick:
             self.announce(span)
             if span.kind == CLIENT:
@@ -176,7 +198,8 @@ class Work:
 
     def announce(self, span: Span) -> None:
         """Write what is known of a span that goes on."""
-        if not self.root.is_finished and (self._n_spans < _SPANS_MAX or span is self.root):
+        root = self._root()
+        if not root.is_finished and (self._n_spans < _SPANS_MAX or span is root):
             self._writer.write(span, "running")
 
     def explain_time(self, until: int) -> None:
@@ -197,9 +220,10 @@ class Work:
 
     def add(self, span: Span, state: str) -> None:
         """Take a span that has ended."""
-        if span is self.root:
+        if span is self._root():
             self.explain_time(span.end)
             stop_watching(self)
+            self.former.describe(span.name, span.attributes)
             if span.error is not None and (view := self.handler).path:  # its stack may lack it
                 span.attributes["spanproof.code.callers"] = (
                     f"{view.path}:{view.line} {view.function}"
@@ -214,7 +238,7 @@ class Work:
                 self._writer.write_row_counts(self._fetched.copy())
             if self.recording:
                 self.recording.note_work(span)
-        self.open_calls.discard(span)
+        self.open_calls.discard(id(span))
         if statement := span.attributes.get("db.query.text"):
             self.rows.last_statement = statement
             if n_rows := span.attributes.get(otlp.RETURNED_ROWS):

@@ -203,6 +203,7 @@ def _name(
         brief=hide_credentials(finding.brief),
         share="" if tests else describe_share(dict(impact.entered) or affected, judged.requests),
         tests=tuple(tests),
+        former=tuple(span.former for span in own if span.former),
         culprit=min(culprit, max(len(own) - 1, 0)),
         roles=finding.roles,
         is_of_worst_case=finding.is_of_worst_case,

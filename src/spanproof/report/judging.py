@@ -107,7 +107,7 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
     judgements = [_restrict(each, plan) for each in judgements]
     counts = _count_requests(judgements, registry), _count_in_routes(judgements)
     judgements, requests, in_routes = recording.run(
-        together([_name_spans(judgements, registry), *counts])
+        together([_name_spans(judgements, plan), *counts])
     )
     inputs, remarks = recording.inputs, [_ONE_TRACE] if recording.trace else []
     if with_mappings:  # a name may be misspelt
@@ -234,7 +234,7 @@ def _restrict(judgement: Judgement, plan: Plan) -> Judgement:
     )
 
 
-def _name_spans(judgements: list[Judgement], registry: Registry) -> Steps[list[Judgement]]:
+def _name_spans(judgements: list[Judgement], plan: Plan) -> Steps[list[Judgement]]:
     """Each with the spans that its findings refer to."""
     wanted = [
         {row for finding in each.findings for one in (finding, *finding.series) for row in one.rows}
@@ -243,8 +243,10 @@ def _name_spans(judgements: list[Judgement], registry: Registry) -> Steps[list[J
     positions = np.array(sorted(set().union(*wanted)), np.int64)
     if not positions.size:
         return judgements
-    stacks = any(registry.checks[each.check].stacks and each.findings for each in judgements)
-    spans = yield from collect(partial(_name_own_spans, positions, with_stacks=stacks), or_)
+    stacks = any(plan.registry.checks[each.check].stacks and each.findings for each in judgements)
+    is_former = plan.known.former is not None
+    name = partial(_name_own_spans, positions, with_stacks=stacks, with_former=is_former)
+    spans = yield from collect(name, or_)
     return [
         replace(each, spans={position: spans[position] for position in sorted(own)})
         for each, own in zip(judgements, wanted, strict=True)
@@ -285,8 +287,11 @@ def _count_in_own_routes(
 
 
 def _name_own_spans(
-    positions: np.ndarray, recording: Recording, *, with_stacks: bool
+    positions: np.ndarray, recording: Recording, *, with_stacks: bool, with_former: bool
 ) -> dict[int, NamedSpan]:
+    if with_former:
+        from spanproof.calls.former_spans import read_former_span
+
     lines, rows = SpanLines(recording.spans), recording.find_rows(positions)
     requests = recording.requests if lines.has_tests else None
     return {
@@ -298,6 +303,7 @@ def _name_own_spans(
             lines.source(row),
             lines.read_callers(row),
             requests.attributes.test.at(requests.entry[row]) if requests else "",
+            read_former_span(recording.requests, row) if with_former else None,
         )
         for position, row in zip(positions.tolist(), rows.tolist(), strict=True)
         if row >= 0

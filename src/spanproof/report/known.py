@@ -1,7 +1,8 @@
 """Findings that were settled once: ignored by code and service, or known from a baseline.
 
 A baseline knows a fault by its identity, which is the same in a later build. The baselines of
-earlier releases have only fingerprints, which tell fewer faults apart.
+earlier releases have only fingerprints, which tell fewer faults apart. Those of the first probes
+have other names for some faults (former_names.py).
 """
 
 from __future__ import annotations
@@ -17,8 +18,10 @@ from spanproof.findings import Harm
 from spanproof.findings.faults import NamedFinding, identify
 from spanproof.guards.reading import read_json
 from spanproof.report.fingerprints import RELEASED_CODES, RELEASED_REVISIONS, fingerprint, subject
+from spanproof.report.former_names import had_same_harm, match_former_names
 from spanproof.report.revisions import find_outdated
 from spanproof.topics.registry import BUILT_IN, REVISIONS, Registry
+from spanproof.topics.requests.codes import CODES as OF_REQUESTS
 from spanproof.topics.requests.codes import INCIDENT
 
 SCHEMA: Final = "spanproof.baseline/1"
@@ -30,6 +33,7 @@ class _Entry(NamedTuple):
     fingerprint: str
     identity: str  # "" in the baselines of earlier releases
     is_minor: bool
+    names: str
 
 
 class Known(NamedTuple):
@@ -38,7 +42,8 @@ class Known(NamedTuple):
     `baseline` has the code of each known fingerprint. Its entries are compared by their
     `identities`; those that a release wrote have none, and their fingerprints are `released`.
     `later_codes` did not exist when it was written. The `minor` identities cover only minor ones.
-    `outdated` has its revision of each rule that has grown since.
+    `outdated` has its revision of each rule that has grown since. `former` has its entries by
+    code if the first probes may have written it, and is None otherwise.
     """
 
     codes: frozenset[str]
@@ -49,11 +54,13 @@ class Known(NamedTuple):
     later_codes: frozenset[str] = frozenset()
     minor: frozenset[str] = frozenset()
     outdated: dict[str, int] = {}  # noqa: RUF012 - never changed
+    former: dict[str, list[_Entry]] | None = None
 
     @property
     def one_by_one(self) -> set[str]:
         """Codes of which each finding has to be looked at."""
-        return {*self.of, *self.baseline.values(), *self.outdated} - self.codes
+        of_probes = OF_REQUESTS if self.former is not None else ()
+        return {*self.of, *self.baseline.values(), *self.outdated, *of_probes} - self.codes
 
     def ignores(self, finding: NamedFinding) -> bool:
         """A finding that says whose fault it is, is ignored only if each of those services is."""
@@ -66,10 +73,18 @@ class Known(NamedTuple):
 
     def knows(self, finding: NamedFinding) -> bool:
         """A finding is new if any of its series is."""
-        series = finding.series or (finding,)
-        if finding.harm is not Harm.MINOR and not self.minor.isdisjoint(map(identify, series)):
+        is_minor, series = finding.harm is Harm.MINOR, finding.series or (finding,)
+        return bool(self.baseline) and all(self._has_series(s, is_minor=is_minor) for s in series)
+
+    def _has_series(self, series: NamedFinding, *, is_minor: bool) -> bool:
+        if self.former and series.former and (entries := self.former.get(series.code)):
+            names = match_former_names(series.code, series.key, series.former)
+            any_harm = is_minor or not had_same_harm(series.code, series.former)
+            if any(names.fullmatch(one.names) for one in entries if any_harm or not one.is_minor):
+                return True
+        if not is_minor and identify(series) in self.minor:
             return False
-        return bool(self.baseline) and all(self.has(identify(s), fingerprint(s)) for s in series)
+        return self.has(identify(series), fingerprint(series))
 
     def has(self, identity: str, released: str) -> bool:
         """Whether the baseline has this identity, or only a fingerprint, which is this one."""
@@ -97,7 +112,10 @@ def known(
                 everywhere.add(code)
     if baseline is None:
         return Known(frozenset(everywhere), of, {})
-    entries, codes, revisions = _read(Path(baseline))
+    entries, codes, revisions, is_former = _read(Path(baseline))
+    by_code: dict[str, list[_Entry]] = {}
+    for one in entries:
+        by_code.setdefault(one.code, []).append(one)
     return Known(
         frozenset(everywhere),
         of,
@@ -107,11 +125,15 @@ def known(
         frozenset(BUILT_IN.list_codes()) - codes,
         frozenset(one.identity for one in entries if one.is_minor),
         find_outdated(revisions),
+        by_code if is_former else None,
     )
 
 
-def _read(path: Path) -> tuple[list[_Entry], frozenset[str], dict[str, int]]:
-    """Return its entries, the codes that existed, and their revisions above 1."""
+def _read(path: Path) -> tuple[list[_Entry], frozenset[str], dict[str, int], bool]:
+    """Return its entries, the codes that existed, and their revisions above 1.
+
+    Last comes whether the release of the first probes wrote it, with codes but no revisions.
+    """
     content = read_json(str(path), _WRITE)
     with suppress(TypeError, KeyError):
         if content["schema"] == SCHEMA:
@@ -121,11 +143,12 @@ def _read(path: Path) -> tuple[list[_Entry], frozenset[str], dict[str, int]]:
                     str(one["fingerprint"]),
                     str(one.get("identity") or ""),
                     one.get("minor") is True,
+                    str(one.get("names") or ""),
                 )
                 for one in content["findings"]
             ]
             if (codes := content.get("codes")) is None:
-                return entries, RELEASED_CODES, {}
+                return entries, RELEASED_CODES, {}, False
             revisions = content.get("revisions", {})
             if (
                 isinstance(codes, list)
@@ -136,7 +159,7 @@ def _read(path: Path) -> tuple[list[_Entry], frozenset[str], dict[str, int]]:
                 # An unknown name is damaged, or of a later version, which has all released codes.
                 is_exact = BUILT_IN.list_codes().keys() >= set(codes)
                 existing = frozenset(codes) if is_exact else RELEASED_CODES.union(codes)
-                return entries, existing, RELEASED_REVISIONS | revisions
+                return entries, existing, RELEASED_REVISIONS | revisions, "revisions" not in content
     raise UsageError(f"{path}: not a spanproof baseline", _WRITE)
 
 

@@ -3,6 +3,7 @@
 A rule gets a new revision when it begins to find more than a release did. Each finding states the
 first revision that makes it (`Impact.revision`), and a baseline records the revisions that wrote
 it. A finding of a later revision is shown, but fails nothing until the baseline is written again.
+The same holds for a finding that the first probes could not see (former_names.py).
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from typing import Final
 
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.verdicts import find_harm
+from spanproof.report.former_names import was_unseen
 from spanproof.report.gate import Gate
 from spanproof.topics.registry import REVISIONS, Registry
 
@@ -33,9 +35,14 @@ def mark_later(judgement: Judgement, outdated: Mapping[str, int]) -> Judgement:
     knows must have been taken out.
     """
 
+    def is_later(series: Finding) -> bool:
+        first = series.impact.revision
+        spans = [judgement.spans[row].former for row in series.rows]
+        is_unseen = was_unseen(series.code, [*filter(None, spans)])
+        return is_unseen or first > outdated.get(series.code, first)
+
     def mark(finding: Finding) -> Finding:
-        first = min(one.impact.revision for one in finding.series or (finding,))
-        if first <= outdated.get(finding.code, first):
+        if not all(map(is_later, finding.series or (finding,))):
             return finding
         impact = finding.impact._replace(is_later=True)
         return replace(finding, impact=impact, details=(_NOTICE, *finding.details))

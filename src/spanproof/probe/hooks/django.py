@@ -38,7 +38,7 @@ def trace_requests(module: Any) -> None:
         is_mounted = outer and outer.work and outer.work.has_framework
         span, is_owner = open_request(_read_head(request), is_framework=True)
         note_route(span, "")
-        with run_work(call, span):
+        with run_work(call, span, is_former=True):
             yield
         if "http.route" not in span.attributes:  # middleware may have resolved it
             _note_match(span, peek(request, "resolver_match"))
@@ -85,8 +85,8 @@ def _note_match(span: Span, match: object) -> None:
     if match is not None and span.work:
         view = peek(match, "func")
         owner = peek_first(view, "model_admin", "view_class", "cls")
-        route = f"{span.work.mount[1]}/{simplify_pattern(read_text(peek(match, 'route')))}"
-        note_route(span, route, view if owner is None else owner)
+        own = f"/{simplify_pattern(read_text(peek(match, 'route')))}"
+        note_route(span, span.work.mount[1] + own, view if owner is None else owner, former=own)
 
 
 def follow_streams(module: Any) -> None:

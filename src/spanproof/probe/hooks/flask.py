@@ -12,7 +12,10 @@ from ..requests import find_request, find_unrouted_request, note_route, restore_
 
 
 def trace_requests(module: Any) -> None:
-    around(module.Flask, "wsgi_app")(serve_wsgi)
+    @around(module.Flask, "wsgi_app")
+    def serve(call: Call) -> Steps:
+        return serve_wsgi(call, is_former=True)
+
     around(module.Flask, "handle_exception")(_handle_exception)
     _find_routes(sys.modules["flask.ctx"])
 
@@ -36,9 +39,9 @@ def _find_routes(contexts: Any) -> None:
             return
         view = peek_item(peek(context, "app", "view_functions"), read_text(peek(rule, "endpoint")))
         view_class = peek(view, "view_class")
-        prefix = restore_mounts(span, read_text(peek(request, "root_path")))
-        route = prefix + read_text(peek(rule, "rule"))
-        note_route(span, route, view if view_class is None else view_class)
+        root, own = read_text(peek(request, "root_path")), read_text(peek(rule, "rule"))
+        handler = view if view_class is None else view_class
+        note_route(span, restore_mounts(span, root) + own, handler, former=root + own)
 
 
 def _handle_exception(call: Call) -> Steps:

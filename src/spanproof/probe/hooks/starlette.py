@@ -15,7 +15,7 @@ from ..sampling import watch
 def trace_requests(module: Any) -> None:
     @around(module.Starlette, "__call__")
     def serve(call: Call) -> Steps:
-        return serve_asgi(call, has_routes=True)
+        return serve_asgi(call, has_routes=True, is_former=True)
 
 
 def find_routes(module: Any) -> None:
@@ -28,6 +28,8 @@ def find_routes(module: Any) -> None:
             scope = call.get(1, "scope")
             root, matched = (read_text(peek_item(scope, k)) for k in ("app_root_path", "root_path"))
             note_mount(span, root, matched, read_text(peek(call.get(0), "path")))
+            if span.work and (route := peek_item(scope, "route")) is not None:
+                span.work.former.route = matched + read_text(peek(route, "path"))
         yield
 
 
@@ -45,8 +47,9 @@ def _handle(call: Call) -> Steps:
         included = peek_item(peek_item(scope, "fastapi"), "effective_route_context")
         own = read_text(peek(route, "path"))
         path = peek(included, "original_route") is route and read_text(peek(included, "path"))
-        prefix = restore_mounts(span, read_text(peek_item(scope, "root_path")))
-        note_route(span, prefix + (path or own), peek(route, "endpoint"))
+        root = read_text(peek_item(scope, "root_path"))
+        whole = restore_mounts(span, root) + (path or own)
+        note_route(span, whole, peek(route, "endpoint"), former=root + own)
         with watch(call, span):
             yield
 

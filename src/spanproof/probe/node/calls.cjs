@@ -12,6 +12,10 @@ const { bind, follow, wrap } = require("./wrapping.cjs");
 
 const N_CALLERS_MAX = 8;
 
+// The first release of this probe used the official instrumentations. They had none for the other
+// drivers, and reached neither the modules of Jest nor the bundles of Next.js, which leave out pg.
+const FORMER_DRIVERS = new Set(["knex", "mysql2", "pg"]);
+
 const numbers = new WeakMap();
 let nConnections = 0;
 
@@ -66,6 +70,12 @@ function noteStatement(span, statement, values) {
   attributes["spanproof.query.values_hash"] = hashValues(literals, values);
 }
 
+function wasUnseen(driver, orm) {
+  const { JEST_WORKER_ID, NEXT_RUNTIME } = process.env;
+  if (JEST_WORKER_ID || (NEXT_RUNTIME && driver !== "pg")) return true;
+  return !FORMER_DRIVERS.has(driver) && !FORMER_DRIVERS.has(orm);
+}
+
 function startQuery(driver, database, statement, values, entry) {
   if (ownSdk.isExporting() && !ownSdk.instruments(driver) && !ownSdk.instruments(entry.orm)) {
     const reason = "the application's own OpenTelemetry SDK does not instrument it";
@@ -78,6 +88,7 @@ function startQuery(driver, database, statement, values, entry) {
     return undefined;
   }
   database["spanproof.orm.name"] = entry.orm;
+  if (wasUnseen(driver, entry.orm)) database["spanproof.former.unseen"] = true;
   const span = createCall("query", database, entry);
   if (span) noteStatement(span, statement, values);
   return span?.begin();

@@ -28,6 +28,7 @@ class Job extends Work {
 
   constructor({ name, file }, test, turn) {
     super(new Span(name === "<anonymous>" ? path.basename(file) : name, INTERNAL, {}));
+    this.root.attributes["spanproof.former.unseen"] = true; // the first release had no jobs
     this.test = test;
     this.turn = turn;
     this.root.start = this.root.end = this.readClock();

@@ -31,6 +31,10 @@ class HttpRequest extends Request {
   exception = undefined; // the first that its framework has caught
   hasCrashed = false;
   beforeEnd = undefined; // for a framework whose route is known only then
+  // What the first release of this probe had, for its baselines (calls/former_spans.py).
+  formerRoute = undefined; // if it may be another one; "" for none
+  lastMount = undefined; // which named a request of Express that reached no route
+  hadException = false;
 
   constructor(message) {
     const [, path, query] = /^([^?]*)\??(.*)/s.exec(message.url);
@@ -54,17 +58,36 @@ class HttpRequest extends Request {
   noteRoute(route) {
     const { root } = this;
     if (typeof route !== "string" || route === root.attributes["http.route"] || root.end) return;
-    if (/\/trpc\/[[:*{]/.test(route)) return; // all procedures have it, and the path tells them apart
+    if (/\/trpc\/[[:*{]/.test(route)) {
+      this.formerRoute ??= route;
+      return; // all procedures have it, and the path tells them apart
+    }
     root.attributes["http.route"] = route;
     root.name = `${root.attributes["http.request.method"]} ${route}`;
     this.write(root, "running", true);
+  }
+
+  /** As `noteRoute`, for one that the first release did not find. */
+  noteNewRoute(route) {
+    if (typeof route === "string") this.formerRoute ??= this.root.attributes["http.route"] ?? "";
+    this.noteRoute(route);
+  }
+
+  #describeFormer(statusCode) {
+    const { attributes, events, name } = this.root;
+    const route = this.formerRoute ?? attributes["http.route"] ?? this.lastMount ?? "";
+    const former = `${attributes["http.request.method"]} ${route}`.trimEnd();
+    if (former !== name) attributes["spanproof.former.names"] = former;
+    if (events.every((event) => event.name !== "exception") || this.hadException) return;
+    if (statusCode >= 500) attributes["spanproof.former.error"] = "status";
+    else attributes["spanproof.former.unseen"] = true;
   }
 
   #nameOperation() {
     const { attributes } = this.root;
     const operation = readOperation(this.body, this.query);
     if (!operation) return;
-    this.noteRoute(attributes["http.route"] ?? attributes["url.path"]);
+    this.noteNewRoute(attributes["http.route"] ?? attributes["url.path"]);
     attributes["graphql.operation.type"] = operation.type;
     attributes["graphql.operation.name"] = operation.name;
     this.root.name += ` (${operation.name})`;
@@ -74,13 +97,14 @@ class HttpRequest extends Request {
     if (this.root.end) return;
     countRequests(-1);
     const page = peek(message, NEXT_META, "match", "definition", "pathname");
-    if (page !== "/_error" && page !== "/500") this.noteRoute(page);
+    if (page !== "/_error" && page !== "/500") this.noteNewRoute(page);
     this.beforeEnd?.();
     this.#nameOperation();
     for (const span of [...this.running].reverse()) span.endEarly?.();
     if (this.exception && (this.hasCrashed || statusCode >= 500))
       this.root.recordException(this.exception);
     this.root.noteStatus(statusCode);
+    this.#describeFormer(statusCode);
     this.root.finish();
     this.body = this.exception = this.beforeEnd = undefined; // a socket may keep its context
   }

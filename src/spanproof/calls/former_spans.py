@@ -1,0 +1,77 @@
+"""Reads what the first release of the probes would have made of a span.
+
+The attributes are those of `probe/former.py` and `probe/node/hooks/http_server.cjs`.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import numpy as np
+
+from spanproof.calls.errors import read_callees
+from spanproof.calls.operation import Operation
+from spanproof.calls.reasons import (
+    alike,
+    is_address,
+    without_files,
+    without_numbers,
+    without_particulars,
+)
+from spanproof.calls.requests import Requests
+from spanproof.findings.spans import FormerSpan
+from spanproof.table.texts import MASK, Style
+from spanproof.vocabulary.calls import CONNECTION
+
+_SCOPE: Final = "spanproof.probe"
+_NAMES: Final = ("spanproof.former.names",)
+_ERROR: Final = ("spanproof.former.error",)
+_UNSEEN: Final = ("spanproof.former.unseen",)
+
+
+def read_former_span(requests: Requests, row: int) -> FormerSpan | None:
+    """Return None for a span of another source than the probes."""
+    attributes, span = requests.attributes, Operation(requests, row)
+    entry, rows = span.entry, np.array([row])
+    names = attributes.texts(_NAMES).at(entry).splitlines()
+    is_request_unseen = bool(attributes.has(_UNSEEN)[entry])
+    if not (attributes.library.at(entry) == _SCOPE or names or is_request_unseen):
+        return None
+    is_of_node, is_query = span.language == "nodejs", bool(attributes.is_database[row])
+    method = attributes.method.at(entry)
+    has_host = is_of_node and is_query and attributes.has(CONNECTION)[row]
+    host = attributes.peer.at(row) if has_host else ""
+    callee = alike(read_callees(attributes, rows).at(0))
+    error = attributes.texts(_ERROR).at(row)
+    return FormerSpan(
+        requests=tuple((span.request, name) for name in _name_request(requests, entry, names)),
+        calls=((span.key, f"{span.key} {_mask_address(host)}"),) if host else (),
+        operations=tuple(filter(None, (_mask(attributes.name.at(row)), callee))),
+        former_operations=tuple(map(_mask, names)) if row == entry else (),
+        error=error and without_particulars(error),
+        is_of_node=is_of_node,
+        is_call=bool(requests.is_call[row]) and row != entry,
+        is_query=is_query,
+        is_unseen=bool(attributes.has(_UNSEEN)[row]),
+        had_jobs=any(name.partition(" ")[0] != method for name in names),
+    )
+
+
+def _name_request(requests: Requests, entry: int, names: list[str]) -> list[str]:
+    """Its former names, as in keys. A request without a route was named by its path."""
+    attributes = requests.attributes
+    method = attributes.method.at(entry)
+    path = attributes.read_paths(np.array([entry])).template_at(0, Style.URL).replace(MASK, "{id}")
+    labels = [f"{method} {path}" if name == method else name for name in names]
+    operation = attributes.graphql_operation.at(entry)
+    return labels + [f"{label} ({operation})" for label in labels if operation]
+
+
+def _mask_address(host: str) -> str:
+    """As in the key of a call."""
+    return "#" if (is_address(host) and host != "localhost") or ":" in host else host
+
+
+def _mask(operation: str) -> str:
+    """As in the key of an error."""
+    return without_files(without_numbers(operation))
