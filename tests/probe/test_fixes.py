@@ -111,6 +111,8 @@ REWRITES = {"django_shelf.py": DJANGO, "sqlalchemy_shelf.py": SQLALCHEMY, "rest_
 LIBRARIES = {"sqlalchemy_shelf.py": "sqlalchemy", "rest_shelf.py": "rest_framework"}
 WITHOUT_FIX = {"alias", "evaluated", "generated", "refreshed", "writing"}
 WITHOUT_FIX |= {"deferred_elsewhere", "prefetched_elsewhere", "stale_elsewhere"}
+WITHOUT_FIX |= {"backref_at_import", "backref_of_alias", "backref_prebuilt"}  # tested below
+only_sqlalchemy = pytest.mark.parametrize("program", ["sqlalchemy_shelf.py"], indirect=True)
 only_django = pytest.mark.parametrize("program", ["django_shelf.py"], indirect=True)
 
 
@@ -193,6 +195,77 @@ def test_each_diff_saves_the_expected_queries_and_keeps_the_answer(project):
     assert {route: project.before[route][0] - after[route][0] for route in saved} == +saved
     assert [body for _n, body in after.values()] == [body for _n, body in project.before.values()]
     assert not any("diff" in one.get("fix", ()) for one in project.list_loops()), "applied twice"
+
+
+def test_each_diff_works_as_the_first_request_of_a_process(project):
+    """SQLAlchemy's are applied one at a time, so that none can rely on the imports of another."""
+    diffs = {
+        name_route(one): one["fix"]["diff"] for one in project.loops if "diff" in one.get("fix", ())
+    }
+    if "sqlalchemy" in project.file.name:
+        before, after = project.before, {}
+        for route, diff in diffs.items():
+            project.apply_diff(diff)
+            after |= project.run(route)
+    else:
+        before = project.run(*diffs)
+        project.apply_sarif(project.list_sarif_changes())
+        after = project.run(*diffs)
+    for route in diffs:
+        assert after[route][1] == before[route][1], route
+        assert after[route][0] < before[route][0], route
+
+
+@only_sqlalchemy
+def test_mappers_are_configured_only_for_a_backref_that_may_not_exist_yet(project):
+    with_call = {"backref", "backref_with_options", "backref_below", "backref_awaited"}
+    diffs = {name_route(one): one.get("fix", {}).get("diff", "") for one in project.loops}
+    assert {route for route, diff in diffs.items() if "configure_mappers" in diff} == with_call
+    advised = {name_route(one) for one in project.loops if "configure_mappers()" in one["help"]}
+    assert advised == with_call | {"backref_at_import", "backref_of_alias", "backref_prebuilt"}
+    rewrite(project, {"backref": [("select(Author)", "select(Author).FIX")]})
+    with pytest.raises(AssertionError, match="has no attribute 'books'"):
+        project.run("backref")
+
+
+@only_sqlalchemy
+@pytest.mark.parametrize(
+    ("route", "words", "old", "new"),
+    [
+        (
+            "backref_at_import",
+            "build the query in the request",
+            "(AUTHORS)",
+            "(select(Author).FIX)",
+        ),
+        ("backref_prebuilt", "build the query in the request", "(BOOKS)", "(select(Book).FIX)"),
+        ("backref_of_alias", "before the query is built", "select(one)", "select(Author).FIX"),
+    ],
+)
+def test_the_words_for_a_backref_work_as_the_first_request(project, route, words, old, new):
+    finding = find(project, route)
+    assert words in finding["help"]
+    start, call = f"def {route}():\n", "    sys.modules['sqlalchemy.orm'].configure_mappers()\n"
+    source = project.source.replace(old, new.replace("FIX", finding["evidence"]["fix"]))
+    project.file.write_text(source.replace(start, start + call), "utf-8")
+    assert project.run(route) == {route: [2, project.before[route][1]]}
+
+
+@only_sqlalchemy
+def test_in_a_recording_without_declarations_any_relationship_may_be_a_backref(project):
+    recorded = project.spans.read_text()
+    old = re.sub(r',\\"declaration\\":\\"\w+\\"|\.declaration', "", recorded)
+    project.spans.write_text(old)
+    try:
+        loops = {name_route(one): one for one in project.list_loops()}
+    finally:
+        project.spans.write_text(recorded)
+    for route in ("backref", "backref_of_alias"):
+        assert "if Author.books is a backref, call configure_mappers()" in loops[route]["help"]
+    assert "diff" not in loops["backref_at_import"]["fix"]
+    assert "configure_mappers" not in json.dumps(loops["legacy"])
+    project.apply_diff(loops["backref"]["fix"]["diff"])
+    assert project.run("backref") == {"backref": [2, project.before["backref"][1]]}
 
 
 @pytest.mark.parametrize("program", ["django_shelf.py", "sqlalchemy_shelf.py"], indirect=True)

@@ -1,6 +1,7 @@
 """From an edit to a diff: where it goes, what it imports, and which files may be read."""
 
 import os
+import re
 import subprocess
 
 import pytest
@@ -98,6 +99,33 @@ def test_a_later_import_in_the_function_does_not_hide_the_new_one(tmp_path):
     line = " from sqlalchemy.orm import selectinload\n"
     source = f"from .models import Book\ndef view():\n q.all()\n{line}"
     assert f"def view():\n{line} q.all().options(" in apply(tmp_path, source, OPTION)
+
+
+@pytest.mark.parametrize(
+    "marked",
+    [
+        "def f():\n a = 1\n¶ return (\n  q.all()\n )\n",
+        "async def f():\n try:\n  pass\n finally:\n¶  for b in q.all():\n   pass\n",
+        "def f():\n¶ if a:\n  pass\n elif q.all():\n  pass\n",
+        "def f():\n¶ if a: return q.all()\n",
+        "def f():\n¶ if a: \\\n  return q.all()\n",
+        "def f():\n¶ @a\n def g(b=q.all()): pass\n",
+        "def f():\n configure_mappers()\n return q.all()\n",
+        "books = q.all()\n",
+        "class V:\n books = q.all()\n",
+        "def f(books=q.all()):\n pass\n",
+        "def f(): return q.all()\n",
+    ],
+)
+def test_a_setup_goes_above_the_statement_and_never_into_an_import(marked, tmp_path):
+    head = "from sqlalchemy.orm import configure_mappers\n"
+    edit = JOIN._replace(
+        imports=(("sqlalchemy.orm", "configure_mappers"),), setup="configure_mappers()"
+    )
+    edited = re.sub(r"¶( +)", r"\1configure_mappers()\n\1", marked)
+    expected = head + edited.replace("all()", 'all().select_related("a")')
+    result = apply(tmp_path, head + marked.replace("¶", ""), edit)
+    assert result == (expected if edit.setup in edited else None)
 
 
 def test_only_python_files_of_the_project_are_read(tmp_path):

@@ -35,9 +35,9 @@ class Project:
         self.spans.write_text(json.dumps({"resourceSpans": parts}))
         self.loops = self.list_loops()
 
-    def run(self, is_probed=False, **variables):
+    def run(self, *routes, is_probed=False, **variables):
         status, out, errors = self._probe.run(
-            self.file, python=self.python, is_probed=is_probed, **variables
+            self.file, *routes, python=self.python, is_probed=is_probed, **variables
         )
         assert status == 0, errors
         assert "the probe called" not in errors, errors

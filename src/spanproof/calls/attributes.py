@@ -354,6 +354,11 @@ class CallAttributes(QueryAttributes):
         """The relations by which an ORM's eager load leads to this query."""
         return self.texts(names.EAGER_PATH)
 
+    @property
+    def declaration(self) -> Texts:
+        """Of the relationship that SQLAlchemy loads: "attribute" or "backref"."""
+        return self.texts(names.DECLARATION)
+
     def read_lazy_load(self, row: int) -> tuple[str, str]:
         """The ORM's relation that a query loads, and the code that loads it eagerly; or ""."""
         return self.relation.at(row), self.texts(names.RELATION_FIX).at(row)

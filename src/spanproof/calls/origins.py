@@ -57,10 +57,11 @@ class Site(Struct, frozen=True, order=True):
 
 
 class Origin(Struct, frozen=True, order=True):
-    """A query that selects objects. The last four fields are Django's.
+    """A query that selects objects. The last three fields are Django's.
 
     traits    any of "all_joins" (a bare `select_related()`), "combined", "deferring", "locking",
-              "several_tables", "streamed", "unordered_page" and "fetch_modes" (Django has them)
+              "several_tables", "streamed", "unordered_page" and "fetch_modes" (Django has them);
+              in SQLAlchemy, "prebuilt" (it was begun outside any request, job or test)
     joins     the arguments of `select_related`
     ordering  that of the model's `Meta`, if it holds; "" stands for an expression
     """
@@ -84,6 +85,7 @@ class Step(Struct, frozen=True, order=True):
     is_eager    the origin loads it already
 
     A collection `has_own_manager` if the program overrides that manager's `get_queryset`.
+    The `declaration` of SQLAlchemy's relationship is "attribute" or "backref", or "" if unknown.
     """
 
     name: _Name
@@ -95,6 +97,7 @@ class Step(Struct, frozen=True, order=True):
     back_name: _Name = ""
     is_eager: bool = False
     has_own_manager: bool = False
+    declaration: _Name = ""
 
 
 class Load(Struct, frozen=True):

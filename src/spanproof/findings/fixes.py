@@ -29,6 +29,7 @@ class Edit(NamedTuple):
     end       the line and the byte at which that call ends, or zeros
     imports   the module and the name of each class and function that the calls need
     manager   if the query begins at that call: its model's manager, such as "Book.objects"
+    setup     a statement that must run before the calls, each time and not during an import
     """
 
     position: Literal["after", "before", "view", "admin"]
@@ -37,6 +38,7 @@ class Edit(NamedTuple):
     calls: tuple[Call, ...]
     imports: tuple[tuple[str, str], ...] = ()
     manager: str = ""
+    setup: str = ""
 
 
 class Insertion(NamedTuple):

@@ -19,6 +19,7 @@ from .tests import RunningTest
 
 RELATION: Final = "spanproof.orm.relation"
 FIX: Final = "spanproof.orm.fix"
+DECLARATION: Final = "spanproof.orm.declaration"
 ORM: Final = "spanproof.orm.name"
 BUILT_AT: Final = "spanproof.orm.built_at"
 TRAITS: Final = "spanproof.orm.traits"
@@ -28,7 +29,7 @@ ROWS: Final = "spanproof.orm.origin_rows"
 LOAD: Final = "spanproof.orm.load"
 OWNER: Final = "spanproof.orm.owner"
 EAGER_PATH: Final = "spanproof.orm.eager_path"
-OF_LAZY_LOADS: Final = (RELATION, FIX, ORIGIN, RUN, ROWS, LOAD, OWNER)
+OF_LAZY_LOADS: Final = (RELATION, FIX, DECLARATION, ORIGIN, RUN, ROWS, LOAD, OWNER)
 
 _DEPTH_MAX: Final = 8  # a tree or a linked list has paths of any length
 _TEXTS_MAX: Final = 2048
@@ -50,6 +51,7 @@ class Step(NamedTuple):
     back_name: str = ""
     is_eager: bool = False
     has_own_manager: bool = False
+    declaration: str = ""
 
 
 class Origin:

@@ -2,8 +2,8 @@
 
 An object's state already has the number of the result that loaded it, `runid`, and its path within
 that result, `load_path`. So only results are noted, and a new object costs nothing.
-Source: SQLAlchemy 1.4 to 2.1, `orm/loading.py`, `orm/strategies.py`, `orm/query.py` and
-`engine/cursor.py`.
+Source: SQLAlchemy 1.4 to 2.1, `orm/loading.py`, `orm/strategies.py`, `orm/query.py`,
+`orm/relationships.py` and `engine/cursor.py`.
 """
 
 from __future__ import annotations
@@ -19,12 +19,14 @@ from ..objects import (
     count_items,
     get_class_name,
     get_module_name,
+    is_a,
     list_bases,
     peek,
     read_text,
 )
 from ..origins import (
     BUILT_AT,
+    DECLARATION,
     EAGER_PATH,
     FIX,
     OF_LAZY_LOADS,
@@ -50,10 +52,14 @@ _RESULTS_MAX: Final = 60_000  # more than the calls of a request
 
 
 class _Chain(NamedTuple):
-    """`accessor` names the dynamic relationship with which it began."""
+    """`accessor` names the dynamic relationship with which it began.
+
+    It `is_prebuilt` if a call was made outside any request, job or test, as during an import.
+    """
 
     sites: Sites = ()
     accessor: str = ""
+    is_prebuilt: bool = False
 
 
 class _Result(NamedTuple):
@@ -115,7 +121,7 @@ def _copy(query: object, result: object, _keywords: object) -> None:
 
 def _extend_chain(query: object, chain: _Chain) -> None:
     *inner, frame = _SQLALCHEMY.list_frames()
-    sites, accessor = chain
+    sites, accessor, is_prebuilt = chain
     for one in inner:
         code = one.f_code
         if code.co_name in _LOADERS:
@@ -125,8 +131,10 @@ def _extend_chain(query: object, chain: _Chain) -> None:
     names = (one.f_code.co_name for one in reversed(inner))
     method = next((name for name in names if name != "wrapper"), "Query")
     sites = () if method in _NEW_ENTITIES else sites
-    sites = add_site(sites, frame, method, is_served=current.get() is not None)
-    _chains.put(query, _Chain(sites, accessor))
+    is_served = current.get() is not None
+    sites = add_site(sites, frame, method, is_served=is_served)
+    is_prebuilt = is_prebuilt or not (is_served or RunningTest.name)
+    _chains.put(query, _Chain(sites, accessor, is_prebuilt))
 
 
 def _start_result(call: Call) -> Steps:
@@ -182,11 +190,16 @@ def _find_node(state: object) -> _Found:
     if node is None and peek(path[0], "is_mapper") is True:  # an alias would need its own name
         model = peek(path[0], "class_")
         node = result.origins.get(id(model)) or result.origins.setdefault(
-            id(model), Node(Origin(model, *result.chain, orm="sqlalchemy"))
+            id(model), _start_origin(model, result.chain)
         )
     for mapper, relationship in zip(path[::2], path[1::2]):
         node = _follow_property(_Found(node, mapper), relationship, is_eager=True)
     return _Found(node, path[-1])
+
+
+def _start_origin(model: type, chain: _Chain) -> Node:
+    traits = ("prebuilt",) * chain.is_prebuilt
+    return Node(Origin(model, chain.sites, chain.accessor, orm="sqlalchemy", traits=traits))
 
 
 def _follow_property(found: _Found, mapped: object, *, is_eager: bool = False) -> Node | None:
@@ -197,8 +210,23 @@ def _follow_property(found: _Found, mapped: object, *, is_eager: bool = False) -
         return None
     is_list = peek(mapped, "uselist")
     kind = "column" if is_list is None else "many" if is_list else "one"
-    step = Step(name, kind, get_class_name(owner), _find_home(owner), is_eager=is_eager)
+    home, declaration = _find_home(owner), _find_declaration(mapped, name)
+    step = Step(name, kind, get_class_name(owner), home, is_eager=is_eager, declaration=declaration)
     return follow(found.node, step)
+
+
+def _find_declaration(mapped: object, name: str) -> str:
+    """A backref is named by the relationship on the other side: by a string, or a pair with one."""
+    others = peek(mapped, "_reverse_property")
+    if not is_a(others, set):  # a column
+        return ""
+    for other in set.copy(others):  # which hashes nothing
+        backref = peek(other, "backref")
+        if type(backref) is tuple and backref:
+            backref = backref[0]
+        if read_text(backref) == name:
+            return "backref"
+    return "attribute"
 
 
 def _find_home(model: type) -> str:
@@ -219,7 +247,10 @@ def _read_loader(frame: FrameType, attributes: dict[str, Any]) -> None:
         is_list = peek(mapped, "uselist")
         option = "undefer" if is_list is None else "selectinload" if is_list else "joinedload"
         owner = get_class_name(peek(mapped, "parent", "class_"))
-        attributes[RELATION] = relation = f"{owner}.{read_text(peek(mapped, 'key'))}"
+        name = read_text(peek(mapped, "key"))
+        attributes[RELATION] = relation = f"{owner}.{name}"
+        if declaration := _find_declaration(mapped, name):
+            attributes[DECLARATION] = declaration
         attributes[FIX] = f"options({option}({relation}))"
         state = names.get("state")
         note_load(attributes, _follow_property(_find_node(state), mapped), number_owner(state))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import re
+from itertools import pairwise
 from typing import Final
 
 from spanproof.findings.fixes import Call, Edit, Insertion
@@ -11,6 +12,7 @@ from spanproof.report.diffs.imports import provide_names
 from spanproof.report.diffs.modules import Module, name_node
 
 _CALL_MAX: Final = 80  # characters in one line
+_FUNCTIONS: Final = (ast.FunctionDef, ast.AsyncFunctionDef)
 _EAGER: Final = ("fetch_mode", "options", "prefetch_related", "select_related")
 
 
@@ -31,7 +33,39 @@ def list_insertions(module: Module, edit: Edit, line: int) -> list[Insertion]:
         own = _append_calls(module, node, calls)
     else:
         own = _prepend_calls(module, node, edit, calls) if isinstance(node, ast.Call) else []
-    return own and [*imports, *own]
+    setup = _insert_setup(module, node, spell(edit.setup)) if edit.setup else []
+    return [] if setup is None or not own else [*imports, *setup, *own]
+
+
+def _insert_setup(module: Module, node: ast.expr, code: str) -> list[Insertion] | None:
+    """Above the statement with that node. Return None if that runs when its module is imported."""
+    parents = {child: one for one in ast.walk(module.tree) for child in ast.iter_child_nodes(one)}
+    around: list[ast.AST] = [node]  # from the inside out
+    while around[-1] in parents:
+        around.append(parents[around[-1]])
+    for nth, (inner, outer) in enumerate(pairwise(around)):
+        if not isinstance(inner, ast.stmt) or not _can_have_line_above(module, inner):
+            continue
+        if not any(isinstance(one, _FUNCTIONS) for one in around[nth + 1 :]):
+            return None
+        block = next(own for _name, own in ast.iter_fields(outer) if _holds(own, inner))
+        if any(ast.unparse(one) == code for one in block[: block.index(inner)]):
+            return []
+        start = min(one.lineno for one in (inner, *getattr(inner, "decorator_list", ())))
+        return [module.insert_above(start, code)]
+    return None
+
+
+def _holds(field: object, statement: ast.stmt) -> bool:
+    return isinstance(field, list) and statement in field
+
+
+def _can_have_line_above(module: Module, statement: ast.stmt) -> bool:
+    """Not after a colon, a semicolon or a backslash; and an `elif` belongs to its `if`."""
+    line = statement.lineno
+    is_first = statement.col_offset == len(module.find_indent(line))
+    is_continued = line > 1 and module.lines[line - 2].rstrip("\r\n").endswith("\\")
+    return is_first and not is_continued and not re.match(r"\s*elif\b", module.lines[line - 1])
 
 
 def _find_call(module: Module, edit: Edit, line: int) -> ast.expr | None:

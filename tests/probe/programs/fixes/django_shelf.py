@@ -1,6 +1,7 @@
 """Loops in Django. `# fix: NAME` marks the place of each; it prints the queries and the answers."""
 
 import json
+import multiprocessing
 import re
 import sys
 
@@ -543,6 +544,17 @@ def visit(name):
     return len(sent) - sent.count("BEGIN"), re.sub(r"\w{64}", "", response.content.decode())
 
 
+def visit_all(names):
+    """If routes are named, each is the first request of a process, which is forked to save time."""
+    if not sys.argv[1:]:
+        return {name: visit(name) for name in names}
+    answers = {}
+    for name in sys.argv[1:]:
+        with multiprocessing.get_context("fork").Pool(1) as pool:
+            answers[name] = pool.apply(visit, [name])
+    return answers
+
+
 admin.site.register(Book, Listing)
 admin.site.register(Prize, Filtering)
 admin.site.register(Author)  # fix: admin/__main__/author/
@@ -557,4 +569,4 @@ names = ["admin/__main__/book/", "admin/__main__/author/", "admin/__main__/prize
 urlpatterns.append(path("admin/", admin.site.urls))
 if __name__ == "__main__":
     fill()
-    json.dump({name: visit(name) for name in names}, sys.stdout)
+    json.dump(visit_all(names), sys.stdout)

@@ -4,7 +4,7 @@ import json
 import sys
 
 from django.urls import path
-from django_shelf import Book, Tag, fill, urlpatterns, visit
+from django_shelf import Book, Tag, fill, urlpatterns, visit_all
 from rest_framework import generics, serializers
 
 
@@ -33,4 +33,4 @@ class OneTag(generics.RetrieveAPIView):
 
 urlpatterns += [path("books", Books.as_view()), path("tag", OneTag.as_view(), {"pk": 1})]
 fill()
-json.dump({name: visit(name) for name in ("books", "tag")}, sys.stdout)
+json.dump(visit_all(("books", "tag")), sys.stdout)

@@ -1,4 +1,7 @@
-"""Loops in SQLAlchemy, marked and printed as those of django_shelf.py."""
+"""Loops in SQLAlchemy, marked and printed as those of django_shelf.py.
+
+If routes are named, it uses the database of the last run, so that the mappers are not configured.
+"""
 
 import asyncio
 import json
@@ -9,7 +12,7 @@ from sqlalchemy import event, func, select
 from sqlalchemy.engine import Engine
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import aliased, selectinload, subqueryload, undefer
-from tables import Author, Book, Generated, Review, Shelf, fill, session
+from tables import Author, Book, Country, Generated, Jury, Review, Shelf, fill, session
 
 app, names, sent = Flask(__name__), [], []
 event.listen(Engine, "before_cursor_execute", lambda *call: sent.append(call[2]))
@@ -99,7 +102,71 @@ def awaited():
     return asyncio.run(run())
 
 
+@route
+def backref():
+    return [len(author.books) for author in page(select(Author))]  # fix: backref
+
+
+@route
+def backref_with_options():
+    countries = session.execute(select(Country)).scalars()  # fix: backref_with_options
+    return [len(author.books) for country in countries for author in country.authors]
+
+
+@route
+def backref_below():
+    return [len(book.reviews) for book in session().get(Shelf, 1).books]  # fix: backref_below
+
+
+@route
+def backref_of_property():
+    return [len(author.books) for author in Author.query.all()]  # fix: backref_of_property
+
+
+@route
+def backref_awaited():
+    async def run():
+        engine = create_async_engine("sqlite+aiosqlite:///shelf.db")
+        async with AsyncSession(engine) as own:
+            authors = await own.execute(select(Author))  # fix: backref_awaited
+            found = await own.run_sync(lambda _: [len(one.books) for one in authors.scalars()])
+        await engine.dispose()
+        return found
+
+    return asyncio.run(run())
+
+
+@route
+def back_populates():
+    return [len(jury.prizes) for jury in page(select(Jury))]  # fix: back_populates
+
+
 # These get no diff.
+
+AUTHORS = select(Author)  # fix: backref_at_import
+
+
+def list_statements():
+    return [select(Book)]  # fix: backref_prebuilt
+
+
+[BOOKS] = list_statements()
+
+
+@route
+def backref_at_import():
+    return [len(author.books) for author in session.execute(AUTHORS).scalars()]
+
+
+@route
+def backref_prebuilt():
+    return [len(book.reviews) for book in session.execute(BOOKS).scalars()]
+
+
+@route
+def backref_of_alias():
+    one = aliased(Author)
+    return [len(a.books) for a in session.execute(select(one)).scalars()]  # fix: backref_of_alias
 
 
 @route
@@ -153,5 +220,6 @@ def visit(name):
 
 
 app.testing = True
-fill()
-json.dump({name: visit(name) for name in names}, sys.stdout)
+if not sys.argv[1:]:
+    fill()
+json.dump({name: visit(name) for name in sys.argv[1:] or names}, sys.stdout)

@@ -1,7 +1,14 @@
 """The models of sqlalchemy_shelf.py."""
 
 from sqlalchemy import Column, ForeignKey, Integer, Text, create_engine
-from sqlalchemy.orm import declarative_base, deferred, relationship, scoped_session, sessionmaker
+from sqlalchemy.orm import (
+    backref,
+    declarative_base,
+    deferred,
+    relationship,
+    scoped_session,
+    sessionmaker,
+)
 
 engine = create_engine("sqlite:///shelf.db")
 session = scoped_session(sessionmaker(engine))
@@ -26,7 +33,7 @@ class Country(Base):
 class Author(Base):
     __tablename__ = "author"
     country_id, life = Column(ForeignKey("country.id")), deferred(Column(Text))
-    country = relationship(Country)
+    country = relationship(Country, backref=backref("authors", order_by="Author.id"))
 
 
 class Shelf(Base):
@@ -44,7 +51,18 @@ class Book(Base):
 class Review(Base):
     __tablename__ = "review"
     book_id = Column(ForeignKey("book.id"))
-    book = relationship(Book, lazy="joined")
+    book = relationship(Book, lazy="joined", backref="reviews")
+
+
+class Prize(Base):
+    __tablename__ = "prize"
+    jury_id = Column(ForeignKey("jury.id"))
+    jury = relationship("Jury", back_populates="prizes")
+
+
+class Jury(Base):
+    __tablename__ = "jury"
+    prizes = relationship(Prize, back_populates="jury")
 
 
 Generated = type("Unlisted", (declarative_base(),), {"__table__": Book.__table__, "author": relationship(Author, viewonly=True)})
@@ -56,4 +74,5 @@ def fill():
     authors = [Author(name=f"a{n}", life=f"l{n}", country=Country(name=f"c{n}")) for n in range(8)]
     books = [Book(name=f"b{n}", author=author) for n, author in enumerate(authors)]
     session.add_all([Shelf(books=books), *(Review(book=book) for book in books)])
+    session.add_all(Jury(prizes=[Prize()]) for _ in range(8))
     session.commit()

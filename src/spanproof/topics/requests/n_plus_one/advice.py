@@ -7,6 +7,7 @@ from itertools import islice
 from typing import Final
 
 from spanproof.rules.tallies import Total
+from spanproof.topics.requests.n_plus_one.backrefs import advise_configuring
 from spanproof.topics.requests.n_plus_one.limits import CALLS
 from spanproof.topics.requests.n_plus_one.node_advice import advise_in_node
 from spanproof.topics.requests.n_plus_one.rewrites import EXPIRED
@@ -141,15 +142,22 @@ def _is_lazy_load(total: Total) -> bool:
 
 
 def _advise_eager_loading(series: list[Total]) -> str:
-    facts = (one.worst.facts for one in series if _is_lazy_load(one))
+    facts = [one.worst.facts for one in series if _is_lazy_load(one)]
     fixes = {one["relation"]: one["fix"] for one in facts}
     by_model: dict[str, dict[str, str]] = {}
     for relation, fix in islice(fixes.items(), _FIXES_MAX):
         by_model.setdefault(relation.partition(".")[0], {})[relation] = fix
-    return "; then ".join(
+    declarations = {
+        one["relation"]: one.get("declaration", "")
+        for one in facts
+        if one["relation"] in [*fixes][:_FIXES_MAX]
+        and one["fix"].startswith(("options(selectinload(", "options(joinedload("))
+    }
+    advice = "; then ".join(
         f"{', '.join(own)} {'are' if len(own) > 1 else 'is'} loaded lazily: "
         f"add {'.'.join(own.values())} to the query for {model}"
         + _READ_PREFETCHED
         * any("to_attr" in fix for fix in own.values())
         for model, own in by_model.items()
     )
+    return "; ".join(filter(None, (advice, advise_configuring(declarations))))

@@ -13,6 +13,13 @@ from spanproof.findings.fixes import Edit, Fix
 from spanproof.findings.frames import CodeFrame, label_place
 from spanproof.findings.spans import SourceLine
 from spanproof.findings.templates import Sums, Template
+from spanproof.topics.requests.n_plus_one.backrefs import (
+    CONFIGURE,
+    CONFIGURE_IMPORT,
+    advise_configuring,
+    is_built_early,
+    list_backrefs,
+)
 from spanproof.topics.requests.n_plus_one.demands import Case, Demand, Usage, Use, name_path
 from spanproof.topics.requests.n_plus_one.eager import EagerLoad, plan_eager_load
 from spanproof.topics.requests.n_plus_one.rewrites import Rewrite, advise_rewrite, shorten_path
@@ -33,6 +40,8 @@ def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use], unit: str
         eager = eager._replace(calls=())
     fix = _make_fix(usage, eager, rewrites)
     steps = [_advise_eager_load(usage, eager)] * bool(eager.calls)
+    if first := advise_configuring(list_backrefs(usage), is_early=is_built_early(usage)):
+        steps.insert(0, first)
     advice = "; then ".join(dict.fromkeys([*steps, *(one.advice for one in rewrites.values())]))
     codes = [str(call)[1:] for call in eager.calls] or [one.code for one in rewrites.values()]
     facts = {"fix": ".".join(dict.fromkeys(codes))}
@@ -119,7 +128,12 @@ def _make_edit(usage: Usage, eager: EagerLoad) -> Edit | None:
         return None
     name = site.function if position in ("view", "admin") else site.method
     manager = f"{origin.model}.{origin.manager}" if site == origin.sites[0] else ""
-    return Edit(position, name, site.end, eager.calls, eager.imports, manager)
+    edit = Edit(position, name, site.end, eager.calls, eager.imports, manager)
+    if not list_backrefs(usage):
+        return edit
+    if is_built_early(usage):
+        return None
+    return edit._replace(imports=tuple(sorted({*edit.imports, CONFIGURE_IMPORT})), setup=CONFIGURE)
 
 
 def _find_obstacle(usage: Usage, eager: EagerLoad) -> str:

@@ -201,6 +201,7 @@ def _read_code(requests: Requests, row: int) -> dict[str, Any]:
         "orm": attributes.orm.at(row),
         "relation": fix and relation,
         "fix": fix,
+        "declaration": attributes.declaration.at(row),
     }
     if not loop and attributes.identify_connections(np.array([row]))[0] >= 0:  # a probe saw it
         facts["has_no_orm"] = not facts["orm"]
