@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from typing import Final, Literal
 
-from msgspec import Struct
+from msgspec import Struct, json, to_builtins
 
 SPAN: Final = "spanproof.replay"  # it has no parent, but must not count as a request
 RECORD: Final = "spanproof.replay.record"
+FORMAT: Final = 1  # raise it for a change that an older version would misread
 
 LASTING_DAMAGE, GUARD_PASSED_TWICE = "replay.lasting_damage", "replay.guard_passed_twice"
 OVERWRITTEN_COLUMN, DEADLOCK = "replay.overwritten_column", "replay.deadlock"
@@ -79,3 +80,13 @@ class Record(Struct, frozen=True, omit_defaults=True):
     decided: tuple[str, str, Verdict, str] | None = None
     skipped: str = ""
     tried: tuple[int, int, int] | None = None
+
+
+class Format(Struct, frozen=True):
+    """The field of a record's JSON that says how to read the others. The first records lack it."""
+
+    format: int = 1
+
+
+def encode_record(record: Record) -> str:
+    return json.encode({"format": FORMAT, **to_builtins(record)}).decode()

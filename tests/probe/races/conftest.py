@@ -28,6 +28,7 @@ def postgres(postgres_folder):
         yield {"PGHOST": postgres_folder, "PGUSER": name, "PGDATABASE": name}
         owned = "SELECT datname::bytea FROM pg_database WHERE datdba = %s::regrole"
         assert admin.execute(owned, [name]).fetchall() == [(name.encode(),)]
+        assert not admin.execute("SELECT FROM pg_roles WHERE rolname ~ '^spanproof'").rowcount
         admin.execute(f"DROP DATABASE {name} WITH (FORCE)")
 
 

@@ -6,8 +6,10 @@ import shutil
 import signal
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
 
+import psycopg
 import pytest
 from tests.support.dev_runs import find_port, read_until
 from tests.support.paths import ROOT
@@ -126,6 +128,34 @@ def test_ctrl_c_skips_the_rest_and_leaves_no_copy(dev):
         session.process.send_signal(signal.SIGINT)
         session.read_report()
     assert "not raced: you skipped it" in session.check["reason"]
+
+
+def test_sigkill_leaves_no_copy_even_if_dropping_it_takes_long(dev, postgres):
+    """The fixtures check the folders, the databases and the roles."""
+    copies = "SELECT datname::bytea FROM pg_database WHERE datname ~ '^spanproof' AND datallowconn"
+    login = {"host": postgres["PGHOST"], "user": "test", "dbname": "postgres"}
+    with psycopg.connect(**login, autocommit=True) as admin:
+        admin.execute(f"ALTER ROLE {postgres['PGUSER']} CREATEROLE")
+        with dev(*CLUB, "--noreload", driver="psycopg") as session:
+            for path in ("/seats", "/vouchers/1/redeem", "/members/1/visits", "/tags"):
+                session.send(path)
+            while not (found := admin.execute(copies).fetchone()):
+                assert session.process.poll() is None
+            with admin.transaction():  # its lock holds the DROP up for longer than any other child
+                admin.execute(f"COMMENT ON DATABASE {found[0].decode()} IS ''")
+                session.process.kill()
+                with suppress(subprocess.TimeoutExpired):
+                    session.process.communicate(timeout=6)
+            assert "Traceback" not in session.process.communicate()[1]
+
+
+def test_a_later_request_that_changes_a_column_replaces_the_constraint_by_a_lock(dev):
+    with dev(*CLUB) as session:
+        session.send("/lockers", name="blue")
+        assert "unique constraint on club_locker (name)" in read_until(session.process, "help: ")
+        session.send("/lockers/1/name", name="green")
+        found = session.end()
+    assert "IMMEDIATE" in found["lasting_damage", "POST /lockers"]["help"]
 
 
 @pytest.mark.parametrize(

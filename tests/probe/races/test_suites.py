@@ -1,10 +1,13 @@
 """`assert_no_race` in suites as its users write them. The assertions are in `programs/`."""
 
 import os
+import sys
 import sysconfig
+from pathlib import Path
 
 import pytest
 
+OLDEST = os.environ.get("SPANPROOF_OLDEST_LIBRARIES")
 NEWEST = os.environ.get("SPANPROOF_NEWEST_LIBRARIES")
 pytestmark = pytest.mark.thorough
 
@@ -30,14 +33,31 @@ def test_against_a_simple_twin(run_suite):
     run_suite("with_a_twin.py", "sqlite")
 
 
+def start_pytest(python, first=""):
+    """Another Python has no pytest, and borrows ours. `first` is a folder that goes before ours."""
+    paths = f"sys.path.insert(0, {first!r}); sys.path.append({sysconfig.get_path('purelib')!r})"
+    return [python, "-c", f"import sys; {paths}; import pytest; sys.exit(pytest.main())"]
+
+
 @pytest.mark.skipif(not NEWEST, reason="`.ci/run` installs the newest Python and Django")
 def test_the_newest_python(run_suite):
-    """It has no pytest, and borrows ours."""
-    start = f"import sys; sys.path.append({sysconfig.get_path('purelib')!r}); import pytest"
-    python = [NEWEST, "-c", f"{start}; sys.exit(pytest.main())"]
-    run_suite(
-        "with_django.py", "sqlite", "-k", "asynchronous or upload or for_update", start=python
-    )
+    cases = "asynchronous or upload or for_update"
+    run_suite("with_django.py", "sqlite", "-k", cases, start=start_pytest(NEWEST))
+
+
+@pytest.mark.skipif(not (OLDEST and NEWEST), reason="`.ci/run` installs these libraries")
+@pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
+@pytest.mark.parametrize("age", ["oldest", "newest"])
+def test_the_advice_works_as_it_is_worded(run_suite, tmp_path, monkeypatch, driver, age):
+    """The assertion needs a later Python than the oldest, so ours borrows that one's ORMs."""
+    (borrowed := tmp_path / "site-packages").mkdir()
+    for library in ("django", "sqlalchemy") if age == "oldest" else ():
+        [folder] = Path(OLDEST).parents[1].glob(f"lib/python3.9/site-packages/{library}")
+        (borrowed / library).symlink_to(folder)
+    if age == "newest":
+        monkeypatch.setenv("PSYCOPG_IMPL", "python")  # our compiled one is for our Python
+    python = NEWEST if age == "newest" else sys.executable
+    run_suite("following_advice.py", driver, start=start_pytest(python, str(borrowed)))
 
 
 def test_schemas(run_suite):

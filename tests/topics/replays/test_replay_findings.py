@@ -9,7 +9,7 @@ import pytest
 from tests.support.paths import ROOT
 
 import spanproof
-from spanproof.findings.replays import BY_HARM, RECORD, Record
+from spanproof.findings.replays import BY_HARM, RECORD, Record, encode_record
 from spanproof.mcp.findings import list_findings
 from spanproof.report.banner import describe_faults, describe_outcome
 from spanproof.topics.replays.codes import CODES
@@ -37,7 +37,7 @@ def check(folder, *records, **options):
             "attributes": [{"key": RECORD, "value": {"stringValue": text}}],
         }
         for n, one in enumerate(records, 1)
-        for text in [one if isinstance(one, str) else msgspec.json.encode(one).decode()]
+        for text in [one if isinstance(one, str) else encode_record(one)]
     ]
     path = folder / "records.json"
     path.write_text(json.dumps({"resourceSpans": [{"scopeSpans": [{"spans": spans}]}]}))
@@ -79,6 +79,15 @@ def test_a_damaged_record_is_no_pass(tmp_path, text):
         "unknown",
         "a replay was not raced: its record cannot be read",
     )
+
+
+def test_a_record_without_a_format_has_the_first_and_a_later_one_is_no_pass(tmp_path):
+    fields = json.loads(encode_record(Record("POST /a", 1, PROOFS[BY_HARM[0]])))
+    assert fields.pop("format") == 1
+    assert [one.code for one in check(tmp_path, json.dumps(fields)).findings] == [BY_HARM[0]]
+    [result] = check(tmp_path, json.dumps(fields | {"format": 2})).checks
+    assert result.verdict.word == "unknown"
+    assert "format 2, which needs a later version" in result.reason
 
 
 def test_each_card_has_the_two_requests_side_by_side_and_a_test():

@@ -32,7 +32,7 @@ def list_update_fields(write: Step, changed: list[str], undone: str) -> list[str
 
 def _list_assigned(write: Step) -> list[str]:
     """Return the fields of the saved object that the same function sets, and the UPDATE has."""
-    nodes = _read_function(write.path, write.line)
+    nodes = read_function(write.path, write.line)
     attributes = [node for node in nodes if isinstance(node, ast.Attribute)]
     saves = (n for n in attributes if n.attr in ("save", "asave") and n.lineno == write.line)
     saved = {ast.unparse(node.value) for node in saves}
@@ -60,7 +60,7 @@ def _list_filled(node: ast.AST) -> list[ast.expr]:
     return []
 
 
-def _read_function(path: str, line: int) -> list[ast.AST]:
+def read_function(path: str, line: int) -> list[ast.AST]:
     """Return all nodes of the innermost function around that line."""
     linecache.checkcache(path)
     try:

@@ -1,34 +1,36 @@
-"""The fix for a kind of race, for the ORM and the database of its write.
+"""The fix for a kind of race, for the ORM, the database and the setup of its write.
 
 The suites in tests/probe/races/programs/ apply each of them.
-Sources: PostgreSQL, "Transaction Isolation"; SQLite, "Transaction"; Django, "SQLite notes".
+Sources: PostgreSQL, "Transaction Isolation"; SQLAlchemy, "Transactions with SQLite".
 """
 
 from __future__ import annotations
 
-import re
+from collections.abc import Set as AbstractSet
 from typing import Final
 
 from spanproof.diagnosis.races.assignments import list_update_fields
-from spanproof.diagnosis.races.callers import drops_update_fields, place_transaction
+from spanproof.diagnosis.races.callers import drops_update_fields
+from spanproof.diagnosis.races.constraints import (
+    Constraint,
+    choose_constraint,
+    collect_evidence,
+    find_constants,
+    list_keys,
+)
 from spanproof.diagnosis.races.kinds import Cause, Kind
-from spanproof.probe.races.model import BUSY, CACHE, DJANGO, DUPLICATE, SQLALCHEMY, SQLITE, Step
+from spanproof.diagnosis.races.locks import Names, advise_lock
+from spanproof.probe.races.model import (
+    BUSY,
+    CACHE,
+    DJANGO,
+    DUPLICATE,
+    SQLALCHEMY,
+    SQLITE,
+    Race,
+    Step,
+)
 
-_LOCK_ROWS: Final = {
-    DJANGO: "select_for_update(), in one transaction.atomic() with the write",
-    SQLALCHEMY: "with_for_update(of={}), and commit only after the write",
-}
-_LOCK_IN_ORDER: Final = {
-    DJANGO: 'list(….order_by("pk").select_for_update()), in one transaction.atomic() with the loop',
-    SQLALCHEMY: "order_by() on the key and with_for_update(of={}), and commit only after the loop",
-}
-_LOCK_SQLITE: Final = {
-    DJANGO: (
-        'set "transaction_mode": "IMMEDIATE" in the OPTIONS of the database (Django 5.1), and put '
-        "the read and the write into one transaction.atomic()"
-    ),
-    SQLALCHEMY: 'run session.execute(text("BEGIN IMMEDIATE")) before the first read',
-}
 _INSERT_ONCE: Final = {
     DJANGO: (
         "put only the write into a transaction.atomic(), catch IntegrityError outside it, and go "
@@ -39,6 +41,10 @@ _INSERT_ONCE: Final = {
         "IntegrityError go on as if the check had found the row"
     ),
 }
+_INSERT_OR_NOTHING: Final = (
+    "add the row with sqlalchemy.dialects.sqlite.insert({}).values(…).on_conflict_do_nothing(), "
+    "and if its rowcount is 0, go on as if the check had found the row"
+)
 _FROM_STALE_READS: Final = (
     Kind.LOST_UPDATE,
     Kind.CHECK_THEN_UPDATE,
@@ -48,16 +54,19 @@ _FROM_STALE_READS: Final = (
 _FOR_UPDATE: Final = {DJANGO: "select_for_update()", SQLALCHEMY: "with_for_update()"}
 
 
-def advise(cause: Cause, attributes: dict[tuple[str, str], str]) -> list[str]:
-    """Return lines that begin with "help:" or "note:"."""
+def advise(
+    cause: Cause, race: Race, changed_elsewhere: AbstractSet[str] = frozenset()
+) -> list[str]:
+    """Return lines that begin with "help:" or "note:".
+
+    `changed_elsewhere` has the columns that other requests change, each as "table.column".
+    """
     write, kind = cause.write, cause.kind
     if kind is Kind.SKIPPED_WORK:
         return ["help: wait for the other one, or say so: answer 409, or return False"]
     if CACHE in (write.system, cause.read and cause.read.system):
         return ["help: read and change the key in one command: add() or SET NX, or incr() to count"]
-    names = [attributes.get((cause.table, own), f"{cause.table}.c.{own}") for own in cause.columns]
-    models = (name.partition(".")[0] for key, name in attributes.items() if key[0] == cause.table)
-    fix = _choose_fix(cause, names, next(models, "Model"))
+    fix = _choose_fix(cause, race, changed_elsewhere)
     lines = [f"help: {line}" for line in fix.splitlines()]
     needs_lock = kind in _FROM_STALE_READS or write.error == BUSY
     if needs_lock:
@@ -71,19 +80,29 @@ def advise(cause: Cause, attributes: dict[tuple[str, str], str]) -> list[str]:
     return lines
 
 
-def _choose_fix(cause: Cause, attributes: list[str], model: str) -> str:
-    fields = [name.rpartition(".")[2] for name in attributes]
+def _find_names(cause: Cause, race: Race) -> Names:
+    """Those of its table. Interleaved writes have none, so one that they use stands in."""
+    used = (step.tables for step in (cause.write, *race.run.steps) if step.system != CACHE)
+    table = cause.table or next((tables[0] for tables in used if tables), "")
+    own = {key[1]: name.split(".") for key, name in race.attributes.items() if key[0] == table}
+    model = next((model for model, _ in own.values()), "Model")
+    return Names(table, model, {column: field for column, (_, field) in own.items()})
+
+
+def _choose_fix(cause: Cause, race: Race, changed_elsewhere: AbstractSet[str]) -> str:
     kind, write = cause.kind, cause.write
+    names = _find_names(cause, race)
+    fields = [names.fields.get(column, column) for column in cause.columns]
     is_django = write.orm == DJANGO
     if kind is Kind.DEADLOCK:
         return "take the locks in one order everywhere: by table, and rows sorted by primary key"
     if kind is Kind.UNHANDLED_CONFLICT and write.error != BUSY:
         return "catch the error, roll back, and then repeat the transaction or answer 409"
-    lock = _advise_lock(cause, model)
+    lock = advise_lock(cause, race, names)
     if kind is Kind.FULL_ROW_SAVE:
         return _advise_on_save(cause, fields, lock)
     if kind is Kind.CHECK_THEN_INSERT:
-        return _advise_on_insert(cause, lock)
+        return _advise_on_insert(cause, race, names, changed_elsewhere) or lock
     if kind is Kind.PARTIAL_WRITE:
         return (
             f"make all writes of {write.worker} in one transaction, and roll it back on a conflict"
@@ -92,9 +111,7 @@ def _choose_fix(cause: Cause, attributes: list[str], model: str) -> str:
         how = "transaction.atomic()" if is_django else "transaction, with one commit at the end"
         return f"put the writes of {write.worker} into one {how}"
     if cause.is_counter:
-        old = f'F("{fields[0]}")' if is_django else attributes[0]
-        add = f"let the database add: row.{fields[0]} = {old} + amount"
-        return f"{add}\nif the code checks the value first, {lock}"
+        return f"{_advise_on_counter(cause, names)}\nif the code checks the value first, {lock}"
     if kind is Kind.CHECK_THEN_UPDATE and write.verb == "DELETE":
         return f"stop if the DELETE removes no row, before any other write\nor {lock}"
     if kind is Kind.CHECK_THEN_UPDATE:
@@ -107,25 +124,15 @@ def _choose_fix(cause: Cause, attributes: list[str], model: str) -> str:
     return lock
 
 
-def _advise_lock(cause: Cause, model: str) -> str:
-    write, read = cause.write, cause.first_read
-    where = place_transaction(read, write) if read and write.orm == DJANGO else ""
-    if write.system == SQLITE:
-        return _LOCK_SQLITE[write.orm] + where
-    if cause.kind in (Kind.WRITE_SKEW, Kind.MIXED_WRITES, Kind.CHECK_THEN_INSERT):
-        return (
-            f"first lock a row that both share, such as the parent, using "
-            f"{_LOCK_ROWS[write.orm].format('Parent')}\n"
-            "without such a row, use pg_advisory_xact_lock()"
-        )
-    if cause.is_in_loop:
-        return (
-            f"before the loop, lock all its rows of {cause.table} in one query, using "
-            f"{_LOCK_IN_ORDER[write.orm].format(model)}{where}\n"
-            "locking them one by one could deadlock"
-        )
-    how = _LOCK_ROWS[write.orm].format(model)
-    return f"lock the row of {cause.table} at the stale read, using {how}{where}"
+def _advise_on_counter(cause: Cause, names: Names) -> str:
+    """Before Django 6.0, an F() stays in the object's field, and each save() adds again."""
+    column = cause.columns[0]
+    field = names.fields.get(column, column)
+    if cause.write.orm != DJANGO:
+        old = f"{names.model}.{field}" if column in names.fields else f"{cause.table}.c.{column}"
+        return f"let the database add: row.{field} = {old} + amount"
+    update = f'{names.model}.objects.filter(pk=row.pk).update({field}=F("{field}") + amount)'
+    return f"let the database add: {update}, and leave {field} out of any later save()"
 
 
 def _advise_on_save(cause: Cause, changed: list[str], lock: str) -> str:
@@ -149,41 +156,47 @@ def _advise_on_save(cause: Cause, changed: list[str], lock: str) -> str:
     )
 
 
-def _advise_on_insert(cause: Cause, lock: str) -> str:
-    """A constraint has to forbid just what the check does. Where that is in doubt, a lock does."""
+def _advise_on_insert(
+    cause: Cause, race: Race, names: Names, changed_elsewhere: AbstractSet[str]
+) -> str:
+    """A constraint has to forbid just what the check does. Return "" where that is in doubt."""
+    read, write = cause.read, cause.write
     if cause.is_caught:
         return "if the row exists by the time of the insert, stop and answer as the check does"
-    if cause.write.error == DUPLICATE:
-        return _INSERT_ONCE[cause.write.orm]
-    if not (cause.read and (columns := _list_unique_columns(cause.read, cause.table))):
-        return lock
+    if write.error == DUPLICATE:
+        return _advise_on_duplicate(write, names)
+    seen = collect_evidence(race, cause.table, changed_elsewhere)
+    if not (read and seen.raced):
+        return ""
+    keys = list_keys(read, cause.table)
+    columns = {names.fields.get(key.column, key.column): key.column for key in keys}
+    constants = find_constants(read, columns, seen.raced[0])
+    if not (constraint := choose_constraint(keys, constants, seen)):
+        return ""
     return (
-        f"remove any duplicates, and migrate to a unique constraint on {cause.table} "
-        f"({', '.join(columns)})\n"
-        f"then wherever these columns are set, {_INSERT_ONCE[cause.write.orm]}"
+        f"migrate to {_name_constraint(constraint, cause, names)}\n"
+        f"then wherever these columns are set, {_advise_on_duplicate(write, names)}"
     )
 
 
-def _list_unique_columns(read: Step, table: str) -> list[str]:
-    """Return none unless each part of its condition compares a column of the table with a value.
+def _advise_on_duplicate(write: Step, names: Names) -> str:
+    """Outside a transaction of SQLite's driver, a savepoint commits, and no rollback undoes it."""
+    if write.orm == SQLALCHEMY and write.system == SQLITE and not write.has_begun:
+        return _INSERT_OR_NOTHING.format(names.model)
+    return _INSERT_ONCE[write.orm]
 
-    If that ignores case, as Django's `iexact` does by LIKE on SQLite, the constraint must too.
-    """
-    condition = read.text.partition(" WHERE ")[2].replace('"', "").replace("::text", "")
-    condition = re.split(r" (?:GROUP BY|ORDER BY|LIMIT) |\) AS ", condition)[0]
-    column, value = rf"{re.escape(table)}\.(\w+)", r"(?:[%?$:]\S*|\d+)"
-    like = "LIKE" if read.system == SQLITE else "ILIKE"
-    # Between two UPPERs, Django's LIKE is `icontains` or its kin. SQLAlchemy's is `ilike`.
-    equals = "=" if read.orm == DJANGO else "(?:=|LIKE)"
-    folded = rf"(?:upper|lower)\({column}\) {equals} \w*\(?{value}"
-    folded += rf"|{column} {like} {value}(?: ESCAPE \S+)?"
-    columns = []
-    for part in (own.strip("() ") for own in condition.split(" AND ")):
-        if exact := re.fullmatch(rf"{column} = {value}|{value} = {column}", part):
-            columns.append(exact[1] or exact[2])
-        elif loose := re.fullmatch(folded, part, re.IGNORECASE):
-            name = loose[1] or loose[2]
-            columns.append(f'Lower("{name}")' if read.orm == DJANGO else f"func.lower({name})")
-        else:
-            return []
-    return [*dict.fromkeys(columns)]
+
+def _name_constraint(constraint: Constraint, cause: Cause, names: Names) -> str:
+    is_django, condition = cause.write.orm == DJANGO, constraint.condition
+    lower = 'Lower("{}")' if is_django else "func.lower({})"
+    keys = (lower.format(column) if is_folded else column for column, is_folded in constraint.keys)
+    target = f"{cause.table} ({', '.join(keys)})"
+    if not condition:
+        return f"a unique constraint on {target}"
+    if is_django:
+        parts = (f'{names.fields.get(own, own)}="{condition[own]}"' for own in condition)
+        return f"a partial unique constraint on {target}, with condition=Q({', '.join(parts)})"
+    sql = " AND ".join(f"{column} = '{value}'" for column, value in condition.items())
+    return (
+        f'a partial unique index on {target}, with {cause.write.system.lower()}_where=text("{sql}")'
+    )

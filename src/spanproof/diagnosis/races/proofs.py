@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from collections.abc import Set as AbstractSet
 from pathlib import Path
 from typing import Final, Literal, cast
 
@@ -34,9 +35,16 @@ _NAME_MAX: Final = 120
 
 
 def write_proof(
-    race: Race, lasting: Failure | None, visits: tuple[Visit, Visit], n_before: int = 0
+    race: Race,
+    lasting: Failure | None,
+    visits: tuple[Visit, Visit],
+    n_before: int = 0,
+    changed_elsewhere: AbstractSet[str] = frozenset(),
 ) -> Proof:
-    """`visits` are A and B. A was sent `n_before` times before they raced."""
+    """`visits` are A and B. A was sent `n_before` times before they raced.
+
+    `changed_elsewhere` is as for `advise`.
+    """
     whole = add_loading(race)
     race = drop_incidental(whole)
     shown = whole if has_right_rows(race) else race  # a harmless race is about what was dropped
@@ -49,7 +57,7 @@ def write_proof(
     other = visits[NAMES.index(name_other(cause.write.worker))]
     facts = _list_facts(shown)
     gist = _write_gist(code, shown, cause, facts, lasting)
-    advice = [line.partition(": ") for line in advise(cause, race.attributes)]
+    advice = [line.partition(": ") for line in advise(cause, shown, changed_elsewhere)]
     repeats = [f"A was first sent {n_before:,} times, so that one place was left."] * bool(n_before)
     rows = sorted(name_row(one) for one in shown.run.outcome.changes if one.old)
     is_view_apart = own.handler[0] not in (

@@ -52,7 +52,7 @@ def describe_race(race: Race) -> str:
             *_list_steps(race, cause),
         ],
         ["It ends as neither serial order does:", *_compare(race), *failures],
-        advise(cause, race.attributes),
+        advise(cause, race),
     )
     return "\n\n".join("\n".join(printable(line, 400) for line in part) for part in parts)
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import linecache
 import os
-import re
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
@@ -12,13 +11,12 @@ from functools import wraps
 from typing import Any, Final, NoReturn
 
 from .copies.base import Route
+from .copies.folder import describe_full_disk
 from .model import LOCK, WRITE, Frame, NotReplayedError
 from .processes import Channel
 from .steps import choose_place, name_error, read_stack
 
 MOCK_IT: Final = "replace that call by a mock in this test; nothing may leave a replay"
-_USE_THE_ORM: Final = "only connections that Django or SQLAlchemy open themselves reach the copy"
-_DRIVERS: Final = r"/(psycopg2?|asyncpg|pg8000|aiosqlite)/"
 
 
 class Gate:
@@ -28,7 +26,7 @@ class Gate:
         self.name, self.scratch = name, scratch
         self.effects: list[str] = []
         self.crash: BaseException | None = None  # behind a 500
-        self.has_request = self.has_written = False
+        self.has_request = self.has_written = self.has_temporary_role = False
         self.n_steps = 0
         # Steps, by their place in the log: its last, and the one that loaded what it now saves.
         self.last_step: int | None = None
@@ -46,21 +44,31 @@ class Gate:
             return self._channel.ask(*message)
 
     def refuse(self, deed: str, hint: str = MOCK_IT) -> NoReturn:
-        """End the replay. An exception would not do, since the application could catch it."""
-        self.ask("refusal", make_refusal(self.name, deed, hint, read_stack()))
+        self.end(make_refusal(self.name, deed, hint, read_stack()))
+
+    def end(self, reason: NotReplayedError) -> NoReturn:
+        """End the replay. Raising it would not do, since the application could catch that."""
+        self.ask("refusal", reason)
         os._exit(1)
 
     @contextmanager
     def connect(self, system: str, driver: str, parameters: object) -> Iterator[Route]:
         """Only within it does the kernel allow a connection to the copy's server."""
         route = self.ask("connect", system, driver, parameters)
+        self.has_temporary_role |= bool(route.login)
         try:
             yield route
         finally:
             self.send("connected", route.address)
 
     def run_statement(
-        self, route: Route | None, orm: str, statement: str, *, is_in_transaction: bool
+        self,
+        route: Route | None,
+        orm: str,
+        statement: str,
+        *,
+        is_in_transaction: bool,
+        has_begun: bool = False,
     ) -> AbstractContextManager[None]:
         """Wait for this worker's turn. Without a route, the connection is not to a copy."""
         if route is None:
@@ -68,7 +76,7 @@ class Gate:
                 f"uses a connection that {orm} has not opened itself",
                 "give the database by its settings or its URL, without a `creator`",
             )
-        return self._run("statement", route.name, orm, statement, is_in_transaction)
+        return self._run("statement", route.name, orm, statement, is_in_transaction, has_begun)
 
     def run_command(self, verb: str, key: str, *, is_read: bool) -> AbstractContextManager[None]:
         """The same for a cache."""
@@ -85,6 +93,8 @@ class Gate:
         try:
             yield
         except Exception as raised:
+            if full := describe_full_disk(raised):
+                self.end(full)
             error = name_error(raised)
             raise
         finally:
@@ -98,8 +108,6 @@ def is_locked(lock: Any) -> bool:
 
 
 def make_refusal(worker: str, deed: str, hint: str, stack: tuple[Frame, ...]) -> NotReplayedError:
-    if hint == MOCK_IT and any(re.search(_DRIVERS, path) for path, _, _ in stack):
-        hint = _USE_THE_ORM
     path, line, _ = choose_place(stack)
     details = f"{path}:{line}: {linecache.getline(path, line).strip()}"
     return NotReplayedError(f"function {worker} {deed}", hint, details if path else "")

@@ -29,10 +29,12 @@ from .model import (
 from .processes import Channel, fork, kill, read_file, read_seconds, wait_for_input
 from .sandbox.supervising import ForbiddenError, Guard, HeldCall
 from .sandbox.system_calls import call_kernel
-from .steps import choose_place, cut_stack, is_beyond_rows, is_mocked, list_callers, read_sql
+from .steps import choose_place, cut_stack, is_mocked, list_callers, read_sql
 from .worker import STACK_SIGNAL, Setting, work
 
 _FRAME: Final = r'File "(.*)", line (\d+) in (.*)'  # as faulthandler writes it
+_USE_THE_ORM: Final = "only connections that Django or SQLAlchemy open themselves reach the copy"
+_DRIVERS: Final = r"/(psycopg2?|asyncpg|pg8000|aiosqlite)/"
 
 
 class Handle:
@@ -104,6 +106,8 @@ class Handle:
             wait_for_input([self._channel.descriptor], 2)
             text = read_file(self._setting.name_stack_file(self.process)).decode("unicode_escape")
             stack = cut_stack((path, int(n), name) for path, n, name in re.findall(_FRAME, text))
+        if hint == MOCK_IT and any(re.search(_DRIVERS, path) for path, _, _ in stack):
+            hint = _USE_THE_ORM
         return make_refusal(self.name, deed, hint, stack)
 
     def _take_listener(self) -> None:
@@ -165,10 +169,16 @@ class Handle:
             os.kill(self.process, signal.SIGKILL)
 
     def _describe_statement(
-        self, copy: str, orm: str, sql: str, is_in_transaction: bool, stack: tuple[Frame, ...]
+        self,
+        copy: str,
+        orm: str,
+        sql: str,
+        is_in_transaction: bool,
+        has_begun: bool,
+        stack: tuple[Frame, ...],
     ) -> Step:
         route = self._routes[copy]
-        step = Step(
+        return Step(
             self.name,
             route.system,
             orm,
@@ -177,11 +187,8 @@ class Handle:
             is_in_transaction,
             is_mocked(stack),
             callers=list_callers(stack),
+            has_begun=has_begun,
         )
-        if route.system == POSTGRESQL and is_beyond_rows(step.text):
-            deed = f"sends a statement ({step.verb}) that can change more than rows"
-            raise make_refusal(self.name, deed, MOCK_IT, stack)
-        return step
 
     def _describe_command(
         self, verb: str, key: str, is_read: bool, stack: tuple[Frame, ...]

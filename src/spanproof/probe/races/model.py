@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, Final, NamedTuple, Optional
 
 NAMES: Final = ("A", "B")
@@ -25,6 +26,10 @@ class NotReplayedError(Exception):
     def __init__(self, reason: str, hint: str = "", details: str = "") -> None:
         super().__init__(reason, hint, details)
         self.reason, self.hint, self.details = reason, hint, details
+
+
+class OwnRoleNeededError(NotReplayedError):
+    """The application switches its role, or changes a setting, as the temporary role may not."""
 
 
 class Store(NamedTuple):
@@ -55,6 +60,7 @@ class Step(NamedTuple):
     error: str = ""
     loaded_before: int = 0  # if it saves a Django object: so many steps earlier, that was loaded
     callers: tuple[Frame, ...] = ()  # outermost first, from its view or middleware on
+    has_begun: bool = False  # SQLite's driver was in a transaction; by default only after a write
 
 
 class Answer(NamedTuple):
@@ -113,12 +119,24 @@ class Run(NamedTuple):
         return [step for step in self.steps if step.worker == worker]
 
 
+class Setup(NamedTuple):
+    """What advice must fit, beyond the steps.
+
+    rows  by table, those with which the runs began. Only tables to which the race adds several
+          rows are there, with only the columns that conditions of their reads name.
+    """
+
+    django_version: tuple[int, ...] = ()  # major and minor
+    rows: Mapping[str, list[Row]] = {}
+
+
 class Race(NamedTuple):
     """A run that ends as no serial run does. What varies anyway is masked in all outcomes."""
 
     run: Run
     serial: dict[str, Run]  # by the worker that begins
     attributes: dict[tuple[str, str], str]  # such as "Order.total", by table and column
+    setup: Setup = Setup()
 
 
 def name_other(worker: str) -> str:

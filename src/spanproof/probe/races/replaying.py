@@ -10,22 +10,25 @@ import _socket
 import faulthandler
 import gc
 import os
+import re
 import signal
 import sqlite3
 import sys
 import threading
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, NamedTuple
 
 from .copies.collection import Copies
+from .copies.folder import describe_full_disk
 from .copies.postgres_clients import ServerError
 from .copies.snapshots import Snapshots
 from .copies.uncommitted import read_uncommitted
 from .heap import Heap
 from .hooks import caches, django, files, instances, sqlalchemy, threads
 from .mocks import Attributes, remove_mocks
-from .model import NAMES, NotReplayedError, Race
+from .model import NAMES, NotReplayedError, Race, Setup
 from .processes import Channel, fork
 from .sandbox.inheritance import SharedMemory, replace_descriptors
 from .scheduling import Stage
@@ -65,9 +68,8 @@ def _supervise(first: Function, second: Function, heap: Heap, program: Channel) 
         os.setsid()
         with open_stage(heap, leave_program(program), program.descriptor, program.ask) as stage:
             stage.functions.update(zip(NAMES, (first, second)))
-            result = find_race(stage.play, is_symmetric=first is second)
-        if result:
-            name_columns(heap, result)
+            result = stage.attempt(lambda: find_race(stage.play, is_symmetric=first is second))
+            result = result and add_setup(stage, result)
     except Exception as error:  # noqa: BLE001 - the program shows it, if it still listens
         result = explain_failure(error)
     program.send(("result", result))
@@ -127,15 +129,28 @@ def open_stage(
             stage.stop_spares()  # before their database is dropped
 
 
-def name_columns(heap: Heap, race: Race) -> None:
-    tables = {table for step in race.run.steps for table in step.tables}
-    race.attributes.update(instances.name_columns(heap, tables))
+def add_setup(stage: Stage, race: Race) -> Race:
+    """Return it with what its advice needs: the code's names for columns, and its `Setup`."""
+    steps, rows = race.run.steps, {}
+    n_added = Counter(change.table for change in race.run.outcome.changes if not change.old)
+    for table in (own for own in n_added if n_added[own] > 1):
+        conditions = (step.text.partition(" WHERE ")[2] for step in steps if table in step.tables)
+        named = set(re.findall(r"\w+", " ".join(conditions)))
+        rows[table] = [
+            {column: row[column] for column in named & row.keys()}
+            for row in stage.copies.list_rows(table)
+        ]
+    names = instances.name_columns(stage.setting.heap, {t for step in steps for t in step.tables})
+    version = getattr(sys.modules.get("django"), "VERSION", ())[:2]
+    return race._replace(attributes=names, setup=Setup(version, rows))
 
 
 def explain_failure(error: Exception) -> NotReplayedError:
     """Call it while the error is being handled."""
     if isinstance(error, NotReplayedError):
         return error
+    if full := describe_full_disk(error):
+        return full
     if isinstance(error, ServerError):
         return NotReplayedError(f"the PostgreSQL database cannot be copied: {error}")
     if isinstance(error, sqlite3.DatabaseError):

@@ -10,14 +10,24 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 from contextlib import ExitStack
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeVar
 
 from ..system import Held
 from .copies.collection import Copies
 from .gate import MOCK_IT
 from .handles import Handle
 from .hooks.instances import list_refreshes
-from .model import NAMES, THIRD, Answer, NotReplayedError, Outcome, Run, Schedule, Step
+from .model import (
+    NAMES,
+    THIRD,
+    Answer,
+    NotReplayedError,
+    Outcome,
+    OwnRoleNeededError,
+    Run,
+    Schedule,
+    Step,
+)
 from .processes import is_asleep, read_seconds, wait_for_input
 from .sandbox.inheritance import SharedMemory
 from .worker import Setting
@@ -27,6 +37,8 @@ STEPS_MAX: Final = 5000
 _TICK_SECONDS: Final = 0.003
 _YIELD_SECONDS_MAX: Final = 0.5  # in one run, so that a busy program cannot stop its replays
 _KEY_OFFSET: Final = 7920  # between repetitions; few fixtures have such ids
+
+Result = TypeVar("Result")
 
 
 class Stage(NamedTuple):
@@ -66,6 +78,16 @@ class Stage(NamedTuple):
         finally:
             worker.stop()
             self.copies.read_changes()  # by which they learn what to restore
+
+    def attempt(self, work: Callable[[], Result]) -> Result:
+        """Return the result of some runs. They begin again if they need the application's role."""
+        while True:
+            try:
+                return work()
+            except OwnRoleNeededError:  # noqa: PERF203 - only a temporary role causes it
+                self.stop_spares()
+                self.copies.read_changes()  # by which they learn what to restore
+                self.copies.use_own_roles()
 
     def stop_spares(self) -> None:
         while self.spares:

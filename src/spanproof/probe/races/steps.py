@@ -14,6 +14,7 @@ from ..files import APPLICATION, USER, find_installed
 from ..places import rank_path, walk_frames
 from ..statements import read_statement
 from .copies.base import Route
+from .copies.postgres_clients import read_state
 from .model import (
     BUSY,
     COMMIT,
@@ -33,12 +34,6 @@ _LOCKING: Final = (
     r"|^LOCK\b|^BEGIN (?:IMMEDIATE|EXCLUSIVE)"
 )
 _WRITING: Final = r"(?i)\b(?:INSERT INTO|DELETE FROM|MERGE INTO|SET|nextval|setval)\b"
-# A copy's schema must stay as it is, and roles, databases and the server's files are not copied.
-_BEYOND_ROWS: Final = (
-    r"(?i)(?:^|;) ?(?:(?:ALTER|GRANT|REVOKE|REASSIGN|DO|PREPARE TRANSACTION)\b"
-    r"|CREATE (?!TEMP|TABLE IF NOT EXISTS)|DROP (?!TABLE)|COPY\b(?!.*\bSTD(?:IN|OUT)\b))"
-    r"|\b(?:lo_export|pg_terminate_backend|pg_cancel_backend)\b"
-)
 _STATES: Final = {"40P01": DEADLOCK, "40001": NOT_SERIALIZABLE, "23505": DUPLICATE}
 _MESSAGES: Final = {"database is locked": BUSY, "UNIQUE constraint failed": DUPLICATE}  # SQLite's
 _PLUMBING: Final = ("django/db/", "sqlalchemy/", "asgiref/", "redis/", "django/core/cache/")
@@ -76,14 +71,10 @@ def read_sql(statement: str, route: Route) -> tuple[str, str, tuple[str, ...], s
     return action, verb, tables, text
 
 
-def is_beyond_rows(text: str) -> bool:
-    return bool(re.search(_BEYOND_ROWS, text))
-
-
 def name_error(error: BaseException) -> str:
     """Return one of the model's names for a conflict, or else the name of its class."""
     for own in (error, error.__cause__):
-        if (state := getattr(own, "sqlstate", None) or getattr(own, "pgcode", None)) in _STATES:
+        if (state := read_state(own)) in _STATES:
             return _STATES[state]
     known = (name for message, name in _MESSAGES.items() if message in str(error))
     return next(known, type(error).__name__)

@@ -21,9 +21,20 @@ from typing import Any, Final, NamedTuple
 
 from ..import_hooks import ImportWatcher
 from .answers import read_error, read_result
+from .copies.folder import describe_full_disk
 from .gate import Gate
 from .heap import Heap
-from .hooks import caches, django, effects, files, frameworks, instances, sqlalchemy, threads
+from .hooks import (
+    caches,
+    django,
+    effects,
+    files,
+    frameworks,
+    instances,
+    postgres,
+    sqlalchemy,
+    threads,
+)
 from .mocks import Attributes, set_attributes
 from .model import Answer, NotReplayedError
 from .processes import Channel
@@ -35,7 +46,7 @@ from .warming import connect_early, list_loaded
 STACK_SIGNAL: Final = signal.SIGUSR2  # the thread that gets it writes its stack, and all end
 _HOOKS: Final = {
     library: hook
-    for module in (caches, django, effects, frameworks, sqlalchemy, threads)
+    for module in (caches, django, effects, frameworks, postgres, sqlalchemy, threads)
     for library, hook in module.HOOKS.items()
 }
 
@@ -83,6 +94,8 @@ def work(name: str, function: Callable[[], object], channel: Channel, setting: S
             instances.refresh(setting.heap, changes)
         before = set(threading.enumerate())
         answer = _call(function, gate)._replace(has_request=gate.has_request)
+        if full := describe_full_disk(gate.crash):
+            raise full  # noqa: TRY301 - as any refusal
         if gate.crash and answer.is_failure:
             answer = answer._replace(details=read_error(gate.crash).details)
         threads.finish(set(threading.enumerate()) - before)
@@ -97,7 +110,9 @@ def work(name: str, function: Callable[[], object], channel: Channel, setting: S
 
 
 def describe_own_failure() -> NotReplayedError:
-    return NotReplayedError("spanproof failed", "please report this", traceback.format_exc())
+    """Call it while the error is being handled."""
+    failure = NotReplayedError("spanproof failed", "please report this", traceback.format_exc())
+    return describe_full_disk(sys.exc_info()[1]) or failure
 
 
 def _enter_sandbox(channel: Channel, setting: Setting) -> None:
@@ -135,5 +150,7 @@ def _call(function: Callable[[], object], gate: Gate) -> Answer:
             asyncio.set_event_loop(loop := asyncio.SelectorEventLoop())
             result = loop.run_until_complete(wait(result))
     except BaseException as error:  # noqa: BLE001 - it is the function's answer
+        if full := describe_full_disk(error):
+            raise full from None
         return read_error(error)
     return read_result(result, has_request=gate.has_request)

@@ -3,7 +3,8 @@
 `dev` cannot clean up after SIGKILL, but this process then sees their socket close. On Linux it is a
 subreaper (prctl(2)), so even a daemon that forks twice remains its descendant. It has a process
 group of its own, which a signal to that of `dev` misses. The command is in the group of `dev`, and
-so keeps the terminal. The parked forks of `--races` may outlive the command, but not `dev`.
+so keeps the terminal. The parked forks of `--races` may outlive the command. They outlive `dev`
+only until they have removed their copies.
 
 It is a script that needs only the standard library. Each message is a line of JSON:
 
@@ -31,6 +32,7 @@ _PR_SET_PDEATHSIG: Final = 1
 _PR_SET_CHILD_SUBREAPER: Final = 36
 _OWN_END_S: Final = 2  # for what is still shutting down when the command has ended
 _GRACE_S: Final = 5  # after a signal
+_CLEANING_S: Final = 120  # dropping a database waits for a checkpoint
 _PARKED: Final = "spanproof-race"  # as in `probe/races/serving/messages.py`
 _PASSED_UP: Final = ("SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2")
 
@@ -40,6 +42,7 @@ class _Supervisor:
         self._channel, self._folder = channel, ""
         self._dev, self._group = os.getppid(), int(sys.argv[2])
         self._command: subprocess.Popen[bytes] | None = None
+        self._wakeup = socket.socketpair()
 
     def run(self) -> None:
         _set_option(_PR_SET_CHILD_SUBREAPER, 1)
@@ -53,6 +56,8 @@ class _Supervisor:
                     else:
                         self._send_signal(*values)
         finally:
+            self._end_descendants(0, _PARKED)
+            self._wait_for_parked()
             self._end_descendants(0)
             for _ in range(20):  # the checker of a killed `dev` may still be writing
                 if self._folder and Path(self._folder).exists():
@@ -61,7 +66,7 @@ class _Supervisor:
 
     def _list_messages(self) -> Iterator[list[Any]]:
         """Until `dev` is gone. Between two of them, report the command's end."""
-        woken, waking = socket.socketpair()
+        woken, waking = self._wakeup
         waking.setblocking(False)
         signal.set_wakeup_fd(waking.fileno(), warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda _number, _frame: None)
@@ -75,7 +80,6 @@ class _Supervisor:
                 woken.recv(4096)
             if self._channel in ready:
                 if not (data := self._channel.recv(1 << 16)):
-                    signal.set_wakeup_fd(-1)
                     return
                 *lines, rest = (rest + data).split(b"\n")
                 yield from map(json.loads, lines)
@@ -124,6 +128,14 @@ class _Supervisor:
         except ChildProcessError:
             return False
         return True
+
+    def _wait_for_parked(self) -> None:
+        """They end by themselves. A signal would leave their copies of the user's data behind."""
+        deadline = time.monotonic() + _CLEANING_S
+        while self._reap() and time.monotonic() < deadline:
+            if {*_list_descendants()} <= {*_list_descendants(_PARKED)}:
+                break
+            time.sleep(0.05)
 
     def _end_descendants(self, patience_s: float, spared: str = "") -> int:
         """Wait, ask them to end, and then kill them. Return how many got a signal.

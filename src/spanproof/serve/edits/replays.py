@@ -22,7 +22,7 @@ def follow_replays(
     """Store the states that these new traces decide, and yield each fault with its change."""
     faults = {_sign(fault.example): fault.id for fault in answer.faults}
     accepted = {_sign(finding): finding for finding in answer.accepted}
-    for row, service, record in list_records(recording):
+    for row, service, record, _format in list_records(recording):
         position = positions.get(Names(recording.spans).id_of(row, "trace_id"))
         if position is None or record is None:
             continue

@@ -13,7 +13,7 @@ from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.durations import plural
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.harm import Impact
-from spanproof.findings.replays import BY_HARM, HARMLESS, Proof
+from spanproof.findings.replays import BY_HARM, FORMAT, HARMLESS, Proof
 from spanproof.probe.files import find_installed, rank_file
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
@@ -34,8 +34,11 @@ def analyse(limit: int | None) -> Steps[Judgement]:
     best: dict[tuple[str, str, bool], tuple[tuple[int, int], Finding]] = {}
     skipped: dict[str, dict[str, None]] = {}
     tried = [one.record.tried for one in stored if one.record and one.record.tried]
-    for position, service, record in sorted(stored, key=lambda one: one.row):
-        if record is None:
+    for position, service, record, number in sorted(stored, key=lambda one: one.row):
+        if number != FORMAT:
+            reason = f"its record has format {number}, which needs a later version of spanproof"
+            skipped.setdefault(reason, {})["a replay"] = None
+        elif record is None:
             skipped.setdefault("its record cannot be read", {})["a replay"] = None
         elif record.skipped:
             skipped.setdefault(record.skipped, {})[record.route] = None

@@ -204,6 +204,11 @@ def count_children(request):
         return HttpResponse("no child")
 
 
+def rename_locker(request, pk):
+    Locker.objects.filter(pk=pk).update(name=request.POST["name"])
+    return answer()
+
+
 urlpatterns = [
     path("vouchers/<int:pk>/redeem", redeem),
     path("vouchers/<int:pk>", withdraw),
@@ -214,6 +219,7 @@ urlpatterns = [
     path("members/<int:pk>/visits", visit),
     path("members/<int:pk>", show_home),
     path("lockers", rent),
+    path("lockers/<int:pk>/name", rename_locker),
     path("tags", add_tag),
     path("charges", charge),
     path("discounts", discount),

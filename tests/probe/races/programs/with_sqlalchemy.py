@@ -1,6 +1,7 @@
 """A bicycle hire in SQLAlchemy, with the fixtures that people write."""
 
 import asyncio
+import errno
 import os
 from contextlib import suppress
 
@@ -235,6 +236,22 @@ def test_damaged_database(tmp_path):
         file.seek(4096)
         file.write(b"\xff" * 99)
     assert "cannot be copied: database disk image" in refusal(lambda: ride(Session(engine)))
+
+
+@on_sqlite
+def test_a_full_disk_is_named(session, monkeypatch):
+    def fill_database():
+        session.execute(text("PRAGMA max_page_count = 1"))
+        with suppress(OperationalError):
+            session.execute(text("UPDATE bicycle SET rides = zeroblob(100000)"))
+
+    def fill_file(*_arguments):
+        raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+
+    assert " is full, so there is no room" in refusal(fill_database)
+    assert " is full, so there is no room" in refusal(lambda: ride(session) or fill_file())
+    monkeypatch.setattr("spanproof.probe.races.copies.sqlite.write_file", fill_file)
+    assert "set TMPDIR" in refusal(lambda: ride(session))
 
 
 def test_large_database(session):

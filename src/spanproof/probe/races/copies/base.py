@@ -14,6 +14,13 @@ ROWS_MAX: Final = 100_000
 BYTES_MAX: Final = 100 * 10**6
 
 
+class Login(NamedTuple):
+    """The fields are parameters of all drivers for PostgreSQL."""
+
+    user: str
+    password: str
+
+
 class Route(NamedTuple):
     """How a worker reaches a copy. `name` is that of a database, or the path of a file."""
 
@@ -22,6 +29,7 @@ class Route(NamedTuple):
     address: Address | None = None
     tables: frozenset[str] = frozenset()
     routines: frozenset[str] = frozenset()  # views and functions, which may use any table
+    login: Login | None = None  # a temporary role, instead of the application's
 
 
 class Copy:
@@ -36,6 +44,13 @@ class Copy:
     def keep(self) -> None:
         """From now on, `restore` returns to what the last run has left."""
         raise NotImplementedError
+
+    def use_own_role(self) -> None:
+        """From now on, workers log in as the application does."""
+
+    def list_rows(self, _table: str, /) -> Iterator[Row]:
+        """Return those with which each run begins."""
+        return iter(())
 
     def read_changes(self) -> Iterator[Change]:
         return iter(())

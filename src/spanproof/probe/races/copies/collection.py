@@ -7,10 +7,11 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any
 
-from ..model import POSTGRESQL, SQLITE, Change, Store
+from ..model import POSTGRESQL, SQLITE, Change, Row, Store
 from .base import Copy, Route
 from .folder import make_folder, remove_tree
-from .postgres import Original, PostgresCopy
+from .postgres import PostgresCopy
+from .postgres_server import Original
 from .redis import RedisCopy, read_keys
 from .snapshots import Snapshots, identify_store
 from .sqlite import SqliteCopy, read_committed_image
@@ -29,14 +30,21 @@ class Copies:
         self.folder = cleanup.enter_context(make_folder())
         self.scratch = f"{self.folder}/run"
         self._copies: dict[object, Copy] = {}  # by the identity of the original
-        self._routes: dict[str, Route] = {}  # by what a worker has asked for
+        self._requested: dict[str, Copy] = {}  # by what a worker has asked for
         self._key_offset = 0
 
     def find_route(self, store: Store) -> Route:
         """Copy it, unless that is done already."""
-        if (request := repr(store)) not in self._routes:
-            self._routes[request] = self._open(store).route
-        return self._routes[request]
+        if (request := repr(store)) not in self._requested:
+            self._requested[request] = self._open(store)
+        return self._requested[request].route
+
+    def use_own_roles(self) -> None:
+        for copy in self._copies.values():
+            copy.use_own_role()
+
+    def list_rows(self, table: str) -> list[Row]:
+        return [row for copy in self._copies.values() for row in copy.list_rows(table)]
 
     def keep(self) -> None:
         for copy in self._copies.values():

@@ -2,27 +2,29 @@
 
 from __future__ import annotations
 
+import errno
 import fcntl
 import os
 import re
 import shutil
+import sqlite3
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
 from ...system import make_id
+from ..model import NotReplayedError
 
 _PREFIX: Final = "spanproof-race-"
 _PARENT_BYTES_MAX: Final = 60  # the path of a socket in the folder may have 107
+_CAUSES_MAX: Final = 5
 
 
 @contextmanager
 def make_folder() -> Iterator[str]:
     """It first removes the folders that killed runs have left."""
-    parent = os.path.realpath(tempfile.gettempdir())
-    if len(os.fsencode(parent)) > _PARENT_BYTES_MAX:
-        parent = os.path.realpath("/tmp")  # noqa: S108 - the folder in it is private
+    parent = _choose_parent()
     for name in os.listdir(parent):
         if re.fullmatch(_PREFIX + "[0-9a-f]{16}", name) and (lock := _lock(f"{parent}/{name}")):
             remove_tree(f"{parent}/{name}")
@@ -44,6 +46,25 @@ def remove_tree(folder: str) -> None:
             if not os.path.islink(path):
                 os.chmod(path, 0o700)
     shutil.rmtree(folder, ignore_errors=True)
+
+
+def describe_full_disk(error: BaseException | None) -> NotReplayedError | None:
+    """Return None unless that is the cause of this error. SQLite reports it without a number."""
+    for _ in range(_CAUSES_MAX):
+        is_full = isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT)
+        if is_full or (isinstance(error, sqlite3.Error) and "disk is full" in str(error)):
+            reason = f"the disk of {_choose_parent()} is full, so there is no room for the copies"
+            return NotReplayedError(reason, "free some space there, or set TMPDIR to another disk")
+        error = error and (error.__cause__ or error.__context__)
+    return None
+
+
+def _choose_parent() -> str:
+    """A worker's own temporary folder lies in the private one."""
+    parent = os.path.realpath(tempfile.gettempdir()).partition(f"/{_PREFIX}")[0]
+    if len(os.fsencode(parent)) > _PARENT_BYTES_MAX:
+        return os.path.realpath("/tmp")  # noqa: S108 - the folder in it is private
+    return parent
 
 
 def _lock(folder: str) -> int | None:

@@ -8,7 +8,7 @@ import json
 import os
 from collections.abc import Coroutine
 from importlib import import_module
-from typing import Any
+from typing import Any, Final
 from urllib.parse import urlsplit
 
 from ..model import POSTGRESQL, NotReplayedError
@@ -16,12 +16,24 @@ from ..processes import wait_for_input
 from ..sandbox.supervising import Address
 from .base import check_local
 
+DISK_FULL, LOCKED = "53100", "55P03"  # Source: PostgreSQL, "Error Codes"
+_STATE_FIELD: Final = ord("C")  # libpq's PG_DIAG_SQLSTATE
+
 
 class ServerError(Exception):
-    """The first line of a driver's error; the others can quote rows."""
+    """The first line of a driver's error; the others can quote rows. `state` is its SQLSTATE."""
 
-    def __init__(self, cause: object) -> None:
+    def __init__(self, cause: object, state: str = "") -> None:
         super().__init__(str(cause).removeprefix("ERROR:").strip().partition("\n")[0])
+        self.state = state or read_state(cause)
+
+
+def read_state(error: object) -> str:
+    return getattr(error, "sqlstate", None) or getattr(error, "pgcode", None) or ""
+
+
+def describe_full_server() -> NotReplayedError:
+    return NotReplayedError("the disk of the PostgreSQL server is full", "free some space there")
 
 
 class Client:
@@ -51,6 +63,10 @@ class Client:
         """Return the id of its process in the server, or None if it is closed."""
         raise NotImplementedError
 
+    def is_pooled(self) -> bool:
+        """Whether others may get its session. A pooler makes up the process id that it tells us."""
+        return self.fetch("SELECT pg_backend_pid() v") != [self.find_backend()]
+
     def close(self) -> None:
         self._connection.close()
 
@@ -60,7 +76,8 @@ class Client:
         except NotReplayedError:
             raise
         except Exception as error:  # noqa: BLE001 - each driver has its own classes
-            raise ServerError(error) from None
+            failure = error if isinstance(error, ServerError) else ServerError(error)
+            raise describe_full_server() if failure.state == DISK_FULL else failure from None
 
     def _send(self, sql: str, *, has_value: bool) -> str:
         raise NotImplementedError
@@ -79,7 +96,8 @@ class Psycopg(Client):
         encoding = self._connection.info.encoding
         result = self._connection.pgconn.exec_(sql.encode(encoding))
         if result.error_message:
-            raise ServerError(result.error_message.decode(errors="replace"))
+            state = (result.error_field(_STATE_FIELD) or b"").decode()
+            raise ServerError(result.error_message.decode(errors="replace"), state)
         return result.get_value(0, 0).decode(encoding) if has_value else ""
 
 
@@ -104,6 +122,7 @@ class Asyncpg(Client):
 
     def close(self) -> None:
         self._connection._loop.run_until_complete(self._connection.close())
+        self._connection._loop.close()
 
     def _find_descriptor(self) -> int:
         return self._connection._transport.get_extra_info("socket").fileno()
@@ -138,7 +157,10 @@ class Asyncpg(Client):
 
 
 def connect(driver: str, parameters: dict[str, Any], label: str, database: str = "") -> Client:
-    """Connect as the application does, but to this database, and only on this machine."""
+    """Connect as the application does, but to this database, and only on this machine.
+
+    It leaves nothing in the session, which a pooler may give to the application next.
+    """
     named = parameters.get("hostaddr") or parameters.get("host")
     named = named or urlsplit(parameters.get("dsn") or "").hostname or os.environ.get("PGHOST", "")
     for host in named.split(",") if isinstance(named, str) else named:
@@ -148,7 +170,8 @@ def connect(driver: str, parameters: dict[str, Any], label: str, database: str =
     try:
         if driver == "asyncpg":
             loop = asyncio.SelectorEventLoop()
-            client = Asyncpg(loop.run_until_complete(module.connect(**parameters, timeout=10)))
+            opening = module.connect(**parameters, timeout=10, statement_cache_size=0)
+            client = Asyncpg(loop.run_until_complete(opening))
         else:
             connection = module.connect(**{**parameters, "connect_timeout": 10})
             connection.autocommit = True
@@ -157,13 +180,6 @@ def connect(driver: str, parameters: dict[str, Any], label: str, database: str =
         raise ServerError(error) from None
     if not isinstance(address := client.find_address(), str):
         check_local(POSTGRESQL, address[0])  # a service file can name the host too
-    client.execute(
-        "SET statement_timeout = '60s'",
-        "SET lock_timeout = 0",
-        "SET idle_in_transaction_session_timeout = 0",
-        "SET default_transaction_read_only = off",
-        "SET jit = off",
-    )
     return client
 
 
@@ -178,3 +194,14 @@ def amend(driver: str, parameters: dict[str, Any], label: str, database: str) ->
         amended.pop("database", None)
         amended[key] = database
     return amended
+
+
+def split_address(address: Address) -> tuple[str, int]:
+    """Return a host, or the folder of a socket, and a port."""
+    if isinstance(address, str):
+        return os.path.dirname(address), int(address.rpartition(".")[2])
+    return address
+
+
+def quote(text: str) -> str:
+    return "E'" + text.replace("\\", "\\\\").replace("'", "''") + "'"

@@ -2,22 +2,35 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from .base import ROWS_MAX, Table, check_size
-from .postgres_clients import Client
-from .postgres_schema import FUNCTIONS, RELATIONS, read_schema
+from .postgres_clients import Client, ServerError, quote
+from .postgres_locks import lock_tables, repeat_while_locked
+from .postgres_schema import (
+    FUNCTIONS,
+    HIDDEN,
+    RELATIONS,
+    SCHEMAS,
+    HiddenTable,
+    list_hidden,
+    read_extensions,
+    read_schema,
+)
 
-# With these, names are qualified, and the text of a value means the same on another connection.
+# With these, the text of a value means the same on another connection.
 SETTINGS: Final = (
-    "search_path = ''",
     "DateStyle = ISO",
     "IntervalStyle = postgres",
     "extra_float_digits = 3",
     "row_security = off",  # an error instead of fewer rows
-    "jit = off",
 )
+# The function of an index or a constraint may name others without their schema. The application
+# may choose its own path when it connects, so all other schemas follow.
+_PATH: Final = f"""SELECT quote_ident(nspname) v FROM pg_namespace WHERE oid IN ({SCHEMAS})
+    ORDER BY array_position(current_schemas(false), nspname), oid"""
 _TABLES: Final = f"""SELECT json_build_array(c.oid::regclass::text, relname,
     ARRAY(SELECT json_build_array(attname, quote_ident(attname), format_type(atttypid, atttypmod),
             EXISTS (SELECT FROM pg_constraint
@@ -26,12 +39,26 @@ _TABLES: Final = f"""SELECT json_build_array(c.oid::regclass::text, relname,
             AND attgenerated = '' ORDER BY attnum),
     ARRAY(SELECT conrelid::regclass::text FROM pg_constraint WHERE confrelid = c.oid
         OR confrelid IN (SELECT relid FROM pg_partition_ancestors(c.oid)))) v
-    FROM {RELATIONS} c WHERE relkind = 'r' ORDER BY relname, oid"""
-_SEQUENCES: Final = f"""SELECT json_build_array(c.oid::regclass::text, seqmax) v
+    FROM {RELATIONS} c WHERE relkind = 'r' AND oid NOT IN ({HIDDEN}) ORDER BY relname, oid"""
+# Each with an expression for its state. A role may have only USAGE on a sequence, and needs no
+# right on that of an identity column.
+_SEQUENCES: Final = f"""SELECT json_build_array(c.oid::regclass::text, seqmax, CASE
+    WHEN has_schema_privilege(relnamespace, 'USAGE') AND has_sequence_privilege(c.oid, 'SELECT')
+    THEN format('(SELECT json_build_array(last_value, is_called) FROM %s)', c.oid::regclass)
+    ELSE format('(SELECT json_build_array(coalesce(n, %s), n IS NOT NULL) FROM (%s) s (n))',
+        seqstart, CASE WHEN has_sequence_privilege(c.oid, 'USAGE')
+        THEN format('SELECT pg_sequence_last_value(%s)', c.oid)
+        ELSE coalesce((SELECT format('SELECT max(%1$I) FROM %2$s WHERE %1$I BETWEEN %3$s AND %4$s',
+                attname, attrelid::regclass, seqmin, seqmax)
+            FROM pg_depend JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid
+            WHERE objid = c.oid AND deptype = 'i' AND attrelid NOT IN ({HIDDEN})),
+            'SELECT NULL::bigint') END) END) v
     FROM pg_sequence JOIN {RELATIONS} c ON c.oid = seqrelid"""
 _ROUTINES: Final = f"""SELECT proname v FROM {FUNCTIONS} f
     UNION SELECT relname FROM {RELATIONS} c WHERE relkind IN ('v', 'm', 'p') OR relhassubclass"""
 _ARGUMENTS_MAX: Final = 100  # of a function in PostgreSQL
+
+SequenceState = tuple[str, int, int, bool]  # name, maximum, `last_value` and `is_called`
 
 
 class Relation(NamedTuple):
@@ -51,38 +78,70 @@ class Relation(NamedTuple):
 class Snapshot(NamedTuple):
     """`schema` is empty if it needs `pg_dump`, for the reason in `obstacle`."""
 
+    extensions: list[str]
     schema: list[str]
     obstacle: str
+    hidden: list[HiddenTable]
+    path: str  # a value for `search_path`
     relations: list[Relation]
-    rows: list[list[str]]  # for each relation
-    sequences: list[tuple[str, int, int, bool]]  # name, maximum, `last_value` and `is_called`
     routines: list[str]
+    rows: list[list[str]]  # for each relation
+    sequences: list[SequenceState]
 
 
-def take_snapshot(client: Client, name: str) -> Snapshot:
-    """The connection is in a transaction, and is left as it was, with the same locks."""
+def begin_reading(client: Client, name: str) -> Callable[[], Snapshot]:
+    """Lock the tables if they are free, and return a function that reads them.
+
+    The locks keep a TRUNCATE from emptying the snapshot meanwhile. The connection is in a
+    transaction, and that function leaves it as it was, with the same locks.
+    """
     client.execute("SAVEPOINT spanproof")
-    try:
-        limits = "lock_timeout = '5s'", "statement_timeout = '60s'"
-        client.execute(*(f"SET LOCAL {setting}" for setting in (*SETTINGS, *limits)))
-        relations = [_read_relation(*row) for row in client.fetch(_TABLES) if row[2]]
-        _check_size(client, name, relations)
-        return Snapshot(
-            *read_schema(client),
-            relations,
-            evaluate(client, (relation.select_rows() for relation in relations)),
-            read_sequences(client),
-            client.fetch(_ROUTINES),
-        )
-    finally:
-        client.execute("ROLLBACK TO SAVEPOINT spanproof", "RELEASE SAVEPOINT spanproof")
+    is_held = False
+    with suppress(ServerError):  # the holder may be the request, which waits for us
+        lock_tables(client)
+        is_held = True
+    if not is_held:
+        client.execute("ROLLBACK TO SAVEPOINT spanproof")
+
+    def try_reading() -> Snapshot:
+        nonlocal is_held
+        try:
+            if not is_held:
+                lock_tables(client)
+            return _read(client, name)
+        finally:
+            is_held = False
+            client.execute("ROLLBACK TO SAVEPOINT spanproof")
+
+    def finish() -> Snapshot:
+        try:
+            return repeat_while_locked(try_reading)
+        finally:
+            client.execute("RELEASE SAVEPOINT spanproof")
+
+    return finish
 
 
-def read_sequences(client: Client) -> list[tuple[str, int, int, bool]]:
-    sequences = client.fetch(_SEQUENCES)
-    state = "(SELECT json_build_array(last_value, is_called) FROM {})"
-    states = evaluate(client, (state.format(sequence) for sequence, _ in sequences))
-    return [(*sequence, *own) for sequence, own in zip(sequences, states)]
+def _read(client: Client, name: str) -> Snapshot:
+    path = ", ".join(client.fetch(_PATH)) or "''"
+    # Without a path, the server qualifies each name that it prints.
+    client.execute(*(f"SET LOCAL {setting}" for setting in (*SETTINGS, "search_path = ''")))
+    relations = [_read_relation(*row) for row in client.fetch(_TABLES) if row[2]]
+    definitions = read_extensions(client), *read_schema(client), list_hidden(client)
+    routines, sequences = client.fetch(_ROUTINES), client.fetch(_SEQUENCES)
+    client.execute(f"SET LOCAL search_path = {path}")
+    _check_size(client, name, relations)
+    rows = evaluate(client, (relation.select_rows() for relation in relations))
+    return Snapshot(*definitions, path, relations, routines, rows, _read_states(client, sequences))
+
+
+def read_sequences(client: Client) -> list[SequenceState]:
+    return _read_states(client, client.fetch(_SEQUENCES))
+
+
+def _read_states(client: Client, sequences: list[Any]) -> list[SequenceState]:
+    states = evaluate(client, (expression for _, _, expression in sequences))
+    return [(name, most, *state) for (name, most, _), state in zip(sequences, states)]
 
 
 def evaluate(client: Client, expressions: Iterable[str]) -> list[Any]:
@@ -102,7 +161,7 @@ def _read_relation(name: str, short: str, columns: list[Any], referrers: list[st
 
 
 def _check_size(client: Client, name: str, relations: list[Relation]) -> None:
-    sizes = f"SELECT pg_table_size(oid) v FROM {RELATIONS} c WHERE relkind = 'r'"
-    check_size(name, n_bytes=sum(client.fetch(sizes)))
+    sizes = evaluate(client, (f"pg_table_size({quote(own.name)})" for own in relations))
+    check_size(name, n_bytes=sum(sizes))
     count = f"(SELECT count(*) FROM (SELECT FROM ONLY {{}} LIMIT {ROWS_MAX + 1}) r)"
     check_size(name, sum(evaluate(client, (count.format(own.name) for own in relations))))

@@ -6,7 +6,7 @@ import os
 import pickle
 import sqlite3
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import partial
 from typing import Any
 from urllib.parse import unquote, urlsplit
@@ -14,8 +14,8 @@ from urllib.parse import unquote, urlsplit
 from ..model import POSTGRESQL, SQLITE, NotReplayedError, Store
 from ..processes import read_file, write_file
 from .migrating import migrate_postgres, migrate_sqlite
-from .postgres import Original
 from .postgres_clients import ServerError
+from .postgres_server import Original
 from .redis import read_keys
 from .sqlite import read_committed_image
 
@@ -67,7 +67,12 @@ class Snapshots:
         return content
 
     def save(self, path: str) -> None:
-        write_file(path, pickle.dumps(self._contents))
+        try:
+            write_file(path, pickle.dumps(self._contents))
+        except OSError:  # a full disk would leave a part of it
+            with suppress(OSError):
+                os.unlink(path)
+            raise
 
     def load_older(self, path: str) -> Snapshots | None:
         """Return those in the file, with the schemas of our databases, if their rows fit those."""

@@ -11,7 +11,7 @@ from contextlib import closing, suppress
 from typing import Any, Final
 from urllib.parse import quote
 
-from ..model import SQLITE, Change, NotReplayedError, Value
+from ..model import SQLITE, Change, NotReplayedError, Row, Value
 from ..processes import read_file, write_file
 from .base import Copy, Route, Table, check_size, subtract
 
@@ -77,6 +77,11 @@ class SqliteCopy(Copy):
         with self._connect() as connection:
             self._rows = [(table, _read_rows(connection, table)) for table, _ in self._rows]
         self._image = read_file(self._path)
+
+    def list_rows(self, table: str) -> Iterator[Row]:
+        for own, rows in self._rows:
+            for row in _format([*rows.elements()]) if own.name == table else ():
+                yield dict(zip(own.columns, row))
 
     def read_changes(self) -> Iterator[Change]:
         with self._connect() as connection:

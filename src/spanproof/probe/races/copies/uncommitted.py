@@ -17,7 +17,7 @@ from urllib.parse import unquote, urlsplit
 from ..heap import Heap
 from ..model import POSTGRESQL, NotReplayedError
 from .postgres_clients import Asyncpg, Psycopg, Psycopg2, ServerError
-from .postgres_snapshot import Snapshot, take_snapshot
+from .postgres_snapshot import Snapshot, begin_reading
 from .sqlite import read_image
 
 _CLIENTS: Final = (
@@ -62,7 +62,7 @@ def _read_postgres(heap: Heap, name: str, writers: list[int]) -> Snapshot | None
             f"{len(own)} connections have uncommitted writes in the database {name}",
             "commit them, or make the test's rows through one connection",
         )
-    return take_snapshot(own[0], name) if own else None
+    return begin_reading(own[0], name)() if own else None
 
 
 def _read_sqlite(heap: Heap, identity: str) -> bytes | None:

@@ -9,11 +9,11 @@ from importlib import import_module
 from typing import Any, Final
 
 from ..copies.base import Route
-from ..copies.postgres import label_session, split_address
-from ..copies.postgres_clients import amend
+from ..copies.postgres import label_session
+from ..copies.postgres_clients import ServerError, amend, split_address
 from ..copies.uncommitted import identify_sqlite
 from ..gate import Gate
-from ..model import POSTGRESQL, SQLITE
+from ..model import POSTGRESQL, SQLITE, OwnRoleNeededError
 
 _PARSERS: Final = {
     "psycopg": ("psycopg.conninfo", "conninfo_to_dict"),
@@ -56,7 +56,12 @@ def connect_to_copy(
         parameters["host"] = host  # a name would have to be looked up
         if driver != "asyncpg":
             parameters["gssencmode"] = "disable"  # it would ask Kerberos for a ticket
-        return route, connect(**parameters)
+        if not route.login:
+            return route, connect(**parameters)
+        try:
+            return route, connect(**{**parameters, **route.login._asdict()})
+        except Exception as error:  # noqa: BLE001 - its `options` may set a role
+            gate.end(OwnRoleNeededError(str(ServerError(error))))
 
 
 def _merge(driver: str, args: Sequence[Any], kwargs: dict[str, Any]) -> dict[str, Any]:

@@ -16,6 +16,7 @@ import threading
 from collections.abc import Callable
 from typing import Any, Final
 
+from ..copies.folder import describe_full_disk
 from ..gate import Gate, replace
 from ..heap import Heap
 from ..processes import read_file, write_file
@@ -58,6 +59,10 @@ class _Mirror:
             if not (found := self._redirect(_resolve(whole, follows=follows), use)):
                 return path
             return os.fsencode(found) if isinstance(os.fspath(path), bytes) else found
+        except OSError as error:
+            if full := describe_full_disk(error):
+                self._gate.end(full)
+            raise
         finally:
             del self._inside.is_set
 

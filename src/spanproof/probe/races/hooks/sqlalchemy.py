@@ -80,10 +80,13 @@ def _hook_dialect(dialect: Any, gate: Gate) -> None:
     """Each engine has a dialect of its own."""
     route: Route | None = None
 
-    def run(statement: str, *, is_atomic: bool = True) -> AbstractContextManager[None]:
+    def run(statement: str, context: Any = None) -> AbstractContextManager[None]:
         if any("/sqlalchemy/pool/" in path for path, _, _ in read_stack()):
             return nullcontext()  # the pool prepares or resets a connection
-        return gate.run_statement(route, SQLALCHEMY, statement, is_in_transaction=is_atomic)
+        is_atomic = context is None or not _is_autocommit(dialect, context)
+        return gate.run_statement(
+            route, SQLALCHEMY, statement, is_in_transaction=is_atomic, has_begun=_has_begun(context)
+        )
 
     @replace(dialect, "connect")
     def connect(original: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
@@ -93,7 +96,7 @@ def _hook_dialect(dialect: Any, gate: Gate) -> None:
 
     @replace(dialect, "do_execute", "do_executemany", "do_execute_no_params")
     def execute(original: Callable[..., Any], cursor: Any, sql: str, *args: Any, **kw: Any) -> Any:
-        with run(sql, is_atomic=not _is_autocommit(dialect, kw.get("context") or args[-1])):
+        with run(sql, kw.get("context") or args[-1]):
             return original(cursor, sql, *args, **kw)
 
     @replace(dialect, "do_commit", "do_rollback")
@@ -108,6 +111,12 @@ def _is_autocommit(dialect: Any, context: Any) -> bool:
         dialect, "isolation_level", None
     )
     return (level or usual) == "AUTOCOMMIT"
+
+
+def _has_begun(context: Any) -> bool:
+    """Whether SQLite's driver is in a transaction, which SQLAlchemy's own does not imply."""
+    pooled = getattr(getattr(context, "root_connection", None), "connection", None)
+    return getattr(getattr(pooled, "driver_connection", None), "in_transaction", False) is True
 
 
 def _hook_pools(module: Any, gate: Gate) -> None:

@@ -27,7 +27,7 @@ from ..model import (
     Store,
 )
 from ..processes import write_file
-from ..replaying import Isolation, explain_failure, name_columns, open_stage
+from ..replaying import Isolation, add_setup, explain_failure, open_stage
 from ..scheduling import Stage
 from ..searching import Search, list_schedules
 from .messages import DevChannel, Failure, Job, Request, Result
@@ -77,7 +77,10 @@ def do_jobs(site: Site, job: Job) -> None:
                     stage = cleanup.enter_context(opening)
                     setting = stage.setting._replace(has_test_objects=site.recording.is_test)
                     stage = stage._replace(setting=setting, should_yield=are_processors_claimed)
-                result = _do_job(site, stage, job) if stage else Result(does_apply=False)
+                if stage:
+                    result = stage.attempt(partial(_do_job, site, stage, job))
+                else:
+                    result = Result(does_apply=False)
                 if result.races and job.save_as and not os.path.exists(job.save_as):
                     site.snapshots.save(job.save_as)
             except EOFError:
@@ -135,9 +138,9 @@ def _do_job(site: Site, stage: Stage, job: Job) -> Result:
     races, error = [], None
     try:
         for race in search.find_races(schedules, SCHEDULES_MAX, SECONDS_MAX):
-            name_columns(stage.setting.heap, race)
             if not any(step.is_mocked for step in race.run.steps):
-                races.append((race, _find_lasting_failure(site, stage, job, race)))
+                failure = _find_lasting_failure(site, stage, job, race)
+                races.append((add_setup(stage, race), failure))
     except NotReplayedError as raised:
         error = raised
     result = result._replace(races=tuple(races), n_schedules=search.n_tried, error=error)

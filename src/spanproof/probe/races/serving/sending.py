@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from urllib.parse import quote
 
 from ..answers import read_error, read_result
+from ..copies.folder import describe_full_disk
 from ..hooks.threads import finish_tasks
 from ..model import Answer
 from .bodies import is_header
@@ -63,7 +64,9 @@ def send(recording: Recording, request: Request) -> Answer:
             reply = _make_loop().run_until_complete(_send_asgi(recording, request))
         else:
             reply = _send_wsgi(recording, request)
-    except BaseException as error:  # noqa: BLE001 - a server would answer for it
+    except BaseException as error:  # a server would answer for it
+        if describe_full_disk(error):
+            raise
         return Answer("answers 500", is_failure=True, details=read_error(error).details)
     return read_result(reply, has_request=True)
 

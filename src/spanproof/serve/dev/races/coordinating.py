@@ -18,7 +18,7 @@ from typing import Final, NamedTuple, Self
 import msgspec
 
 from spanproof.findings.printable import printable
-from spanproof.findings.replays import RECORD, SPAN, Record
+from spanproof.findings.replays import RECORD, SPAN, Record, encode_record
 from spanproof.probe.races.model import NotReplayedError
 from spanproof.probe.races.serving.messages import DevChannel, Job, Result, Visit
 from spanproof.probe.races.worker import describe_own_failure
@@ -216,7 +216,7 @@ class Coordinator:
 
     def _save(self, record: Record, visit: Visit | None = None) -> None:
         """The span has the time of the request, by which its lines are found after an edit."""
-        text = msgspec.json.encode(record).decode()
+        text = encode_record(record)
         moment = str(visit.start_ns if visit else time.time_ns())
         span = {
             "traceId": os.urandom(16).hex(),
@@ -262,5 +262,6 @@ def _explain(error: NotReplayedError) -> str:
     if "schedules were tried" in reason:
         reason += " (if it hashes a password, choose a fast hasher for development)"
     if error.details.startswith("Traceback"):
-        reason += ": " + " ".join(error.details.split()[-60:])
+        places = re.findall(r'File ".*?([^/"]+)", line (\d+)', error.details)
+        reason += f": {error.details.splitlines()[-1]} at {':'.join(places[-1])}"
     return printable(reason.replace(";", ","), 600)

@@ -8,13 +8,16 @@ Those data also show an edit that has ended the race by dropping a write.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Final
 
 from msgspec.structs import replace
 
+from spanproof.diagnosis.races.kinds import Kind
 from spanproof.diagnosis.races.proofs import write_proof
 from spanproof.findings.printable import printable
 from spanproof.findings.replays import (
@@ -39,6 +42,8 @@ _NO_SIGN: Final = (
 )
 _IS_OTHER: Final = "a newer finding describes this race"
 
+_Writer = Callable[[AbstractSet[str]], Proof]
+
 
 @dataclass(eq=False)
 class _Known:
@@ -46,6 +51,7 @@ class _Known:
 
     version  that of the newest code that has decided it
     tried    the versions and routes whose requests have started a confirmation
+    write    makes the proof, with advice that fits the columns which requests change
     """
 
     proof: Proof
@@ -53,6 +59,7 @@ class _Known:
     data: str
     version: int
     footprint: Footprint
+    write: _Writer
     is_open: bool = True
     tried: set[tuple[int, str]] = field(default_factory=set)
 
@@ -64,6 +71,7 @@ class Follower:
         self._folder = folder
         self._known: dict[tuple[str, str], _Known] = {}  # by service and key
         self._confirming: dict[Task, list[_Known]] = {}
+        self._changed: set[str] = set()  # the columns that any request changes, with their table
 
     def choose_file(self, use: Use) -> str:
         """Return where its fork is to save its data, or "" if there is no room."""
@@ -102,7 +110,9 @@ class Follower:
     def list_records(self, task: Task, result: Result) -> Iterator[Record]:
         """Yield what is new: a race, a worse proof of one, or what the edited code does with it."""
         service, visits = task.host.visit.service, (task.first.visit, task.second.visit)
-        proofs = [write_proof(race, after, visits, task.n_before) for race, after in result.races]
+        yield from self._renew_advice(set[str]().union(*Footprint.read(result).columns))
+        writers = [partial(write_proof, *race, visits, task.n_before) for race in result.races]
+        proofs = [write(self._changed) for write in writers]
         keys = {(service, proof.key) for proof in proofs if proof.code != HARMLESS}
         data = task.data or self._name_file(task.host)
         # What it means if this pair does not show a race again.
@@ -110,7 +120,8 @@ class Follower:
         if keys - self._known.keys():
             absence = "replaced", _IS_OTHER
         for proof in _drop_echoes(sorted(proofs, key=_rank)):
-            yield from self._add(proof, task, result, data * Path(data).exists())
+            write = writers[proofs.index(proof)]
+            yield from self._add(proof, write, task, result, data * Path(data).exists())
         races = self._confirming.pop(task, [])
         if result.does_apply or not task.fallback:
             self._confirming.pop(task.fallback or task, None)
@@ -120,7 +131,21 @@ class Follower:
         if not any(known.is_open and known.data == data for known in self._known.values()):
             Path(data).unlink(missing_ok=True)
 
-    def _add(self, proof: Proof, task: Task, result: Result, data: str) -> Iterator[Record]:
+    def _renew_advice(self, changed: set[str]) -> Iterator[Record]:
+        """A constraint may no longer fit once a later request has changed one of its columns."""
+        tables = {column.rpartition(".")[0] for column in changed - self._changed}
+        self._changed |= changed
+        for known in self._known.values():
+            is_insert = known.proof.kind == Kind.CHECK_THEN_INSERT.value
+            if known.is_open and is_insert and known.proof.table in tables:
+                advice = known.write(self._changed).advice
+                if advice != known.proof.advice:
+                    known.proof = replace(known.proof, advice=advice)
+                    yield Record(known.proof.routes[0], known.task.host.version, known.proof)
+
+    def _add(
+        self, proof: Proof, write: _Writer, task: Task, result: Result, data: str
+    ) -> Iterator[Record]:
         """One stale write keeps the worst proof of the newest code."""
         key, version = (task.host.visit.service, proof.key), task.host.version
         if old := self._known.get(key):
@@ -140,7 +165,7 @@ class Follower:
                 yield _decide(old, version, "fixed", _IS_MINOR)
             elif old.is_open and proof.code != old.proof.code:
                 yield _decide(old, version, "replaced", _IS_OTHER)
-        self._known[key] = _Known(proof, task, data, version, Footprint.read(result))
+        self._known[key] = _Known(proof, task, data, version, Footprint.read(result), write)
         yield Record(proof.routes[0], version, proof)
 
     def _judge(

@@ -1,0 +1,110 @@
+"""How to take the lock that ends a race, in the setup that the replay has seen.
+
+Sources: PostgreSQL, "SELECT", on the locking clause; SQLite, "Transaction"; Django, "SQLite notes"
+and "QuerySet API", on `select_for_update`; SQLAlchemy, "Transactions with SQLite".
+"""
+
+from __future__ import annotations
+
+import re
+from enum import Enum, auto
+from typing import Final, NamedTuple
+
+from spanproof.diagnosis.races.callers import place_transaction
+from spanproof.diagnosis.races.kinds import Cause, Kind
+from spanproof.probe.races.model import DJANGO, NEUTRAL, SQLITE, Race, Step
+
+_HAS_TRANSACTION_MODE: Final = 5, 1  # Django
+_WITHOUT_OWN_ROW: Final = (Kind.WRITE_SKEW, Kind.MIXED_WRITES, Kind.CHECK_THEN_INSERT)
+_NOT_LOCKABLE: Final = (  # PostgreSQL refuses FOR UPDATE with these
+    r"(?i)^SELECT DISTINCT\b|\b(?:GROUP BY|UNION|INTERSECT|EXCEPT)\b|\bOVER ?\("
+    r"|\b(?:count|sum|avg|max|min)\("
+)
+_OUTER_JOIN: Final = r"(?i)\b(?:LEFT|RIGHT|FULL)(?: OUTER)? JOIN\b"
+
+
+class Lock(Enum):
+    """The first four lock all of an SQLite database, and the others rows of PostgreSQL."""
+
+    TRANSACTION_MODE = auto()
+    BEGIN_IMMEDIATE = auto()
+    IN_THE_LISTENER = auto()
+    EMPTY_UPDATE = auto()
+    SHARED_ROW = auto()
+    ALL_IN_ORDER = auto()
+    OWN_QUERY = auto()
+    AT_THE_READ = auto()
+
+
+class Names(NamedTuple):
+    """What the code calls a table, and its fields by column."""
+
+    table: str
+    model: str
+    fields: dict[str, str]
+
+
+def choose_lock(cause: Cause, steps: list[Step], django_version: tuple[int, ...]) -> Lock:
+    """`steps` are those of the worker that writes."""
+    write, read = cause.write, cause.first_read
+    if write.system == SQLITE and write.orm == DJANGO:
+        is_old = django_version < _HAS_TRANSACTION_MODE
+        return Lock.EMPTY_UPDATE if is_old else Lock.TRANSACTION_MODE
+    if write.system == SQLITE:
+        # A second BEGIN is an error.
+        if any((step.verb, step.action) == ("BEGIN", NEUTRAL) for step in steps):
+            return Lock.IN_THE_LISTENER
+        return Lock.EMPTY_UPDATE if (read or steps[0]).has_begun else Lock.BEGIN_IMMEDIATE
+    if cause.kind in _WITHOUT_OWN_ROW:
+        return Lock.SHARED_ROW
+    if cause.is_in_loop:
+        return Lock.ALL_IN_ORDER
+    is_only_joined = read and read.tables[:1] != (cause.table,)
+    if is_only_joined or (read and re.search(_NOT_LOCKABLE, read.text)):
+        return Lock.OWN_QUERY
+    return Lock.AT_THE_READ
+
+
+def advise_lock(cause: Cause, race: Race, names: Names) -> str:
+    write, read, steps = cause.write, cause.first_read, race.run.list_steps(cause.write.worker)
+    lock = choose_lock(cause, steps, race.setup.django_version)
+    where = place_transaction(read, write) if read and write.orm == DJANGO else ""
+    if write.system == SQLITE:
+        return _word_for_sqlite(lock, write, names) + where
+    if write.orm == DJANGO:
+        # The nullable side of an outer join cannot be locked, and a manager may add that join.
+        has_outer_join = any(re.search(_OUTER_JOIN, step.text) for step in steps)
+        call = 'select_for_update(of=("self",))' if has_outer_join else "select_for_update()"
+        how = f"{call}, in one transaction.atomic() with the write"
+        in_order = f'list(….order_by("pk").{call}), in one transaction.atomic() with the loop'
+    else:
+        call = f"with_for_update(of={'its model' if lock is Lock.SHARED_ROW else names.model})"
+        how = f"{call}, and commit only after the write"
+        in_order = f"order_by() on the key and {call}, and commit only after the loop"
+    return {
+        Lock.SHARED_ROW: f"first lock a row that both share, such as the parent, using {how}\n"
+        "without such a row, use pg_advisory_xact_lock()",
+        Lock.ALL_IN_ORDER: f"before the loop, lock all its rows of {cause.table} in one query, "
+        f"using {in_order}{where}\nlocking them one by one could deadlock",
+        Lock.OWN_QUERY: f"before the stale read, lock the row of {cause.table} in a query of its "
+        f"own, using {how}{where}",
+        Lock.AT_THE_READ: f"lock the row of {cause.table} at the stale read, using {how}{where}",
+    }[lock]
+
+
+def _word_for_sqlite(lock: Lock, write: Step, names: Names) -> str:
+    """A write takes the lock even if it changes no row. After a read, it would not wait for it."""
+    together = "put the read and the write into one transaction.atomic()"
+    column, field = next(iter(names.fields.items()), ("rowid", "id"))
+    if lock is Lock.TRANSACTION_MODE:
+        return f'set "transaction_mode": "IMMEDIATE" in the OPTIONS of the database, and {together}'
+    if lock is Lock.BEGIN_IMMEDIATE:
+        return 'run session.execute(text("BEGIN IMMEDIATE")) before the first read'
+    if lock is Lock.IN_THE_LISTENER:
+        return 'send "BEGIN IMMEDIATE" where your code sends "BEGIN", as in a listener for "begin"'
+    if write.orm == DJANGO:
+        update = f'{names.model}.objects.filter(pk__isnull=True).update({field}=F("{field}"))'
+        return f"lock the database with {update} as its transaction's first query, and {together}"
+    sql = f'UPDATE "{names.table}" SET "{column}" = "{column}" WHERE 0'  # noqa: S608 - only shown
+    update = f"session.execute(text('{sql}'))"
+    return f"lock the database with {update} as the transaction's first query"

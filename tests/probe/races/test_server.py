@@ -1,0 +1,177 @@
+"""What a replay does to a real PostgreSQL server, and to the application's sessions there."""
+
+import os
+import shutil
+import subprocess
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import psycopg
+import pytest
+
+from spanproof.probe.races.copies import postgres_locks
+from spanproof.probe.races.copies.postgres_server import Original
+from spanproof.probe.races.copies.snapshots import ask_nobody
+from spanproof.probe.races.model import POSTGRESQL, Store
+
+pytestmark = pytest.mark.thorough
+
+
+@pytest.fixture
+def admin(postgres):
+    login = {"host": postgres["PGHOST"], "user": "test", "dbname": postgres["PGDATABASE"]}
+    with psycopg.connect(**login, autocommit=True) as connection:
+        yield connection
+
+
+@pytest.fixture
+def login(postgres):
+    names = {"host": "PGHOST", "user": "PGUSER", "dbname": "PGDATABASE"}
+    return {key: postgres[name] for key, name in names.items()}
+
+
+@pytest.fixture
+def grant(admin, postgres, monkeypatch):
+    def grant(rights):
+        admin.execute(f"ALTER ROLE {postgres['PGUSER']} {rights}")
+        monkeypatch.setenv("RIGHTS", rights)
+        monkeypatch.setenv("ADMIN", "test")
+
+    return grant
+
+
+@pytest.mark.parametrize(
+    ("rights", "driver"),
+    [("SUPERUSER", "psycopg"), ("CREATEROLE", "psycopg2"), ("CREATEDB", "psycopg2")],
+)
+def test_a_replay_cannot_change_the_server(run_suite, grant, rights, driver):
+    grant(rights)
+    run_suite("beside_others.py", driver)
+
+
+def test_a_superuser_whose_server_refuses_new_roles(run_suite, grant, admin, monkeypatch):
+    """So it is with the method `peer`."""
+    grant("SUPERUSER")
+    monkeypatch.setenv("RIGHTS", "SUPERUSER, but no login for the temporary role")
+    rules = Path(admin.execute("SELECT current_setting('hba_file')::bytea").fetchone()[0].decode())
+    before = rules.read_text()
+    try:
+        rules.write_text(f"local all test,{admin.info.dbname} trust\n")
+        admin.execute("SELECT pg_reload_conf()")
+        run_suite("beside_others.py", "psycopg", "-k", "function or trigger or view or logged_in")
+    finally:
+        rules.write_text(before)
+        admin.execute("SELECT pg_reload_conf()")
+
+
+@pytest.mark.parametrize("rights", ["CREATEDB", "CREATEROLE NOINHERIT"])
+def test_odd_objects(run_suite, grant, rights):
+    grant(rights)
+    run_suite("with_odd_objects.py", "psycopg", "-k", "" if rights == "CREATEDB" else "catalogue")
+
+
+def test_the_temporary_role_copies_every_kind_of_schema(run_suite, grant):
+    grant("SUPERUSER")
+    run_suite("with_schemas.py", "psycopg2")
+
+
+def test_the_next_run_removes_the_copy_and_the_role_of_a_killed_one(grant, admin, login):
+    def leave_copy():
+        original = Original(Store(POSTGRESQL, "psycopg", login))
+        original.create_copy(original.begin_snapshot(ask_nobody)()).client.close()
+        return original
+
+    def list_copies():
+        query = """SELECT datname::bytea FROM pg_database JOIN pg_roles ON rolname = datname
+            UNION ALL SELECT rolname::bytea FROM pg_roles"""
+        return [name.decode() for (name,) in admin.execute(query) if name.startswith(b"spanproof")]
+
+    grant("CREATEROLE")
+    killed = leave_copy()
+    ending = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity"
+    admin.execute(f"{ending} WHERE application_name = '{killed.copy_name}'")
+    assert list_copies() == [killed.copy_name] * 2
+    running = leave_copy()
+    assert list_copies() == [running.copy_name] * 2
+    running.drop_copy()
+    assert list_copies() == []
+    killed.close()
+    running.close()
+
+
+@pytest.fixture
+def application(login):
+    with psycopg.connect(**login) as connection:
+        connection.execute("CREATE TABLE a AS SELECT 1 n; CREATE TABLE b AS SELECT 2 n")
+        connection.commit()
+        yield connection
+
+
+@pytest.mark.parametrize("held", ["a", "b"])
+def test_reading_holds_no_lock_while_it_waits(login, application, held, monkeypatch):
+    """So the request can take a second lock, and no deadlock can choose it as the victim."""
+
+    def go_on(*_pause):
+        application.execute("LOCK a, b NOWAIT")
+        application.commit()
+
+    monkeypatch.setattr(postgres_locks, "wait_for_input", go_on)
+    application.execute(f"LOCK {held}")
+    original = Original(Store(POSTGRESQL, "psycopg", login))
+    assert original.begin_snapshot(ask_nobody)().rows == [['["1"]'], ['["2"]']]
+    original.close()
+
+
+def test_a_truncate_after_the_snapshot_began_does_not_empty_it(login, application):
+    original = Original(Store(POSTGRESQL, "psycopg", login))
+    read = original.begin_snapshot(ask_nobody)
+    with pytest.raises(psycopg.errors.LockNotAvailable):
+        application.execute("LOCK b NOWAIT")
+    application.rollback()
+    with ThreadPoolExecutor() as thread:
+        request = thread.submit(application.execute, "TRUNCATE b; TRUNCATE a; COMMIT")
+        assert read().rows == [['["1"]'], ['["2"]']]
+        request.result()
+    original.close()
+
+
+@pytest.fixture
+def pooler(login):
+    """The folder of a PgBouncer that gives all clients of a database one connection in turn."""
+    if not (program := shutil.which("pgbouncer", path=f"{os.defpath}:/usr/sbin")):
+        pytest.skip("no PgBouncer on this machine")
+    with tempfile.TemporaryDirectory(dir="/tmp") as folder:
+        Path(folder).chmod(0o777)
+        Path(folder, "users").write_text(f'"{login["user"]}" ""\n')
+        Path(folder, "ini").write_text(
+            f"[databases]\n* = host={login['host']}\n[pgbouncer]\nlisten_port = 5432\n"
+            f"unix_socket_dir = {folder}\nauth_type = trust\nauth_file = {folder}/users\n"
+            "pool_mode = transaction\ndefault_pool_size = 1\n"
+        )
+        user = "postgres" if os.getuid() == 0 else None  # it refuses to run as root
+        with subprocess.Popen([program, f"{folder}/ini"], stderr=subprocess.PIPE, user=user) as own:
+            try:
+                assert any(b"process up" in line for line in own.stderr)
+                yield folder
+            finally:
+                own.kill()
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "asyncpg"])
+def test_nothing_stays_on_a_pooled_connection(login, application, pooler, driver):
+    def read_session():
+        with psycopg.connect(**login | {"host": pooler}, autocommit=True) as connection:
+            return connection.execute(
+                """SELECT pg_backend_pid(), (SELECT count(*) FROM pg_prepared_statements),
+                ARRAY(SELECT name || setting FROM pg_settings WHERE name <> 'application_name')"""
+            ).fetchone()
+
+    before = read_session()
+    parameters = {"host": pooler, "user": login["user"]}
+    parameters["database" if driver == "asyncpg" else "dbname"] = login["dbname"]
+    original = Original(Store(POSTGRESQL, driver, parameters))
+    original.create_copy(original.begin_snapshot(ask_nobody)()).client.close()
+    original.drop_copy()
+    original.close()
+    assert read_session() == before
