@@ -179,7 +179,7 @@ class Work:
 
     @property
     def root(self) -> Span:
-        return self._root()  # type: ignore[no-any-return] # the caller has one of its spans
+        return self._root()  # the caller has one of its spans
 
     def is_over(self) -> bool:
         """Return whether later calls no longer belong to it."""
