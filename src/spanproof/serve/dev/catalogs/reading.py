@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import pairwise, starmap
 from typing import Any, Final, NamedTuple
 
@@ -26,6 +26,11 @@ _OF_POSTGRESQL: Final = """
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace {}
     WHERE c.relkind IN ('r', 'p', 'm') AND NOT c.relispartition
     AND n.nspname !~ '^(pg_|information_schema$)'"""
+_OPERATOR_CLASSES: Final = """
+    SELECT o.oid, m.amname, pg_indexam_has_property(m.oid, 'can_order'), array_agg(p.oprname::text)
+    FROM pg_opclass o JOIN pg_am m ON m.oid = o.opcmethod
+    LEFT JOIN pg_amop a ON a.amopfamily = o.opcfamily AND a.amoplefttype = o.opcintype
+    LEFT JOIN pg_operator p ON p.oid = a.amopopr GROUP BY 1, 2, 3"""
 _OF_MYSQL: Final = (
     "SELECT '', table_name, {} FROM information_schema.{} WHERE table_schema = DATABASE() {}"
 )
@@ -94,23 +99,18 @@ def read_postgresql(address: Address, login: Login) -> Catalog:
     keys = _OF_POSTGRESQL.format(
         """i.indexrelid, i.indisunique, pg_get_expr(i.indpred, i.indrelid), k,
         coalesce(a.attname::text, pg_get_indexdef(i.indexrelid, k, true)),
-        m.amname, l.collname, i.indoption[k - 1], pg_indexam_has_property(m.oid, 'can_order'),
-        ARRAY(SELECT (SELECT oprname::text FROM pg_operator WHERE oid = amopopr)
-            FROM pg_amop WHERE amopfamily = o.opcfamily AND amoplefttype = o.opcintype)""",
+        l.collname, i.indoption[k - 1], i.indclass[k - 1]""",
         """JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid
         CROSS JOIN generate_series(1, i.indnkeyatts) k
-        JOIN pg_opclass o ON o.oid = i.indclass[k - 1] JOIN pg_am m ON m.oid = o.opcmethod
         LEFT JOIN pg_collation l ON l.oid = i.indcollation[k - 1]
         LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = i.indkey[k - 1]""",
     )
     with connecting.open_postgresql(address, login) as ask:
-        ask(
-            "SELECT set_config(name, 'off', true) FROM pg_settings WHERE name = 'jit'"
-        )  # it is slow
+        classes = {row[0]: row[1:] for row in ask(_OPERATOR_CLASSES)}
         tables = _build_tables(
             map(_read_postgresql_column, ask(columns)),
             ask(foreign_keys),
-            map(_read_postgresql_key, ask(keys)),
+            (_read_postgresql_key(row, classes) for row in ask(keys)),
         )
     return Catalog("postgresql", tables)
 
@@ -122,9 +122,10 @@ def _read_postgresql_column(row: Sequence[Any]) -> _Column:
     return _Column(schema, table, name, declared, name_collation(collation or ""), long_type)
 
 
-def _read_postgresql_key(row: Sequence[Any]) -> _KeyRow:
+def _read_postgresql_key(row: Sequence[Any], classes: Mapping[int, Sequence[Any]]) -> _KeyRow:
     """Its operators tell what it serves: `text_pattern_ops` has no `<`, and GIN on JSON no `=`."""
-    method, collation, options, can_order, operators = row[7:]
+    collation, options, operator_class = row[7:]
+    method, can_order, operators = classes[operator_class]
     serves = "=" in operators, "<" in operators, can_order and "<" in operators
     lacks = tuple(use for use, is_served in zip(_USES, serves, strict=True) if not is_served)
     details = Key(name_collation(collation or ""), _ORDERS[options & 3], lacks)
