@@ -55,7 +55,8 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     add(
         "--spanproof-fail-on",
         choices=("note", "bug", "warning", "error"),
-        help="the lowest severity that fails a test; bug: every finding that is not minor "
+        help="the lowest severity that fails a test; bug: every finding that is not minor, "
+        "except a secret in a statement "
         "(default: warnings, and N+1 calls)",
     )
     add("--spanproof-baseline", metavar="FILE", help="leave out the known findings in FILE")

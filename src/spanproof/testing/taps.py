@@ -1,7 +1,8 @@
 """Passes each span that starts to a listener, whichever provider of the process it belongs to.
 
-The tracers' classes are patched. So no provider has to be found or changed, tracers that were
-cached on import are covered, and exporters receive what they would have received anyway.
+A span processor would need the global provider, which can be set only once. So the tracers' classes
+are patched, at the cost of depending on them. No provider has to be found or changed, tracers that
+were cached on import are covered, and exporters receive what they would have received anyway.
 
 Sources: opentelemetry-python 1.45, `sdk.trace.Tracer.start_span` and `trace.ProxyTracer`.
 """

@@ -57,8 +57,11 @@ _SESSION_SETTINGS: Final = (
     "SET jit = off",
 )
 # The application may switch to another role. Only the owners can connect in the first place.
-_SCHEMA_GRANTS: Final = f"""SELECT format('GRANT ALL ON SCHEMA %s TO PUBLIC', oid::regnamespace) v
-    FROM ({SCHEMAS}) s"""
+_EXTENSION_GRANTS: Final = f"""
+    SELECT format('GRANT ALL ON SCHEMA %s TO PUBLIC', oid::regnamespace) v FROM ({SCHEMAS}) s
+    UNION ALL SELECT format('GRANT ALL ON %s TO PUBLIC', oid::regclass) FROM pg_class
+    WHERE relnamespace IN ({SCHEMAS}) AND relkind IN ('r', 'S')
+        AND pg_has_role(relowner, 'USAGE')"""
 _GRANTS: Final = f"""SELECT format('GRANT ALL ON %s TO PUBLIC', oid::regclass) v
     FROM {RELATIONS} c WHERE relkind IN ('r', 'p', 'v', 'm', 'S')"""
 # The rows could be read, so the application's role is exempt from these policies.
@@ -178,10 +181,13 @@ class Original:
         if not self.facts["may_create_role"]:
             return None
         login = Login(self.copy_name, make_id(16))
-        self._client.execute(
-            f"CREATE ROLE {login.user} LOGIN PASSWORD {quote(login.password)}",
-            f"GRANT {login.user} TO CURRENT_USER",
-        )
+        try:
+            self._client.execute(
+                f"CREATE ROLE {login.user} LOGIN PASSWORD {quote(login.password)}",
+                f"GRANT {login.user} TO CURRENT_USER",
+            )
+        except ServerError:  # an extension may have its own rules for roles
+            return None
         self._has_role = True
         return login
 
@@ -233,7 +239,7 @@ class Original:
                     f'ALTER DATABASE {name} SET "{key}" FROM CURRENT',
                 )
         client.execute(*extensions)
-        client.execute(*client.fetch(_SCHEMA_GRANTS))
+        client.execute(*client.fetch(_EXTENSION_GRANTS))
         return client
 
     def _log_in_temporarily(self, login: Login) -> Client | None:

@@ -63,7 +63,8 @@ class Recording:
         self.key = self.request.method, re.sub(r"[^/]*\d[^/]*", "", self.request.path)
         self.test = _name_test() if is_test else ""
         self.pages = _pages
-        self.span: Span | None = None
+        self.span: Span | None = None  # until its end: the span refers to it in turn
+        self.has_ended = False
         self.fork: Fork | None = None
         self.reads: dict[str, None] = {}
         self.writes: dict[str, None] = {}
@@ -77,7 +78,7 @@ class Recording:
 
     def note_work(self, root: Span) -> None:
         """A request or a task within it has begun, answered or ended. The first is its own."""
-        if self.span is None and root.kind == SERVER:
+        if self.span is None and root.kind == SERVER and not self.has_ended:
             self.span = root
         elif self.span is root and self.is_deferred:
             self.is_deferred = False
@@ -240,7 +241,7 @@ def _end(recording: Recording) -> None:
     _running.discard(recording)
     fork, span, request = recording.fork, recording.span, recording.request
     recording.body.end(request, is_needed=bool(fork and recording.reads and not recording.writes))
-    recording.holders, recording.fork = [], None
+    recording.holders, recording.fork, recording.span, recording.has_ended = [], None, None, True
     route = span.name if span else ""
     status = span.attributes.get(_STATUS, 0) if span else 0
     if len(_repeats) > _REMEMBERED_MAX:
