@@ -101,8 +101,8 @@ def _add_choice(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--fail-on",
         choices=("error", "warning", "bug", "note"),
-        help="the lowest severity that fails a check; bug: every finding that is not minor, "
-        "except a secret in a statement (default: error)",
+        help="the lowest severity that fails a check; bug: nearly every finding that is not minor "
+        "(default: error)",
     )
     group.add_argument(
         "--budget",

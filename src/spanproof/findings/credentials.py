@@ -69,7 +69,7 @@ _RANDOM: Final = r"(?=[a-zA-Z._-]*+\d)"  # what follows has a digit, which few w
 _IN_MAP: Final = (  # as JSON, Python or Node prints one
     r"""(?i)(?:(?<=['"])|(?<=[{{,] ))(?:{names})['"]?: ?\[?"""
     r"""(?P<quote>['"])(?=(?:(?!(?P=quote))[^\\]|\\.){{{least}}})"""
-    r"""(?P<value>(?>(?:[^\\'"]++|(?!(?P=quote))['"]|\\.)*))(?P=quote)"""
+    r"""(?P<value>(?>(?>(?:[^\\'"]++|(?!(?P=quote))['"]|\\.){{1,1000}})*))(?P=quote)"""
 )
 _STRING: Final = r"""(?P<quote>['"])(?P<value>[^'"\n]{1,200}+)(?P=quote)"""
 _IN_MESSAGES: Final = (  # these are only hidden

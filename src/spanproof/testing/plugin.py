@@ -55,8 +55,7 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     add(
         "--spanproof-fail-on",
         choices=("note", "bug", "warning", "error"),
-        help="the lowest severity that fails a test; bug: every finding that is not minor, "
-        "except a secret in a statement "
+        help="the lowest severity that fails a test; bug: nearly every finding that is not minor "
         "(default: warnings, and N+1 calls)",
     )
     add("--spanproof-baseline", metavar="FILE", help="leave out the known findings in FILE")

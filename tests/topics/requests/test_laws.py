@@ -73,6 +73,7 @@ def tallies(world):
         for name, tally in recording.run(apply_rule(load_rule(code), LOW)).found.items()
         if name not in {"first", "unchecked", "reused", "probed"}  # no cases, or the probe's
         if name not in {"schedules", "stopped"}  # these worlds have none
+        if (code, name) != ("convention.credentials", "statements")  # nor secrets in statements
         if name != "slot"  # test_slots.py compares it with simulated limits
     }
 
