@@ -225,7 +225,8 @@ def test_no_code_above_the_topics_names_a_code(package):
         for node in ast.walk(ast.parse(path.read_text()))
         if isinstance(node, ast.Constant) and node.value in BUILT_IN.list_codes()
     }
-    assert {one for one in named if one[0] != "fingerprints.py"} == set()
+    frozen = "fingerprints.py", "former_names.py"  # they describe releases
+    assert {one for one in named if one[0] not in frozen} == set()
 
 
 def test_the_manual_has_the_measured_precision():

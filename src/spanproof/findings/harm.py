@@ -153,3 +153,11 @@ def describe_share(
     """ "3 % of 2,400 requests", or "" unless there are several."""
     rate, noun = find_share(entered, received)
     return rate.spell(noun) if rate.n_requests > 1 else ""
+
+
+NO_BUGS: Final = frozenset({("convention.credentials", Harm.HYGIENE)})
+"""Codes, with a harm, that are shown but do not fail `--fail-on bug`.
+
+A secret in a statement is no bug of the program: a setting of the instrumentation records it, and
+those of a test run are made up.
+"""

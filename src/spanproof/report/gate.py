@@ -6,6 +6,7 @@ from typing import Final, Literal, NamedTuple
 
 from spanproof.errors import UsageError
 from spanproof.findings import Harm, Severity
+from spanproof.findings.harm import NO_BUGS
 
 FailOn = Severity | Literal["bug"]
 FAIL_ON: Final[dict[str, FailOn]] = {
@@ -14,10 +15,6 @@ FAIL_ON: Final[dict[str, FailOn]] = {
     "bug": "bug",
     "note": Severity.NOTE,
 }
-
-# Secrets in statements are shown, but are no bug of the program: a setting of the instrumentation
-# records them, and those of a test run are made up.
-_NO_BUGS: Final = frozenset({("convention.credentials", Harm.HYGIENE)})
 
 
 class Gate(NamedTuple):
@@ -46,5 +43,5 @@ class Gate(NamedTuple):
     def stops(self, code: str, severity: Severity, harm: Harm) -> bool:
         """Whether such a finding fails its check."""
         is_spared = code in self.later_codes or (harm is Harm.MINOR and not self.counts_minor)
-        is_spared = is_spared or (self.spares_minor and (code, harm) in _NO_BUGS)
+        is_spared = is_spared or (self.spares_minor and (code, harm) in NO_BUGS)
         return severity >= self.severity and not is_spared

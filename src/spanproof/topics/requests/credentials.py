@@ -150,7 +150,7 @@ def _describe(total: Total) -> Finding:
         {"spans": n},
         details=(f"{'One of them' if n > 1 else 'The span'} is {facts['operation']}.",),
         advice=f"{cure}; then replace the credential, since stored traces have it",
-        impact=Impact(Harm.HYGIENE if attribute in _STOP_RECORDING else None),  # see report/gate.py
+        impact=Impact(Harm.HYGIENE if attribute in _STOP_RECORDING else None),  # see NO_BUGS
     )
 
 
