@@ -90,6 +90,7 @@ class _Reader:
         self._unknown: list[str] = []
         # Version 1 does not say how an index sorts. In MySQL, it cannot have its own collation.
         self._knows_collations = catalog.version > 1 and catalog.system in ("postgresql", "sqlite")
+        self._is_sqlite = catalog.system == "sqlite"
         # SQLite finds the nulls at either end of any index.
         self._knows_nulls = catalog.version > 1 and catalog.system == "postgresql"
         shadowed = {cte.alias.lower() for cte in node.root().find_all(exp.CTE)}
@@ -147,6 +148,9 @@ class _Reader:
             block.joins.extend(one for one in both if one.start.source not in optional - required)
         elif optional:
             block.on_joined.extend(self._read_conditions(test))
+        elif isinstance(test, exp.Or) and self._is_sqlite and test.find(exp.Collate):
+            # SQLite 3.40 uses an index for each branch, but 3.54 scans whatever the indexes are.
+            block.conditions.extend(Condition(one, "other") for one in self._list_columns(test))
         elif isinstance(test, exp.Or):
             branches = (_split(branch, exp.And) for branch in _split(test, exp.Or))
             block.alternatives.append(

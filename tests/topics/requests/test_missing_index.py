@@ -68,8 +68,15 @@ IN_SQLITE = (
     "WHERE (a COLLATE \"RTRIM\") IN ('x', 'y')", "WHERE a COLLATE BINARY BETWEEN 'x' AND 'y'",
     "WHERE lower(a) = 'x'", "ORDER BY a DESC LIMIT 5", "ORDER BY a NULLS LAST LIMIT 5",
     "ORDER BY a COLLATE NOCASE DESC LIMIT 5", "ORDER BY id COLLATE NOCASE LIMIT 5",
-    "WHERE a = 'x' COLLATE NOCASE OR id = 1",
+    "WHERE a = 'x' OR id = 1",
 )  # fmt: skip
+
+
+def test_no_index_is_advised_for_an_or_with_a_collation_in_sqlite():
+    """Its later releases would not use it."""
+    catalog = record_catalog("CREATE TABLE t (id INTEGER PRIMARY KEY, a TEXT, made DATETIME)")
+    assert find("SELECT * FROM t WHERE a = 'x' OR id = 1", catalog)
+    assert not find("SELECT * FROM t WHERE a = 'x' COLLATE NOCASE OR id = 1", catalog)
 
 
 @pytest.mark.parametrize(
