@@ -49,6 +49,11 @@ class ChannelTracer(Channel):
     def __init__(
         self, tracer: Tracer | None = None, name: str | None = None, capacity: int | None = None
     ) -> None:
+        if isinstance(name, asyncio.Queue | Channel | tuple):  # the document's second field
+            raise UsageError(
+                "ChannelTracer makes its own channel, and cannot trace yours",
+                "write ChannelTracer(tracer, name, capacity), or use spanproof.runtime.aio.Queue",
+            )
         super().__init__(capacity, name=name, tracer=tracer)
 
     async def recv(self) -> Any:

@@ -21,10 +21,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine
-from typing import Any
+from typing import Any, ClassVar
 
 from opentelemetry.trace import Tracer
 
+from spanproof.errors import UsageError
 from spanproof.runtime import tasks
 from spanproof.runtime.aio.task import observer_of_task
 from spanproof.runtime.channels import Channel
@@ -45,24 +46,26 @@ class PiCalculusContext:
     await pi.parallel(pi.send(x, "hello"), pi.receive(x))
     """
 
+    _kind: ClassVar[type[Channel]] = Channel
+
     def __init__(self, tracer: Tracer | None = None) -> None:
         self._tracer = tracer
         self._tasks = TaskSpans(SpanWriter(tracer))
 
     def new_channel(self, name: str = "x") -> Channel:
         """Restriction, (νx): return a new channel, which is private until it is sent."""
-        channel = Channel(name=name, tracer=self._tracer)
+        channel = self._kind(name=name, tracer=self._tracer)
         if channel.spans:
             channel.spans.tell(CHANNEL_NEW, {})
         return channel
 
     async def send(self, channel: Channel, *values: Any) -> None:
         """Output, x̄⟨y⟩ or x̄⟨y, z⟩: send values or channels, and wait until they are received."""
-        await channel.send(values[0] if len(values) == 1 else values)
+        await _refuse_name(channel).send(values[0] if len(values) == 1 else values)
 
     async def receive(self, channel: Channel) -> Any:
         """Input, x(y): receive a value, or a tuple if several values were sent together."""
-        return await channel.receive()
+        return await _refuse_name(channel).receive()
 
     @staticmethod
     def match(one: object, other: object) -> bool:
@@ -90,8 +93,9 @@ class PiCalculusContext:
         The call returns when the channel is closed and all copies have ended. If it is cancelled or
         a copy fails, the remaining copies are cancelled.
         """
+        messages = _refuse_name(channel)
         async with asyncio.TaskGroup() as group:
-            async for value in channel:
+            async for value in messages:
                 self._start(group, process(value))
 
     def _start(self, group: asyncio.TaskGroup, process: Process) -> asyncio.Task[Any]:
@@ -111,3 +115,12 @@ class PiCalculusContext:
         if not observer_of_task(task):
             forks.append(self._tasks.forked())  # before its first step: tasks are not eager
         return task
+
+
+def _refuse_name(channel: Channel | str) -> Channel:
+    if isinstance(channel, str):
+        raise UsageError(
+            f"{channel!r} is a name, not a channel",
+            "pass what new_channel returned, or use spanproof.framework.PiCalculusContext",
+        )
+    return channel

@@ -12,11 +12,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from typing import Self
+from typing import Final, Self
 
 from spanproof.errors import LimitError, TraceError, UsageError
+from spanproof.runtime.results import warn_if_result_discarded
 from spanproof.vocabulary import clock_text
 from spanproof.vocabulary.clock_text import BAGGAGE_KEY, COUNT_MAX, MEMBER_BYTES_MAX, NODES_MAX
+
+_UNCHANGED: Final = "this clock is immutable, so the call does nothing unless you assign its result"
+_IN_PLACE: Final = "; spanproof.framework.VectorClock changes in place"
 
 
 class VectorClock:
@@ -24,7 +28,8 @@ class VectorClock:
 
     A count of 0 is the same as an absent node. `a < b` means "a happened before b", which is a
     strict partial order, and `a <= b` also allows equality. Iteration yields the nodes in sorted
-    order. Every operation costs O(nodes).
+    order. Every operation costs O(nodes). `tick` and `merge` return a new clock, and warn if you
+    discard it.
 
     Raises UsageError unless each name has 1 to 1,024 characters and each count is an integer from 0
     to 2⁶³ − 1. Raises LimitError for more than 10,000 nodes.
@@ -58,22 +63,28 @@ class VectorClock:
         """
         count = self._counts.get(node)
         if count is None:
-            return self.merge(type(self)({node: 1}))
-        if count >= COUNT_MAX:
+            ticked = self.merge(type(self)({node: 1}))
+        elif count >= COUNT_MAX:
             raise LimitError(f"the count of node {node!r} is at its end", "", "use another name")
-        return self._of({**self._counts, node: count + 1})
+        else:
+            ticked = self._of({**self._counts, node: count + 1})
+        warn_if_result_discarded(_UNCHANGED + _IN_PLACE)
+        return ticked
 
     def merge(self, other: VectorClock) -> Self:
         """Return a clock that has the greater of the two counts for each node."""
         more = {n: c for n, c in other._counts.items() if c > self._counts.get(n, 0)}
-        if not more:
-            return self
-        merged = {**self._counts, **more}
+        merged = {**self._counts, **more} if more else self._counts
         if len(merged) > NODES_MAX:
             raise LimitError(
                 f"a vector clock of {len(merged):,} nodes", "", f"at most {NODES_MAX:,} are kept"
             )
-        return self._of(merged)
+        warn_if_result_discarded(_UNCHANGED + _IN_PLACE)
+        return self._of(merged) if more else self
+
+    def __copy__(self) -> Self:
+        """An immutable clock is its own copy, as a tuple is."""
+        return self
 
     def happens_before(self, other: VectorClock) -> bool:
         """Return whether no count is greater than in `other`, and at least one is less."""
@@ -182,12 +193,16 @@ class LamportClock:
         """Return the clock after one more event (Lamport's rule IR1)."""
         if self.time >= COUNT_MAX:
             raise LimitError("the Lamport clock is at its end")
+        warn_if_result_discarded(_UNCHANGED)
         return type(self)(self.time + 1)
 
     def merge(self, other: LamportClock) -> Self:
         """Return the later of the two clocks."""
+        warn_if_result_discarded(_UNCHANGED)
         return type(self)(max(self.time, other.time))
 
     def receive(self, other: LamportClock) -> Self:
         """Return the clock after receiving a message sent at time `other` (Lamport's rule IR2)."""
-        return self.merge(other).tick()
+        later = self.merge(other).tick()
+        warn_if_result_discarded(_UNCHANGED)
+        return later

@@ -14,7 +14,7 @@ from threading import RLock
 from typing import Any, ClassVar, Final, Self
 
 from opentelemetry import trace
-from opentelemetry.trace import Link, Span, SpanContext, TraceFlags, Tracer
+from opentelemetry.trace import Link, Span, SpanContext, TraceFlags, Tracer, TracerProvider
 
 from spanproof.errors import UsageError
 from spanproof.journal.phases import Phases, Said
@@ -72,6 +72,12 @@ class NodeTracer:
         recorded: Iterable[str] = (),
         transport: object = None,
     ) -> None:
+        if isinstance(node, Tracer | TracerProvider):  # str() would make a name of it
+            kind = type(self).__name__
+            raise UsageError(
+                f"the node's name is a {type(node).__name__}",
+                f"write {kind}(node, voters, tracer=provider.get_tracer(…))",
+            )
         declared = " ".join(recorded) or self._RECORDED
         about = {names.NODE: str(node), names.CLUSTER: cluster, names.RECORDED: declared}
         self._about = {key: value for key, value in about.items() if value}

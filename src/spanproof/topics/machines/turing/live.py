@@ -54,6 +54,11 @@ class TuringMachineTracer:
         tracer: Tracer | None = None,
         reach: int = REACH,
     ) -> None:
+        if isinstance(machine, Tracer):
+            raise UsageError(
+                "the first argument is the machine, not the tracer",
+                "pass tracer=…, or use spanproof.framework.TuringMachineTracer",
+            )
         self.machine = parse(machine) if isinstance(machine, str) else machine
         self.steps = 0
         self.result: Result | None = None
@@ -85,9 +90,8 @@ class TuringMachineTracer:
         """
         if self.result is not None:
             raise UsageError("this run has ended", "start a new run")
-        if self._stepper.upcoming() is None:
-            state = self._stepper.state
-            self._end(_ENDS[state] if state < 0 else Result.UNDEFINED)
+        if ending := self._find_ending():
+            self._end(ending)
             return None
         span, left = self._configuration(), self._stepper.state
         step = self._stepper.step()
@@ -113,8 +117,10 @@ class TuringMachineTracer:
     def run(self, max_steps: int = 10_000) -> Result:
         """Run until the machine stops or has taken `max_steps` steps, and return the outcome."""
         self._run.set_attribute(names.MAX_STEPS, max_steps)
-        while self.steps < max_steps and self.step():
-            pass
+        while self.steps < max_steps:
+            self.step()
+            if self.result is not None:
+                break
         self.close()
         assert self.result is not None
         return self.result
@@ -122,10 +128,7 @@ class TuringMachineTracer:
     def close(self) -> None:
         """End the run. The result is a timeout, unless the machine has stopped."""
         if self.result is None:
-            if self._stepper.upcoming() is None:
-                self.step()
-            else:
-                self._end(Result.TIMEOUT)
+            self._end(self._find_ending() or Result.TIMEOUT)
 
     def __enter__(self) -> Self:
         return self
@@ -137,6 +140,13 @@ class TuringMachineTracer:
         traceback: TracebackType | None,
     ) -> None:
         self.close()
+
+    def _find_ending(self) -> Result | None:
+        """Return how the machine has stopped, or None if it can take a step."""
+        if self._stepper.upcoming() is not None:
+            return None
+        state = self._stepper.state
+        return _ENDS[state] if state < 0 else Result.UNDEFINED
 
     def _configuration(self, *, halted: bool = False) -> Span:
         stepper, symbols = self._stepper, self.machine.symbols

@@ -1,0 +1,137 @@
+"""Section 3.1.2, a machine's run as a trace: `TuringMachineTracer`, with δ as a method.
+
+The engine runs tables, so the method is asked once for each state and symbol that can occur.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from itertools import product
+from typing import Any, Final, TypeAlias, overload
+
+from opentelemetry.trace import Tracer
+
+from spanproof.errors import LimitError, UsageError
+from spanproof.topics.machines.turing import live
+from spanproof.topics.machines.turing.machine import SYMBOLS_MAX, Machine, Transition
+
+Delta: TypeAlias = Callable[[str, str], tuple[str, str, str] | None]
+
+ACCEPT: Final = "accept"
+REJECT: Final = "reject"
+BLANK: Final = "_"
+STATES_MAX: Final = 1_000  # a function that makes up new states would be asked for ever
+_MOVES: Final = {"Left": "L", "Right": "R"}
+
+
+class TuringMachineTracer(live.TuringMachineTracer):
+    """Run a Turing machine step by step, with a span for each configuration.
+
+        machine = TuringMachineTracer(tracer, "abba", 0, "start", transition=delta)
+        result = machine.run(max_steps=100)
+
+    `transition(state, symbol)` returns the next state, the symbol to write, and "L" or "R" (or
+    "Left" or "Right"). A subclass can define it as a method. Where δ has no entry, it returns None
+    or raises KeyError. The blank is "_", and the states "accept" and "reject" halt.
+
+    Given a `Machine` or its one-line notation, it is `spanproof.runtime.turing`'s tracer.
+    """
+
+    _returns_halted = False
+
+    @overload
+    def __init__(
+        self,
+        tracer: Tracer,
+        tape: Iterable[str],
+        head: int = 0,
+        state: str = "start",
+        *,
+        transition: Delta | None = None,
+    ) -> None: ...
+    @overload
+    def __init__(
+        self,
+        machine: Machine | str,
+        tape: str | Iterable[str] = "",
+        *,
+        tracer: Tracer | None = None,
+        reach: int = live.REACH,
+    ) -> None: ...
+    def __init__(self, *arguments: Any, **keywords: Any) -> None:
+        first = arguments[0] if arguments else keywords.get("machine")
+        if first is None or isinstance(first, Tracer):
+            self._start_on_tape(*arguments, **keywords)
+        else:
+            super().__init__(*arguments, **keywords)
+
+    def _start_on_tape(
+        self,
+        tracer: Tracer | None,
+        tape: Iterable[str],
+        head: int = 0,
+        state: str = "start",
+        *,
+        transition: Delta | None = None,
+    ) -> None:
+        delta = transition or getattr(self, "transition", None)
+        if delta is None:
+            raise UsageError(
+                "the machine has no transition function",
+                "pass transition=…, define the method transition, or give a Machine first",
+            )
+        cells = list(tape)
+        super().__init__(tabulate(delta, state, cells), cells, tracer=tracer)
+        self._stepper.head, self._returns_halted = head, True
+
+    def step(self) -> Any:
+        """Take one step, and return whether the machine has halted.
+
+        If a `Machine` was given first, return the transition instead, or None if there is none.
+        """
+        taken = super().step()
+        if not self._returns_halted:
+            return taken
+        if self._find_ending():
+            self.close()
+        return self.result is not None
+
+
+def tabulate(delta: Delta, start: str, tape: list[str]) -> Machine:
+    """Return the machine of all states and symbols that `delta` reaches from `start` and `tape`."""
+    states, symbols = {start: None}, dict.fromkeys([BLANK, *tape])  # as ordered sets
+    entries: dict[tuple[str, str], Transition | None] = {}
+    while pairs := [pair for pair in product(states, symbols) if pair not in entries]:
+        for state, symbol in pairs:
+            entry = entries[state, symbol] = _ask(delta, state, symbol)
+            if entry:
+                states[entry.next] = symbols[entry.write] = None
+        if len(states) > STATES_MAX or len(symbols) > SYMBOLS_MAX:
+            raise LimitError(
+                f"the transition function has over {STATES_MAX:,} states or {SYMBOLS_MAX} symbols",
+                hint="a Turing machine has finitely many; give a larger one as a Machine",
+            )
+    return Machine(
+        states=tuple(states),
+        input_alphabet=tuple(symbol for symbol in dict.fromkeys(tape) if symbol != BLANK),
+        tape_alphabet=tuple(symbols),
+        delta={pair: entry for pair, entry in entries.items() if entry},
+        start=start,
+        accept=ACCEPT if ACCEPT in states else None,
+        reject=REJECT if REJECT in states else None,
+        blank=BLANK,
+    )
+
+
+def _ask(delta: Delta, state: str, symbol: str) -> Transition | None:
+    if state in (ACCEPT, REJECT):
+        return None
+    try:
+        answer = delta(state, symbol)
+    except KeyError:
+        return None
+    if answer is None:
+        return None
+    following, written, move = answer
+    move = getattr(move, "name", move)  # the document's Direction is an enumeration
+    return Transition(following, written, _MOVES.get(move, move))
