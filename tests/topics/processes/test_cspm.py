@@ -118,6 +118,7 @@ let h = head(<>) within a -> (false & c!h -> STOP) ⇒ a
 MISTAKES = r"""
 channel e : Acks ⇒ 2:13: Acks is not defined
 unused = Stop ⇒ did you mean STOP?
+Receiver = receive?x -> STOP ⇒ or declare it (channel receive)
 P = c.1?x -> STOP ⇒ 2:8: c.1 is complete, but another field follows it
 P = c!1!1 -> STOP ⇒ 2:5: c.1 is complete, but another field follows it
 P = c!3 -> STOP ⇒ 2:5: c.3 is outside the type of c

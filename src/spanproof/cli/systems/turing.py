@@ -10,6 +10,7 @@ from typing import Final
 from spanproof.cli import options, usage
 from spanproof.cli.answers import Answer, Forms
 from spanproof.cli.progress import doing
+from spanproof.cli.terminal import complain
 
 FORMATS: Final = ("text", "json", "svg")
 _EPILOG: Final = """\
@@ -108,6 +109,8 @@ def _complexity(args: argparse.Namespace) -> int:
     from spanproof.topics.machines.turing.answer import machines
 
     output = options.output(args, _files(args))
+    if args.traces or args.picture or args.diagram:
+        complain("note: --inputs and --complexity ignore --traces, --picture and --diagram\n")
     found = [
         complexity(
             name, machine, args.inputs or range(1, 41), max_steps=args.max_steps, progress=doing

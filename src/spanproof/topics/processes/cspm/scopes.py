@@ -155,6 +155,8 @@ class Scope:
             for each in known
             if each.rpartition("::")[2].lower() == name.name.lower() and len(each) > 1
         ]
+        if name.name[0].islower():  # more likely an undeclared channel than a misspelt process
+            known = [each for each in known if not each[0].isupper()]
         hint = (
             f"did you mean {alike[0]}?"
             if alike
