@@ -1,4 +1,4 @@
-"""Follows "Add a check" of docs/architecture.md in a copy of the repository."""
+"""Follows "Add a check" of docs/extending.md in a copy of the repository."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def write_package(folder: Path) -> None:
 
 @pytest.mark.thorough
 def test_a_check_is_added_as_the_page_says(tmp_path: Path) -> None:
-    page = (ROOT / "docs/architecture.md").read_text("utf-8").partition("\n## Add a check\n")[2]
+    page = (ROOT / "docs/extending.md").read_text("utf-8").partition("\n## Add a check\n")[2]
     steps = STEP.findall(page)
     assert len(steps) == 2
     copy_into(tmp_path)

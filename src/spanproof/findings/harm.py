@@ -1,6 +1,6 @@
 """Harm: how much the users of a system suffer from a finding. It decides the order of a report.
 
-Severity says something else: how certain it is that the data shows a mistake.
+Severity says something else: whether the finding fails a run by default.
 """
 
 from __future__ import annotations

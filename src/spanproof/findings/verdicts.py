@@ -50,7 +50,10 @@ class Verdict(Enum):
 
 
 class Severity(IntEnum):
-    """How serious a finding is. The members ascend, so they can be compared with a threshold."""
+    """Whether a finding fails a run: by default, only an error does. How much it hurts is its harm.
+
+    The members ascend, so they can be compared with a threshold.
+    """
 
     NOTE = 1
     WARNING = 2
