@@ -21,7 +21,7 @@ class Page(NamedTuple):
 
 
 PAGES: Final = {
-    "python.md": Page("Python API", {"": ALL}),
+    "python.md": Page("Python API", {"": ALL, "cli": "main"}),
     "python-testing.md": Page("Python API: pytest", {"testing": ALL}),
     "python-recording.md": Page(
         "Python API: Threads and tasks",

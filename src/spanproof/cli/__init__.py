@@ -159,7 +159,10 @@ def _hold_closed_streams() -> None:
 
 
 def main(argv: list[str] | None = None) -> int:
-    """Run a command; the exit status."""
+    """Run a command in this process, and return its exit status.
+
+    `argv` are the words after `spanproof`. Wrong arguments and `--help` raise SystemExit.
+    """
     arguments = sys.argv[1:] if argv is None else argv
     command, *rest = arguments or ["--help"]
     if command in ("-h", "--help"):
