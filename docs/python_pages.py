@@ -18,6 +18,7 @@ from cells import code, table
 PURPOSES: Final = {
     "": "Read, check, convert and draw traces. Each name is imported when it is first used. See "
     "[the Python page](../python.md) for examples.",
+    "cli": "Run any [command](commands.md) without starting a process.",
     "testing": (
         "The types of [the pytest plugin](../pytest.md)'s fixture, and the assertion that "
         "[tests a race](../test-a-race.md)."
@@ -39,7 +40,7 @@ PURPOSES: Final = {
     "runtime": "Vector clocks for running programs, and their propagation between processes. See "
     "[causal order](../order.md). The package also re-exports traced locks and other primitives.",
     "framework": "One class for each kind of concurrent or distributed system, as a thin layer "
-    "over the runtime and the checks. See [the framework classes](framework.md).",
+    "over the runtime and the checks. See [the theory](../theory.md).",
     "order": "The happens-before relation between spans: its edges, reachability and cycles. See "
     "[causal order](../order.md).",
     "order.edges": "The edges from which a causal order is built.",

@@ -75,7 +75,8 @@ OUTSIDE_THE_PACKAGE = {
     r"examples/": "tests/whole",
     r"tests/data/README\.md": "tests/whole/test_docs.py",
     r"README\.md": "tests/whole/test_readme.py",
-    r"docs/architecture\.md": "tests/whole/test_add_a_check.py",
+    r"README\.md|docs/theory\.md": "tests/whole/test_theory.py",
+    r"docs/extending\.md": "tests/whole/test_add_a_check.py",
     r"benchmarks/|\.github/|\.[\w.-]+$|\w+\.json$|LICENSE": "tests/whole/test_tooling.py",
 }
 
@@ -89,7 +90,7 @@ STAGES = {
     "site": r"docs/|[A-Z]+\.md$|tests/whole/test_site|\.ci/requirements",
     "wheel": rf"{_PACKAGING}|examples/pytest/|(src/spanproof|tests)/(kernels|runtime|testing)/",
     "sdk": r"src/spanproof/runtime/recorder/|tests/runtime/test_recorder|\.ci/newest-sdk",
-    "demo": rf"{_PACKAGING}|examples/(shop|races)/",
+    "demo": rf"{_PACKAGING}|examples/(shop|races|sections)/",
 }
 """Stages of `.ci/run`, and the paths whose change calls for them."""
 USUAL_STAGES = ["lint", "tests", "credentials", "pythons"]

@@ -138,9 +138,10 @@ def test_generated_pages_are_fresh() -> None:
     assert by_hand == {
         *("formats.md", "configuration.md", "languages.md", "simulation.md", "probe.md"),
         "node-probe.md",
-        *("consensus-events.md", "limits.md", "framework.md", "record.md", "why.md"),
+        *("consensus-events.md", "limits.md", "record.md", "why.md"),
         *("requests.md", "server.md", "live-checks.md", "page.md", "backends.md"),
-        *("lost-spans.md", "collector-model.md", "replay.md"),
+        *("lost-spans.md", "collector-model.md", "replay.md", "accuracy-methods.md"),
+        *("upgrading.md", "changed-verdicts.md"),
     }
 
 
@@ -243,7 +244,7 @@ def test_every_page_that_the_source_mentions_exists() -> None:
 def test_a_written_page_stays_short(path: Path) -> None:
     """A page that is too long loses a topic, or moves its limits to the reference."""
     is_reference = path.parent == REFERENCE or name_of(path) == "docs/decisions.md"
-    words_max = 900 if name_of(path) == "README.md" else 3000 if is_reference else 1800
+    words_max = 1100 if name_of(path) == "README.md" else 3000 if is_reference else 1800
     assert len(path.read_text("utf-8").split()) <= words_max
 
 

@@ -40,10 +40,15 @@ def test_the_program_that_hangs_gives_the_finding_shown(tmp_path):
         assert " ".join(part.split()) in output
 
 
-@pytest.mark.thorough
-def test_each_theory_has_a_command_that_answers(tmp_path):
-    commands, folder = re.findall(r"\| `(spanproof .*)` \|", INDEX), Folder(tmp_path)
-    assert [folder.run(command).status for command in commands] == [0, 1, 1, 0, 0]
+def test_the_first_commands_suit_every_system_and_shell():
+    """cmd.exe has neither single quotes nor comments, and `--races` needs Linux."""
+    first = re.search(r"```sh\n(.*?)```", README, re.DOTALL)[1]
+    assert "spanproof dev -- " in first
+    assert not re.search(r"['#]|--races", first)
+
+
+def test_the_index_starts_with_five_pages():
+    assert INDEX.partition("\n## Start\n")[2].partition("\n## ")[0].count("\n- [") == 5
 
 
 @pytest.mark.long

@@ -1,7 +1,7 @@
 """Every system of the framework document has its calls, and a command that runs.
 
 The document is "OTLP unified theory, part 2: computability, concurrency and distributed systems".
-docs/reference/framework.md describes the classes that keep its names.
+docs/theory.md lists its sections, and test_theory.py runs the commands of that page.
 """
 
 from __future__ import annotations
