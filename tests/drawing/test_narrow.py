@@ -58,6 +58,13 @@ def test_a_command_stays_on_one_line() -> None:
     assert folded(line, 30) == line
 
 
+@pytest.mark.parametrize("indent", ["", "    "])
+def test_code_that_a_diff_adds_stays_on_one_line(indent: str) -> None:
+    line = f'  + {indent}return Recipe.objects.select_related("chef").prefetch_related("tags")'
+    assert folded(line, 40) == line
+    assert folded(line.replace("+", "*"), 40).count("\n") > 0
+
+
 @given(st.lists(st.lists(st.text("ab界", max_size=8), max_size=20)), st.integers(20, 80))
 def test_every_line_fits_and_every_word_stays_whole(lines: list[list[str]], width: int) -> None:
     text = "\n".join(" ".join(words).rstrip() for words in lines)

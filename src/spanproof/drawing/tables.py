@@ -10,6 +10,8 @@ from typing import Final
 from spanproof.findings.durations import plural
 
 _GAP: Final = re.compile(r"(?<=\S)  +(?=\S)")  # between two cells
+_COMMAND: Final = re.compile(r"(^|: ) *spanproof [a-z].*(--|\.\w)")
+_ADDED: Final = re.compile(r" +\+ ")  # a line that a diff adds
 _COLUMN_MIN: Final = 24  # a last column with less room goes on lines of its own
 _HANGING: Final = 4
 
@@ -32,16 +34,20 @@ def more(n: int, what: str) -> list[str]:
 def folded(text: str, width: int) -> str:
     """The text for a terminal of this width, which would cut longer lines in mid-word.
 
-    All rows of a table are folded at the same column; other lines between words. A command stays
-    on one line, to be copied, and so does a word that is longer than the width.
+    All rows of a table are folded at the same column; other lines between words. A command and
+    a line that a diff adds stay on one line, to be copied. So does a word longer than the width.
     """
     lines: list[str] = []
-    for is_table, group in groupby(text.split("\n"), lambda line: bool(_GAP.search(line))):
+    for is_table, group in groupby(text.split("\n"), _is_row):
         if is_table:
             lines += (line for row in _rows(list(group), width) for line in row)
         else:
             lines += (part for line in group for part in _wrapped(line, width, _indent(line) + 2))
     return "\n".join(lines)
+
+
+def _is_row(line: str) -> bool:
+    return bool(_GAP.search(line)) and not _ADDED.match(line)  # indented code has a gap too
 
 
 def _rows(rows: list[str], width: int) -> list[list[str]]:
@@ -70,7 +76,7 @@ def _rows(rows: list[str], width: int) -> list[list[str]]:
 
 
 def _wrapped(line: str, width: int, indent: int) -> Iterator[str]:
-    if _cells(line) <= width or re.search(r"(^|: ) *spanproof [a-z].*(--|\.\w)", line):
+    if _cells(line) <= width or _COMMAND.search(line) or _ADDED.match(line):
         yield line
         return
     current = ""
