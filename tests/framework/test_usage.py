@@ -5,6 +5,7 @@ import copy
 import enum
 import pickle
 import random
+import threading
 
 import pytest
 
@@ -224,6 +225,18 @@ def test_a_send_that_no_task_can_receive_warns(tracer):
         asyncio.run(main())
 
 
+def test_a_lone_task_can_send_to_a_thread_or_a_topic_without_a_warning(tracer):
+    context, received = PiCalculusContext(tracer), []
+    channel, topic = context.new_channel("ids"), runtime.Topic(tracer=tracer)
+    view, subscription = channel.for_threads(), topic.subscribe()
+    thread = threading.Thread(target=lambda: received.append(view.receive(timeout=60)))
+    thread.start()
+    asyncio.run(context.send(channel, 17))
+    asyncio.run(context.send(topic, 18))
+    thread.join()
+    assert [*received, asyncio.run(context.receive(subscription))] == [17, 18]
+
+
 def test_processes_are_replicated_by_count_or_by_message(recorder, tracer):
     context, served = PiCalculusContext(tracer), []
 
@@ -341,7 +354,8 @@ def test_a_machine_is_a_tape_and_a_method(recorder, tracer, tape, head, limit, r
 def test_a_step_says_whether_the_machine_has_halted(tracer):
     machine = OnlyOnes(tracer=tracer, tape="11", state="scan")
     assert [machine.step() for _ in range(3)] == [False, False, True]
-    assert machine.result == "accept"
+    assert (machine.result, machine.state) == ("accept", "accept")
+    assert (machine.head, machine.tape) == (1, ["x", "x"])
 
 
 def test_a_step_of_a_given_machine_still_returns_its_transition(tracer):

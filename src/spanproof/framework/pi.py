@@ -16,7 +16,7 @@ from opentelemetry.trace import Tracer
 
 from spanproof.errors import UsageError
 from spanproof.runtime import pi
-from spanproof.runtime.channels import Channel
+from spanproof.runtime.channels import Channel, threads
 from spanproof.runtime.pi import Process
 
 CAPACITY: Final = 100  # the document's
@@ -25,12 +25,25 @@ CAPACITY: Final = 100  # the document's
 class NamedChannel(Channel):
     """A channel of a `PiCalculusContext`. Awaiting it gives it its buffer, and returns it."""
 
-    __slots__ = ()
+    _has_threads = False
 
     def __await__(self) -> Generator[None, None, Self]:
         self._add_buffer(CAPACITY)
         yield from ()  # a generator that never waits
         return self
+
+    def for_threads(self) -> threads.Channel:
+        """Return a view of this channel with blocking methods, for use in threads."""
+        self._has_threads = True
+        return super().for_threads()
+
+    def lacks_receiver(self) -> bool:
+        """Return whether a send would wait, although nothing is running that could receive."""
+        if not self._is_rendezvous() or self.closed:  # the send ends at once
+            return False
+        if self._has_threads:  # a thread can receive
+            return False
+        return len(asyncio.all_tasks()) == 1
 
 
 class PiCalculusContext(pi.PiCalculusContext):
@@ -61,7 +74,7 @@ class PiCalculusContext(pi.PiCalculusContext):
     async def send(self, channel: Channel | str, *values: Any) -> None:
         """Output, x̄⟨y⟩: send values or channels. Raises UsageError for an unknown name."""
         found = await self._find(channel)
-        if found._is_rendezvous() and len(asyncio.all_tasks()) == 1:  # noqa: SLF001 - its own channel
+        if isinstance(found, NamedChannel) and found.lacks_receiver():
             warnings.warn(
                 "this send waits for a receiver, but no other task is running; "
                 "for a buffer, await new_channel or pass the channel's name",

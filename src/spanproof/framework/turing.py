@@ -84,6 +84,23 @@ class TuringMachineTracer(live.TuringMachineTracer):
         super().__init__(tabulate(delta, state, cells), cells, tracer=tracer)
         self._stepper.head, self._returns_halted = head, True
 
+    @property
+    def state(self) -> str:
+        """The current state."""
+        return self.machine.state_name(self._stepper.state)
+
+    @property
+    def head(self) -> int:
+        """The cell under the head. The input began at cell 0."""
+        return self._stepper.head
+
+    @property
+    def tape(self) -> list[str]:
+        """The symbols from cell 0, or from further left, to the last one that is not blank."""
+        now = self._stepper.configuration()
+        cells = now.window(min(now.first, 0), now.first + len(now.tape))
+        return [self.machine.symbols[number] for number in cells]
+
     def step(self) -> Any:
         """Take one step, and return whether the machine has halted.
 

@@ -22,7 +22,7 @@ _INTRINSIC_PRINT: Final = 1
 
 def is_result_discarded() -> bool:
     """Return whether the function that asks was called as a statement."""
-    return _discards(sys._getframe(1).f_back)  # noqa: SLF001 - documented, and ten times as fast as inspect
+    return _discards(sys._getframe(1).f_back)  # noqa: SLF001 - it is documented
 
 
 def warn_if_result_discarded(message: str) -> None:

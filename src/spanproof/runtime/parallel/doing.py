@@ -64,7 +64,8 @@ async def do_async(task: Task, *, alone: bool) -> Done:
     try:
         awaitable = task()
         if not hasattr(awaitable, "__await__"):
-            return clock.done(error=TypeError("the task gives nothing to await: run it on threads"))
+            message = 'the task gives nothing to await: run it on threads, with on="threads"'
+            return clock.done(error=TypeError(message))
         result = await awaitable
     except (KeyboardInterrupt, CancelledError):
         raise
