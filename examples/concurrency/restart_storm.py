@@ -5,6 +5,7 @@ python examples/concurrency/restart_storm.py fixed   it refuses what it cannot h
 """
 
 import asyncio
+import logging
 import sys
 
 from spanproof.runtime.actors import Actor, ActorSystem, Child, Supervisor
@@ -30,4 +31,5 @@ async def main() -> None:
         print(system.tree())
 
 
+logging.getLogger("spanproof.actors").disabled = True  # it would print each failure's traceback
 asyncio.run(main())

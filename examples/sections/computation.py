@@ -23,7 +23,7 @@ def run_a_machine(commands: Commands) -> Iterator[str]:
         f"A machine for palindromes reads abba, and its result after {run['steps']} steps "
         f"is `{run['result']}`."
     )
-    yield (commands.check("abba.jsonl", "turing"))
+    yield commands.check("abba.jsonl", "turing")
 
 
 def measure_complexity(commands: Commands) -> Iterator[str]:
@@ -38,7 +38,7 @@ def measure_complexity(commands: Commands) -> Iterator[str]:
         f"By its traces, that machine's time grows as {growth['time']['best'][0]}, "
         f"and its space as {growth['space']['best'][0]}."
     )
-    yield (commands.check("slowest.jsonl", "turing", "The trace of its slowest run"))
+    yield commands.check("slowest.jsonl", "turing", "The trace of its slowest run")
 
 
 def run_the_universal_machine(commands: Commands) -> Iterator[str]:
@@ -48,10 +48,10 @@ def run_the_universal_machine(commands: Commands) -> Iterator[str]:
     commands.show("tape.svg", "The universal machine's tape, while it simulates a single step.")
     predicate = commands.ask("run self-reference examples/machines/predicates.py:simulates")
     yield (
-        f"Simulating {run['steps']} steps takes {run['universal_steps']:,}; "
+        f"It takes {run['universal_steps']:,} steps to simulate {run['steps']} of another machine; "
         f"a function that predicts its own trace turns out {predicate['refuted']}."
     )
-    yield (commands.check("universal.jsonl", "turing", "The universal machine's trace"))
+    yield commands.check("universal.jsonl", "turing", "The universal machine's trace")
 
 
 def compare_exporters(commands: Commands) -> Iterator[str]:
@@ -97,7 +97,7 @@ def propagate_context(commands: Commands) -> Iterator[str]:
     [trace] = commands.ask("conform @context.jsonl --spec @context.pi:Context")["traces"]
     commands.run("draw @context.jsonl -o @context.svg")
     commands.show("context.svg", "The program's tasks. The purple arrows carry the channels.")
-    yield ("In a recorded program, two parents each send a child a private channel for the reply.")
+    yield "In a recorded program, two parents each send a child a private channel for the reply."
     yield (
         f"The π-calculus model {'allows' if trace['forall'] == 'holds' else 'does not allow'} "
         f"every order of the trace's {trace['events']} messages."
@@ -108,7 +108,7 @@ def take_locks(commands: Commands) -> Iterator[str]:
     commands.run(f"record -o @locks.jsonl {PROGRAMS}/lock_order.py")
     commands.run("draw @locks.jsonl --threads -o @locks.svg")
     commands.show("locks.svg", "The two threads and their locks.")
-    yield ("Two recorded threads take two locks in opposite orders, and happen to finish.")
+    yield "Two recorded threads take two locks in opposite orders, and happen to finish."
     yield commands.check("locks.jsonl", "deadlock")
 
 
@@ -116,7 +116,7 @@ def lose_a_message(commands: Commands) -> Iterator[str]:
     commands.run(f"record -o @channel.jsonl {PROGRAMS}/lost_job.py")
     commands.run("draw @channel.jsonl --axis logical --width 900 -o @channel.svg")
     commands.show("channel.svg", "The channel is closed after a send, and nothing is received.")
-    yield ("A recorded program sends a job, and closes the channel too early.")
+    yield "A recorded program sends a job, and closes the channel too early."
     yield commands.check("channel.jsonl", "channel")
 
 
@@ -124,7 +124,7 @@ def restart_an_actor(commands: Commands) -> Iterator[str]:
     commands.run(f"record -o @actors.jsonl {PROGRAMS}/restart_storm.py")
     commands.run("draw @actors.jsonl -o @actors.svg")
     commands.show("actors.svg", "The supervisor's decisions are red.")
-    yield ("A recorded supervisor keeps restarting an actor that fails at each message.")
+    yield "A recorded supervisor keeps restarting an actor that fails at each message."
     yield commands.check("actors.jsonl", "actor")
 
 
@@ -141,7 +141,7 @@ def run_in_parallel(commands: Commands) -> Iterator[str]:
         f"as one; a PRAM sums {run['size']} numbers in {run['steps']} steps "
         f"instead of {run['sequential_steps']}."
     )
-    yield (commands.check("pram.jsonl", "pram", "The PRAM's trace"))
+    yield commands.check("pram.jsonl", "pram", "The PRAM's trace")
 
 
 def aggregate_metrics(commands: Commands) -> Iterator[str]:
@@ -158,7 +158,7 @@ def aggregate_metrics(commands: Commands) -> Iterator[str]:
         f"{metrics['points']} points of metrics are aggregated with and without SIMD instructions."
     )
     agreeing = sum(map(isclose, simd, scalar))
-    yield (f"In the trace, {agreeing} of the {len(simd)} pairs of results agree.")
+    yield f"In the trace, {agreeing} of the {len(simd)} pairs of results agree."
 
 
 SECTIONS = [

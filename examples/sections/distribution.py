@@ -32,7 +32,7 @@ def inject_failures(commands: Commands) -> Iterator[str]:
         f"Of {len(models)} timing and failure models, Raft or Paxos becomes unsafe under "
         f"{' and '.join(f'`{model}`' for model in sorted(unsafe)) or 'none'}."
     )
-    yield (commands.check("unsafe.jsonl", "consensus"))
+    yield commands.check("unsafe.jsonl", "consensus")
 
 
 def split_the_network(commands: Commands) -> Iterator[str]:
@@ -53,8 +53,8 @@ def split_the_network(commands: Commands) -> Iterator[str]:
             f"its trace {'is' if history['verdict'] == 'holds' else 'is not'} linearizable."
         )
 
-    yield (f"During a partition, a store with quorums {describe(stores[0], histories[0])}")
-    yield (f"A store in which the last write wins {describe(stores[1], histories[1])}")
+    yield f"During a partition, a store with quorums {describe(stores[0], histories[0])}"
+    yield f"A store in which the last write wins {describe(stores[1], histories[1])}"
 
 
 def find_an_endless_run(commands: Commands) -> Iterator[str]:
@@ -64,7 +64,7 @@ def find_an_endless_run(commands: Commands) -> Iterator[str]:
         f"Among {found['configurations']:,} configurations of Paxos, a cycle of "
         f"{found['certificate']['cycle']} steps violates {found['lacks']}."
     )
-    yield (commands.check("flp.jsonl", "consensus", "That run is safe: its trace"))
+    yield commands.check("flp.jsonl", "consensus", "That run is safe: its trace")
 
 
 def find_consistency_levels(commands: Commands) -> Iterator[str]:
@@ -75,8 +75,8 @@ def find_consistency_levels(commands: Commands) -> Iterator[str]:
     verdicts = {name: history["levels"][level]["verdict"] for name, level in LEVELS.items()}
     held = [name for name, verdict in verdicts.items() if verdict == "holds"]
     violated = [name for name, verdict in verdicts.items() if verdict == "violated"]
-    yield (f"Clients of a replicated store record {history['operations']} operations.")
-    yield (f"Their trace has {' and '.join(held)} consistency, but not {' or '.join(violated)}.")
+    yield f"Clients of a replicated store record {history['operations']} operations."
+    yield f"Their trace has {' and '.join(held)} consistency, but not {' or '.join(violated)}."
 
 
 def run_paxos(commands: Commands) -> Iterator[str]:
@@ -86,7 +86,7 @@ def run_paxos(commands: Commands) -> Iterator[str]:
         f"Paxos runs on {run['nodes']} nodes under random faults, "
         f"with {run['deliveries']} delivered messages."
     )
-    yield (commands.check("paxos.jsonl", "consensus"))
+    yield commands.check("paxos.jsonl", "consensus")
 
 
 def run_raft(commands: Commands) -> Iterator[str]:
@@ -96,7 +96,7 @@ def run_raft(commands: Commands) -> Iterator[str]:
         f"Raft runs on {run['nodes']} nodes under random faults, "
         f"with {run['deliveries']} delivered messages."
     )
-    yield (commands.check("raft.jsonl", "consensus"))
+    yield commands.check("raft.jsonl", "consensus")
 
 
 def record_a_request() -> None:
@@ -142,7 +142,7 @@ def order_spans(commands: Commands) -> Iterator[str]:
         f"In a request to three services, {trace['ordered_pairs']} pairs of starts and ends are "
         f"ordered, and {trace['concurrent_pairs']} are concurrent."
     )
-    yield (f"One clock is wrong, so {findings[0]['message']}.")
+    yield f"One clock is wrong, so {findings[0]['message']}."
 
 
 SECTIONS = [

@@ -33,13 +33,14 @@ ANSWERS = {  # the section's exit status, and a part of what its command says
     "4.1.1": (0, "34 pairs of protocol and failure model"),
     "4.1.2": (0, "no store was both linearizable and available"),
     "4.1.3": (0, "lacks termination"),
-    "4.2.1": (1, "lost update"),
+    "4.2.1": (1, "not linearizable, but sequential"),
     "4.3.1": (0, "properties hold; paxos"),
     "4.3.2": (0, "properties hold; raft"),
     "4.4.1": (0, "causal order of 1 trace"),
 }
 ONLY_IN_README = {  # by the first two words; its other commands are those of the page
     "run turing": (0, "halts after 6 steps"),
+    "consistency examples/consistency/lost-update.jsonl": (1, "lost update"),
     "lts compare": (1, "failed"),
     "run process": (0, "tau (ask<reply>)"),
 }
