@@ -33,8 +33,11 @@ ADVICE = {
 def test_the_advice_ends_the_hang(python: str, case: str, tmp_path: Path) -> None:
     file = tmp_path / "x.jsonl"
     with started(python, tmp_path, *RECORD, PROGRAM, case) as process:
+        # Until the wait itself is written, the report has general advice for a standstill.
         wait_for_report(
-            process, file, lambda r: any(f.advice for f in r.findings) and "Refused" in r.text()
+            process,
+            file,
+            lambda r: any(ADVICE[case] in f.advice for f in r.findings) and "Refused" in r.text(),
         )
     report = spanproof.check(file, keep_going=True, only="deadlock")
     assert [ADVICE[case] in finding.advice for finding in report.findings] == [True], report.text()
