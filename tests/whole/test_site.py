@@ -9,6 +9,7 @@ import subprocess
 import sys
 from importlib import import_module
 from pathlib import Path
+from typing import get_overloads
 from urllib.parse import quote_plus, unquote, urlsplit
 
 import pytest
@@ -94,7 +95,8 @@ def lacking(entry, value: object) -> list[str]:
     if inspect.isfunction(function) and function.__module__.startswith("spanproof"):
         shown = {name.get_text() for name in entry.select(".sig-param > .n:first-of-type")}
         shown |= {name.get_text() for name in entry.select(".sig-param > .o + .n")}
-        found += sorted(inspect.signature(function).parameters.keys() - shown - {"self"})
+        first = (get_overloads(function) or [function])[0]  # the entry shows the first overload
+        found += sorted(inspect.signature(first).parameters.keys() - shown - {"self"})
     return found
 
 
