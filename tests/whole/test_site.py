@@ -95,8 +95,8 @@ def lacking(entry, value: object) -> list[str]:
     if inspect.isfunction(function) and function.__module__.startswith("spanproof"):
         shown = {name.get_text() for name in entry.select(".sig-param > .n:first-of-type")}
         shown |= {name.get_text() for name in entry.select(".sig-param > .o + .n")}
-        first = (get_overloads(function) or [function])[0]  # the entry shows the first overload
-        found += sorted(inspect.signature(first).parameters.keys() - shown - {"self"})
+        last = (get_overloads(function) or [function])[-1]  # each overload has an entry
+        found += sorted(inspect.signature(last).parameters.keys() - shown - {"self"})
     return found
 
 
