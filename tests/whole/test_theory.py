@@ -79,8 +79,15 @@ def test_the_page_has_all_classes_and_their_differences():
 @pytest.mark.parametrize("command", COMMANDS, ids=lambda command: re.sub(r"\W+", "-", command))
 @pytest.mark.thorough(every=7)
 def test_a_command_gives_its_answer(command, tmp_path):
-    answer, (status, said) = Folder(tmp_path).run(command), COMMANDS[command]
-    assert (answer.status, said in answer.out) == (status, True), answer
+    answer, (status, expected) = Folder(tmp_path).run(command), COMMANDS[command]
+    assert (answer.status, expected in answer.out) == (status, True), answer
+
+
+@pytest.mark.parametrize("option", ["", "--traces run.jsonl"])
+def test_complexity_says_that_it_writes_no_traces(option, tmp_path):
+    command = f"spanproof run turing examples/machines/palindrome.yaml --inputs 1..6 {option}"
+    answer = Folder(tmp_path).run(command.strip())
+    assert (answer.status, "ignore --traces" in answer.err) == (0, bool(option))
 
 
 def test_the_example_calls_each_class(tmp_path):
@@ -100,7 +107,7 @@ def test_the_demo_has_a_result_and_a_picture_for_each_section(tmp_path):
     assert (done.returncode, done.stderr) == (0, "")
     results = dict(re.findall(r"^([\d.]+) .*\n((?: {6}.*\n){2})(?! )", done.stdout, re.MULTILINE))
     assert list(results) == list(ROWS)
-    for number, said in {
+    for number, expected in {
         "3.1.1": "after 15 steps is `accept`",
         "3.1.2": "time grows as n², and its space as n",
         "3.1.3": "turns out wrong",
@@ -120,7 +127,7 @@ def test_the_demo_has_a_result_and_a_picture_for_each_section(tmp_path):
         "4.3.2": "passes `check --only consensus`",
         "4.4.1": "starts 20 ms before its parent web · call stock; timed by different clocks",
     }.items():
-        assert said in results[number]
+        assert expected in results[number]
     parts = (tmp_path / ".demo/theory.html").read_text("utf-8").split("<section ")[1:]
     assert [part.count("<img ") > 0 for part in parts] == [True] * 18
 
@@ -132,6 +139,6 @@ def test_a_section_that_cannot_run_fails_the_demo_but_not_the_others(tmp_path, m
     monkeypatch.setattr(os, "environ", os.environ.copy())
     monkeypatch.chdir(Folder(tmp_path).path)
     assert demo.main() == 2
-    said = capsys.readouterr().out
-    assert re.search(r"No such file(?s:.*)is `accept`(?s:.*)could not be run: 0.0.0\n", said)
+    output = capsys.readouterr().out
+    assert re.search(r"No such file(?s:.*)is `accept`(?s:.*)could not be run: 0.0.0\n", output)
     assert "&lt;Broken&gt;" in demo.PAGE.read_text("utf-8")

@@ -1,7 +1,7 @@
 """Section 4.2.1, causal consistency: `VectorClock` and `CausalConsistencyTracker`.
 
-The document's clock changes in place, and its tracker runs an operation that it is given. Releases
-gave these names an immutable clock and a tracker with `with` blocks, so each class here does both.
+The document's clock changes in place, and its tracker runs an operation that it is given. The same
+names must also serve as an immutable clock and a tracker with `with` blocks, so each does both.
 """
 
 from __future__ import annotations
@@ -127,7 +127,7 @@ class CausalConsistencyTracker(causal.CausalConsistencyTracker):
         warn_if_result_discarded("trace_operation(name) does nothing without a `with` block")
         return super().trace_operation(name, attributes)
 
-    @overload  # type: ignore[override]  # as above
+    @overload  # type: ignore[override]  # wider than the base's, as in `trace_operation`
     def receive_operation(self, data: bytes | str, metadata: Any) -> Coroutine[Any, Any, None]: ...
     @overload
     def receive_operation(

@@ -1,8 +1,8 @@
 """Section 3.2.3, the π-calculus: `PiCalculusContext`, whose channels have names and buffers.
 
-The document awaits a new channel, finds it by its name, and buffers its messages. Releases return a
-channel at once, on which a send waits for the receiver. So a channel starts as the latter, and gets
-its buffer when it is used as in the document.
+The document awaits a new channel, finds it by its name, and buffers its messages. The runtime's
+usage must work too, in which a send waits for its receiver. So a channel starts as a rendezvous,
+and gets its buffer when it is used as in the document.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ class NamedChannel(Channel):
 
     def lacks_receiver(self) -> bool:
         """Return whether a send would wait, although nothing is running that could receive."""
-        if not self._is_rendezvous() or self.closed:  # the send ends at once
+        if not self._is_rendezvous() or self.closed:  # the send needs no receiver
             return False
         if self._has_threads:  # a thread can receive
             return False
