@@ -53,6 +53,8 @@ class NamedFinding:
     culprit: int = field(default=0, compare=False, repr=False)
     roles: tuple[str, ...] = field(default=(), compare=False, repr=False)
     is_of_worst_case: bool = field(default=False, compare=False, repr=False)
+    is_crash: bool = field(default=False, compare=False, repr=False)
+    is_after_start: bool = field(default=False, compare=False, repr=False)
     positions: tuple[int, ...] = field(default=(), compare=False, repr=False)  # of each span
     trace_ids: tuple[str, ...] = field(default=(), compare=False, repr=False)  # likewise
     n_cases: int = field(default=1, compare=False, repr=False)  # that it stands for
@@ -73,11 +75,6 @@ class NamedFinding:
     @property
     def check(self) -> str:
         return self.code.partition(".")[0]
-
-    @property
-    def is_crash(self) -> bool:
-        """Internal: whether an exception made its request answer with a server error."""
-        return self.headline.endswith(" crashes")
 
     @property
     def harm(self) -> Harm:

@@ -99,6 +99,8 @@ class Finding:
     - `roles`: internal; a word for each span, where their times do not show the point.
     - `operations`: internal; names of what its spans do. A cause and its effect share one.
     - `is_of_worst_case`: internal; whether the figures in its message hold only for its example.
+    - `is_crash`: internal; whether an exception made its request answer with a server error.
+    - `is_after_start`: internal; whether only the first requests after a start have it.
     - `rank`: internal; orders the findings of a check when those of several parts are merged.
     - `cases`: internal; all cases, if `rows` is only an example.
     - `cause`: internal; the index of its cause among a report's findings, if that is listed.
@@ -129,6 +131,8 @@ class Finding:
     roles: tuple[str, ...] = field(default=(), repr=False)
     operations: frozenset[tuple[str, ...]] = field(default=frozenset(), repr=False)
     is_of_worst_case: bool = field(default=False, repr=False)
+    is_crash: bool = field(default=False, compare=False, repr=False)
+    is_after_start: bool = field(default=False, compare=False, repr=False)
     rank: tuple[Any, ...] = field(default=(), compare=False, repr=False)
     cases: Cases | None = field(default=None, compare=False, repr=False)
     cause: int | None = field(default=None, compare=False, repr=False)

@@ -207,6 +207,8 @@ def _name(
         culprit=min(culprit, max(len(own) - 1, 0)),
         roles=finding.roles,
         is_of_worst_case=finding.is_of_worst_case,
+        is_crash=finding.is_crash,
+        is_after_start=finding.is_after_start,
         positions=finding.rows,
         trace_ids=tuple(span.trace_id for span in own),
         n_cases=finding.cases.n if finding.cases else 1,

@@ -16,7 +16,7 @@ from spanproof.page.documents.findings import Change
 from spanproof.recording import Recording
 from spanproof.serve.dev.versions import is_certain
 from spanproof.serve.edits import comparing
-from spanproof.serve.edits.measuring import AFTER_START, Measurements
+from spanproof.serve.edits.measuring import Measurements
 from spanproof.serve.edits.records import Case, Outcome, Request, RouteState
 from spanproof.serve.faults.database import Database
 from spanproof.serve.faults.exposure import Affected
@@ -98,7 +98,7 @@ class Follower:
         elif request.version < state.version:  # a process that has not been reloaded yet
             return
         elif request.version > state.newest.request.version or state.is_settled:
-            if AFTER_START in finding.details:
+            if finding.is_after_start:
                 return  # the next request decides
             old = state.choose_case(request)
             outcome = comparing.compare_cases(finding.about.measure, old, case, self._project)

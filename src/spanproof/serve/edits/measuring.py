@@ -31,7 +31,7 @@ from spanproof.table.hashes import id_words
 from spanproof.topics.registry import BUILT_IN
 from spanproof.vocabulary import calls as names
 
-AFTER_START: Final = "Only the first request after a start has it. Send the request again."
+_AFTER_START: Final = "Only the first request after a start has it. Send the request again."
 OF_GROWTH: Final = ("index", "shape", "size", "stream", "pool", "connection")  # measures
 _CALLS_MAX: Final = 300  # kinds in one request
 _REPEATS_MIN: Final = 3
@@ -55,7 +55,7 @@ def excuse_first_requests(judgement: Judgement, recording: Recording) -> Judgeme
         if not first_of.take(entries).matches(kinds.__contains__).all():
             return finding
         impact = finding.impact._replace(harm=Harm.MINOR)
-        return replace(finding, impact=impact, details=(AFTER_START,))
+        return replace(finding, impact=impact, details=(_AFTER_START,), is_after_start=True)
 
     return replace(judgement, findings=tuple(map(excuse, judgement.findings)))
 

@@ -12,7 +12,6 @@ from spanproof.page.documents.findings import Change
 from spanproof.report.source_lines import name_source
 from spanproof.serve.edits.comparing import count_queries
 from spanproof.serve.edits.following import Visit
-from spanproof.serve.edits.measuring import AFTER_START
 from spanproof.serve.edits.records import Outcome
 from spanproof.serve.judge.messages import Served
 
@@ -42,9 +41,7 @@ def describe_visit(visit: Visit, matters: Callable[[str], bool]) -> Served:
         rest = f"still open: {rest.replace(': fix at', ' at', 1)}"
     elif change == "fixed" and any(one.change == "same" for one in outcomes.values()):
         rest = "still open: another N+1, which a longer list would show"
-    elif not (rest or change) and any(
-        AFTER_START in one.details for one in visit.findings.values()
-    ):
+    elif not (rest or change) and any(one.is_after_start for one in visit.findings.values()):
         rest = "slow, probably because the application has just started"
     elif change == "same" and rest:
         rest = f"still {rest.replace(': ', ', ', 1)}"

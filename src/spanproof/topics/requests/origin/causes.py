@@ -280,6 +280,7 @@ def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
         subject=_identify(cause[0].released),
         identity=without_files(_identify(cause[0].failure)),
         headline=headline,
+        is_crash=is_crash,
         source=frames[0].place if frames else None,
         frames=frames,
         template=Template(write_message(CASES), Sums(n), (-first_ns,)),
