@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 from spanproof.findings.cases import Cases
 from spanproof.findings.durations import plural
 from spanproof.findings.fixes import Fix
-from spanproof.findings.frames import CodeFrame
+from spanproof.findings.frames import CodeFrame, ShownFrame
 from spanproof.findings.harm import Harm, Impact, Rate
 from spanproof.findings.printable import label, printable
 from spanproof.findings.spans import FormerSpan, SourceLine, SpanLine
@@ -39,7 +39,7 @@ class NamedFinding:
     fix: Fix | None = field(default=None, repr=False)
     headline: str = field(default="", compare=False, repr=False)
     frames: tuple[CodeFrame, ...] = field(default=(), compare=False, repr=False)
-    excerpts: tuple[CodeFrame, ...] = field(default=(), compare=False, repr=False)  # those read
+    excerpts: tuple[ShownFrame, ...] = field(default=(), compare=False, repr=False)  # those read
     series: tuple[NamedFinding, ...] = field(default=(), repr=False)
     key: str = field(default="", compare=False, repr=False)  # with its code, names its fault
     about: Code = field(default=UNLISTED, compare=False, repr=False)

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 
 from spanproof.findings.spans import SourceLine
 
 
 @dataclass(frozen=True, slots=True)
-class CodeFrame:
-    """`label` says what happens at the line. A frame that `is_caller` only leads there.
+class ShownFrame:
+    """A line of code as reports show it, and as the page's cards are sent and stored.
+
+    `label` says what happens at the line. A frame that `is_caller` only leads there.
 
     If the source may be read, `path` is relative to the project, and `lines` has the text around
     the line, from the number `first` on. It is safe to show.
@@ -33,6 +35,21 @@ class CodeFrame:
     def text(self) -> str:
         """The line itself without its indentation, or ""."""
         return self.lines[self.line - self.first].strip() if self.lines else ""
+
+
+@dataclass(frozen=True, slots=True)
+class CodeFrame(ShownFrame):
+    """A line of code that a finding is about, with the facts behind its label.
+
+    `error` is the class of the exception that the line raises, or "" if none is known.
+    """
+
+    error: str = ""
+
+
+def keep_shown(frame: ShownFrame) -> ShownFrame:
+    """Return the frame without the fields that a card does not have."""
+    return ShownFrame(*(getattr(frame, field.name) for field in fields(ShownFrame)))
 
 
 def parse_place(text: str) -> SourceLine | None:
@@ -58,7 +75,7 @@ def is_step(detail: str) -> bool:
     return bool(re.match(r"[0-9]+\. ", detail))
 
 
-def drop_shown(details: Iterable[str], frames: Iterable[CodeFrame]) -> list[str]:
+def drop_shown(details: Iterable[str], frames: Iterable[ShownFrame]) -> list[str]:
     """Without the sentences about lines whose labels say the same. Numbered steps stay."""
     shown = {str(frame.place).rpartition("/")[2] for frame in frames if frame.label}
     named = ((text, re.findall(r"(?<![^\s/\\])[^\s/\\:]++:[0-9]++", text)) for text in details)

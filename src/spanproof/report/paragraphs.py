@@ -11,7 +11,7 @@ from spanproof.findings import Harm, Severity
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.faults import Fault, NamedFinding, name_flag, write_help
 from spanproof.findings.fixes import LINE_MAX, list_changes
-from spanproof.findings.frames import CodeFrame, drop_shown, is_step
+from spanproof.findings.frames import ShownFrame, drop_shown, is_step
 from spanproof.findings.printable import printable
 from spanproof.findings.spans import SpanLine
 from spanproof.report.groups import (
@@ -194,7 +194,7 @@ def describe_code(finding: NamedFinding, indent: int, details: Sequence[str]) ->
     yield from (Line(indent, printable(one, MESSAGE_MAX)) for one in drop_shown(details, frames))
 
 
-def _quote_frame(frame: CodeFrame, indent: int, width: int) -> Iterator[Line]:
+def _quote_frame(frame: ShownFrame, indent: int, width: int) -> Iterator[Line]:
     function = f" in {frame.function}" * bool(frame.function)
     if frame.is_caller:
         yield Line(indent + 2, (f"called from {frame.place}{function}", "dim"))

@@ -7,7 +7,7 @@ from typing import Final, Literal, cast
 from msgspec import Struct
 
 from spanproof.findings import Harm, Severity
-from spanproof.findings.frames import CodeFrame
+from spanproof.findings.frames import ShownFrame
 from spanproof.page.documents.pictures import Diagram, Tone
 
 MESSAGE_MAX: Final = 1000
@@ -146,7 +146,7 @@ class Card(Struct, frozen=True):
     fix: str = ""  # where it belongs, and what to expect of it
     diff: str = ""  # unified; only under `dev`
     whole_statement: str = ""  # of its span at fault
-    frames: list[CodeFrame] = []  # only under `dev`
+    frames: list[ShownFrame] = []  # only under `dev`
     change: Change = ""  # likewise; `state_reason` explains it
     test: str = ""  # of a race: Python that fails until it is fixed
     is_brief: bool = False  # the reader has to judge its harm, so it is listed apart

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from spanproof.drawing.names import service_name
 from spanproof.findings.durations import roughly
 from spanproof.findings.faults import Fault, NamedFinding, name_flag, write_help
+from spanproof.findings.frames import keep_shown
 from spanproof.findings.printable import label, printable, words
 from spanproof.page.documents.findings import (
     MESSAGE_MAX,
@@ -87,7 +88,7 @@ def outline_card(fault: Fault) -> Card:
         n_requests=n_requests,
         fix=printable(str(finding.fix or ""), MESSAGE_MAX),
         diff=finding.fix.diff if finding.fix else "",
-        frames=[*finding.excerpts],
+        frames=[*map(keep_shown, finding.excerpts)],
         test="\n".join(printable(line, MESSAGE_MAX) for line in test.splitlines()[:_ITEMS_MAX]),
         is_brief=bool(code.form),
     )

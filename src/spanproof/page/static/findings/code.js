@@ -13,7 +13,7 @@ export function drawDiff(diff) {
   return h("div", "diff", drawCode(lines));
 }
 
-/** Only the first has the lines around it. @param {Doc.CodeFrame[]} frames */
+/** Only the first has the lines around it. @param {Doc.ShownFrame[]} frames */
 export function drawFrames(frames) {
   return frames.map((frame, nth) =>
     h(
@@ -33,7 +33,7 @@ export function drawFrames(frames) {
 }
 
 /**
- * @param {Doc.CodeFrame} frame
+ * @param {Doc.ShownFrame} frame
  * @param {boolean} hasContext
  */
 function drawLines({ lines, first, line, is_caller }, hasContext) {

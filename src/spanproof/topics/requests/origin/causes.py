@@ -351,10 +351,11 @@ def _advise(
 def _list_frames(origin: Origin) -> tuple[CodeFrame, ...]:
     """The application's own, from the one that raised the error."""
     kind = re.match(r"[\w.]{1,60}(?=:|$)", without_stack_trace(origin.failure.message))
-    label = f"raises {kind[0] if kind else 'the error'}"
+    error = kind[0] if kind else ""
+    label = f"raises {error or 'the error'}"
     own = list_application_frames(origin.stack_trace) if origin.stack_trace else ()
     return tuple(
-        CodeFrame(*frame, label="" if nth else label, is_caller=nth > 0)
+        CodeFrame(*frame, label="" if nth else label, is_caller=nth > 0, error="" if nth else error)
         for nth, frame in enumerate(islice(own, _FRAMES_MAX))
     )
 
