@@ -12,7 +12,7 @@ import re
 from typing import Final
 
 from spanproof.findings.fixes import Call, Edit
-from spanproof.report.diffs.modules import Module, name_node
+from spanproof.report.diffs.modules import Module, get_last_line, name_node
 
 _WITHOUT_JOINS: Final = (
     "defer",
@@ -33,7 +33,7 @@ def has_conflict(module: Module, edit: Edit, line: int) -> bool:
         for node in ast.walk(module.tree)
         if isinstance(node, kinds)
         and node.name != "get_queryset"
-        and node.lineno <= line <= (node.end_lineno or 0)
+        and node.lineno <= line <= get_last_line(node)
     ]
     others = (n for n in ast.walk(scopes[-1] if scopes else module.tree) if isinstance(n, ast.Call))
     return any(_conflicts(call, other) for other in others for call in edit.calls)

@@ -9,7 +9,7 @@ from typing import Final
 
 from spanproof.findings.fixes import Call, Edit, Insertion
 from spanproof.report.diffs.imports import provide_names
-from spanproof.report.diffs.modules import Module, name_node
+from spanproof.report.diffs.modules import Module, get_last_line, name_node
 
 _CALL_MAX: Final = 80  # characters in one line
 _FUNCTIONS: Final = (ast.FunctionDef, ast.AsyncFunctionDef)
@@ -78,7 +78,7 @@ def _find_call(module: Module, edit: Edit, line: int) -> ast.expr | None:
         for node in nodes
         if node not in called
         and name_node(node) == name
-        and node.lineno <= line <= (node.end_lineno or 0)
+        and node.lineno <= line <= get_last_line(node)
         and edit.end in ((0, 0), (node.end_lineno, node.end_col_offset))
     ]
     if len(found) != 1:
@@ -89,24 +89,46 @@ def _find_call(module: Module, edit: Edit, line: int) -> ast.expr | None:
 
 
 def _append_calls(module: Module, node: ast.expr, calls: list[Call]) -> list[Insertion]:
-    """A call of the same method gets more arguments. A chain with a call on each line stays so."""
-    insertions, start = [], ""
-    if isinstance(node, ast.Call):
-        for call in (call for call in calls.copy() if call.method == name_node(node) and node.args):
-            if "None" not in (present := [ast.unparse(one).replace("'", '"') for one in node.args]):
-                last, line = node.args[-1], node.args[-1].lineno
-                is_listed = last.col_offset == len(module.find_indent(line))
-                comma = f",\n{module.find_indent(line)}" if is_listed else ", "
-                more = "".join(comma + one for one in call.arguments if one not in present)
-                insertions.append(module.insert_after(last, more))
-                calls.remove(call)
-        line = node.func.end_lineno or 1
-        if module.lines[line - 1].lstrip().startswith(f".{name_node(node)}("):
-            is_continued = module.lines[line - 2].rstrip().endswith("\\")
-            start = " \\" * is_continued + f"\n{module.find_indent(line)}"
-    indent = module.find_indent(node.end_lineno or 1)
-    code = "".join(start + _format_call(call, indent) for call in calls)
-    return [*insertions, *([module.insert_after(node, code)] * bool(code))]
+    """Return the insertions that make these calls on the result of a node."""
+    insertions, code = [], ""
+    indent = module.find_indent(get_last_line(node))
+    for call in calls:
+        if isinstance(node, ast.Call) and _can_take_arguments(node, call):
+            insertions.append(_add_arguments(module, node, call))
+        else:
+            code += _break_chain(module, node) + _format_call(call, indent)
+    return [*insertions, module.insert_after(node, code)] if code else insertions
+
+
+def _can_take_arguments(node: ast.Call, call: Call) -> bool:
+    """Return whether more arguments for a call in the source do the same as this further call."""
+    if name_node(node) != call.method:
+        return False
+    if not node.args:  # `select_related()` means all relations
+        return False
+    return "None" not in map(ast.unparse, node.args)  # that clears the earlier ones
+
+
+def _add_arguments(module: Module, node: ast.Call, call: Call) -> Insertion:
+    """Return the insertion of the arguments that a call in the source lacks."""
+    present = [ast.unparse(argument).replace("'", '"') for argument in node.args]
+    last = node.args[-1]
+    indent = module.find_indent(last.lineno)
+    has_own_line = last.col_offset == len(indent)
+    comma = f",\n{indent}" if has_own_line else ", "
+    lacking = (argument for argument in call.arguments if argument not in present)
+    return module.insert_after(last, "".join(comma + argument for argument in lacking))
+
+
+def _break_chain(module: Module, node: ast.expr) -> str:
+    """Return the line break before a further call, if the chain has a call on each line."""
+    if not isinstance(node, ast.Call):
+        return ""
+    line = get_last_line(node.func)
+    if not module.lines[line - 1].lstrip().startswith(f".{name_node(node)}("):
+        return ""
+    is_continued = module.lines[line - 2].rstrip().endswith("\\")
+    return (" \\\n" if is_continued else "\n") + module.find_indent(line)
 
 
 def _format_call(call: Call, indent: str) -> str:
@@ -121,15 +143,9 @@ def _format_call(call: Call, indent: str) -> str:
 def _prepend_calls(
     module: Module, node: ast.Call, edit: Edit, calls: list[Call]
 ) -> list[Insertion]:
+    """Return the insertions that make these calls before the one that runs the query."""
     if re.fullmatch("a?get_(?:object|list)_or_404", edit.name):
-        if not node.args or not isinstance(
-            first := node.args[0], ast.Name | ast.Attribute | ast.Call
-        ):
-            return []
-        model, _, manager = edit.manager.partition(".")
-        if name_node(first) in (model, "model", "get_user_model") and manager:
-            return [module.insert_after(first, f".{manager}{''.join(map(str, calls))}")]
-        return _append_calls(module, first, calls) if manager in ("", name_node(first)) else []
+        return _extend_shortcut(module, node, edit, calls)
     if calls[0].method == "options":
         # `session.get(Book, 1)` and `db.paginate(statement)` are not methods of a query.
         if edit.name in ("get", "get_one") and len(node.args) == 2 and not node.keywords:
@@ -139,12 +155,25 @@ def _prepend_calls(
         if len(node.args) != (edit.name in ("get", "get_or_404", "limit", "offset")):
             return []
     query = getattr(node.func, "value", None)
-    if query and name_node(query) in _EAGER:  # it was added after the request
+    if not isinstance(query, ast.Name | ast.Attribute | ast.Call):  # it may need brackets
         return []
-    is_plain = (
-        isinstance(query, ast.Name | ast.Attribute | ast.Call) and name_node(query) != "super"
-    )
-    return _append_calls(module, query, calls) if query and is_plain else []
+    if name_node(query) in _EAGER:  # it was added after the request
+        return []
+    if name_node(query) == "super":  # a base class is no query
+        return []
+    return _append_calls(module, query, calls)
+
+
+def _extend_shortcut(
+    module: Module, node: ast.Call, edit: Edit, calls: list[Call]
+) -> list[Insertion]:
+    """Return the insertions into the first argument of `get_object_or_404` or a relative."""
+    if not node.args or not isinstance(first := node.args[0], ast.Name | ast.Attribute | ast.Call):
+        return []
+    model, _, manager = edit.manager.partition(".")
+    if name_node(first) in (model, "model", "get_user_model") and manager:
+        return [module.insert_after(first, f".{manager}{''.join(map(str, calls))}")]
+    return _append_calls(module, first, calls) if manager in ("", name_node(first)) else []
 
 
 def _add_method(module: Module, edit: Edit, line: int) -> list[Insertion]:
@@ -154,14 +183,12 @@ def _add_method(module: Module, edit: Edit, line: int) -> list[Insertion]:
         return []
     if any(getattr(member, "name", "") == "get_queryset" for member in owner.body):
         return []
-    indent, request = (
-        module.find_indent(owner.body[0].lineno),
-        "request" * (edit.position == "admin"),
-    )
+    indent = module.find_indent(owner.body[0].lineno)
     if not (step := indent.removeprefix(module.find_indent(line))):  # all of it is in one line
         return []
+    parameters, request = ("self, request", "request") if edit.position == "admin" else ("self", "")
     text = (
-        f"\n{indent}def get_queryset(self{request and ', request'}):\n"
+        f"\n{indent}def get_queryset({parameters}):\n"
         f"{indent}{step}return super().get_queryset({request}){''.join(map(str, edit.calls))}"
     )
-    return [module.insert_below(owner.end_lineno or line, text)]
+    return [module.insert_below(get_last_line(owner), text)]

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from spanproof.findings.fixes import Insertion
-from spanproof.report.diffs.modules import Module
+from spanproof.report.diffs.modules import Module, get_last_line
 
 
 class _Import(NamedTuple):
@@ -22,6 +22,21 @@ class _Import(NamedTuple):
     statement: ast.stmt
 
 
+class _Scope(NamedTuple):
+    """The imports that hold at a line.
+
+    body      that of the outermost function around the line, if there is one
+    at_top    the imports above the line that are outside any block
+    visible   those and the function's own, if their names can be used at the line
+    shadowed  the names that cannot be used, since the function imports them elsewhere
+    """
+
+    body: list[ast.stmt]
+    at_top: list[_Import]
+    visible: list[_Import]
+    shadowed: set[str]
+
+
 def provide_names(
     module: Module, wanted: Sequence[tuple[str, str]], line: int
 ) -> tuple[dict[str, str], list[Insertion]] | None:
@@ -29,32 +44,50 @@ def provide_names(
     if len({name for home, name in wanted if home}) < len(wanted):
         return None
     nodes = [*ast.walk(module.tree)]
-    functions = (n for n in nodes if isinstance(n, ast.FunctionDef | ast.AsyncFunctionDef))
-    body = next((f.body for f in functions if f.body[0].lineno <= line <= (f.end_lineno or 0)), [])
-    at_top = [one for one in _list_imports(module.tree.body) if one.statement.lineno < line]
-    visible = [*at_top, *(one for one in _list_imports(body) if one.statement.lineno < line)]
-    # An import further down in the function makes its name local to all of that.
-    inner = _list_imports([node for statement in body for node in ast.walk(statement)])
-    shadowed = {one.bound for one in inner} - {one.bound for one in visible[len(at_top) :]}
-    visible = [one for one in visible if one.bound not in shadowed]
+    scope = _read_scope(module, line)
     spellings, missing = {}, dict[str, list[str]]()
     for home, name in wanted:
-        if not (spelling := _find_spelling(module, visible, home, name)):
+        if not (spelling := _find_spelling(module, scope.visible, home, name)):
             spelling = f"{name}Model" if _is_taken(nodes, home, name) else name
-            missing.setdefault(home, []).append(name + f" as {spelling}" * (spelling != name))
+            clause = name if spelling == name else f"{name} as {spelling}"
+            missing.setdefault(home, []).append(clause)
         spellings[name] = spelling
     insertions = []
     for home, names in missing.items():
-        text = f"from {home} import {', '.join(names)}"
-        if shadowed.isdisjoint(names) and (neighbour := _find_neighbour(at_top, home)):
-            insertions.append(module.insert_below(neighbour.end_lineno or 1, text))
-        elif body and home != "__main__" and not _is_file_of(module, home):
-            first = body[_is_docstring(body[0]) and len(body) > 1]
-            start = min(one.lineno for one in (first, *getattr(first, "decorator_list", ())))
-            insertions.append(module.insert_above(start, text))
-        else:
+        if (insertion := _insert_import(module, scope, home, names)) is None:
             return None
+        insertions.append(insertion)
     return spellings, insertions
+
+
+def _read_scope(module: Module, line: int) -> _Scope:
+    kinds = ast.FunctionDef, ast.AsyncFunctionDef
+    functions = (node for node in ast.walk(module.tree) if isinstance(node, kinds))
+    body = next((f.body for f in functions if f.body[0].lineno <= line <= get_last_line(f)), [])
+    at_top, local = _list_imports_above(module.tree.body, line), _list_imports_above(body, line)
+    # An import further down in the function makes its name local to all of that.
+    inner = _list_imports([node for statement in body for node in ast.walk(statement)])
+    shadowed = {imported.bound for imported in inner} - {imported.bound for imported in local}
+    visible = [imported for imported in (*at_top, *local) if imported.bound not in shadowed]
+    return _Scope(body, at_top, visible, shadowed)
+
+
+def _list_imports_above(block: list[ast.stmt], line: int) -> list[_Import]:
+    return [imported for imported in _list_imports(block) if imported.statement.lineno < line]
+
+
+def _insert_import(module: Module, scope: _Scope, home: str, names: list[str]) -> Insertion | None:
+    """Return the insertion of an import, or None if it has no safe place."""
+    text = f"from {home} import {', '.join(names)}"
+    if scope.shadowed.isdisjoint(names) and (neighbour := _find_neighbour(scope.at_top, home)):
+        return module.insert_below(get_last_line(neighbour), text)
+    if not scope.body:  # only a function can put the import off
+        return None
+    if home == "__main__" or _is_file_of(module, home):  # it was not found at the top of this file
+        return None
+    first = scope.body[_is_docstring(scope.body[0]) and len(scope.body) > 1]
+    start = min(node.lineno for node in (first, *getattr(first, "decorator_list", ())))
+    return module.insert_above(start, text)
 
 
 def _is_docstring(statement: ast.stmt) -> bool:

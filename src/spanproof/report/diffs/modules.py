@@ -7,7 +7,7 @@ import re
 import warnings
 from functools import lru_cache
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, cast
 
 from spanproof.findings.fixes import Insertion
 
@@ -22,7 +22,7 @@ class Module(NamedTuple):
     tree: ast.Module
 
     def insert_after(self, node: ast.expr | ast.keyword, text: str) -> Insertion:
-        line = node.end_lineno or node.lineno
+        line = get_last_line(node)
         before = self.lines[line - 1].encode()[: node.end_col_offset].decode(errors="ignore")
         return self._insert(line, before, text)
 
@@ -43,6 +43,11 @@ class Module(NamedTuple):
         if source.count("('") > source.count('("'):
             text = text.replace('"', "'")
         return Insertion(line, before, text.replace("\n", "\r\n") if "\r\n" in source else text)
+
+
+def get_last_line(node: ast.stmt | ast.expr | ast.keyword) -> int:
+    """Return the line on which a node ends. The parser always records it."""
+    return cast("int", node.end_lineno)
 
 
 def name_node(node: ast.AST) -> str:
