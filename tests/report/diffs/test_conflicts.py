@@ -1,0 +1,69 @@
+"""There is no diff that could clash with another call in the same function or view class."""
+
+import pytest
+from tests.support.marked_sources import JOIN, OPTION, PREFETCH, SUMMARY, make_fix
+
+pytestmark = pytest.mark.every_case
+
+EDITS = {"join": JOIN, "prefetch": PREFETCH, "option": OPTION}  # of `a`, `a__b` and `Book.a`
+HAS_DIFF = True, SUMMARY
+CLASHES = False, f"{SUMMARY}; no diff, since a call nearby may not allow it"
+
+
+def decide(folder, source, edit=JOIN):
+    fix = make_fix(folder, source, edit)
+    return bool(fix.diff), fix.summary
+
+
+@pytest.mark.parametrize(
+    ("call", "refused"),
+    [
+        ('q.only("b")', "join"),
+        ('q.defer("b")', "join"),
+        ("q.select_for_update()", "join"),
+        ("q.difference(other)", "join"),
+        ("q.intersection(other)", "join"),
+        ("Tag.objects.union(q)", "join"),
+        ('Tag.objects.only("b")', ""),  # another query
+        ('q.values("a")', ""),
+        ("q.first()", ""),
+        ("q.iterator()", "prefetch"),
+        ("q.iterator(9)", ""),
+        ("q.iterator(chunk_size=9)", ""),
+        ("Tag.objects.iterator()", ""),
+        ('Prefetch("a", x)', "join prefetch"),
+        ('Prefetch("a__b", queryset=x)', "prefetch"),
+        ('Prefetch("a__b__c", x)', ""),
+        ('Prefetch("ab", x)', ""),
+        ('Prefetch("a", x, to_attr="some")', ""),
+        ("q.options(joinedload(Book.a))", "option"),
+        ("q.options(contains_eager(Book.a))", "option"),
+        ("q.options(joinedload(Book.b))", ""),
+        ("q.options(selectinload(Book.a))", ""),
+        ("jsonable_encoder(book)", "option"),
+        ("vars(book)", "option"),
+        ("dumps(book)", ""),
+    ],
+)
+def test_a_call_rules_out_only_the_edits_that_it_would_refuse(call, refused, tmp_path):
+    source = f"def view():\n q = books.all()\n {call}\n"
+    assert {name: decide(tmp_path, source, edit) for name, edit in EDITS.items()} == {
+        name: CLASHES if name in refused.split() else HAS_DIFF for name in EDITS
+    }
+
+
+@pytest.mark.parametrize(
+    ("source", "outcome"),
+    [
+        ("async def f():\n q.only()\n q.all()\n", CLASHES),
+        ("def f():\n q.all()\ndef g():\n q.only()\n", HAS_DIFF),
+        ("def g():\n q.only()\ndef f():\n q.all()\n", HAS_DIFF),
+        ("class V:\n def f(s):\n  q.all()\n def g(s):\n  q.only()\n", HAS_DIFF),
+        ("class V:\n def get_queryset(s):\n  q.all()\n def g(s):\n  q.only()\n", CLASHES),
+        ("class V:\n queryset = q.all()\n def g(s):\n  q.only()\n", CLASHES),
+        ("class V:\n queryset = q.all()\nclass W:\n def g(s):\n  q.only()\n", HAS_DIFF),
+        ("books = q.all()\ndef g():\n books.only()\n", CLASHES),
+    ],
+)
+def test_only_a_call_that_the_query_can_reach_clashes(source, outcome, tmp_path):
+    assert decide(tmp_path, source) == outcome
