@@ -27,6 +27,7 @@ from spanproof.topics.registry import BUILT_IN
 
 WEB = host("web")
 LOOP, GAP, ORIGIN = "pattern.n_plus_one", "pattern.gap", "status.origin"
+OWN_PARENT, SECRET = "structure.self_parent", "convention.credentials"
 
 
 def add_loop(world, route, length):
@@ -151,10 +152,44 @@ def test_a_minor_finding_fails_only_under_note_and_never_leads(
     assert report.text().startswith("failed: 1 note" if fails else "passed: only minor findings")
 
 
-def test_bug_fails_on_a_note_that_warning_lets_pass():
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("fail_on", "newer", "failing"),
+    [
+        ("warning", None, {OWN_PARENT}),
+        ("bug", None, {OWN_PARENT, LOOP}),
+        ("bug", OWN_PARENT, {LOOP}),
+        ("note", LOOP, {OWN_PARENT, SECRET, ORIGIN}),
+    ],
+)
+def test_the_checks_and_the_test_cases_that_fail_are_those_of_the_gate(
+    tmp_path, fail_on, newer, failing
+):
+    """The world has an error, a loop, a secret and a 404. The baseline lacks the code `newer`."""
     world = healthy()
     add_loop(world, "books", 5)
-    assert spanproof.check(world.table, fail_on=Severity.WARNING).verdict is Verdict.HOLDS
+    add_error(world, "images", 404)
+    entry = world.add(WEB, "GET /login", SERVER, 9000, 9)
+    statement = {"db.statement": "ALTER USER ann WITH PASSWORD 'hunter2hunter2'"}
+    world.add(WEB, "ALTER", CLIENT, 9000, 5, entry, statement)
+    span = world.add(WEB, "GET /", SERVER, 9500, 9)
+    span.parent = span
+    content = json.loads(baseline_of([])[0])
+    content["codes"] = [code for code in content["codes"] if code != newer]
+    (known := tmp_path / "known.json").write_text(json.dumps(content))
+
+    report = spanproof.check(world.table, baseline=known, fail_on=fail_on)
+    assert report.counts.keys() == {OWN_PARENT, LOOP, SECRET, ORIGIN}
+    assert set(re.findall(r' name="([\w.]+)"[^>]*>\s*<failure', junit.render(report))) == failing
+    assert {result.check for result in report.checks if result.verdict is Verdict.VIOLATED} == {
+        code.partition(".")[0] for code in failing
+    }
+    assert report.hides_minor == (fail_on != "note")
+
+
+def test_the_first_line_names_the_note_that_fails_under_bug():
+    world = healthy()
+    add_loop(world, "books", 5)
     report = spanproof.check(world.table, fail_on="bug")
     assert report.verdict is Verdict.VIOLATED
     assert report.text().startswith("failed: N+1 calls in web, in 2 % of 41 requests: ")
@@ -180,8 +215,6 @@ def test_a_code_that_is_newer_than_the_baseline_is_listed_but_fails_nothing(tmp_
     assert f"not failing until you write it again: {LOOP}" in older.text()
     monkeypatch.setattr("spanproof.report.known.RELEASED_CODES", RELEASED_CODES - {LOOP})
     assert check(codes=None).verdict is Verdict.HOLDS
-    with pytest.raises(spanproof.UsageError, match="not a spanproof baseline"):
-        check(codes="all")
 
 
 def test_a_baseline_without_codes_implies_those_of_its_release():

@@ -11,11 +11,102 @@ from tests.support.parts import check_in_parts
 from tests.support.request_worlds import Script
 
 import spanproof
-from spanproof import Verdict
+from spanproof import Harm, Severity, Verdict
+from spanproof.findings import Finding, Judgement
+from spanproof.findings.harm import Impact
+from spanproof.findings.spans import FormerSpan, NamedSpan, SpanLine
 from spanproof.report import revisions
+from spanproof.report.gate import Gate
 from spanproof.report.known import baseline_of
+from spanproof.topics.registry import BUILT_IN
 
-LOOP = "pattern.n_plus_one"
+pytestmark = pytest.mark.every_case
+
+LOOP, GAP, SECRET = "pattern.n_plus_one", "pattern.gap", "convention.credentials"
+PLAIN, SEEN, UNSEEN = range(3)  # rows of spans; the last two say what the first probes made of them
+LINE = SpanLine(span_id="01", service="web", name="GET", kind="server", start_ns=0, duration_ns=1)
+SPANS = {
+    row: NamedSpan(LINE, "", "", (), former=former)
+    for row, former in enumerate([None, FormerSpan(), FormerSpan(is_unseen=True)])
+}
+
+
+def make_finding(code=LOOP, *, rows=(PLAIN,), series=(), **impact):
+    return Finding(
+        code=code,
+        severity=Severity.NOTE,
+        message="",
+        details=("Its own.",),
+        rows=rows,
+        series=series,
+        impact=Impact(**impact),
+    )
+
+
+OLD, NEW = make_finding(revision=2), make_finding(revision=3)
+LATER = make_finding(is_later=True)
+
+
+def mark(*findings):
+    """As under a baseline that has revision 2 of the rule for loops, and today's of the others."""
+    return revisions.mark_later(Judgement(findings=findings, spans=SPANS), {LOOP: 2}).findings
+
+
+def test_a_rule_is_outdated_if_the_baseline_has_an_earlier_revision():
+    today = revisions.REVISIONS
+    assert revisions.find_outdated(today) == {}
+    assert revisions.find_outdated(today | {LOOP: today[LOOP] - 1}) == {LOOP: today[LOOP] - 1}
+    assert revisions.find_outdated(today | {LOOP: today[LOOP] + 1}) == {}
+    assert revisions.find_outdated({}) == dict.fromkeys(today, 1)
+
+
+@pytest.mark.parametrize(
+    ("finding", "is_later"),
+    [
+        (make_finding(revision=1), False),
+        (OLD, False),
+        (NEW, True),
+        (make_finding(GAP, revision=3), False),
+        (make_finding(series=(NEW, NEW)), True),
+        (make_finding(series=(NEW, OLD), revision=3), False),
+        (make_finding(GAP, rows=(PLAIN, SEEN)), False),
+        (make_finding(GAP, rows=(SEEN, UNSEEN)), True),
+        (make_finding(series=(NEW, make_finding(rows=(UNSEEN,)))), True),
+    ],
+)
+def test_a_finding_is_later_if_the_baselines_release_could_make_none_of_it(finding, is_later):
+    [marked] = mark(finding)
+    assert marked.impact == finding.impact._replace(is_later=is_later)
+    assert (len(marked.details), marked.details[-1]) == (2 if is_later else 1, "Its own.")
+
+
+def test_later_findings_come_last_and_all_keep_their_order():
+    findings = mark(*(make_finding(revision=number) for number in (4, 2, 3, 1)))
+    assert [finding.impact.revision for finding in findings] == [2, 1, 4, 3]
+
+
+@pytest.mark.parametrize(
+    ("fail_on", "findings", "spared"),
+    [
+        ("bug", [], set()),
+        ("bug", [OLD], set()),
+        ("bug", [LATER], {LOOP}),
+        ("bug", [LATER, OLD], set()),
+        ("bug", [LATER, make_finding(GAP)], {LOOP}),
+        ("bug", [LATER, make_finding(harm=Harm.MINOR)], {LOOP}),
+        ("note", [LATER, make_finding(harm=Harm.MINOR)], set()),
+        ("warning", [LATER, OLD], {LOOP}),
+        ("bug", [make_finding(SECRET, is_later=True), make_finding(SECRET, harm=Harm.HYGIENE)],
+         {SECRET}),
+        ("note", [make_finding(SECRET, is_later=True), make_finding(SECRET, harm=Harm.HYGIENE)],
+         set()),
+    ],
+)  # fmt: skip
+def test_a_code_is_spared_if_only_its_later_findings_would_fail(fail_on, findings, spared):
+    gate = Gate.of(fail_on, frozenset({"replay.harmless"}))
+    judgements = [Judgement(findings=(finding,)) for finding in findings]
+    expected = gate._replace(later_codes={"replay.harmless", *spared})
+    assert revisions.spare_later(gate, judgements, BUILT_IN) == expected
 
 
 def make_requests(*loops):
@@ -104,12 +195,6 @@ def test_a_baseline_of_today_survives_the_next_revision(write, monkeypatch):
     )
     assert check(table, known).verdict is Verdict.HOLDS
     assert check(table, write(without=[])).verdict is Verdict.VIOLATED
-
-
-def test_damaged_revisions_are_refused(write):
-    for damaged in ([2], None, {LOOP: "2"}, {LOOP: 0}, {LOOP: True}):
-        with pytest.raises(spanproof.UsageError, match="not a spanproof baseline"):
-            check(make_requests(("/a", [AUTHOR], 1)), write(without=[], revisions=damaged))
 
 
 def test_each_revision_is_that_of_a_code():

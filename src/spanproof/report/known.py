@@ -143,7 +143,7 @@ def _read(path: Path) -> tuple[list[_Entry], frozenset[str], dict[str, int], boo
                     str(one["fingerprint"]),
                     str(one.get("identity") or ""),
                     one.get("minor") is True,
-                    str(one.get("names") or ""),
+                    str(one.get("names", "")),
                 )
                 for one in content["findings"]
             ]
