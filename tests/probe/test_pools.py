@@ -1,16 +1,54 @@
 """What the probe records of pools, and of the rows that SQLite returns."""
 
 import json
+import sqlite3
+from functools import partial
 
 import pytest
+from sqlalchemy import pool as pools
+from sqlalchemy.util import queue
 from tests.support.spools import CLIENT, PROGRAMS, WATCHED, list_pythons
 
 import spanproof
+from spanproof.probe.checkouts import CHECKOUTS
+from spanproof.probe.hooks.pools import follow_sqlalchemy
+from spanproof.probe.spans import SERVER, Span, Work
 
 RULES = ("held_connection", "second_connection", "pool_per_request", "pool_timeout")
-pytestmark = pytest.mark.parametrize("python", list_pythons("oldest"))
+each_python = pytest.mark.parametrize("python", list_pythons("oldest"))
 
 
+@pytest.fixture
+def _hooked_sqlalchemy(monkeypatch):
+    """Put the hooks into this process, and have `monkeypatch` take them out again."""
+    for owner, name in (
+        (queue.Queue, "__init__"),
+        (queue.AsyncAdaptedQueue, "__init__"),
+        (pools.Pool, "connect"),
+        (pools.QueuePool, "_do_return_conn"),
+        (pools.NullPool, "_do_return_conn"),
+    ):
+        monkeypatch.setattr(owner, name, vars(owner)[name])
+    follow_sqlalchemy(pools)
+
+
+@pytest.mark.every_case
+@pytest.mark.usefixtures("_hooked_sqlalchemy")
+@pytest.mark.parametrize(
+    ("size", "overflow", "capacity"), [(2, 0, 2), (5, 10, 15), (5, -1, None), (0, 10, None)]
+)
+def test_the_capacity_of_a_pool_includes_its_overflow(size, overflow, capacity):
+    """A size of 0 or an overflow of -1 sets no limit."""
+    pool = pools.QueuePool(partial(sqlite3.connect, ":memory:"), size, overflow)
+    with Span("GET /", SERVER, {}) as request:
+        Work(request)
+        pool.connect().close()
+    pool.dispose()
+    [checkout] = json.loads(request.attributes[CHECKOUTS])
+    assert (checkout["library"], checkout.get("capacity")) == ("sqlalchemy", capacity)
+
+
+@each_python
 @pytest.mark.thorough
 def test_each_misuse_of_each_pool_is_found_and_nothing_else(
     probe, python, postgres_folder, tmp_path
@@ -69,6 +107,7 @@ app.route("/")(read)
 """
 
 
+@each_python
 @pytest.mark.parametrize("call", ["app.test_client().get('/').close()", "read()"])
 def test_the_rows_of_sqlite_are_counted(probe, python, tmp_path, call):
     (tmp_path / "main.py").write_text(ROWS + call)

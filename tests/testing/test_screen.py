@@ -110,23 +110,30 @@ def test_a_finding_that_is_ignored_by_service_is_left_to_a_single_check(tmp_path
     assert screen(make_policy(tmp_path), tests, can_fail=False).keys() == {1, 2}
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize(
     "fields",
     [
         {"kind": SpanKind.CONSUMER},
         {"resource": Resource({"service.name": "stock"})},
-        {"links": [Link(SpanContext(2, 1001, False))]},
+        {"links": [Link(SpanContext(99, 1, False))]},
         {"attributes": {"spanproof.db.catalog": "{}"}},
         {"instrumentation_scope": Scope("spanproof")},
         {"start_time": T0 - 1},
         {"end_time": None},
-        {"context": SpanContext(2, 7, False), "parent": None},
     ],
     ids=lambda fields: next(iter(fields)),
 )
 def test_spans_that_are_compared_with_other_services_are_checked_alone(tmp_path, fields):
-    reports = screen(make_policy(tmp_path), [make_test(0, **fields), *map(make_test, (1, 2, 3))])
-    assert reports.keys() - {1} == {2, 3}
+    tests = [make_test(0, **fields), make_test(1), make_test(2)]
+    assert [*map(is_admitted, tests)] == [False, True, True]
+    assert screen(make_policy(tmp_path), tests).keys() == {1, 2}
+
+
+def test_tests_that_share_a_trace_are_checked_alone(tmp_path):
+    in_next_trace = make_test(0, context=SpanContext(2, 7, False), parent=None)
+    tests = [in_next_trace, *map(make_test, (1, 2, 3))]
+    assert screen(make_policy(tmp_path), tests).keys() == {2, 3}
 
 
 @pytest.mark.parametrize("seed", range(12))
