@@ -8,26 +8,16 @@ from pathlib import PurePath
 from typing import Final
 
 from spanproof.probe.files import APPLICATION, rank_file
-from spanproof.probe.races.model import Step
+from spanproof.probe.races.model import Frame, Step
 
 _OF_MIDDLEWARE: Final = r"__a?call__|process_\w+|\w*middleware"
 
 
 def place_transaction(read: Step, write: Step) -> str:
-    """Return the end of a sentence that says what the transaction has to enclose, or "".
-
-    That is the innermost function that is running during both statements.
-    """
-    common = None
-    for one, other in zip(read.callers, write.callers, strict=False):
-        if one[::2] == other[::2]:  # the same path and function
-            common = one
-        if one != other:
-            break
-    if common is None:
-        is_known = read.callers and write.callers
-        return "; the read is outside the view, so repeat it in there" if is_known else ""
-    path, _line, function = common
+    """Return the end of a sentence that says what the transaction has to enclose, or ""."""
+    if not (caller := _find_common_caller(read, write)):
+        return ""
+    path, _line, function = caller
     if rank_file(path) <= APPLICATION:
         is_named = not function.startswith("<")
         return f", for example around {function}() in {PurePath(path).name}" if is_named else ""
@@ -36,8 +26,27 @@ def place_transaction(read: Step, write: Step) -> str:
     return ", for example around the view and its decorators"
 
 
+def is_read_outside_view(read: Step, write: Step) -> bool:
+    """Return whether no transaction can enclose both, as if a middleware has loaded the row."""
+    are_known = bool(read.callers and write.callers)
+    return are_known and not _find_common_caller(read, write)
+
+
+def _find_common_caller(read: Step, write: Step) -> Frame | None:
+    """Return the innermost function that is running during both statements."""
+    common = None
+    for at_read, at_write in zip(read.callers, write.callers, strict=False):
+        (path, line, function), (later_path, later_line, later_function) = at_read, at_write
+        if (path, function) != (later_path, later_function):
+            break
+        common = at_read
+        if line != later_line:  # below this, they are in different calls
+            break
+    return common
+
+
 def is_in_middleware(step: Step) -> bool:
-    """For Django, whose handler calls each middleware and the view apart."""
+    """Return whether a middleware has sent it. Django calls each one and the view apart."""
     return any(re.fullmatch(_OF_MIDDLEWARE, function) for _, _, function in step.callers[:1])
 
 

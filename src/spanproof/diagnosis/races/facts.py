@@ -5,8 +5,9 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterator
+from enum import Enum, IntEnum, auto
 from itertools import groupby, zip_longest
-from typing import Final
+from typing import Final, NamedTuple
 
 from spanproof.diagnosis.races.kinds import Cause, Kind
 from spanproof.findings.credentials import HIDDEN
@@ -23,45 +24,132 @@ SENSITIVE_NAME: Final = (  # of a column, or of a field of a request
 _VALUE_MAX: Final = 40  # characters
 
 
+class _Relevance(IntEnum):
+    """Steps are shown in this order of need, for as long as all of one level fit."""
+
+    ESSENTIAL = auto()
+    SAME_TABLE = auto()  # or a lock, or a commit
+    OTHER_WRITE = auto()
+    OTHER = auto()
+    NONE = auto()
+
+
+class Subject(Enum):
+    """What a fact is about, and so what its values are."""
+
+    ROW = auto()  # "kept", "changed" or "deleted"
+    CELL = auto()  # the value of a column in a row that existed before
+    NEW_ROWS = auto()  # their number
+    NEW_VALUES = auto()  # those of one column in all new rows
+    EFFECT = auto()  # how often it is sent
+
+
+class Fact(NamedTuple):
+    """Something in which the runs differ, with its values as they are shown.
+
+    name    that of the table, of the column as "table.column", or of the effect
+    values  after each serial order, and last after the race
+    row     its key, such as "id 1"
+    """
+
+    subject: Subject
+    name: str
+    values: list[str]
+    row: str = ""
+    before: str = ""
+
+    @property
+    def serial(self) -> list[str]:
+        return self.values[:-1]
+
+    @property
+    def raced(self) -> str:
+        return self.values[-1]
+
+    @property
+    def is_odd(self) -> bool:
+        """Whether no serial order gives the value that the race does."""
+        return self.raced not in self.serial
+
+    @property
+    def is_masked(self) -> bool:
+        """Whether a part of it differs in every run."""
+        return any(VARIES in text for text in (self.row, self.before, *self.values))
+
+    @property
+    def label(self) -> str:
+        if self.subject is Subject.NEW_ROWS:
+            return f"new rows of {self.name}"
+        if self.subject is Subject.NEW_VALUES:
+            return f"{self.name} (new rows)"
+        return self.name if self.subject is Subject.EFFECT else f"{self.name} ({self.row})"
+
+    def shorten(self) -> Fact:
+        """Return it with long values cut around the place where the race's begins to differ."""
+        if max(map(len, (self.before, *self.values))) <= _VALUE_MAX:
+            return self
+        n_common = max(_find_difference(value, self.raced) for value in self.serial)
+        start = max(0, n_common - _VALUE_MAX // 2)
+        values = [_cut(value, start) for value in self.values]
+        return self._replace(before=_cut(self.before, start), values=values)
+
+
+def _find_difference(value: str, other: str) -> int:
+    return next((at for at, (a, b) in enumerate(zip_longest(value, other)) if a != b), 0)
+
+
+def _cut(value: str, start: int) -> str:
+    return printable("…" + value[start:] if 0 < start < len(value) else value, _VALUE_MAX)
+
+
 def choose_steps(race: Race, cause: Cause, n_max: int) -> tuple[list[tuple[Step, str]], int]:
-    """Return those to show, each with its words, and the number of the others.
+    """Return the steps to show, each with its words, and the number of the others.
 
     Reads of what neither writes are left out, and so is the middle of a long schedule.
     """
     ordered = race.run.steps if cause.kind is Kind.DEADLOCK else _order_by_effect(race.run.steps)
     steps = [step for step in ordered if step.action != model.NEUTRAL]
-    written = {table for step in steps if step.action == model.WRITE for table in step.tables[:1]}
+    levels = _rate_steps(steps, cause)
+    last = _Relevance.ESSENTIAL  # these are shown even if they are too many
+    for limit in (_Relevance.SAME_TABLE, _Relevance.OTHER_WRITE, _Relevance.OTHER):
+        if sum(level <= limit for level in levels) <= n_max:
+            last = limit
+    shown = [step for step, level in zip(steps, levels, strict=True) if level <= last]
+    return [*_fold_repeats(shown, cause)], len(steps) - len(shown)
+
+
+def _rate_steps(steps: list[Step], cause: Cause) -> list[_Relevance]:
+    writes = [step for step in steps if step.action == model.WRITE]
+    written = {table for step in writes for table in step.tables[:1]}
     blamed = {(step.path, step.line, step.verb) for step in (cause.read, cause.write) if step}
+    theirs = (step for step in writes if step.worker != cause.write.worker)
+    missed = next((step for step in theirs if cause.table in step.tables[:1]), None)
 
-    theirs = (
-        own for own in steps if own.worker != cause.write.worker and own.action == model.WRITE
-    )
-    missed = next((own for own in theirs if cause.table in own.tables[:1]), None)
-
-    def rank(step: Step) -> int:
-        if (
-            step is missed
-            or step.error
-            or step.has_waited
-            or (step.path, step.line, step.verb) in blamed
-        ):
-            return 0
-        if step.action == model.READ and step.tables and step.tables[0] not in written:
-            return 4
+    def rate(step: Step) -> _Relevance:
+        if step is missed or (step.path, step.line, step.verb) in blamed:
+            return _Relevance.ESSENTIAL
+        if step.error or step.has_waited:
+            return _Relevance.ESSENTIAL
+        if step.action == model.READ and not written.issuperset(step.tables[:1]):
+            return _Relevance.NONE
         if cause.table in step.tables[:1] or step.action in (model.COMMIT, model.LOCK):
-            return 1
-        return 2 if step.action == model.WRITE and step.system != model.CACHE else 3
+            return _Relevance.SAME_TABLE
+        if step.action == model.WRITE and step.system != model.CACHE:
+            return _Relevance.OTHER_WRITE
+        return _Relevance.OTHER
 
-    most = max(n for n in range(4) if not n or sum(rank(own) <= n for own in steps) <= n_max)
-    shown = [step for step in steps if rank(step) <= most]
-    rows = []
-    for key, group in groupby(shown, lambda s: (s.worker, s.path, s.line, _name_step(s, cause))):
+    return list(map(rate, steps))
+
+
+def _fold_repeats(steps: list[Step], cause: Cause) -> Iterator[tuple[Step, str]]:
+    """Yield one step, with its words, for all in a row that would be shown alike."""
+    groups = groupby(steps, lambda s: (s.worker, s.path, s.line, _name_step(s, cause)))
+    for (*_place, words), group in groups:
         equal = list(group)
-        step = cause.write if any(own is cause.write for own in equal) else equal[0]
-        if step.action == model.COMMIT and step.orm == model.DJANGO:  # its line is only a `with`
-            step = step._replace(path="", line=0)
-        rows.append((step, key[-1] + f" ({len(equal)} times)" * (len(equal) > 1)))
-    return rows, len(steps) - len(shown)
+        shown = next((step for step in equal if step is cause.write), equal[0])
+        if shown.action == model.COMMIT and shown.orm == model.DJANGO:  # its line is only a `with`
+            shown = shown._replace(path="", line=0)
+        yield shown, f"{words} ({len(equal)} times)" if len(equal) > 1 else words
 
 
 def _order_by_effect(steps: tuple[Step, ...]) -> tuple[Step, ...]:
@@ -86,49 +174,68 @@ def _order_by_effect(steps: tuple[Step, ...]) -> tuple[Step, ...]:
 
 
 def _name_step(step: Step, cause: Cause) -> str:
+    remarks = []
+    if step.has_waited:
+        wait = "waits" if cause.kind is Kind.DEADLOCK else "after waiting"
+        remarks.append(f"{wait} for {name_other(step.worker)}")
+    if step.error:
+        remarks.append(step.error)
+    if step is cause.read:
+        remarks.append("stale")
+    return f"{_name_action(step)} ({'; '.join(remarks)})" if remarks else _name_action(step)
+
+
+def _name_action(step: Step) -> str:
     if step.system == model.CACHE:
-        what = f"cache {step.verb}"
-    elif step.action == model.LOCK and not step.tables:
-        what = step.text.partition("(")[0]
-    else:
-        lock = " with a lock" * (step.action == model.LOCK)
-        what = " ".join((step.verb, *step.tables[:1])) + lock
-    wait = "waits" if cause.kind is Kind.DEADLOCK else "after waiting"
-    remarks = [f"{wait} for {name_other(step.worker)}"] if step.has_waited else []
-    remarks += [step.error] * bool(step.error) + ["stale"] * (step is cause.read)
-    return what + f" ({'; '.join(remarks)})" * bool(remarks)
+        return f"cache {step.verb}"
+    what = " ".join((step.verb, *step.tables[:1]))
+    if step.action != model.LOCK:
+        return what
+    return f"{what} with a lock" if step.tables else step.text.partition("(")[0]
 
 
-def list_facts(outcomes: list[Outcome]) -> list[list[str]]:
-    """Return what differs, each as a label, the value before, and the value in each outcome.
-
-    The last outcome is the race's. What no serial order has comes first.
-    """
-    facts = [row for row in _list_values(outcomes) if len(set(row[2:])) > 1]
-    facts.sort(key=lambda row: row[-1] in row[2:-1])
-    return [row for row in facts if VARIES not in "".join(row)] or facts  # such as `updated_at`
+def list_facts(race: Race) -> list[Fact]:
+    """Return what differs between the race and the serial orders. What is odd comes first."""
+    outcomes = [*(race.serial[name].outcome for name in model.NAMES), race.run.outcome]
+    facts = [fact for fact in _list_values(outcomes) if len(set(fact.values)) > 1]
+    facts.sort(key=lambda fact: not fact.is_odd)
+    return [fact for fact in facts if not fact.is_masked] or facts  # such as `updated_at`
 
 
-def _list_values(outcomes: list[Outcome]) -> Iterator[list[str]]:
-    differing = [own for serial in outcomes[:-1] for own in list_differences(serial, outcomes[-1])]
-    by_key = [{change[:2]: change for change in outcome.changes} for outcome in outcomes]
-    rows = {change[:2]: change.old for change in differing if change.old}
-    for table, key in sorted(rows, key=str):
-        old, changes = rows[table, key], [own.get((table, key)) for own in by_key]
-        row = _name_key(key)
-        if any(change and not change.new for change in changes):
-            states = ("kept" if not c else "changed" if c.new else "deleted" for c in changes)
-            yield [f"{table} ({row})", "", *states]
-            continue
-        for column, before in old.items():
-            values = [change.new.get(column, before) if change else before for change in changes]
-            yield [f"{table}.{column} ({row})", *_show(column, [before, *values])]
+def _list_values(outcomes: list[Outcome]) -> Iterator[Fact]:
+    *serial, raced = outcomes
+    differing = [change for outcome in serial for change in list_differences(outcome, raced)]
+    by_row = [{change.row: change for change in outcome.changes} for outcome in outcomes]
+    old_rows = {change.row: change for change in differing if change.old}
+    for row in sorted(old_rows, key=str):
+        yield from _list_old_row(old_rows[row], [changes.get(row) for changes in by_row])
     for table in sorted({change.table for change in differing if not change.old}):
-        new = [[c for c in own.changes if c.table == table and not c.old] for own in outcomes]
-        yield from _list_new_rows(table, new)
+        yield from _list_new_rows(table, [_list_added(outcome, table) for outcome in outcomes])
     counts = [Counter(outcome.effects) for outcome in outcomes]
     for effect in sorted(set().union(*counts)):
-        yield [effect, "", *(str(own[effect]) for own in counts)]
+        yield Fact(Subject.EFFECT, effect, [str(count[effect]) for count in counts])
+
+
+def _list_added(outcome: Outcome, table: str) -> list[model.Row]:
+    return [change.new for change in outcome.changes if change.table == table and not change.old]
+
+
+def _list_old_row(sample: Change, changes: list[Change | None]) -> Iterator[Fact]:
+    """Yield the facts of the row of `sample`. `changes` has what each run does to it."""
+    row = _name_key(sample.key)
+    if any(change and not change.new for change in changes):
+        yield Fact(Subject.ROW, sample.table, [*map(_name_fate, changes)], row)
+        return
+    for column, old in sample.old.items():
+        values = [change.new.get(column, old) if change else old for change in changes]
+        before, *after = _show(column, [old, *values])
+        yield Fact(Subject.CELL, f"{sample.table}.{column}", after, row, before)
+
+
+def _name_fate(change: Change | None) -> str:
+    if not change:
+        return "kept"
+    return "changed" if change.new else "deleted"
 
 
 def name_row(change: Change) -> str:
@@ -139,24 +246,26 @@ def _name_key(key: tuple[tuple[str, Value], ...]) -> str:
     return ", ".join(f"{name} {printable(_show(name, [v])[0], _VALUE_MAX)}" for name, v in key[:2])
 
 
-def _list_new_rows(table: str, new: list[list[Change]]) -> Iterator[list[str]]:
-    yield [f"new rows of {table}", "", *(str(len(rows)) for rows in new)]
-    if new[-1] and len(new[-1]) in map(len, new[:-1]):
-        ordered = [sorted((change.new for change in rows), key=str) for rows in new]
-        columns = {}
-        for column in ordered[-1][0]:
-            shown = iter(_show(column, [row[column] for rows in ordered for row in rows]))
-            columns[column] = [[next(shown) for _ in rows] for rows in ordered]
-        # If no column has new values, the rows may still combine the usual ones in a new way.
-        odd = [
-            name for name, own in columns.items() if sorted(own[-1]) not in map(sorted, own[:-1])
-        ]
-        for column in odd or (() if ordered[-1] in ordered[:-1] else columns):
-            yield [f"{table}.{column} (new rows)", "", *map(", ".join, columns[column])]
+def _list_new_rows(table: str, added: list[list[model.Row]]) -> Iterator[Fact]:
+    """Yield the facts of a table's new rows. `added` has those of each run, the race last."""
+    ordered = [sorted(rows, key=str) for rows in added]
+    *serial, raced = ordered
+    yield Fact(Subject.NEW_ROWS, table, [str(len(rows)) for rows in ordered])
+    if not raced or len(raced) not in map(len, serial):  # their number says it all
+        return
+    columns = {}
+    for column in raced[0]:
+        shown = iter(_show(column, [row[column] for rows in ordered for row in rows]))
+        columns[column] = [[next(shown) for _ in rows] for rows in ordered]
+    odd = [name for name, runs in columns.items() if sorted(runs[-1]) not in map(sorted, runs[:-1])]
+    if not odd and raced not in serial:  # the rows combine the usual values in a new way
+        odd = list(columns)
+    for column in odd:
+        yield Fact(Subject.NEW_VALUES, f"{table}.{column}", [*map(", ".join, columns[column])])
 
 
 def _show(column: str, values: list[Value]) -> list[str]:
-    """Secret values are numbered, so that one can still see which of them are equal."""
+    """Return the values as text. Secret ones are numbered, to show which of them are equal."""
     distinct = list(dict.fromkeys(values))
 
     def show(value: Value) -> str:
@@ -164,19 +273,7 @@ def _show(column: str, values: list[Value]) -> list[str]:
             return "NULL"
         is_harmless = re.fullmatch(rf"-?\d{{0,3}}|-?\d+\.\d+|true|false|{VARIES}", value)
         if re.search(SENSITIVE_NAME, column) and not is_harmless:
-            return HIDDEN + f" (value {distinct.index(value) + 1})" * (len(distinct) > 1)
+            return f"{HIDDEN} (value {distinct.index(value) + 1})" if len(distinct) > 1 else HIDDEN
         return printable(value, len(value) + len(HIDDEN) * 8) or '""'
 
     return list(map(show, values))
-
-
-def shorten_values(values: list[str]) -> list[str]:
-    """Long values are cut around the place where the last one begins to differ."""
-    if max(map(len, values)) <= _VALUE_MAX:
-        return values
-    pairs = (enumerate(zip_longest(own, values[-1])) for own in values[1:-1])
-    common = max(next((at for at, (a, b) in pair if a != b), 0) for pair in pairs)
-    start = max(0, common - _VALUE_MAX // 2)
-    return [
-        printable("…" + own[start:] if 0 < start < len(own) else own, _VALUE_MAX) for own in values
-    ]

@@ -7,7 +7,7 @@ Sources: PostgreSQL, "Transaction Isolation"; SQLAlchemy, "Transactions with SQL
 from __future__ import annotations
 
 from collections.abc import Set as AbstractSet
-from typing import Final
+from typing import Final, NamedTuple
 
 from spanproof.diagnosis.races.assignments import list_update_fields
 from spanproof.diagnosis.races.callers import drops_update_fields
@@ -45,6 +45,7 @@ _INSERT_OR_NOTHING: Final = (
     "add the row with sqlalchemy.dialects.sqlite.insert({}).values(…).on_conflict_do_nothing(), "
     "and if its rowcount is 0, go on as if the check had found the row"
 )
+_FOR_A_CACHE: Final = "read and change the key in one command: add() or SET NX, or incr() to count"
 _FROM_STALE_READS: Final = (
     Kind.LOST_UPDATE,
     Kind.CHECK_THEN_UPDATE,
@@ -54,30 +55,45 @@ _FROM_STALE_READS: Final = (
 _FOR_UPDATE: Final = {DJANGO: "select_for_update()", SQLALCHEMY: "with_for_update()"}
 
 
-def advise(
-    cause: Cause, race: Race, changed_elsewhere: AbstractSet[str] = frozenset()
-) -> list[str]:
-    """Return lines that begin with "help:" or "note:".
+class Advice(NamedTuple):
+    """`helps` say what to do, the main fix first. `notes` warn of what does not work."""
+
+    helps: list[str]
+    notes: list[str]
+
+
+def advise(cause: Cause, race: Race, changed_elsewhere: AbstractSet[str] = frozenset()) -> Advice:
+    """Return how to end the race.
 
     `changed_elsewhere` has the columns that other requests change, each as "table.column".
     """
-    write, kind = cause.write, cause.kind
-    if kind is Kind.SKIPPED_WORK:
-        return ["help: wait for the other one, or say so: answer 409, or return False"]
-    if CACHE in (write.system, cause.read and cause.read.system):
-        return ["help: read and change the key in one command: add() or SET NX, or incr() to count"]
-    fix = _choose_fix(cause, race, changed_elsewhere)
-    lines = [f"help: {line}" for line in fix.splitlines()]
-    needs_lock = kind in _FROM_STALE_READS or write.error == BUSY
-    if needs_lock:
-        name = "transaction.atomic()" if write.orm == DJANGO else "a transaction"
-        lines.append(f"note: {name} alone does not cure this, since both can still read first")
-    if write.system == SQLITE and needs_lock:
-        lines.append(
-            f"note: FOR UPDATE ({_FOR_UPDATE[write.orm]}) does nothing on SQLite; "
+    if cause.kind is Kind.SKIPPED_WORK:
+        return Advice(["wait for the other one, or say so: answer 409, or return False"], [])
+    if any(step.system == CACHE for step in (cause.write, cause.read) if step):
+        return Advice([_FOR_A_CACHE], [])
+    return Advice(_choose_fix(cause, race, changed_elsewhere), _list_notes(cause))
+
+
+def advise_briefly_on_save(cause: Cause, race: Race) -> str:
+    """Return the main fix of a full-row save as one clause, which names neither A nor B."""
+    names = _find_names(cause, race)
+    lock = advise_lock(cause, race, names, is_brief=True)
+    return _advise_on_save(cause, names, lock, saver="it")[0]
+
+
+def _list_notes(cause: Cause) -> list[str]:
+    write = cause.write
+    needs_lock = cause.kind in _FROM_STALE_READS or write.error == BUSY
+    if not needs_lock:
+        return []
+    name = "transaction.atomic()" if write.orm == DJANGO else "a transaction"
+    notes = [f"{name} alone does not cure this, since both can still read first"]
+    if write.system == SQLITE:
+        notes.append(
+            f"FOR UPDATE ({_FOR_UPDATE[write.orm]}) does nothing on SQLite; "
             "if you deploy on PostgreSQL, try it there"
         )
-    return lines
+    return notes
 
 
 def _find_names(cause: Cause, race: Race) -> Names:
@@ -89,39 +105,47 @@ def _find_names(cause: Cause, race: Race) -> Names:
     return Names(table, model, {column: field for column, (_, field) in own.items()})
 
 
-def _choose_fix(cause: Cause, race: Race, changed_elsewhere: AbstractSet[str]) -> str:
+def _choose_fix(cause: Cause, race: Race, changed_elsewhere: AbstractSet[str]) -> list[str]:
     kind, write = cause.kind, cause.write
-    names = _find_names(cause, race)
-    fields = [names.fields.get(column, column) for column in cause.columns]
-    is_django = write.orm == DJANGO
     if kind is Kind.DEADLOCK:
-        return "take the locks in one order everywhere: by table, and rows sorted by primary key"
+        return ["take the locks in one order everywhere: by table, and rows sorted by primary key"]
     if kind is Kind.UNHANDLED_CONFLICT and write.error != BUSY:
-        return "catch the error, roll back, and then repeat the transaction or answer 409"
+        return ["catch the error, roll back, and then repeat the transaction or answer 409"]
+    if kind is Kind.PARTIAL_WRITE:
+        return [
+            f"make all writes of {write.worker} in one transaction, and roll it back on a conflict"
+        ]
+    if cause.is_split:
+        is_django = write.orm == DJANGO
+        how = "transaction.atomic()" if is_django else "transaction, with one commit at the end"
+        return [f"put the writes of {write.worker} into one {how}"]
+    names = _find_names(cause, race)
     lock = advise_lock(cause, race, names)
     if kind is Kind.FULL_ROW_SAVE:
-        return _advise_on_save(cause, fields, lock)
+        return _advise_on_save(cause, names, lock, saver=write.worker)
     if kind is Kind.CHECK_THEN_INSERT:
         return _advise_on_insert(cause, race, names, changed_elsewhere) or lock
-    if kind is Kind.PARTIAL_WRITE:
-        return (
-            f"make all writes of {write.worker} in one transaction, and roll it back on a conflict"
-        )
-    if cause.is_split:
-        how = "transaction.atomic()" if is_django else "transaction, with one commit at the end"
-        return f"put the writes of {write.worker} into one {how}"
     if cause.is_counter:
-        return f"{_advise_on_counter(cause, names)}\nif the code checks the value first, {lock}"
-    if kind is Kind.CHECK_THEN_UPDATE and write.verb == "DELETE":
-        return f"stop if the DELETE removes no row, before any other write\nor {lock}"
+        checked = _lead_in("if the code checks the value first,", lock)
+        return [_advise_on_counter(cause, names), *checked]
     if kind is Kind.CHECK_THEN_UPDATE:
-        how = "filter(…)" if is_django else "where(…)"
-        check = (
-            f"make the {write.verb} the first write, repeat the check in its {how}, "
-            "and stop if it changes no row"
-        )
-        return f"{check}\nor {lock}"
+        return [_advise_on_check(write), *_lead_in("or", lock)]
     return lock
+
+
+def _lead_in(words: str, lines: list[str]) -> list[str]:
+    first, *remarks = lines
+    return [f"{words} {first}", *remarks]
+
+
+def _advise_on_check(write: Step) -> str:
+    if write.verb == "DELETE":
+        return "stop if the DELETE removes no row, before any other write"
+    how = "filter(…)" if write.orm == DJANGO else "where(…)"
+    return (
+        f"make the {write.verb} the first write, repeat the check in its {how}, "
+        "and stop if it changes no row"
+    )
 
 
 def _advise_on_counter(cause: Cause, names: Names) -> str:
@@ -135,48 +159,55 @@ def _advise_on_counter(cause: Cause, names: Names) -> str:
     return f"let the database add: {update}, and leave {field} out of any later save()"
 
 
-def _advise_on_save(cause: Cause, changed: list[str], lock: str) -> str:
-    """A lock costs more than a list of fields, but it cannot lose a write."""
+def _advise_on_save(cause: Cause, names: Names, lock: list[str], *, saver: str) -> list[str]:
+    """Return the fix of a full-row save, in which `saver` names the request that saves.
+
+    A lock costs more than a list of fields, but it cannot lose a write.
+    """
     write = cause.write
     if write.orm != DJANGO:
-        return f"leave {cause.undone} out of the UPDATE unless {write.worker} changes it\nor {lock}"
+        leave_out = f"leave {cause.undone} out of the UPDATE unless {saver} changes it"
+        return [leave_out, *_lead_in("or", lock)]
     if drops_update_fields(write):
-        return (
-            f"{lock}\nupdate_fields would do nothing, since the model's save() does not pass it on"
-        )
+        return [
+            *lock,
+            "update_fields would do nothing, since the model's save() does not pass it on",
+        ]
+    changed = [names.fields.get(column, column) for column in cause.columns]
     if not cause.is_shared and (fields := list_update_fields(write, changed, cause.undone)):
-        names = ", ".join(f'"{field}"' for field in fields)
-        return (
-            f"write only the columns that {write.worker} changes: save(update_fields=[{names}])\n"
-            "add any field that a caller has set on the object and not yet saved"
-        )
-    return (
-        f"{lock}\ndo the same in other views that reach this save\n"
-        "a fixed list of update_fields could lose changes here, since the fields can vary"
-    )
+        listed = ", ".join(f'"{field}"' for field in fields)
+        return [
+            f"write only the columns that {saver} changes: save(update_fields=[{listed}])",
+            "add any field that a caller has set on the object and not yet saved",
+        ]
+    return [
+        *lock,
+        "do the same in other views that reach this save",
+        "a fixed list of update_fields could lose changes here, since the fields can vary",
+    ]
 
 
 def _advise_on_insert(
     cause: Cause, race: Race, names: Names, changed_elsewhere: AbstractSet[str]
-) -> str:
-    """A constraint has to forbid just what the check does. Return "" where that is in doubt."""
+) -> list[str]:
+    """Return a fix by a constraint, or nothing if that might forbid more than the check does."""
     read, write = cause.read, cause.write
     if cause.is_caught:
-        return "if the row exists by the time of the insert, stop and answer as the check does"
+        return ["if the row exists by the time of the insert, stop and answer as the check does"]
     if write.error == DUPLICATE:
-        return _advise_on_duplicate(write, names)
+        return [_advise_on_duplicate(write, names)]
     seen = collect_evidence(race, cause.table, changed_elsewhere)
     if not (read and seen.raced):
-        return ""
+        return []
     keys = list_keys(read, cause.table)
     columns = {names.fields.get(key.column, key.column): key.column for key in keys}
     constants = find_constants(read, columns, seen.raced[0])
     if not (constraint := choose_constraint(keys, constants, seen)):
-        return ""
-    return (
-        f"migrate to {_name_constraint(constraint, cause, names)}\n"
-        f"then wherever these columns are set, {_advise_on_duplicate(write, names)}"
-    )
+        return []
+    return [
+        f"migrate to {_name_constraint(constraint, cause, names)}",
+        f"then wherever these columns are set, {_advise_on_duplicate(write, names)}",
+    ]
 
 
 def _advise_on_duplicate(write: Step, names: Names) -> str:

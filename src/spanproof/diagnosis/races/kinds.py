@@ -1,5 +1,24 @@
 """The kind of a race, and the read and the write that make it.
 
+The *paused* worker is the one that begins the racing schedule. A write is *guarded* if its worker
+makes it when it comes first in a serial order, but not when it comes second: a check stops it.
+`stale_reads.py` says when a read is *stale*.
+
+The first of these that the race shows gives its kind:
+
+    what it shows                                     kind
+    the database reports a deadlock                   deadlock
+    a new crash, at a duplicate key                   check, then insert; write skew
+    a new crash, at another conflict                  unhandled conflict
+    a new refusal, which leaves a write behind        partial write
+    no write where there always is one, and no error  skipped work
+    a column is back at its old value                 full-row save
+    both change a column, and one change is missing   lost update
+    a write after a stale read of its table           check, then insert or update; write skew;
+                                                      stale read
+    any step after a stale read                       stale read
+    none of these                                     interleaved writes
+
 Source of "lost update" and "write skew": Berenson et al., "A Critique of ANSI SQL Isolation
 Levels", 1995.
 """
@@ -8,18 +27,36 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from enum import Enum
 from typing import Final, NamedTuple
 
+from spanproof.diagnosis.races.stale_reads import (
+    find_loading,
+    find_saved_read,
+    find_stale_read,
+    list_stale_reads,
+)
 from spanproof.probe.races import model
-from spanproof.probe.races.comparing import list_differences, list_traces
-from spanproof.probe.races.model import Outcome, Race, Run, Step, Value, name_other
+from spanproof.probe.races.comparing import list_differences, list_leftovers
+from spanproof.probe.races.model import Ending, Outcome, Race, Raised, Run, Step, Value, name_other
 
 _AGGREGATE: Final = r"(?i)\b(?:count|sum|max|min)\(|\bDESC\b.*\bLIMIT\b"
-_NO_ROWS: Final = r"(?i)^SELECT (?:count\(|EXISTS|[%?$]\w* AS)"
+_RETURNS_FALSE: Final = (Ending(model.RESULT, "False"),)  # so a plain function declines
 
-Cell = tuple[str, tuple[tuple[str, Value], ...], str]  # a table, the key of a row, and a column
+_Writes = Counter[tuple[str, str]]  # how many there are, by verb and table
+
+
+class Cell(NamedTuple):
+    """A column of a row."""
+
+    table: str
+    key: tuple[tuple[str, Value], ...]
+    column: str
+
+    @property
+    def row(self) -> tuple[str, tuple[tuple[str, Value], ...]]:
+        return self.table, self.key
 
 
 class Kind(Enum):
@@ -56,241 +93,356 @@ class Cause(NamedTuple):
 
 
 def add_loading(race: Race) -> Race:
-    """A pause before the first step means that an object of the test is the stale read."""
-    run = race.run
+    """Return it with a read that stands for an object of the test, if that is what is stale.
+
+    Only such an object explains a race that pauses before its first step.
+    """
+    run, paused = race.run, race.run.schedule.first
     if run.schedule.pause != 0:
         return race
-    cells = list_cells(race.serial[name_other(run.schedule.first)].alone)
-    tables = tuple(dict.fromkeys(table for table, _, _ in cells))
-    system, orm = next(step[1:3] for step in run.steps if step.system != model.CACHE)
-    what = system, orm, model.READ, "has the test's object of", tables, ""
-    loading = Step(run.schedule.first, *what, "", 0, "", is_in_transaction=False)
-    return race._replace(run=run._replace(steps=(loading, *run.steps)))
-
-
-def find_cause(race: Race) -> Cause:
-    cause = _classify(race)
-    write, steps = cause.write, race.run.list_steps(cause.write.worker)
-    n_alike = sum((step.callers, step.text) == (write.callers, write.text) for step in steps)
-    cause = cause._replace(is_in_loop=n_alike > 1)
-    if cause.kind is not Kind.CHECK_THEN_INSERT:
-        return cause._replace(first_read=cause.read)
-    reads = _list_stale_reads(race.run, cause.write, cause.table)  # it may check more than once
-    checks = (read for read in reads if read.tables[0] == cause.table)
-    return cause._replace(first_read=next(checks, cause.read))
-
-
-def _classify(race: Race) -> Cause:
-    run, paused = race.run, race.run.schedule.first
-    if cause := _explain_error(race) or _explain_giving_up(race):
-        return cause
-    for name in (paused, name_other(paused)):
-        if cause := _find_overwrite(race, name):
-            return cause
-    # A guard shows where the second of a serial order writes less, or something else.
-    first, second = (race.serial[name] for name in (paused, name_other(paused)))
-    skipped = _count_writes(first, paused) - _count_writes(second, paused)
-    if cause := _find_lost_update(race):
-        return cause._replace(is_counter=cause.is_counter and not skipped)
-    steps = run.list_steps(paused)
-    writes = [step for step in steps if _is_write(step)]
-    theirs = _count_writes(run, name_other(paused))
-    # An insert that the other one has seen, and so left out, is not the fault.
-    seen = _count_writes(second, name_other(paused)) - theirs
-    writes = [
-        step for step in writes if step.verb != "INSERT" or ("INSERT", step.tables[0]) not in seen
-    ]
-    skipped -= seen
-    writes = [step for step in writes if (step.verb, step.tables[0]) in skipped] or writes
-    differing = {change.table for change in list_differences(run.outcome, second.outcome)}
-    for write in sorted(writes, key=lambda step: step.tables[0] not in differing):
-        if read := _find_stale_read(run, write, write.tables[0]):
-            kind = _name_check(race, read, write, is_guard=bool(skipped))
-            is_caught = kind is Kind.CHECK_THEN_INSERT and write.error == model.DUPLICATE
-            return Cause(kind, write, read, write.tables[0], is_caught=is_caught)
-    resumed = steps[min(run.schedule.pause or 0, len(steps) - 1)]
-    for step in (*writes, resumed):
-        if read := _find_stale_read(run, step):
-            return Cause(Kind.STALE_READ, step, read, read.tables[0])
-    is_split = any(
-        step.action == model.COMMIT or (_is_write(step) and not step.is_in_transaction)
-        for step in steps[: run.schedule.pause]
+    changed = list_cells(race.serial[name_other(paused)].alone)
+    sample = next(step for step in run.steps if step.system != model.CACHE)
+    loading = Step(
+        worker=paused,
+        system=sample.system,
+        orm=sample.orm,
+        action=model.READ,
+        verb="has the test's object of",
+        tables=tuple(dict.fromkeys(cell.table for cell in changed)),
+        text="",
+        path="",
+        line=0,
+        function="",
+        is_in_transaction=False,
     )
-    return Cause(Kind.MIXED_WRITES, resumed, is_split=is_split)
+    return race._replace(run=run._replace(steps=(loading, *run.steps)))
 
 
 def list_cells(outcome: Outcome | None) -> dict[Cell, Value]:
     """Return the new values in updated rows."""
-    changes = [change for change in outcome.changes if change.old] if outcome else []
-    return {(one.table, one.key, name): value for one in changes for name, value in one.new.items()}
+    updates = [change for change in outcome.changes if change.old] if outcome else []
+    return {
+        Cell(change.table, change.key, column): value
+        for change in updates
+        for column, value in change.new.items()
+    }
 
 
-def _explain_error(race: Race) -> Cause | None:
+def find_cause(race: Race) -> Cause:
+    """Return the kind of the race, with all that its fix depends on."""
+    cause = _classify(race)
+    first_read = _find_first_read(race.run, cause)
+    return cause._replace(first_read=first_read, is_in_loop=_is_in_loop(race.run, cause.write))
+
+
+def _find_first_read(run: Run, cause: Cause) -> Step | None:
+    """Return the read before which a lock must be taken. Code may check twice before it inserts."""
+    if cause.kind is not Kind.CHECK_THEN_INSERT:
+        return cause.read
+    reads = list_stale_reads(run, cause.write, cause.table)
+    return next((read for read in reads if read.tables[0] == cause.table), cause.read)
+
+
+def _is_in_loop(run: Run, write: Step) -> bool:
+    steps = run.list_steps(write.worker)
+    return sum((step.callers, step.text) == (write.callers, write.text) for step in steps) > 1
+
+
+def _classify(race: Race) -> Cause:
+    """Go through the table at the top of this file."""
+    paused = race.run.schedule.first
+    other = name_other(paused)
+    a, b = model.NAMES
+    return (
+        _find_deadlock(race.run)
+        or _explain_crash(race, a)
+        or _explain_crash(race, b)
+        or _explain_giving_up(race, a)
+        or _explain_giving_up(race, b)
+        or _find_full_row_save(race, paused)
+        or _find_full_row_save(race, other)
+        or _find_lost_update(race)
+        or _find_outdated_check(race)
+        or _find_any_stale_read(race)
+        or _explain_mixed_writes(race.run)
+    )
+
+
+# Errors
+
+
+def _find_deadlock(run: Run) -> Cause | None:
+    victim = next((step for step in run.steps if step.error == model.DEADLOCK), None)
+    return Cause(Kind.DEADLOCK, victim) if victim else None
+
+
+def _explain_crash(race: Race, name: str) -> Cause | None:
+    """Return the conflict at which this worker crashes, if it does so only in the race."""
+    answer = race.run.outcome.answers[name]
+    if not answer.is_failure:
+        return None
+    if any(run.outcome.answers[name].endings == answer.endings for run in race.serial.values()):
+        return None  # it crashes so without a race
+    step = _find_failed_step(race.run.list_steps(name), answer.error)
+    if not step:
+        return None
+    if step.error == model.DUPLICATE:
+        return _explain_duplicate(race, step)
+    if step.error in (model.BUSY, model.NOT_SERIALIZABLE) or _is_noticed(answer.error):
+        return Cause(Kind.UNHANDLED_CONFLICT, step, find_stale_read(race.run, step))
+    return None  # such as a `DoesNotExist`, which a stale read explains better
+
+
+def _find_failed_step(steps: list[Step], error: Raised | None) -> Step | None:
+    """Return the last step that the database has refused, or else the last one before the crash."""
+    if _is_stale_data(error):  # a flush has failed, and an error page may read more after it
+        steps = [step for step in steps if step.verb in ("UPDATE", "DELETE")] or steps
+    candidates = [step for step in steps if step.error] or steps
+    return candidates[-1] if candidates else None
+
+
+def _is_stale_data(error: Raised | None) -> bool:
+    """Return whether it is, or names, SQLAlchemy's error for a write that has found no row."""
+    if not error:
+        return False
+    texts = error.name, error.message, *(line.text for line in error.lines)
+    return any("StaleDataError" in text for text in texts)
+
+
+def _is_noticed(error: Raised | None) -> bool:
+    """Return whether the ORM or the application has noticed the conflict, and raised this."""
+    if _is_stale_data(error):
+        return True
+    if not (error and error.lines):
+        return False
+    return bool(re.search("(?:^|: )raise ", error.lines[-1].text))
+
+
+def _explain_duplicate(race: Race, write: Step) -> Cause:
+    table = "".join(write.tables[:1])
+    read = find_stale_read(race.run, write, table)
+    # Without a guard, both are meant to add a row, and have computed the same key, as by max() + 1.
+    is_guarded = bool(_count_guarded(race, write.worker))
+    if read and re.search(_AGGREGATE, read.text) and not is_guarded:
+        return Cause(Kind.WRITE_SKEW, write, read, table)
+    return Cause(Kind.CHECK_THEN_INSERT, write, read, table)
+
+
+# A worker gives up
+
+
+def _explain_giving_up(race: Race, name: str) -> Cause | None:
+    """Return how this worker stops badly: it leaves something behind, or does not say so."""
+    return _find_partial_write(race, name) or _find_skipped_work(race, name)
+
+
+def _find_partial_write(race: Race, name: str) -> Cause | None:
+    answer = race.run.outcome.answers[name]
+    if not (answer.is_refusal or answer.endings == _RETURNS_FALSE):
+        return None
+    if any(run.outcome.answers[name].visible == answer.visible for run in race.serial.values()):
+        return None  # a serial order refuses it alike, so it is meant to keep some writes
+    leftovers = list_leftovers(name, race.run.outcome, race.serial)
+    for write in _list_writes(race.run, name):
+        if write.tables[0] in leftovers:
+            return Cause(Kind.PARTIAL_WRITE, write, None, write.tables[0])
+    return None
+
+
+def _find_skipped_work(race: Race, name: str) -> Cause | None:
+    answer, steps = race.run.outcome.answers[name], race.run.list_steps(name)
+    if answer.is_failure or answer.is_refusal:  # it says that it has stopped
+        return None
+    if _list_writes(race.run, name):
+        return None
+    if not all(_list_writes(run, name) for run in race.serial.values()):
+        return None  # it can have nothing to do without a race
+    return Cause(Kind.SKIPPED_WORK, steps[-1]) if steps else None
+
+
+# A value is overwritten
+
+
+def _find_full_row_save(race: Race, name: str) -> Cause | None:
+    """Return where this worker writes back the old value of a column that the other changes."""
     run = race.run
-    if victim := next((step for step in run.steps if step.error == model.DEADLOCK), None):
-        return Cause(Kind.DEADLOCK, victim)
-    for name, answer in sorted(run.outcome.answers.items()):
-        usual = {serial.outcome.answers[name].text for serial in race.serial.values()}
-        if not answer.is_failure or answer.text in usual:
-            continue
-        steps = run.list_steps(name)
-        if "StaleDataError" in answer.details:  # an error page may read more after the flush
-            steps = [own for own in steps if own.verb in ("UPDATE", "DELETE")] or steps
-        step = next((own for own in reversed(steps) if own.error), steps[-1] if steps else None)
-        if step and step.error == model.DUPLICATE:
-            table = "".join(step.tables[:1])
-            read = _find_stale_read(run, step, table)
-            is_guard = _count_writes(race.serial[name], name) - _count_writes(
-                race.serial[name_other(name)], name
+    for cell in _list_undone(race, name):
+        if write := _find_assignment(run, run.list_steps(name), cell):
+            changed = list_cells(race.serial[name].alone)
+            their_lines = {(step.path, step.line) for step in run.list_steps(name_other(name))}
+            return Cause(
+                Kind.FULL_ROW_SAVE,
+                write,
+                find_loading(run, write, cell.table),
+                cell.table,
+                columns=tuple(other.column for other in changed if other.row == cell.row),
+                undone=cell.column,
+                is_shared=(write.path, write.line) in their_lines,
             )
-            is_computed = read and not is_guard and re.search(_AGGREGATE, read.text)
-            kind = Kind.WRITE_SKEW if is_computed else Kind.CHECK_THEN_INSERT
-            return Cause(kind, step, read, table)
-        # The application has noticed the conflict itself, if its last line is a `raise`.
-        is_noticed = "StaleDataError" in answer.details or re.search(
-            r": raise .*\n.*$", answer.details
-        )
-        if step and (step.error in (model.BUSY, model.NOT_SERIALIZABLE) or is_noticed):
-            return Cause(Kind.UNHANDLED_CONFLICT, step, _find_stale_read(run, step))
     return None
 
 
-def _explain_giving_up(race: Race) -> Cause | None:
-    """One of them stops, and either leaves something behind or does not say that it has stopped."""
-    for name in model.NAMES:
-        steps = race.run.list_steps(name)
-        writes = [step for step in steps if _is_write(step)]
-        traces = list_traces(name, race.run.outcome, race.serial) or []
-        answer = race.run.outcome.answers[name]
-        left = [step for step in writes if step.tables[0] in traces]
-        is_usual = any(run.outcome.answers[name][:2] == answer[:2] for run in race.serial.values())
-        if left and not is_usual and (answer.is_refusal or answer.text == "returns False"):
-            return Cause(Kind.PARTIAL_WRITE, left[0], None, left[0].tables[0])
-        always_writes = all(_count_writes(run, name) for run in race.serial.values())
-        if steps and always_writes and not (writes or answer.is_failure or answer.is_refusal):
-            return Cause(Kind.SKIPPED_WORK, steps[-1])
-    return None
-
-
-def _find_overwrite(race: Race, name: str) -> Cause | None:
-    """It writes back the old value of a column that only the other one changes."""
-    own, raced = list_cells(race.serial[name].alone), list_cells(race.run.outcome)
-    kept = list_cells(race.serial[name_other(name)].outcome)
-    for cell in list_cells(race.serial[name_other(name)].alone):
-        is_undone = cell not in own and cell not in raced and cell in kept
-        if is_undone and (write := _find_assignment(race.run, race.run.list_steps(name), cell)):
-            columns = tuple(column for *row, column in own if tuple(row) == cell[:2])
-            read = _find_loading(race.run, write, cell[0])
-            cause = Cause(Kind.FULL_ROW_SAVE, write, read, cell[0], columns, undone=cell[2])
-            theirs = {(step.path, step.line) for step in race.run.list_steps(name_other(name))}
-            return cause._replace(is_shared=(write.path, write.line) in theirs)
-    return None
+def _list_undone(race: Race, name: str) -> list[Cell]:
+    """Return the cells that only the other worker changes, and that the race leaves unchanged."""
+    other_first = race.serial[name_other(name)]
+    only_theirs = list_cells(other_first.alone).keys() - list_cells(race.serial[name].alone).keys()
+    # If this worker resets the cell in a serial order too, it means to.
+    lasting = only_theirs.intersection(list_cells(other_first.outcome))
+    undone = lasting - list_cells(race.run.outcome).keys()
+    return [cell for cell in list_cells(other_first.alone) if cell in undone]
 
 
 def _find_lost_update(race: Race) -> Cause | None:
-    raced = list_cells(race.run.outcome)
-    alone = [list_cells(run.alone) for run in race.serial.values()]
-    serial = [list_cells(run.outcome) for run in race.serial.values()]
-    for cell in alone[0]:
-        builds_on_first = cell in alone[1] and serial[0].get(cell) != alone[0][cell]
-        if builds_on_first and all(own.get(cell) != raced.get(cell) for own in serial):
-            write = _find_assignment(race.run, race.run.steps, cell)
-            if write and (read := _find_loading(race.run, write, cell[0])):
-                return Cause(Kind.LOST_UPDATE, write, read, cell[0], cell[2:], _adds_up(race, cell))
+    run = race.run
+    for cell in list_cells(race.serial[model.NAMES[0]].alone):
+        if not _has_lost_change(race, cell):
+            continue
+        if not (write := _find_assignment(run, run.steps, cell)):
+            continue  # the database computes the value
+        if not (read := find_loading(run, write, cell.table)):
+            continue
+        # Letting the database add would bypass a guard.
+        is_counter = _adds_up(race, cell) and not _count_guarded(race, run.schedule.first)
+        return Cause(Kind.LOST_UPDATE, write, read, cell.table, (cell.column,), is_counter)
     return None
 
 
-def _adds_up(race: Race, cell: Cell) -> bool:
-    """Whether a serial order changes the number by the sum of what each does alone."""
-    first, second = race.serial.values()
-    assert first.alone
-    old = next(one.old[cell[2]] for one in first.alone.changes if one[:2] == cell[:2])
-    values = [list_cells(own).get(cell, old) for own in (first.alone, second.alone, first.outcome)]
-    try:
-        one, other, both = (float(value or "") - float(old or "") for value in values)
-    except ValueError:
+def _has_lost_change(race: Race, cell: Cell) -> bool:
+    """Return whether B builds on A's change of this cell, and the race gives it a wrong value."""
+    a_first, b_first = (race.serial[name] for name in model.NAMES)
+    if cell not in list_cells(b_first.alone):
         return False
-    return abs(one + other - both) < 1e-9
+    after_both = [list_cells(run.outcome).get(cell) for run in (a_first, b_first)]
+    if after_both[0] == list_cells(a_first.alone)[cell]:  # B leaves it as A has set it
+        return False
+    return list_cells(race.run.outcome).get(cell) not in after_both
 
 
-def _name_check(race: Race, read: Step, write: Step, *, is_guard: bool) -> Kind:
-    if write.verb == "INSERT":
-        is_lookup = is_guard and not re.search(_AGGREGATE, read.text)
-        return Kind.CHECK_THEN_INSERT if is_lookup else Kind.WRITE_SKEW
-    one, other = (
-        {own.key for own in run.alone.changes if own.old and own.table == write.tables[0]}
-        for run in race.serial.values()
-        if run.alone
+def _adds_up(race: Race, cell: Cell) -> bool:
+    """Return whether a serial order changes the number by the sum of what each does alone."""
+    a_first, b_first = (race.serial[name] for name in model.NAMES)
+    assert a_first.alone
+    old = next(
+        change.old[cell.column] for change in a_first.alone.changes if change.row == cell.row
     )
-    if (one or other) and one.isdisjoint(other):
-        return Kind.WRITE_SKEW
-    return Kind.CHECK_THEN_UPDATE if is_guard else Kind.STALE_READ
+    outcomes = a_first.alone, b_first.alone, a_first.outcome
+    values = [list_cells(outcome).get(cell, old) for outcome in outcomes]
+    try:
+        by_a, by_b, by_both = (float(value or "") - float(old or "") for value in values)
+    except ValueError:  # NULL, or no number
+        return False
+    return abs(by_a + by_b - by_both) < 1e-9
 
 
 def _find_assignment(run: Run, steps: Iterable[Step], cell: Cell) -> Step | None:
-    """Return the last update that sets the column to a value from the application.
-
-    Of the saves in a loop, only those count whose object was loaded too early.
-    """
-    pattern = rf'(?i)(?:SET|,) "?{re.escape(cell[2])}"? ?= ?(?:[%?$:]|NULL|CASE|\(CASE)'
-    updates = (step for step in steps if step.verb == "UPDATE" and step.tables[:1] == cell[:1])
-    setting = [step for step in updates if re.search(pattern, step.text)][::-1]
-    stale = (s for s in setting if not s.loaded_before or _find_saved_read(run, s, cell[0]))
-    return next(stale, setting[0] if setting else None)
-
-
-def _find_saved_read(run: Run, write: Step, table: str) -> Step | None:
-    """Return the read that has loaded the saved object, if it is known and stale."""
-    end = next(number for number, step in enumerate(run.steps) if step is write)
-    number = end - write.loaded_before
-    return run.steps[number] if _is_stale(run, number, table) else None
+    """Return the last update that sets the column to a value from the application."""
+    pattern = rf'(?i)(?:SET|,) "?{re.escape(cell.column)}"? ?= ?(?:[%?$:]|NULL|CASE|\(CASE)'
+    updates = (step for step in steps if (step.verb, *step.tables[:1]) == ("UPDATE", cell.table))
+    setting = [step for step in updates if re.search(pattern, step.text)]
+    for step in reversed(setting):
+        # Of the saves in a loop, only those count whose object was loaded too early.
+        if not step.loaded_before or find_saved_read(run, step, cell.table):
+            return step
+    return setting[-1] if setting else None
 
 
-def _find_loading(run: Run, write: Step, table: str) -> Step | None:
-    """Return the stale read that has loaded a row. A later one may only join or count its table."""
-    if read := _find_saved_read(run, write, table):
-        return read
-    steps = tuple(
-        step
-        for step in run.steps
-        if step.action != model.READ
-        or (step.tables[:1] == (table,) and not re.search(_NO_ROWS, step.text))
+# The paused worker goes on with what it has read
+
+
+def _find_outdated_check(race: Race) -> Cause | None:
+    """Return a write of the paused worker that follows a stale read of the same table."""
+    run = race.run
+    other_first = race.serial[name_other(run.schedule.first)]
+    wrong = {change.table for change in list_differences(run.outcome, other_first.outcome)}
+    # The writes to a table that ends wrong come first.
+    for write in sorted(_list_suspects(race), key=lambda step: step.tables[0] not in wrong):
+        if read := find_stale_read(run, write, write.tables[0]):
+            kind = _name_check(race, read, write)
+            is_caught = kind is Kind.CHECK_THEN_INSERT and write.error == model.DUPLICATE
+            return Cause(kind, write, read, write.tables[0], is_caught=is_caught)
+    return None
+
+
+def _name_check(race: Race, read: Step, write: Step) -> Kind:
+    is_guarded = bool(_count_unstopped(race))
+    if write.verb == "INSERT":
+        # A count or a maximum is about many rows, so no unique key can stand in for it.
+        is_lookup = not re.search(_AGGREGATE, read.text)
+        return Kind.CHECK_THEN_INSERT if is_guarded and is_lookup else Kind.WRITE_SKEW
+    if _write_different_rows(race, write.tables[0]):
+        return Kind.WRITE_SKEW
+    return Kind.CHECK_THEN_UPDATE if is_guarded else Kind.STALE_READ
+
+
+def _write_different_rows(race: Race, table: str) -> bool:
+    """Return whether rows of the table are updated or deleted, but none of them by both workers."""
+    of_a, of_b = (
+        {change.key for change in run.alone.changes if change.old and change.table == table}
+        for run in race.serial.values()
+        if run.alone
     )
-    loading = _find_stale_read(run._replace(steps=steps), write, table)
-    return loading or _find_stale_read(run, write, table)
+    return bool(of_a or of_b) and of_a.isdisjoint(of_b)
 
 
-def _find_stale_read(run: Run, write: Step, table: str = "") -> Step | None:
-    """Return the last one before the write."""
-    return next(_list_stale_reads(run, write, table, order=-1), None)
+def _find_any_stale_read(race: Race) -> Cause | None:
+    """Return a stale read of any table, before a write or before the step after the pause."""
+    for step in (*_list_suspects(race), _find_resumed(race.run)):
+        if read := find_stale_read(race.run, step):
+            return Cause(Kind.STALE_READ, step, read, read.tables[0])
+    return None
 
 
-def _list_stale_reads(run: Run, write: Step, table: str, order: int = 1) -> Iterator[Step]:
-    """Yield those of its worker before the write; with an `order` of −1, the last first."""
-    end = next(number for number, step in enumerate(run.steps) if step is write)
-    for number in range(end)[::order]:
-        if run.steps[number].worker == write.worker and _is_stale(run, number, table):
-            yield run.steps[number]
+def _explain_mixed_writes(run: Run) -> Cause:
+    before_pause = run.list_steps(run.schedule.first)[: run.schedule.pause]
+    return Cause(Kind.MIXED_WRITES, _find_resumed(run), is_split=any(map(_commits, before_pause)))
 
 
-def _is_stale(run: Run, number: int, table: str) -> bool:
-    """Whether it is a read that has missed a write of the other worker, to that table or any."""
-    read, missed = run.steps[number], set[str]()
-    if read.action not in (model.READ, model.LOCK):
-        return False
-    for own_number, step in enumerate(run.steps):
-        if step.worker == read.worker:
-            continue
-        if own_number < number and step.action == model.COMMIT:
-            missed.clear()
-        elif step.action == model.WRITE and (own_number > number or step.is_in_transaction):
-            missed.update(step.tables[:1])
-    return bool(missed.intersection(read.tables, [table] if table else read.tables))
+def _commits(step: Step) -> bool:
+    return step.action == model.COMMIT or (_is_write(step) and not step.is_in_transaction)
+
+
+def _find_resumed(run: Run) -> Step:
+    """Return the step with which the paused worker goes on, or else its last one."""
+    steps = run.list_steps(run.schedule.first)
+    return steps[min(run.schedule.pause or 0, len(steps) - 1)]
+
+
+def _list_suspects(race: Race) -> list[Step]:
+    """Return the writes of the paused worker that may be the fault: the guarded ones, or all."""
+    left_out, unstopped = _count_left_out(race), _count_unstopped(race)
+    writes = [
+        write
+        for write in _list_writes(race.run, race.run.schedule.first)
+        # An insert that the other one has seen, and so left out, is not the fault.
+        if write.verb != "INSERT" or ("INSERT", write.tables[0]) not in left_out
+    ]
+    return [write for write in writes if (write.verb, write.tables[0]) in unstopped] or writes
+
+
+def _count_unstopped(race: Race) -> _Writes:
+    """Count the guarded writes of the paused worker, except where the other's guard has held."""
+    return _count_guarded(race, race.run.schedule.first) - _count_left_out(race)
+
+
+def _count_left_out(race: Race) -> _Writes:
+    """Count the writes that the other worker makes when it comes first, but not in the race."""
+    other = name_other(race.run.schedule.first)
+    return _count_writes(race.serial[other], other) - _count_writes(race.run, other)
+
+
+def _count_guarded(race: Race, name: str) -> _Writes:
+    as_first, as_second = race.serial[name], race.serial[name_other(name)]
+    return _count_writes(as_first, name) - _count_writes(as_second, name)
+
+
+def _count_writes(run: Run, name: str) -> _Writes:
+    return Counter((write.verb, write.tables[0]) for write in _list_writes(run, name))
+
+
+def _list_writes(run: Run, name: str) -> list[Step]:
+    return [step for step in run.list_steps(name) if _is_write(step)]
 
 
 def _is_write(step: Step) -> bool:
+    """Return whether it writes to a known table of a database."""
     return step.action == model.WRITE and step.system != model.CACHE and bool(step.tables)
-
-
-def _count_writes(run: Run, name: str) -> Counter[tuple[str, str]]:
-    return Counter((step.verb, step.tables[0]) for step in run.list_steps(name) if _is_write(step))

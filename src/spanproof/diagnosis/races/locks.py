@@ -10,7 +10,7 @@ import re
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from spanproof.diagnosis.races.callers import place_transaction
+from spanproof.diagnosis.races.callers import is_read_outside_view, place_transaction
 from spanproof.diagnosis.races.kinds import Cause, Kind
 from spanproof.probe.races.model import DJANGO, NEUTRAL, SQLITE, Race, Step
 
@@ -45,7 +45,7 @@ class Names(NamedTuple):
 
 
 def choose_lock(cause: Cause, steps: list[Step], django_version: tuple[int, ...]) -> Lock:
-    """`steps` are those of the worker that writes."""
+    """Return the lock that fits the setup. `steps` are those of the worker that writes."""
     write, read = cause.write, cause.first_read
     if write.system == SQLITE and write.orm == DJANGO:
         is_old = django_version < _HAS_TRANSACTION_MODE
@@ -59,19 +59,35 @@ def choose_lock(cause: Cause, steps: list[Step], django_version: tuple[int, ...]
         return Lock.SHARED_ROW
     if cause.is_in_loop:
         return Lock.ALL_IN_ORDER
-    is_only_joined = read and read.tables[:1] != (cause.table,)
-    if is_only_joined or (read and re.search(_NOT_LOCKABLE, read.text)):
+    if not read:
+        return Lock.AT_THE_READ
+    is_only_joined = read.tables[:1] != (cause.table,)
+    if is_only_joined or re.search(_NOT_LOCKABLE, read.text):
         return Lock.OWN_QUERY
     return Lock.AT_THE_READ
 
 
-def advise_lock(cause: Cause, race: Race, names: Names) -> str:
+def advise_lock(cause: Cause, race: Race, names: Names, *, is_brief: bool = False) -> list[str]:
+    """Return lines of advice, of which the first says how to take the lock.
+
+    If it `is_brief`, that line has no second clause.
+    """
     write, read, steps = cause.write, cause.first_read, race.run.list_steps(cause.write.worker)
     lock = choose_lock(cause, steps, race.setup.django_version)
-    where = place_transaction(read, write) if read and write.orm == DJANGO else ""
+    where = ""
+    if read and write.orm == DJANGO:  # a session of SQLAlchemy is in a transaction anyway
+        where = place_transaction(read, write)
+        if is_read_outside_view(read, write) and not is_brief:
+            where = "; the read is outside the view, so repeat it in there"
     if write.system == SQLITE:
-        return _word_for_sqlite(lock, write, names) + where
-    if write.orm == DJANGO:
+        return [_word_for_sqlite(lock, write, names) + where]
+    return _word_for_postgresql(lock, cause, steps, names, where)
+
+
+def _word_for_postgresql(
+    lock: Lock, cause: Cause, steps: list[Step], names: Names, where: str
+) -> list[str]:
+    if cause.write.orm == DJANGO:
         # The nullable side of an outer join cannot be locked, and a manager may add that join.
         has_outer_join = any(re.search(_OUTER_JOIN, step.text) for step in steps)
         call = 'select_for_update(of=("self",))' if has_outer_join else "select_for_update()"
@@ -81,15 +97,19 @@ def advise_lock(cause: Cause, race: Race, names: Names) -> str:
         call = f"with_for_update(of={'its model' if lock is Lock.SHARED_ROW else names.model})"
         how = f"{call}, and commit only after the write"
         in_order = f"order_by() on the key and {call}, and commit only after the loop"
-    return {
-        Lock.SHARED_ROW: f"first lock a row that both share, such as the parent, using {how}\n"
-        "without such a row, use pg_advisory_xact_lock()",
-        Lock.ALL_IN_ORDER: f"before the loop, lock all its rows of {cause.table} in one query, "
-        f"using {in_order}{where}\nlocking them one by one could deadlock",
-        Lock.OWN_QUERY: f"before the stale read, lock the row of {cause.table} in a query of its "
-        f"own, using {how}{where}",
-        Lock.AT_THE_READ: f"lock the row of {cause.table} at the stale read, using {how}{where}",
-    }[lock]
+    if lock is Lock.SHARED_ROW:
+        return [
+            f"first lock a row that both share, such as the parent, using {how}",
+            "without such a row, use pg_advisory_xact_lock()",
+        ]
+    if lock is Lock.ALL_IN_ORDER:
+        what = f"before the loop, lock all its rows of {cause.table} in one query"
+        return [f"{what}, using {in_order}{where}", "locking them one by one could deadlock"]
+    if lock is Lock.OWN_QUERY:
+        what = f"before the stale read, lock the row of {cause.table} in a query of its own"
+    else:
+        what = f"lock the row of {cause.table} at the stale read"
+    return [f"{what}, using {how}{where}"]
 
 
 def _word_for_sqlite(lock: Lock, write: Step, names: Names) -> str:

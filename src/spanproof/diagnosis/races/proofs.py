@@ -6,11 +6,11 @@ import re
 from collections.abc import Iterator
 from collections.abc import Set as AbstractSet
 from pathlib import Path
-from typing import Final, Literal, cast
+from typing import Final, Literal, NamedTuple, cast
 
 from spanproof.diagnosis.races.callers import is_in_middleware
-from spanproof.diagnosis.races.facts import choose_steps, list_facts, name_row, shorten_values
-from spanproof.diagnosis.races.fixes import advise
+from spanproof.diagnosis.races.facts import Fact, Subject, choose_steps, list_facts, name_row
+from spanproof.diagnosis.races.fixes import advise, advise_briefly_on_save
 from spanproof.diagnosis.races.kinds import Cause, Kind, add_loading, find_cause, list_cells
 from spanproof.diagnosis.races.ranking import drop_incidental, has_right_rows, list_crashes, rank
 from spanproof.diagnosis.races.regression import write_test
@@ -20,7 +20,7 @@ from spanproof.findings.credentials import HIDDEN
 from spanproof.findings.printable import printable
 from spanproof.findings.replays import Proof, Row
 from spanproof.probe.races.masking import VARIES
-from spanproof.probe.races.model import DJANGO, NAMES, SQLALCHEMY, Answer, Race, name_other
+from spanproof.probe.races.model import DJANGO, NAMES, SQLALCHEMY, Outcome, Race, Raised, name_other
 from spanproof.probe.races.serving.messages import Failure, Request, Visit
 
 _ADDING: Final = r'(?i)\bSET "?(\w+)"? ?= ?[^,]*\b\1"? [+-] '  # the database computes the new value
@@ -32,6 +32,16 @@ _STEPS_MAX: Final = 12
 _FACTS_MAX: Final = 3
 _ROWS_MAX: Final = 4
 _NAME_MAX: Final = 120
+_ANSWER_MAX: Final = 112
+
+
+class _Diagnosis(NamedTuple):
+    """What is decided of a race before it is worded. `race` has only the changes to show."""
+
+    race: Race
+    cause: Cause
+    code: str
+    lasting: Failure | None
 
 
 def write_proof(
@@ -41,62 +51,93 @@ def write_proof(
     n_before: int = 0,
     changed_elsewhere: AbstractSet[str] = frozenset(),
 ) -> Proof:
-    """`visits` are A and B. A was sent `n_before` times before they raced.
+    """Return all that is stored and shown of a race.
 
+    `visits` are A and B. A was sent `n_before` times before they raced.
     `changed_elsewhere` is as for `advise`.
     """
-    whole = add_loading(race)
-    race = drop_incidental(whole)
-    shown = whole if has_right_rows(race) else race  # a harmless race is about what was dropped
-    cause, routes = find_cause(shown), (visits[0].route, visits[1].route)
-    if cause.kind is Kind.FULL_ROW_SAVE and cause.columns:  # the fix keeps `updated_at` too
-        cells = list_cells(whole.serial[cause.write.worker].alone)
-        cause = cause._replace(columns=(*{c: None for t, _, c in cells if t == cause.table},))
-    code = rank(race, cause, does_last=bool(lasting), is_double=routes[0] == routes[1])
-    own = visits[NAMES.index(cause.write.worker)]
-    other = visits[NAMES.index(name_other(cause.write.worker))]
-    facts = _list_facts(shown)
-    gist = _write_gist(code, shown, cause, facts, lasting)
-    advice = [line.partition(": ") for line in advise(cause, shown, changed_elsewhere)]
-    repeats = [f"A was first sent {n_before:,} times, so that one place was left."] * bool(n_before)
-    rows = sorted(name_row(one) for one in shown.run.outcome.changes if one.old)
-    is_view_apart = own.handler[0] not in (
-        "",
-        *(one.path for one in (cause.read, cause.write) if one),
-    )
-    is_view_apart &= not (cause.write.orm == DJANGO and is_in_middleware(cause.write))
-    notes = [f"Note: {text}." for label, _, text in advice if label == "note"]
-    if Path(shorten_path(cause.write.path)).is_absolute():
-        notes.append(_UNWATCHED)
+    diagnosis = _diagnose(race, lasting, visits)
+    shown, cause = diagnosis.race, diagnosis.cause
+    writer, partner = _put_writer_first(visits, cause)
+    advice = advise(cause, shown, changed_elsewhere)
+    rows = sorted(name_row(change) for change in shown.run.outcome.changes if change.old)
     return Proof(
-        code=code,
-        key=_identify(cause, own.route),
+        code=diagnosis.code,
+        key=_identify(cause, writer.route),
         kind=cause.kind.value,
-        message=printable(f"{_name_pair(own.route, other.route)}: {gist}", 400),
-        gist=printable(gist, 300),
+        message=_write_message(diagnosis, visits),
+        gist=printable(_write_gist(diagnosis), 300),
         summary=printable(summarise_cause(cause), 300),
         requests=(name_request(visits[0].request), name_request(visits[1].request)),
-        routes=(own.route, other.route),
-        database=name_databases(race),
+        routes=(writer.route, partner.route),
+        database=name_databases(shown),
         table=cause.table or "".join(cause.write.tables[:1]),
         schedule=_list_rows(shown, cause),
-        outcomes=[*_list_outcomes(shown, facts, lasting)],
-        advice="; ".join(text for label, _, text in advice if label == "help"),
-        notes=repeats + notes,
+        outcomes=[*_list_outcomes(shown, lasting)],
+        advice="; ".join(advice.helps),
+        notes=[*_list_notes(cause, advice.notes, n_before)],
         test=write_test(visits, rows[:_ROWS_MAX], n_before, is_django=cause.write.orm == DJANGO),
-        trace_id=own.trace_id,
-        span_id=own.span_id,
-        handler=own.handler if is_view_apart else None,
+        trace_id=writer.trace_id,
+        span_id=writer.span_id,
+        handler=writer.handler if _is_view_apart(writer, cause) else None,
         is_at_read=cause.kind is Kind.STALE_READ or bool(re.search(_ADDING, cause.write.text)),
     )
 
 
+def describe_overwrite(race: Race, lasting: Failure | None, visits: tuple[Visit, Visit]) -> str:
+    """Return the note that an overwritten column adds to a worse proof of the same write.
+
+    Return "" if the race has another rank. The note calls no request A or B, since in the other
+    proof those are other requests.
+    """
+    diagnosis = _diagnose(race, lasting, visits)
+    if diagnosis.code != replays.OVERWRITTEN_COLUMN:
+        return ""
+    message = _write_message(diagnosis, visits)
+    fix = advise_briefly_on_save(diagnosis.cause, diagnosis.race)
+    return f"This write is a full-row save too: {message}. So also {fix}."
+
+
+def _diagnose(race: Race, lasting: Failure | None, visits: tuple[Visit, Visit]) -> _Diagnosis:
+    whole = add_loading(race)
+    essential = drop_incidental(whole)
+    # A harmless race is about what was dropped.
+    shown = whole if has_right_rows(essential) else essential
+    cause = find_cause(shown)
+    if cause.kind is Kind.FULL_ROW_SAVE and cause.columns:  # the fix keeps `updated_at` too
+        cells = list_cells(whole.serial[cause.write.worker].alone)
+        columns = dict.fromkeys(column for table, _key, column in cells if table == cause.table)
+        cause = cause._replace(columns=tuple(columns))
+    is_double = visits[0].route == visits[1].route
+    code = rank(essential, cause, does_last=bool(lasting), is_double=is_double)
+    return _Diagnosis(shown, cause, code, lasting)
+
+
+def _put_writer_first(visits: tuple[Visit, Visit], cause: Cause) -> tuple[Visit, Visit]:
+    a, b = visits
+    return (a, b) if cause.write.worker == NAMES[0] else (b, a)
+
+
+def _is_view_apart(writer: Visit, cause: Cause) -> bool:
+    """Return whether the view leads to the race, but is in none of the files that are shown."""
+    path, _line = writer.handler
+    if not path:
+        return False
+    if cause.write.orm == DJANGO and is_in_middleware(cause.write):  # any view would race there
+        return False
+    return all(step.path != path for step in (cause.read, cause.write) if step)
+
+
+def _list_notes(cause: Cause, of_advice: list[str], n_before: int) -> Iterator[str]:
+    if n_before:
+        yield f"A was first sent {n_before:,} times, so that one place was left."
+    yield from (f"Note: {note}." for note in of_advice)
+    if Path(shorten_path(cause.write.path)).is_absolute():
+        yield _UNWATCHED
+
+
 def name_request(request: Request) -> str:
     return printable(f"{request.method} {request.path}", _NAME_MAX)
-
-
-def _name_pair(route: str, other: str) -> str:
-    return f"{route} twice at once" if route == other else f"{route} during {other}"
 
 
 def _identify(cause: Cause, route: str) -> str:
@@ -115,104 +156,135 @@ def _identify(cause: Cause, route: str) -> str:
     return f"{table} in {shorten_path(write.path)} {write.function}"
 
 
-def _list_facts(race: Race) -> list[list[str]]:
-    """Each has a label, the value after each serial order, and the value after the race."""
-    outcomes = [*(race.serial[name].outcome for name in NAMES), race.run.outcome]
-    names = {f"{table}.{column}": name for (table, column), name in race.attributes.items()}
-    facts = []
-    for label, *values in list_facts(outcomes):
-        column, space, row = label.partition(" ")
-        shown = ("a new value" if own == VARIES else own for own in shorten_values(values)[1:])
-        facts.append([names.get(column, column) + space + row, *shown])
-    return facts
+def _write_message(diagnosis: _Diagnosis, visits: tuple[Visit, Visit]) -> str:
+    route, other = (visit.route for visit in _put_writer_first(visits, diagnosis.cause))
+    pair = f"{route} twice at once" if route == other else f"{route} during {other}"
+    return printable(f"{pair}: {_write_gist(diagnosis)}", 400)
 
 
-def _compare_all(facts: list[list[str]]) -> Iterator[str]:
-    """If each value occurs in some serial order, it is their combination that is wrong."""
-    if odd := [fact for fact in facts if fact[-1] not in fact[1:-1]]:
-        for label, *serial, raced in odd[:_FACTS_MAX]:
-            right = " or ".join(own or "none" for own in dict.fromkeys(serial))
-            if HIDDEN in raced:
-                yield f"{label} has a wrong value, which is not shown"
-            else:
-                yield f"{_state(label, raced)} instead of {right}"
-    elif facts:
-        # One value that only the first order gives, and one that only the second does.
-        pair = [next((own for own in facts if own[-1] != own[n]), facts[0]) for n in (1, 2)]
-        both = dict.fromkeys(_state(label, raced) for label, *_, raced in pair)
-        yield f"{' and '.join(both)}, which no serial order gives"
-
-
-def _state(label: str, value: str) -> str:
-    if label.startswith("new rows of "):
-        return f"{label.removeprefix('new rows of ')} gets {value} new row{'s' * (value != '1')}"
-    if label.endswith(" (new rows)"):
-        return f"the new rows have {label.partition(' ')[0]} {value}"
-    if not label.endswith(")"):
-        return f"{label} is sent {value} time{'s' * (value != '1')}"
-    return f"{label} is {value}"
-
-
-def _write_gist(
-    code: str, race: Race, cause: Cause, facts: list[list[str]], lasting: Failure | None
-) -> str:
-    name, answers = cause.write.worker, race.run.outcome.answers
-    wrong = "" if has_right_rows(race) else next(_compare_all(facts), "")
+def _write_gist(diagnosis: _Diagnosis) -> str:
+    race, cause, code, lasting = diagnosis
+    wrong = next(_describe_wrong_rows(race), "")
     if lasting:
-        return f"afterwards {name_request(lasting.request)} fails{_name_error(lasting.details)}"
+        return f"afterwards {_describe_failure(lasting)}"
     if code == replays.DEADLOCK:
         return "they deadlock, and the database aborts one"
     if code == replays.GUARD_PASSED_TWICE:
-        refusal = _describe(race.serial[name_other(name)].outcome.answers, name, race)
-        check = "the check that stops the second"
-        if not refusal.startswith("answers 2"):  # as a form with errors does; it reads as success
-            check += f" with {refusal.removeprefix('answers ')}"
-        return f"both get past {check}" + f"; {wrong}" * bool(wrong)
+        passing = f"both get past {_describe_guard(race, cause.write.worker)}"
+        return f"{passing}; {wrong}" if wrong else passing
     if code == replays.OVERWRITTEN_COLUMN:
         return f"it writes an old value back; {wrong}"
     if code == replays.HARMLESS and wrong:
         return f"only a log, a session or a record of use differs; {wrong}"
     if crashes := list_crashes(race):
-        error = _name_error(answers[crashes[0]].details or cause.write.error)
-        return f"one answers 500{error}" + f", and leaves a part of its changes: {wrong}" * bool(
-            wrong
-        )
+        crash = _describe_crash(race.run.outcome.answers[crashes[0]].error, cause.write.error)
+        return f"{crash}, and leaves a part of its changes: {wrong}" if wrong else crash
     return wrong or "the rows are right, but an answer is not that of a serial order"
 
 
-def _name_error(details: str) -> str:
-    """Its message is left out, since that can quote a row."""
-    return "".join(f" with {line.partition(':')[0]}" for line in details.splitlines()[-1:])
+def _describe_guard(race: Race, name: str) -> str:
+    as_second = race.serial[name_other(name)].outcome
+    check = "the check that stops the second"
+    if 200 <= as_second.answers[name].status < 300:  # a form with errors; it would read as success
+        return check
+    return f"{check} with {_describe_status(race, as_second, name)}"
 
 
-def _describe(answers: dict[str, Answer], name: str, race: Race) -> str:
-    """A redirect is named only if the status does not tell this request's answers apart."""
-    answer = answers[name]
+def _describe_crash(error: Raised | None, of_database: str) -> str:
+    """Name the exception, or else the database's error, as when a handler has caught the former."""
+    reason = error.name if error else of_database
+    return f"one answers 500 with {reason}" if reason else "one answers 500"
+
+
+def _describe_failure(lasting: Failure) -> str:
+    return f"{name_request(lasting.request)} fails{_name_error(lasting.error)}"
+
+
+def _name_error(error: Raised | None) -> str:
+    """Name only its class, since its message can quote a row."""
+    return f" with {error.name}" if error else ""
+
+
+def _describe_status(race: Race, outcome: Outcome, name: str) -> str:
+    """Return what the request answers in that outcome, such as "500 with KeyError".
+
+    A redirect is named only if the status does not tell this request's answers apart.
+    """
+    answer = outcome.answers[name]
     every = (run.outcome.answers[name] for run in (race.run, *race.serial.values()))
-    is_ambiguous = any(own.text == answer.text and own.location != answer.location for own in every)
-    text = answer.describe() if is_ambiguous else answer.text
-    return printable(text + _name_error(answer.details) * answer.is_failure, _NAME_MAX)
+    locations = {other.location for other in every if other.status == answer.status}
+    target = f" to {answer.location}" if answer.location and len(locations) > 1 else ""
+    return printable(f"{answer.status}{target}{_name_error(answer.error)}", _ANSWER_MAX)
 
 
-def _list_outcomes(race: Race, facts: list[list[str]], lasting: Failure | None) -> Iterator[str]:
-    runs = *(race.serial[name] for name in NAMES), race.run
-    pairs = [[_describe(run.outcome.answers, name, race) for name in NAMES] for run in runs]
-    first, second, raced = (
-        f"both answer {a.removeprefix('answers ')}" if a == b else f"A {a} and B {b}"
-        for a, b in pairs
-    )
-    if first == second == raced:
-        yield f"As in a serial order, {raced}."
-    else:
-        serial = (
-            first if pairs[1] in (pairs[0], pairs[0][::-1]) else f"{first} (with B first, {second})"
-        )
-        yield f"One after the other, {serial}. In this schedule, {raced}."
-    for clause in () if has_right_rows(race) else _compare_all(facts):
+def _list_outcomes(race: Race, lasting: Failure | None) -> Iterator[str]:
+    yield _compare_answers(race)
+    for clause in _describe_wrong_rows(race):
         yield printable(f"Afterwards, {clause}.", 400)
     if lasting:
-        failure = f"{name_request(lasting.request)} fails{_name_error(lasting.details)}"
-        yield f"From then on, {failure}. After either serial order it does not."
+        yield f"From then on, {_describe_failure(lasting)}. After either serial order it does not."
+
+
+def _compare_answers(race: Race) -> str:
+    a_first, b_first, raced = (
+        [_describe_status(race, run.outcome, name) for name in NAMES]
+        for run in (*(race.serial[name] for name in NAMES), race.run)
+    )
+    if a_first == b_first == raced:
+        return f"As in a serial order, {_describe_pair(*raced)}."
+    serial = _describe_pair(*a_first)
+    if sorted(a_first) != sorted(b_first):  # more changes than who gets which answer
+        serial += f" (with B first, {_describe_pair(*b_first)})"
+    return f"One after the other, {serial}. In this schedule, {_describe_pair(*raced)}."
+
+
+def _describe_pair(a: str, b: str) -> str:
+    return f"both answer {a}" if a == b else f"A answers {a} and B answers {b}"
+
+
+def _describe_wrong_rows(race: Race) -> Iterator[str]:
+    """Yield clauses on the rows and effects that are as after no serial order."""
+    if has_right_rows(race):
+        return
+    facts = [_restate(fact.shorten(), race) for fact in list_facts(race)]
+    if odd := [fact for fact in facts if fact.is_odd]:
+        yield from map(_describe_odd, odd[:_FACTS_MAX])
+    elif facts:
+        yield _describe_combination(facts)
+
+
+def _restate(fact: Fact, race: Race) -> Fact:
+    """Return it for a sentence: with the code's name for its column, and words for a mask."""
+    names = {f"{table}.{column}": name for (table, column), name in race.attributes.items()}
+    values = ["a new value" if value == VARIES else value for value in fact.values]
+    return fact._replace(name=names.get(fact.name, fact.name), values=values)
+
+
+def _describe_odd(fact: Fact) -> str:
+    if HIDDEN in fact.raced:
+        return f"{fact.label} has a wrong value, which is not shown"
+    right = " or ".join(value or "none" for value in dict.fromkeys(fact.serial))
+    return f"{_state(fact)} instead of {right}"
+
+
+def _describe_combination(facts: list[Fact]) -> str:
+    """Name a value that contradicts each order, for a race whose values all occur in some order."""
+    against = (
+        next((fact for fact in facts if fact.raced != fact.serial[order]), facts[0])
+        for order in range(len(NAMES))
+    )
+    return f"{' and '.join(dict.fromkeys(map(_state, against)))}, which no serial order gives"
+
+
+def _state(fact: Fact) -> str:
+    plural = "" if fact.raced == "1" else "s"
+    if fact.subject is Subject.NEW_ROWS:
+        return f"{fact.name} gets {fact.raced} new row{plural}"
+    if fact.subject is Subject.NEW_VALUES:
+        return f"the new rows have {fact.name} {fact.raced}"
+    if fact.subject is Subject.EFFECT:
+        return f"{fact.name} is sent {fact.raced} time{plural}"
+    return f"{fact.label} is {fact.raced}"
 
 
 def _list_rows(race: Race, cause: Cause) -> list[Row]:

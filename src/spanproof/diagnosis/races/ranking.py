@@ -2,6 +2,9 @@
 
 SQL does not say what a column means: a balance looks like a view counter. So the worst ranks need
 a sign of harm that the application itself gives, such as a refusal that the race gets around.
+
+`drop_incidental` first removes the changes that nobody would miss, which are called *incidental*.
+`rank` then has the six steps of "Ranks" in docs/reference/replay.md, in their order.
 """
 
 from __future__ import annotations
@@ -11,9 +14,9 @@ from typing import Final
 
 from spanproof.diagnosis.races.kinds import Cause, Kind, list_cells
 from spanproof.findings import replays
-from spanproof.probe.races.comparing import is_equal
+from spanproof.probe.races.comparing import list_differences
 from spanproof.probe.races.masking import TIME
-from spanproof.probe.races.model import NAMES, Change, Outcome, Race, name_other
+from spanproof.probe.races.model import NAMES, Change, Outcome, Race, Run, name_other
 
 _SESSIONS: Final = r"(?i)^(?:(?:django|flask|user|web|auth)_)?sessions?$|^(?:django_)?cache(?:_|$)"
 # The last word of the table's name. Those with `_version` are SQLAlchemy-Continuum's.
@@ -24,81 +27,48 @@ _OF_CLIENT: Final = r"(?i)^(?:last|current)_\w*(?:(?<=_)ip|agent)(?:_address)?$"
 _OF_LAST_USE: Final = r"(?i)last|updat|modif|chang|edit|seen|access|activ"
 
 
-def is_incidental(change: Change, column: str) -> bool:
-    """Whether this value of an updated row only says when, or from where, that was last used."""
-    old, new = change.old[column], change.new.get(column, change.old[column])
-    if re.search(_OF_CLIENT, column):
-        return True
-    if not re.match(TIME, new or old or ""):
-        return False
-    return (old is not None and new is not None) or bool(re.search(_OF_LAST_USE, column))
-
-
-def is_session(table: str) -> bool:
-    """A table that serves as a cache counts too."""
-    return bool(re.search(_SESSIONS, table))
-
-
-def _is_log(change: Change) -> bool:
-    if change.table == "transaction":  # elsewhere it has money
-        return _OF_CONTINUUM.issuperset(change.old or change.new)
-    return bool(re.search(_LOGS, change.table))
-
-
-def drop_incidental(race: Race) -> Race:
-    """Return it without the changes that nobody would miss: sessions, logs and times of use."""
-
-    def keep(outcome: Outcome) -> Outcome:
-        changes = []
-        for change in outcome.changes:
-            if is_session(change.table) or _is_log(change):
-                continue
-            if not (change.old and change.new):
-                changes.append(change)
-            elif new := {k: v for k, v in change.new.items() if not is_incidental(change, k)}:
-                changes.append(change._replace(new=new))
-        return outcome._replace(changes=tuple(changes))
-
-    run, *serial = (
-        own._replace(outcome=keep(own.outcome), alone=own.alone and keep(own.alone))
-        for own in (race.run, *race.serial.values())
-    )
-    return race._replace(run=run, serial=dict(zip(race.serial, serial, strict=True)))
-
-
 def rank(race: Race, cause: Cause, *, does_last: bool, is_double: bool) -> str:
-    """The race has no incidental changes. `is_double`: both requests go to one route."""
+    """Return the code of a race that has no incidental changes.
+
+    does_last  a request crashes after the race, and after neither serial order
+    is_double  both requests go to one route
+    """
     if does_last:
         return replays.LASTING_DAMAGE
     if cause.kind is Kind.DEADLOCK:
         return replays.DEADLOCK
     if has_right_rows(race):
+        # A single user can cause a double submission, so that crash is likely to be seen.
         return replays.SERVER_ERROR if is_double and list_crashes(race) else replays.HARMLESS
-    answers = race.run.outcome.answers
-    if all(
-        answers[name][:2]
-        == race.serial[name].outcome.answers[name][:2]
-        != race.serial[name_other(name)].outcome.answers[name][:2]
-        for name in NAMES
-    ):
+    if all(_passes_guard(race, name) for name in NAMES):
         return replays.GUARD_PASSED_TWICE
     if cause.kind is Kind.FULL_ROW_SAVE and not _is_only_bookkeeping(race):
         return replays.OVERWRITTEN_COLUMN
     return replays.WRONG_ROWS
 
 
-def _is_only_bookkeeping(race: Race) -> bool:
-    """Whether all that differs from some serial order is a last value, or a place in a list."""
-    raced = list_cells(race.run.outcome).items()
-    for run in race.serial.values():
-        columns = [cell[2] for cell, _value in raced ^ list_cells(run.outcome).items()]
-        if columns and all(re.fullmatch(_BOOKKEEPING, column) for column in columns):
-            return True
-    return False
+def has_right_rows(race: Race) -> bool:
+    """Return whether rows and effects are those of a serial order.
+
+    If one request has crashed or was refused, those of the other one alone are right too.
+    """
+    raced = race.run.outcome
+    right = [run.outcome for run in race.serial.values()]
+    for first, run in race.serial.items():
+        other = raced.answers[name_other(first)]
+        if other.is_failure or other.is_refusal:
+            assert run.alone
+            right.append(run.alone)
+    return any(has_same_rows(raced, outcome) for outcome in right)
+
+
+def has_same_rows(outcome: Outcome, other: Outcome) -> bool:
+    """Return whether they agree in rows and effects, whatever their answers."""
+    return outcome.effects == other.effects and not list_differences(outcome, other)
 
 
 def list_crashes(race: Race) -> list[str]:
-    """Return the requests that fail only in the race."""
+    """Return the requests that fail in the race, and in neither serial order."""
     return [
         name
         for name in NAMES
@@ -107,10 +77,71 @@ def list_crashes(race: Race) -> list[str]:
     ]
 
 
-def has_right_rows(race: Race) -> bool:
-    """Rows and effects are as after a serial order, or after one request if the other gave up."""
-    raced, right = race.run.outcome, [run.outcome for run in race.serial.values()]
-    for name, run in race.serial.items():
-        answer = raced.answers[name_other(name)]
-        right += [run.alone] if run.alone and (answer.is_failure or answer.is_refusal) else []
-    return any(is_equal(raced._replace(answers={}), own._replace(answers={})) for own in right)
+def _passes_guard(race: Race, name: str) -> bool:
+    """Return whether a check stops this request when it comes second, but not in the race."""
+    as_first = race.serial[name].outcome.answers[name].visible
+    as_second = race.serial[name_other(name)].outcome.answers[name].visible
+    if as_second == as_first:  # no check shows
+        return False
+    return race.run.outcome.answers[name].visible == as_first
+
+
+def _is_only_bookkeeping(race: Race) -> bool:
+    """Return whether all that differs from some serial order is a last value, or a list's order."""
+    raced = list_cells(race.run.outcome).items()
+    for run in race.serial.values():
+        columns = [cell.column for cell, _value in raced ^ list_cells(run.outcome).items()]
+        # With no differing column, the damage is in other rows or in the effects.
+        if columns and all(re.fullmatch(_BOOKKEEPING, column) for column in columns):
+            return True
+    return False
+
+
+def drop_incidental(race: Race) -> Race:
+    """Return it without the changes that nobody would miss: sessions, logs and times of use."""
+    serial = {first: _drop_from_run(run) for first, run in race.serial.items()}
+    return race._replace(run=_drop_from_run(race.run), serial=serial)
+
+
+def _drop_from_run(run: Run) -> Run:
+    alone = _drop_from_outcome(run.alone) if run.alone else None
+    return run._replace(outcome=_drop_from_outcome(run.outcome), alone=alone)
+
+
+def _drop_from_outcome(outcome: Outcome) -> Outcome:
+    return outcome._replace(changes=tuple(filter(None, map(_keep_essential, outcome.changes))))
+
+
+def _keep_essential(change: Change) -> Change | None:
+    """Return the part of the change that is not incidental, if it has one."""
+    if is_session(change.table) or _is_log(change):
+        return None
+    is_update = change.old and change.new
+    if not is_update:  # a row that is added or deleted counts as a whole
+        return change
+    new = {name: value for name, value in change.new.items() if not is_incidental(change, name)}
+    return change._replace(new=new) if new else None
+
+
+def is_incidental(change: Change, column: str) -> bool:
+    """Return whether this column of an updated row only says when or from where that was used."""
+    if re.search(_OF_CLIENT, column):
+        return True
+    old = change.old[column]
+    new = change.new.get(column, old)
+    if not re.match(TIME, new or old or ""):
+        return False
+    if old is None or new is None:  # a time that is set or cleared is a state, as `paid_at` is
+        return bool(re.search(_OF_LAST_USE, column))
+    return True
+
+
+def is_session(table: str) -> bool:
+    """Return whether the table holds sessions, or serves as a cache."""
+    return bool(re.search(_SESSIONS, table))
+
+
+def _is_log(change: Change) -> bool:
+    if change.table == "transaction":  # SQLAlchemy-Continuum's log; elsewhere it has money
+        return _OF_CONTINUUM.issuperset(change.old or change.new)
+    return bool(re.search(_LOGS, change.table))

@@ -37,9 +37,10 @@ def write_test(
     first = visits[0]
     calls = [*dict.fromkeys(_write_call(visit, is_django=is_django) for visit in visits)]
     words = re.findall("[a-z0-9]+", re.sub(r"<.*?>|{.*?}", "", first.route.lower()))
-    mark = ["@pytest.mark.django_db"] * is_django
-    lines = ["import pytest"] * is_django + ["from spanproof.testing import assert_no_race", "", ""]
-    lines += [*mark, f"def test_{'_'.join(words[:6])}_has_no_race(client):"]
+    lines = ["from spanproof.testing import assert_no_race", "", ""]
+    if is_django:
+        lines = ["import pytest", *lines, "@pytest.mark.django_db"]
+    lines.append(f"def test_{'_'.join(words[:6])}_has_no_race(client):")
     for gap in _list_gaps(visits, rows):
         lines += (f"    # {line}" for line in wrap(printable(gap, 200), _COMMENT_MAX))
     if gaps := [text for text in (HIDDEN, _TO_FILL_IN) if text in "".join(calls)]:
@@ -60,7 +61,8 @@ def _list_gaps(visits: tuple[Visit, Visit], rows: list[str]) -> Iterator[str]:
     if test := visits[0].test:
         yield f"Fill in: the set-up of {test.rpartition('/')[2]}."
         return
-    yield f"Fill in: create the rows that the requests need{': ' * bool(rows)}{', '.join(rows)}."
+    named = f": {', '.join(rows)}" if rows else ""
+    yield f"Fill in: create the rows that the requests need{named}."
     headers = {name for visit in visits for name, _value in visit.request.headers}
     if keys := sorted(
         filter(re.compile("(?!.*[cx]srf).*(authorization|key|token)").match, headers)
@@ -72,25 +74,30 @@ def _list_gaps(visits: tuple[Visit, Visit], rows: list[str]) -> Iterator[str]:
 
 def _write_call(visit: Visit, *, is_django: bool) -> str:
     request = visit.request
-    query = f"?{mask_own_query(request.query)}" * bool(request.query)
+    query = f"?{mask_own_query(request.query)}" if request.query else ""
     url = hide_credentials(quote(request.path, "/:@+,", errors="surrogateescape") + query)
-    kind = request.find_header("content-type").partition(";")[0].strip().lower()
-    arguments, data = [_write_literal(url[:300])], _read_body(request, kind)
-    literal = _write_literal(_clean(data))
-    if "json" in kind and data is not None:
-        typed = [literal, 'content_type="application/json"']
-        arguments += typed if is_django else [f"json={literal}"]
-    elif data is not None and is_django and request.method != "POST":  # it would not encode them
-        arguments += [_write_literal(urlencode(_clean(data), True)), f'content_type="{_FORM}"']
-    elif data is not None:
-        arguments += [f"data={literal}"] if data else []
-    elif request.body:
-        is_httpx = visit.protocol in (ASGI, DJANGO_ASGI) and not is_django
-        arguments += [f'{"content" if is_httpx else "data"}=b"{_TO_FILL_IN}"']
-    if not is_django and visit.protocol == ASGI:
-        arguments += ["follow_redirects=False"] * (300 <= visit.status < 400)
+    arguments = [_write_literal(url[:300]), *_write_body(visit, is_django=is_django)]
+    is_starlette = visit.protocol == ASGI and not is_django  # its client follows redirects
+    if is_starlette and 300 <= visit.status < 400:
+        arguments.append("follow_redirects=False")
     method = request.method.lower() if request.method.isalpha() else "post"
     return f"client.{method}({', '.join(arguments)})"
+
+
+def _write_body(visit: Visit, *, is_django: bool) -> list[str]:
+    """Return the arguments with which the test's client sends the body."""
+    request = visit.request
+    kind = request.find_header("content-type").partition(";")[0].strip().lower()
+    data = _read_body(request, kind)
+    if data is None:
+        is_httpx = visit.protocol in (ASGI, DJANGO_ASGI) and not is_django
+        return [f'{"content" if is_httpx else "data"}=b"{_TO_FILL_IN}"'] if request.body else []
+    literal = _write_literal(_clean(data))
+    if "json" in kind:
+        return [literal, 'content_type="application/json"'] if is_django else [f"json={literal}"]
+    if is_django and request.method != "POST":  # its client would not encode the fields
+        return [_write_literal(urlencode(_clean(data), True)), f'content_type="{_FORM}"']
+    return [f"data={literal}"] if data else []
 
 
 def _read_body(request: Request, kind: str) -> Any:

@@ -4,20 +4,20 @@ from __future__ import annotations
 
 import ast
 import linecache
+from collections.abc import Iterator
 from contextlib import suppress
-from operator import attrgetter
 from pathlib import Path
 from typing import Final
 
-from spanproof.diagnosis.races.facts import choose_steps, list_facts, shorten_values
+from spanproof.diagnosis.races.facts import choose_steps, list_facts
 from spanproof.diagnosis.races.fixes import advise
 from spanproof.diagnosis.races.kinds import Cause, Kind, add_loading, find_cause
+from spanproof.diagnosis.races.ranking import has_same_rows
 from spanproof.findings.printable import printable
 from spanproof.probe.files import find_installed
 from spanproof.probe.races import model
-from spanproof.probe.races.comparing import list_differences
 from spanproof.probe.races.masking import VARIES
-from spanproof.probe.races.model import NAMES, Answer, Race, name_other
+from spanproof.probe.races.model import NAMES, Outcome, Race, name_other
 
 _SUMMARIES: Final = {
     Kind.DEADLOCK: "A and B each wait for a lock that the other holds",
@@ -38,12 +38,14 @@ _FACTS_MAX: Final = 10
 
 
 def describe_race(race: Race) -> str:
+    """Return the message with which `assert_no_race` fails."""
     cause = find_cause(race := add_loading(race))
+    advice = advise(cause, race)
     systems = name_databases(race)
     failures = [
-        f"{name} raises {answer.details.splitlines()[-1]}"
+        f"{name} raises {answer.error.describe()}"
         for name, answer in sorted(race.run.outcome.answers.items())
-        if answer.is_failure and answer.details
+        if answer.is_failure and answer.error
     ]
     parts = (
         [f"race ({cause.kind.value}): {summarise_cause(cause)}"],
@@ -52,7 +54,7 @@ def describe_race(race: Race) -> str:
             *_list_steps(race, cause),
         ],
         ["It ends as neither serial order does:", *_compare(race), *failures],
-        advise(cause, race),
+        [f"help: {line}" for line in advice.helps] + [f"note: {line}" for line in advice.notes],
     )
     return "\n\n".join("\n".join(printable(line, 400) for line in part) for part in parts)
 
@@ -79,11 +81,11 @@ def _list_steps(race: Race, cause: Cause) -> list[str]:
     shown, n_hidden = choose_steps(race, cause, _STEPS_MAX)
     rows = []
     for step, what in shown:
-        place = f"{shorten_path(step.path)}:{step.line}" * bool(step.path)
+        place = f"{shorten_path(step.path)}:{step.line}" if step.path else ""
         source = printable(_read_source(step.path, step.line), 80) if step.path else ""
         rows.append([step.worker, what, place, source])
     rest = f"  ({n_hidden} other {'statement is' if n_hidden == 1 else 'statements are'} not shown)"
-    return _align(rows) + [rest] * bool(n_hidden)
+    return [*_align(rows), rest] if n_hidden else _align(rows)
 
 
 def _read_source(path: str, number: int) -> str:
@@ -98,24 +100,36 @@ def _read_source(path: str, number: int) -> str:
 
 
 def _compare(race: Race) -> list[str]:
-    outcomes = [*(race.serial[name].outcome for name in NAMES), race.run.outcome]
-    facts = list_facts(outcomes)
-    locations = {answer.location for own in outcomes for answer in own.answers.values()} - {""}
-    show = Answer.describe if len(locations) > 1 else attrgetter("text")
-    answers = [[name, "", *(show(own.answers[name]) for own in outcomes)] for name in NAMES]
+    """Return a table of how the serial orders and the race end, and remarks on it."""
+    *serial, raced = outcomes = [*(race.serial[name].outcome for name in NAMES), race.run.outcome]
+    facts = list_facts(race)
+    shown = [fact.shorten() for fact in facts[:_FACTS_MAX]]
     rows = [["", "before", "A, then B", "B, then A", "this schedule"]]
-    rows += [[row[0], *shorten_values(row[1:])] for row in facts[:_FACTS_MAX]]
-    rows += [row for row in answers if len(set(row[2:])) > 1 or "answers" in row[2]]
-    if not any(row[1] for row in rows[1:]):
-        rows = [[row[0], *row[2:]] for row in rows]
-    n_more = len(facts) - _FACTS_MAX
-    lines = _align(rows) + [f"  (and {n_more} more)"] * (n_more > 0)
-    if any(VARIES in "".join(row) for row in facts):
+    rows += [[fact.label, fact.before, *fact.values] for fact in shown]
+    rows += _list_answers(outcomes)
+    if not any(fact.before for fact in shown):
+        rows = [[label, *after] for label, _before, *after in rows]
+    lines = _align(rows)
+    if n_more := len(facts) - len(shown):
+        lines.append(f"  (and {n_more} more)")
+    if any(fact.is_masked for fact in facts):
         lines.append(f'"{VARIES}" stands for a part that differs in every run.')
-    *serial, raced = outcomes
-    if any(own.effects == raced.effects and not list_differences(own, raced) for own in serial):
+    if any(has_same_rows(outcome, raced) for outcome in serial):
         lines.append("The rows are as after a serial order; only the answers are not.")
     return lines
+
+
+def _list_answers(outcomes: list[Outcome]) -> Iterator[list[str]]:
+    """Yield a row for each function that returns a response, or whose answers differ."""
+    locations = {answer.location for outcome in outcomes for answer in outcome.answers.values()}
+    do_redirects_differ = len(locations - {""}) > 1
+    for name in NAMES:
+        answers = [outcome.answers[name] for outcome in outcomes]
+        if not do_redirects_differ:
+            answers = [answer._replace(location="") for answer in answers]
+        is_request = any(ending.kind == model.RESPONSE for ending in answers[0].endings)
+        if is_request or len({answer.visible for answer in answers}) > 1:
+            yield [name, "", *(answer.describe() for answer in answers)]
 
 
 def _align(rows: list[list[str]]) -> list[str]:
