@@ -5,7 +5,8 @@
 
 Calls that did not reach one callee are one finding, whoever called; other errors are one for each
 caller, callee and message, or line that raised them. What became of them decides their harm
-(outcomes.py). O(spans + attributes).
+(outcomes.py). search.py finds the origins, causes.py joins and assesses them, and describing.py
+words the findings. O(spans + attributes).
 """
 
 from __future__ import annotations
@@ -27,8 +28,8 @@ from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect, together
 from spanproof.rules.searches import Across, Rule
 from spanproof.table.grouping import rows_where
-from spanproof.topics.requests.origin.causes import list_causes
 from spanproof.topics.requests.origin.constant import raise_constant_errors
+from spanproof.topics.requests.origin.describing import list_findings
 from spanproof.topics.requests.origin.search import (
     Failure,
     Origins,
@@ -121,4 +122,4 @@ def _find_services(addresses: frozenset[str], part: Recording) -> set[tuple[str,
     return find_services_at(addresses, part.requests)
 
 
-RULE: Final = Rule({"origins": Across("the origins of errors", search_origins)}, list_causes)
+RULE: Final = Rule({"origins": Across("the origins of errors", search_origins)}, list_findings)

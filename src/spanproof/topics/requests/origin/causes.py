@@ -1,16 +1,28 @@
-"""Origins → findings: which errors have one cause, what they harm, and what to do."""
+"""Decides which errors make one finding, how much they harm, whom to blame, and what to advise.
+
+    origin    errors of one operation that are alike, with no error below them (search.py)
+    cause     origins with one key: the callee that was not reached, or else the service,
+              the callee or operation, and the message
+    cluster   the causes of one finding, with their echoes
+    harm      FAILURE if a request fails; else HYGIENE for an error that is handled, or MINOR for
+              one that is expected (outcomes.py). The worse a `Harm` is, the lower its value
+    echo      a cause that only repeats the failed calls of another one
+    account   what the spans show of a typical failed call (calls/accounts.py)
+
+Read `find_clusters` first, and then `assess`. describing.py puts their results into words.
+"""
 
 from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from collections.abc import Hashable, Iterable, Iterator
+from enum import Enum, auto
 from itertools import chain, islice
 from operator import add
-from typing import Any, Final
+from typing import Final, NamedTuple
 
-from spanproof.calls.accounts import Account, advise_by_message
+from spanproof.calls.accounts import Account
 from spanproof.calls.database_errors import is_pool_error
 from spanproof.calls.reasons import (
     TIMEOUT,
@@ -20,29 +32,11 @@ from spanproof.calls.reasons import (
     without_numbers,
     without_particulars,
 )
-from spanproof.calls.stack_traces import (
-    find_application_frame,
-    find_cause,
-    list_application_frames,
-    without_stack_trace,
-)
-from spanproof.findings import Finding, Harm
-from spanproof.findings.cases import add_cases
-from spanproof.findings.credentials import hide_credentials
-from spanproof.findings.durations import plural, time_of_day
-from spanproof.findings.frames import CodeFrame
+from spanproof.calls.stack_traces import Frame, find_application_frame, list_application_frames
+from spanproof.findings import Harm
 from spanproof.findings.harm import RARE_CASES, Impact, Receiver, unite
-from spanproof.findings.printable import abridge
-from spanproof.findings.templates import CASES, Sums, Template
-from spanproof.rules.tallies import join_series
-from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.origin.outcomes import CONSTANT, OUTCOMES, UNKNOWN
-from spanproof.topics.requests.origin.search import (
-    Failure,
-    Origin,
-    Origins,
-)
-from spanproof.topics.requests.origin.unanswered import NO_ANSWER
+from spanproof.topics.requests.origin.outcomes import Outcome
+from spanproof.topics.requests.origin.search import Crash, Failure, Origin, RequestsByHarm
 from spanproof.topics.requests.wording import (
     name_deadlocks,
     name_errors,
@@ -52,333 +46,353 @@ from spanproof.topics.requests.wording import (
 )
 from spanproof.vocabulary.thresholds import Thresholds
 
-_MESSAGE_MAX: Final = 120
-_SUMMARY_MAX: Final = 300
 _FRAMES_MAX: Final = 40
-_NAMED_MAX: Final = 3
-_PLACE_MAX: Final = 100  # characters of a frame's file, and of its function
-_METHOD: Final = re.compile(r"^[\w.]+/")
-_APPENDIX: Final = re.compile(r" (?:\[SQL: |\(Background on this error).*")  # of SQLAlchemy
+_READ_MAX: Final = 1000  # characters of a message that are searched for a timeout
+_STATUS_MAX: Final = 120  # characters of a message that decide whether it is only a status
 _STATUS_ONLY: Final = re.compile(
     r"(?i)\W*+(?>(?:(?:HTTP|g?RPC status|status|code|error|internal server|exception|\d++)\W*+)*)"
 )
-_GROUPS_MAX: Final = 20  # in the evidence
 
-_Series = list[list[Origin]]  # the causes of one finding
-
-
-def list_causes(found: Mapping[str, Origins], limits: Thresholds) -> Iterator[Finding]:
-    """The most frequent first. A cause that several operations have is one finding."""
-    causes: dict[tuple[str, ...], list[Origin]] = {}
-    for one in sorted(found["origins"].values(), key=lambda one: one.earliest):
-        causes.setdefault(_mask_files(_key(one.failure)), []).append(one)
-    shared: dict[tuple[object, ...], list[list[Origin]]] = {}
-    for key, cause in causes.items():
-        shared.setdefault(_find_shared_key(cause[0]) or key, []).append(cause)
-    for series, *echoes in _group_echoes(sorted(shared.values(), key=lambda own: -_count(own))):
-        whole = sorted(chain(*series), key=lambda one: one.earliest)
-        finding, others = _describe(whole, limits), [*chain(*echoes)]
-        if others:
-            every = [*whole, *chain(*others)]
-            cases = add_cases(
-                [*(one.cases for one in whole), *(o.cases.uncounted for o in chain(*others))]
-            )
-            finding = replace(finding, impact=_assess(every, limits)[0], cases=cases)
-        if len(series) + len(others) > 1:
-            each = [_describe(cause, limits) for cause in (*series, *others)]
-            also = (f"With it, {one.message}" for one in each[len(series) :][:_NAMED_MAX])
-            finding = join_series(finding, each, *also)
-        yield finding
+Cause = list[Origin]  # in the order in which they began
+_Requests = Counter[tuple[Receiver, str]]  # by receiver and route
 
 
-def _count(series: _Series) -> int:
-    return sum(one.n_spans for one in chain(*series))
+class Cluster(NamedTuple):
+    """What one finding stands for. Its message and its count are about `causes` alone."""
+
+    causes: list[Cause]
+    echoes: list[Cause]
 
 
-def _group_echoes(every: list[_Series]) -> list[list[_Series]]:
-    """Each with the later ones that only repeat its failed calls, and name no callee themselves.
+class Advice(Enum):
+    """What the advice is based on."""
 
-    Those are spans beside the call that pass its message on, and the callee's own errors in calls
-    that were given up.
-    """
-    groups: list[list[_Series]] = []
-    leads: dict[tuple[object, ...], list[_Series]] = {}
-    for series in every:
-        failure, harm = series[0][0].failure, min(one.worst[0] for one in chain(*series))
-        signs: list[tuple[object, ...]] = []
-        if not _STATUS_ONLY.fullmatch(failure.message[:_MESSAGE_MAX]):
-            signs.append((harm, failure.service, without_particulars(failure.message)))
-        account = Account.of(call for one in chain(*series) for call in one.calls)
-        if account and account.call.gave_up:
-            signs.append((harm, account.call.caller, account.call.path[-1]))
-        if not failure.callee and (group := next(filter(None, map(leads.get, signs)), None)):
-            group.append(series)
+    ACCOUNT = auto()  # the spans of the call, such as its limit and the callee's time
+    UNREACHED_CALLEE = auto()  # check that it runs
+    OWN_LINE = auto()  # fix or handle the error there
+    MESSAGE = auto()  # what the words of the error suggest, if anything
+    STACK_TRACE = auto()  # read it, although it shows only libraries
+    NOTHING = auto()  # the general advice of the code applies
+
+
+class Assessment(NamedTuple):
+    """All that is decided about some origins."""
+
+    worst: Origin  # its span is the example
+    harm: Harm
+    impact: Impact
+    n_milder: int  # errors that do less harm than the worst
+    crash: Crash | None  # None unless the finding reads as a crash
+    account: Account | None  # None unless at least half of the errors belong to a call
+    callee: str  # as the failed spans name it, or ""
+    blamed: str  # the callee at fault, or "" if the service itself is
+    frames: tuple[Frame, ...]  # of the application in the worst's stack trace, innermost first
+    advice: Advice
+
+
+# Which errors are one finding
+
+
+def find_clusters(origins: Iterable[Origin]) -> list[Cluster]:
+    """Return a cluster for each finding: first that whose causes have most errors, then by time."""
+    groups = sorted(_join_operations(_group_causes(origins)), key=_count_errors, reverse=True)
+    clusters: list[Cluster] = []
+    calls_by_sign: dict[Hashable, Cluster] = {}
+    for causes in groups:
+        signs = _list_signs(causes)
+        cluster = Cluster(causes, [])
+        if _find_first_failure(causes).callee:
+            # Failed calls are never an echo, but the groups after them may be theirs.
+            for sign in signs:
+                calls_by_sign.setdefault(sign, cluster)
+        elif repeated := [calls_by_sign[sign] for sign in signs if sign in calls_by_sign]:
+            repeated[0].echoes.extend(causes)
             continue
-        groups.append([series])
-        for sign in signs if failure.callee else ():
-            leads.setdefault(sign, groups[-1])
-    return groups
+        clusters.append(cluster)
+    return clusters
 
 
-def _mask_files(key: tuple[str, ...]) -> tuple[str, ...]:
-    return *key[:2], *map(without_files, key[2:])
+def _group_causes(origins: Iterable[Origin]) -> list[Cause]:
+    """Return the causes, in the order in which they began."""
+    causes: dict[tuple[str, ...], Cause] = {}
+    for origin in sorted(origins, key=lambda origin: origin.earliest):
+        key = _make_key(origin.failure, _mask(origin.failure.message))
+        causes.setdefault(key, []).append(origin)
+    return list(causes.values())
 
 
-def _find_shared_key(origin: Origin) -> tuple[object, ...]:
-    """What an error that is no call's shares with those of other operations, if anything.
-
-    That is the line that raised it and its type, or else a message that says more than a status.
-    """
-    service, _operation, callee, message, _reason = origin.failure
-    if callee:
-        return ()
-    text = without_files(without_particulars(message))
-    if frame := origin.stack_trace and find_application_frame(origin.stack_trace):
-        kind, colon, _rest = text.partition(":")
-        return service, frame, kind if colon else text
-    return () if _STATUS_ONLY.fullmatch(message[:_MESSAGE_MAX]) else (service, None, text)
-
-
-def _assess(cause: list[Origin], limits: Thresholds) -> tuple[Impact, list[str]]:
-    """(the impact of the worst of its errors, sentences on what became of them)."""
-    n_by_harm = unite((one.n_by_harm for one in cause), add)
-    harm = Harm(min(n_by_harm))
-
-    def select(
-        counts: Counter[tuple[int, tuple[Receiver, str]]],
-    ) -> dict[tuple[Receiver, str], int]:
-        return {key: n for (kind, key), n in counts.items() if kind == harm != Harm.MINOR}
-
-    # A failed request counts for one origin, but one that succeeds may have handled several.
-    join = add if harm is Harm.FAILURE else max
-    requests = unite((select(one.requests) for one in cause), join)
-    entered = unite((select(one.entered) for one in cause), join)
-    if harm is Harm.FAILURE:
-        entered = Counter({key: n for key, n in requests.items() if key[0][2]}) or entered
-    rare_below, n_others = 0, n_by_harm.total() - n_by_harm[harm]
-    outcome = OUTCOMES[min(one.worst for one in cause)[3]]
-    if harm is Harm.HYGIENE and outcome != UNKNOWN:
-        rare_below = limits[RARE_CASES] + n_others
-    elif harm is Harm.FAILURE and all(one.is_lone for one in cause):
-        rare_below = min(2, limits[RARE_CASES]) + n_others
-    details = [*filter(None, outcome[1:])]
-    if n_others and harm is Harm.FAILURE:
-        details.append(
-            f"{n_others:,} of them {'are' if n_others > 1 else 'is'} handled or expected."
-        )
-    is_new = all(
-        OUTCOMES[one.worst[3]] == CONSTANT or one.failure.message == NO_ANSWER
-        for one in cause
-        if one.worst[0] == harm
-    )
-    impact = Impact(
-        harm,
-        requests=tuple(sorted(requests.items())),
-        entered=tuple(sorted(entered.items())),
-        rare_below=rare_below,
-        revision=2 if is_new else 1,
-    )
-    return impact, details
-
-
-def _key(failure: Failure) -> tuple[str, ...]:
-    """What the errors of one cause share."""
-    callee = alike(failure.callee)
+def _make_key(failure: Failure, masked_message: str) -> tuple[str, ...]:
+    """Return what the errors of one cause share."""
+    callee = alike(failure.callee)  # one spelling for `cart-service` and `shop.CartService`
+    # `reason` says why a call did not reach its callee. That is one fault, whoever called.
     if failure.reason and callee:
         return (callee,)
-    return (
-        failure.service,
-        callee or without_numbers(failure.operation),
-        without_particulars(failure.message),
-    )
+    return failure.service, callee or without_numbers(failure.operation), masked_message
 
 
-def _describe(cause: list[Origin], limits: Thresholds) -> Finding:
-    """Of origins in the order in which they began."""
-    first_ns, n = cause[0].earliest[0], sum(one.n_spans for one in cause)
-    worst = min(cause, key=lambda one: one.worst)
-    impact, outcome = _assess(cause, limits)
-    callers = [*dict.fromkeys(one.failure.service for one in cause)]
-    operations = [*dict.fromkeys(one.failure.operation for one in cause)]
-    # A host's name says more than an interface's.
-    callee = min((one.failure.callee for one in cause), key=lambda name: name != name.lower())
-    unreached, several = bool(cause[0].failure.reason), len(callers) * len(operations) > 1
-    if several:  # of "shop.Cart/Get", the method
-        operations = [*dict.fromkeys(_METHOD.sub("", name) for name in operations)]
-    who = f"{_some(callers)} · {_some(operations)}".removeprefix(" · ")
-    several = several and bool(callee)
-    which = f"to {callee}" if several else f"{who} → {callee}" if callee else f"of {who}"
-    noun, summary = "call" if callee or unreached else "span", _summarise(cause)
+def _mask(message: str) -> str:
+    """Return the message without ids, times, paths and file names. Status codes stay."""
+    return without_files(without_particulars(message))
 
-    routes = [*dict.fromkeys(one.crash[0] for one in cause if one.crash)]
-    is_crash = impact.harm is Harm.FAILURE and len(callers) == 1 and all(o.crash for o in cause)
 
-    def write_message(n: int) -> str:
-        if is_crash and worst.crash:
-            where = f"{callers[0]} · {_some(routes)}".removeprefix(" · ")
-            how = (
-                f" ({plural(n, 'failed call')} to {callee})"
-                if callee
-                else f" ({n:,} times)" * (n > 1)
-            )
-            return f"{where} crashed with status {worst.crash[1]}{how}: {summary}"
-        message = f"{plural(n, noun)} {which} fail{'s' * (n == 1)}"
-        if cause[0].is_timed:
-            message += f"{' at' if n == 1 else ', the first at'} {time_of_day(first_ns)}"
-        return f"{message}: {summary}" if summary else message
+def _join_operations(causes: list[Cause]) -> list[list[Cause]]:
+    """Return the causes in groups: those that are one fault in several operations are together."""
+    groups: dict[Hashable, list[Cause]] = {}
+    for number, cause in enumerate(causes):
+        key = _find_shared_key(cause[0]) or number  # without a shared key, it stays alone
+        groups.setdefault(key, []).append(cause)
+    return list(groups.values())
 
-    evidence: dict[str, Any] = {
-        "spans": n,
-        "callee": callee,
-        "callers": callers,
-        "unreachable": unreached,
-        "first_unix_ns": first_ns,
-        "last_unix_ns": max(one.last_ns for one in cause),
-        "groups": [
-            {
-                "caller": one.failure.service,
-                "operation": one.failure.operation,
-                "message": abridge(one.failure.message, 1000),
-                "spans": one.n_spans,
-            }
-            for one in cause[:_GROUPS_MAX]
-        ],
-    }
-    account, frames = Account.of(call for one in cause for call in one.calls), _list_frames(worst)
-    details = [f"Called by {who}."] * (several and not is_crash)
-    headline, target = f"{_some(routes)} crashes" * is_crash, callee
-    if account:
-        evidence["account"] = account.list_evidence()
-        # The message of a crash has its route, which is the whole path if the call ends there.
-        is_told = is_crash and bool(callee) and len(account.call.path) <= 2
-        details += filter(
-            None, [account.describe_path() * (not is_told), *account.list_sentences()]
-        )
-        if account.call.timed_out and account.call.callee:
-            target = account.call.callee if account.call.callee_ns >= 0 or not callee else callee
-            headline = headline or f"Calls to {target} time out"
-    details += outcome
-    if frames:
-        path, line, function = frames[0].path, frames[0].line, frames[0].function
-        evidence["frame"] = {"file": path, "line": line, "function": function}
-        details.append(
-            f"Raised at {_tail(path)}:{line}" + f" in {_tail(function)}" * bool(function)
-        )
-    elif worst.stack_trace and not target:
-        details.append("No line of your code was found in its stack trace.")
-    if (first := find_cause(worst.stack_trace)) and first.partition(": ")[2] not in summary:
-        details.append(f"Caused by {abridge(first, _SUMMARY_MAX)}")
-    database = account.call.database if account and is_address(target) else ""
-    return Finding.of(
-        CODES,
-        "status.origin",
-        write_message(n),
-        worst.worst[2:3],
-        evidence,
-        details=tuple(details),
-        advice=_advise(worst, callee, frames, account),
-        subject=_identify(cause[0].released),
-        identity=without_files(_identify(cause[0].failure)),
-        headline=headline,
-        is_crash=is_crash,
-        source=frames[0].place if frames else None,
+
+def _find_shared_key(origin: Origin) -> Hashable | None:
+    """Return what an error shares with the same fault in other operations of its service."""
+    failure = origin.failure
+    if failure.callee:
+        return None  # its key has the callee in place of the operation, so it is joined already
+    message = _mask(failure.message)
+    if frame := find_application_frame(origin.stack_trace):
+        # One line that raises one type is one fault, whatever follows "KeyError:".
+        error_type, _colon, _details = message.partition(":")
+        return failure.service, frame, error_type
+    if is_status_only(failure.message):
+        return None  # unrelated faults say "HTTP 500" too
+    return failure.service, message
+
+
+def is_status_only(message: str) -> bool:
+    """Return whether a message is empty, or says no more than "HTTP 500" or "error"."""
+    return bool(_STATUS_ONLY.fullmatch(message[:_STATUS_MAX]))
+
+
+def _list_signs(causes: list[Cause]) -> list[Hashable]:
+    """Return the signs by which an echo and the failed calls that it repeats are matched.
+
+    One equal sign is enough. Each has the harm, so that no harm hides in a finding of another.
+    """
+    origins, failure = [*chain(*causes)], _find_first_failure(causes)
+    harm = _find_worst(origins).worst.harm
+    signs: list[Hashable] = []
+    # A span beside the call passes its message on. A mere status could come from anywhere.
+    if not is_status_only(failure.message):
+        signs.append((harm, failure.service, without_particulars(failure.message)))
+    # The callee fails in a call that was given up. Both errors then have that call as account.
+    account = _find_account(origins)
+    if account and account.call.gave_up:
+        called_operation = account.call.path[-1]
+        signs.append((harm, account.call.caller, called_operation))
+    return signs
+
+
+def _find_first_failure(causes: list[Cause]) -> Failure:
+    return causes[0][0].failure
+
+
+def _count_errors(causes: list[Cause]) -> int:
+    return sum(origin.n_spans for origin in chain(*causes))
+
+
+def _find_worst(origins: list[Origin]) -> Origin:
+    """Return the origin of the earliest error among those with the worst harm."""
+    return min(origins, key=lambda origin: origin.worst)
+
+
+def _find_account(origins: list[Origin]) -> Account | None:
+    return Account.of(call for origin in origins for call in origin.calls)
+
+
+# What is said about them
+
+
+def assess(origins: list[Origin], limits: Thresholds) -> Assessment:
+    """Return the decisions about these origins, which are in the order in which they began."""
+    worst, account, callee = _find_worst(origins), _find_account(origins), _choose_callee(origins)
+    frames = tuple(islice(list_application_frames(worst.stack_trace), _FRAMES_MAX))
+    return Assessment(
+        worst=worst,
+        harm=worst.worst.harm,
+        impact=measure_impact(origins, limits),
+        n_milder=_count_milder(origins, worst.worst.harm),
+        crash=_find_crash(origins),
+        account=account,
+        callee=callee,
+        blamed=_choose_blamed(callee, account),
         frames=frames,
-        template=Template(write_message(CASES), Sums(n), (-first_ns,)),
-        cases=add_cases(one.cases for one in cause),
-        impact=impact,
-        operations=frozenset(_name_operations(cause, impact.harm, target, account)),
-        place=f"calls to {database and f'{database} at '}{target}" if target else callers[0],
-        brief=_write_brief(summary, _some(operations), account),
-        calls=tuple(
-            (caller, callee or target) for caller in callers if callee or target not in ("", caller)
-        ),
+        advice=_choose_advice(worst, callee, account, has_own_line=bool(frames)),
     )
 
 
-def _write_brief(summary: str, operations: str, account: Account | None) -> str:
-    """The timeout, or else the message. A mere status needs the operation that gave it."""
-    brief = abridge(_APPENDIX.sub("", summary), _MESSAGE_MAX)
-    if _STATUS_ONLY.fullmatch(brief):
-        source = account.call.path[-1].operation if account else operations
-        brief = f"{brief} from {source}" if brief else f"{source} fails"
-    if not account:
-        return brief
-    n = account.call.attempts
-    return (account.describe_timeout() or brief) + f", with {n:,} attempts for each call" * (n > 1)
+def measure_impact(origins: list[Origin], limits: Thresholds) -> Impact:
+    """Return the harm of the worst of these errors, and the requests that suffer that harm."""
+    worst = _find_worst(origins).worst
+    requests = _count_requests((origin.requests for origin in origins), worst.harm)
+    entered = _count_requests((origin.entered for origin in origins), worst.harm)
+    if worst.harm is Harm.FAILURE:
+        # If requests fail where they entered the system, just those are the ones that users lost.
+        entered = _keep_roots(requests) or entered
+    return Impact(
+        worst.harm,
+        requests=tuple(sorted(requests.items())),
+        entered=tuple(sorted(entered.items())),
+        rare_below=_find_rare_limit(origins, limits),
+        revision=_find_revision(origins, worst.harm),
+    )
 
 
-def _name_operations(
-    cause: list[Origin], harm: Harm | None, callee: str, account: Account | None
-) -> Iterator[tuple[str, ...]]:
-    """Those by which the findings of other rules are known as its cause, or as its effect."""
-    timed_out = account and account.call.timed_out
-    if account and timed_out and account.is_delayed and harm is Harm.FAILURE:
+def _count_requests(by_origin: Iterable[RequestsByHarm], harm: Harm) -> _Requests:
+    """Return how many requests of each route suffer this harm from any of the origins."""
+    if harm is Harm.MINOR:
+        return Counter()  # none suffers; they were counted only to find constant errors
+    harmed = (
+        {route: n for (their_harm, route), n in counts.items() if their_harm == harm}
+        for counts in by_origin
+    )
+    # A failed request counts for one origin, but one that succeeds may have handled several.
+    return unite(harmed, add if harm is Harm.FAILURE else max)
+
+
+def _keep_roots(requests: _Requests) -> _Requests:
+    """Return those requests that no other span called."""
+    roots: _Requests = Counter()
+    for (receiver, route), n in requests.items():
+        _service, _kind, is_root = receiver
+        if is_root:
+            roots[receiver, route] = n
+    return roots
+
+
+def _find_rare_limit(origins: list[Origin], limits: Thresholds) -> int:
+    """Return the number of errors below which the finding is rare, and so minor; or 0 for never.
+
+    The report compares it with all errors of the finding, if there are enough requests to tell.
+    Only those with the worst harm should count, so the milder ones are added to the limit.
+    """
+    worst = _find_worst(origins).worst
+    n_milder = _count_milder(origins, worst.harm)
+    if worst.outcome is Outcome.UNKNOWN:
+        return 0  # the span of its request is missing, so that may have failed
+    if worst.harm is Harm.HYGIENE:
+        return limits[RARE_CASES] + n_milder  # a few handled errors are normal
+    if worst.harm is Harm.FAILURE and all(origin.is_lone for origin in origins):
+        # These calls are outside any request, so no user saw them fail. A single one is excused.
+        return min(2, limits[RARE_CASES]) + n_milder
+    return 0
+
+
+def _count_milder(origins: list[Origin], harm: Harm) -> int:
+    """Return how many errors do less than this harm, which is their worst."""
+    return sum(origin.n_by_harm.total() - origin.n_by_harm[harm] for origin in origins)
+
+
+def _find_revision(origins: list[Origin], harm: Harm) -> int:
+    """Return the first revision of this rule that finds this harm. Older baselines excuse it.
+
+    Revision 2 adds the errors that nearly every request handles, and the calls without an answer.
+    """
+    for origin in origins:
+        is_of_revision_2 = origin.worst.outcome is Outcome.CONSTANT or origin.is_unanswered
+        if origin.worst.harm is harm and not is_of_revision_2:
+            return 1
+    return 2
+
+
+def _find_crash(origins: list[Origin]) -> Crash | None:
+    """Return the worst error's route and status, if the finding reads as a crash."""
+    worst = _find_worst(origins)
+    if worst.worst.harm is not Harm.FAILURE:
+        return None  # a caller handles the 500, or it is expected
+    if len({origin.failure.service for origin in origins}) > 1:
+        return None  # a crash belongs to one service; these only share a callee that is down
+    if not all(origin.crash for origin in origins):
+        return None  # its count would include errors that are no crashes
+    return worst.crash
+
+
+def _choose_callee(origins: list[Origin]) -> str:
+    """Return one spelling of the callee. A host's name says more than an interface's."""
+    names = [origin.failure.callee for origin in origins]
+    hosts = [name for name in names if name == name.lower()]  # not `shop.CartService`
+    return (hosts or names)[0]
+
+
+def find_late_callee(account: Account | None) -> str:
+    """Return the callee for which the calls wait until they time out, or ""."""
+    return account.call.callee if account and account.call.timed_out else ""
+
+
+def _choose_blamed(callee: str, account: Account | None) -> str:
+    """Return the callee at fault. In a timeout, the account may know it better than the error."""
+    late_callee = find_late_callee(account)
+    has_own_span = account is not None and account.call.callee_ns >= 0
+    if late_callee and has_own_span:
+        return late_callee  # the service that did the work, whichever name the call used
+    return callee or late_callee  # a span that times out around a call names no callee itself
+
+
+def _choose_advice(
+    worst: Origin, callee: str, account: Account | None, *, has_own_line: bool
+) -> Advice:
+    """Return the best evidence for advice: a call's spans, a line of code, or the message."""
+    if account and _has_advice(account, callee, worst.failure.message):
+        return Advice.ACCOUNT
+    if callee and worst.failure.reason:
+        return Advice.UNREACHED_CALLEE
+    if has_own_line:
+        return Advice.OWN_LINE
+    if callee:
+        return Advice.MESSAGE
+    return Advice.STACK_TRACE if worst.stack_trace else Advice.NOTHING
+
+
+def _has_advice(account: Account, callee: str, message: str) -> bool:
+    """Return whether the spans of the call say more than the message.
+
+    They do for every timeout, and for a connection that fails although the callee got the call.
+    """
+    if account.call.timed_out:
+        return True
+    if not callee:
+        return False  # an error that a callee raises itself is about its code, whatever its words
+    return bool(account.advise_on_cause(message))
+
+
+# How the finding is recognised
+
+
+def identify(failure: Failure) -> str:
+    """Return the name by which a baseline knows this cause in a later run."""
+    message = failure.message
+    if is_address(failure.callee):
+        # Addresses are given out anew with every deployment: then the caller is what stays.
+        failure, message = failure._replace(callee=""), failure.reason or message
+    return " ".join(_make_key(failure, without_particulars(message)))
+
+
+def name_operations(origins: list[Origin], assessment: Assessment) -> Iterator[tuple[str, ...]]:
+    """Yield the names by which findings of other rules are known as its cause, or as its effect."""
+    account = assessment.account
+    timed_out = account is not None and account.call.timed_out
+    # Requests fail because calls lose their time outside the callee's span, as in a queue.
+    if account and timed_out and account.is_delayed and assessment.harm is Harm.FAILURE:
         yield name_late_calls(account.call.caller, *account.call.path[-1])
-    for one in cause:
-        service, operation, _callee, message, _reason = one.failure
-        yield from (name_errors(service, name) for name in (operation, *one.entries))
-        if harm is Harm.HYGIENE and (timed_out or TIMEOUT.search(message[:1000])):
-            yield name_timeout(service, operation, callee)
-        if one.is_deadlock:
-            yield name_deadlocks(service)
-        if is_pool_error(message):
-            yield name_pool_errors(service)
+    for origin in origins:
+        yield from _name_errors(origin)
+        # A timeout that its request survives may be what another rule reports as lost time.
+        is_timeout = timed_out or _is_timeout(origin)
+        if is_timeout and assessment.harm is Harm.HYGIENE:
+            yield name_timeout(origin.failure.service, origin.failure.operation, assessment.blamed)
 
 
-def _advise(
-    worst: Origin, callee: str, frames: tuple[CodeFrame, ...], account: Account | None
-) -> str:
-    """From the best evidence: the spans of the call, a line of the application, or the message."""
-    message = worst.failure.message
-    # An error that a callee raises itself is about its own code, whatever its words.
-    if account and (callee or account.call.timed_out) and (own := account.advise_on_cause(message)):
-        advice = own
-    elif callee and worst.failure.reason:
-        advice = f"check that {callee} runs, and read its logs"
-    elif frames:
-        name = _tail(re.split(r"[/\\]", frames[0].path)[-1])
-        advice = f"fix what causes this error, or handle it at {name}:{frames[0].line}"
-    elif callee:
-        advice = advise_by_message(message)
-    else:
-        advice = "read that stack trace, and check what your code gave to the library"
-        advice *= bool(worst.stack_trace)
-    if account and (more := account.advise_on_attempts()):
-        return f"{advice or f'read the logs of {account.callee} at that time'}; {more}"
-    return advice
+def _is_timeout(origin: Origin) -> bool:
+    """Return whether its calls end without an answer, or its message speaks of a timeout."""
+    return origin.is_unanswered or bool(TIMEOUT.search(origin.failure.message[:_READ_MAX]))
 
 
-def _list_frames(origin: Origin) -> tuple[CodeFrame, ...]:
-    """The application's own, from the one that raised the error."""
-    kind = re.match(r"[\w.]{1,60}(?=:|$)", without_stack_trace(origin.failure.message))
-    error = kind[0] if kind else ""
-    label = f"raises {error or 'the error'}"
-    own = list_application_frames(origin.stack_trace) if origin.stack_trace else ()
-    return tuple(
-        CodeFrame(*frame, label="" if nth else label, is_caller=nth > 0, error="" if nth else error)
-        for nth, frame in enumerate(islice(own, _FRAMES_MAX))
-    )
-
-
-def _identify(failure: Failure) -> str:
-    """Addresses are given out anew with every deployment: then the caller is what stays."""
-    if not is_address(failure.callee):
-        return " ".join(_key(failure))
-    return " ".join(_key(failure._replace(callee="", message=failure.reason or failure.message)))
-
-
-def _summarise(cause: list[Origin]) -> str:
-    """The message, if there is one and it is short; else the reasons in the order they came."""
-    message = without_stack_trace(hide_credentials(cause[0].failure.message))
-    reasons = [*dict.fromkeys(one.failure.reason for one in cause)]
-    if reasons[0] and (len(message) > _MESSAGE_MAX // 2 or len(reasons) > 1):
-        return ", then ".join(reasons)
-    return abridge(" ".join(message.split()), _SUMMARY_MAX)
-
-
-def _tail(name: str) -> str:
-    return name if len(name) <= _PLACE_MAX else "…" + name[1 - _PLACE_MAX :]
-
-
-def _some(names: list[str]) -> str:
-    return ", ".join([*names[:_NAMED_MAX], "…"] if len(names) > _NAMED_MAX else names)
+def _name_errors(origin: Origin) -> Iterator[tuple[str, ...]]:
+    """Yield the names of its spans, of the jobs that they fail, and of its kind of error."""
+    service = origin.failure.service
+    for span_name in (origin.failure.operation, *origin.entries):
+        yield name_errors(service, span_name)
+    if origin.is_deadlock:
+        yield name_deadlocks(service)
+    if is_pool_error(origin.failure.message):
+        yield name_pool_errors(service)

@@ -20,7 +20,7 @@ from spanproof.findings.harm import Receiver
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
 from spanproof.table.grouping import Groups
-from spanproof.topics.requests.origin.outcomes import CONSTANT, OUTCOMES
+from spanproof.topics.requests.origin.outcomes import Outcome
 from spanproof.topics.requests.origin.search import Origin, Origins
 
 _REQUESTS_MIN: Final = 10
@@ -35,12 +35,12 @@ def raise_constant_errors(found: Origins) -> Steps[Origins]:
     """Return the origins, of which these are no longer minor."""
     periods = {
         key: (
-            one.earliest[0],
-            max(one.last_ns, one.earliest[0] + _PERIOD_MIN_NS),
+            one.earliest.start_ns,
+            max(one.last_ns, one.earliest.start_ns + _PERIOD_MIN_NS),
             {route for _harm, (_receiver, route) in one.requests},
         )
         for key, one in found.items()
-        if one.worst[0] == Harm.MINOR and one.requests.total() >= _REQUESTS_MIN
+        if one.worst.harm == Harm.MINOR and one.requests.total() >= _REQUESTS_MIN
     }
     if not periods:
         return found
@@ -69,14 +69,14 @@ def _count_requests(periods: _Periods, part: Recording) -> Counter[tuple[tuple[s
 
 
 def _raise(origin: Origin) -> Origin:
-    harm = int(CONSTANT[0])
+    harm = Outcome.CONSTANT.harm
     requests, entered = (
-        Counter({(harm, route): n for (_harm, route), n in counts.items()})
+        Counter({(int(harm), route): n for (_harm, route), n in counts.items()})
         for counts in (origin.requests, origin.entered)
     )
     return origin._replace(
-        worst=(harm, *origin.worst[1:3], OUTCOMES.index(CONSTANT)),
-        n_by_harm=Counter({harm: origin.n_spans}),
+        worst=origin.worst._replace(harm=harm, outcome=Outcome.CONSTANT),
+        n_by_harm=Counter({int(harm): origin.n_spans}),
         requests=requests,
         entered=entered,
     )

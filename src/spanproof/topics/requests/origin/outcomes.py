@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from enum import IntEnum
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -48,22 +49,28 @@ _EXPECTED: Final = re.compile(
 )
 _EXPECTED_STATUSES: Final = (404, 409, 410, 412, 416)
 _EXPECTED_OF_RPC: Final = ("5", "6")
-CONSTANT: Final = (
-    Harm.HYGIENE,
-    "While it lasts, nearly every request of its route has it, so a fallback may hide a fault.",
-)
-UNKNOWN: Final = Harm.HYGIENE, "The span of its request is missing, so that may have failed too."
-OUTCOMES: Final = (  # the first that fits counts
-    (Harm.MINOR, "The request is a health check."),
-    (Harm.MINOR, "The request was refused as wrong, and no server failed because of that."),
-    (Harm.MINOR, "A long poll was cancelled."),
-    (Harm.FAILURE, ""),
-    UNKNOWN,
-    (Harm.MINOR, "The work was cancelled, and its request succeeded."),
-    (Harm.MINOR, "The error stays inside a request that succeeds."),
-    (Harm.HYGIENE, "No request fails because of it."),
-    CONSTANT,  # constant.py decides that
-)
+
+
+class Outcome(IntEnum):
+    """What became of an error. The first that fits counts."""
+
+    HEALTH_CHECK = 0  # its request is one
+    REFUSED = 1  # the request was wrong, and no server failed because of that
+    CANCELLED_POLL = 2
+    FAILS_ROOT = 3
+    UNKNOWN = 4  # the span of its request is missing
+    CANCELLED_WORK = 5  # in a request that succeeds
+    STAYS_INSIDE = 6  # an INTERNAL span, in a request that succeeds
+    HANDLED = 7
+    CONSTANT = 8  # minor, but nearly every request has it; constant.py decides that
+
+    @property
+    def harm(self) -> Harm:
+        if self is Outcome.FAILS_ROOT:
+            return Harm.FAILURE
+        if self in (Outcome.UNKNOWN, Outcome.HANDLED, Outcome.CONSTANT):
+            return Harm.HYGIENE
+        return Harm.MINOR
 
 
 class Outcomes(NamedTuple):
@@ -72,7 +79,7 @@ class Outcomes(NamedTuple):
     An error `is_hidden` if it is minor only as long as it is not the rule.
     """
 
-    outcome: Int64  # its place in OUTCOMES
+    outcome: Int64  # an `Outcome`
     harm: Int64
     is_lone_call: Mask
     failed_root: Int32
@@ -92,6 +99,7 @@ def find_outcomes(requests: Requests, failed: Mask, rows: Int32, message: Texts)
     is_refused = _are_refusals(requests, rows) | (is_call & message.matches(_REFUSAL.search))
     # A 401 does not excuse a call that found the login service dead.
     is_unanswered = message.matches(lambda text: reason_of(text) or TIMEOUT.search(text))
+    is_unanswered |= ~requests.attributes.failed[rows]  # a timeout that no span reports
     is_unanswered |= requests.attributes.http_status[rows] > 0
     is_refused |= _are_refusals(requests, entry) & ~(is_call & is_unanswered)
     is_refused &= ~_fail_servers(requests, waiting, failed, _are_refusals)[rows]
@@ -102,9 +110,17 @@ def find_outcomes(requests: Requests, failed: Mask, rows: Int32, message: Texts)
         is_poll &= ~_fail_servers(requests, waiting, failed, are_long_polls)[rows]
     is_inner = (requests.kind[rows] == SpanKind.INTERNAL) & ~failed[entry]
     is_cut = (requests.identity.parent[top] == MISSING) & ~is_among(requests.kind[top], _SERVING)
-    tests = [is_probe, is_refused, is_poll, has_failed, is_cut, is_cancelled, is_inner]
-    outcome = np.select(tests, list(range(len(tests))), len(tests))
-    harm = np.array([harm for harm, _sentence in OUTCOMES])[outcome]
+    fits = {
+        Outcome.HEALTH_CHECK: is_probe,
+        Outcome.REFUSED: is_refused,
+        Outcome.CANCELLED_POLL: is_poll,
+        Outcome.FAILS_ROOT: has_failed,
+        Outcome.UNKNOWN: is_cut,
+        Outcome.CANCELLED_WORK: is_cancelled,
+        Outcome.STAYS_INSIDE: is_inner,
+    }
+    outcome = np.select([*fits.values()], [*map(int, fits)], int(Outcome.HANDLED))
+    harm = np.array([kind.harm for kind in Outcome])[outcome]
     failing = rows_where(harm == Harm.FAILURE)
     failing = failing[np.lexsort((requests.tiebreak[rows[failing]], requests.start[rows[failing]]))]
     firsts = Groups.by(failing, root[failing]).first

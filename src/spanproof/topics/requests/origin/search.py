@@ -28,6 +28,7 @@ from spanproof.table.identity import Identity
 from spanproof.table.texts import Texts, combine_texts, encode_texts
 from spanproof.topics.requests.origin.outcomes import (
     CANCELLED,
+    Outcome,
     are_handled_violations,
     find_outcomes,
 )
@@ -47,38 +48,54 @@ class Failure(NamedTuple):
     reason: str
 
 
-class Origin(NamedTuple):
-    """Errors of one operation that are alike, as plain data that adds up over parts.
+class Moment(NamedTuple):
+    """The start of a span. Its position in the input orders equal starts."""
 
-    `failure` is that of the first span of the input, and `released` the same as fingerprints have
-    it. `earliest` is (start, position) of the span that starts first, and `is_timed` says whether
-    that start is a time. `worst` is (harm, start, position, outcome) of the first span with the
-    worst harm, whose `stack_trace` it has. `n_by_harm` counts the spans, and `requests` the
-    requests that fail or handle the error. With `is_lone`, each span that fails its root is a call
-    that is that root. `crash` is the route and status of the worst span's request, if an exception
-    in the application made that answer with 500 or more. With `is_deadlock`, all are queries that
-    a deadlock aborted. `entered` counts as `requests` does, where those entered the system. `calls`
-    is a sample of the failing calls, and `entries` has the span names of the jobs that they fail.
-    """
-
-    failure: Failure
-    released: Failure
+    start_ns: int
     position: int
+
+
+class WorstSpan(NamedTuple):
+    """The first span with the worst harm. Of several, the least is the worst."""
+
+    harm: Harm
+    start_ns: int
+    position: int
+    outcome: Outcome
+
+
+class Crash(NamedTuple):
+    """A request that answers with 500 or more because of an exception in the application."""
+
+    route: str
+    status: int
+
+
+RequestsByHarm = Counter[tuple[int, tuple[Receiver, str]]]  # by harm, and by receiver and route
+
+
+class Origin(NamedTuple):
+    """Errors of one operation that are alike, as plain data that adds up over parts."""
+
+    failure: Failure  # that of the first span of the input
+    released: Failure  # the same, as fingerprints have it
+    position: int  # of that span
     n_spans: int
-    earliest: tuple[int, int]
+    earliest: Moment
     last_ns: int
-    is_timed: bool
-    stack_trace: str
+    is_timed: bool  # whether the earliest start is a time
+    stack_trace: str  # of the worst span
     cases: Cases
-    worst: tuple[int, int, int, int]
-    n_by_harm: Counter[int]
-    requests: Counter[tuple[int, tuple[Receiver, str]]]
-    entered: Counter[tuple[int, tuple[Receiver, str]]]
-    calls: tuple[FailingCall, ...]
-    entries: frozenset[str]
-    is_lone: bool
-    crash: tuple[str, int] | None = None
-    is_deadlock: bool = False
+    worst: WorstSpan
+    n_by_harm: Counter[int]  # of spans
+    requests: RequestsByHarm  # those that fail or handle the error
+    entered: RequestsByHarm  # the same, counted where they entered the system
+    calls: tuple[FailingCall, ...]  # a sample
+    entries: frozenset[str]  # the span names of the jobs that these errors fail
+    is_lone: bool  # each span that fails its root is a call that is that root
+    crash: Crash | None = None  # of the worst span's request
+    is_deadlock: bool = False  # all are queries that a deadlock aborted
+    is_unanswered: bool = False  # the span of `failure` reports no error (unanswered.py)
 
     @property
     def key(self) -> tuple[str, ...]:
@@ -255,18 +272,18 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
             released=as_released,
             position=int(positions[at]),
             n_spans=int(own.size),
-            earliest=(int(start[first]), int(positions[first])),
+            earliest=Moment(int(start[first]), int(positions[first])),
             last_ns=int(start[own].max()),
             is_timed=bool(timed[first]),
             stack_trace=errors.stack_trace.at(worst),
             cases=Cases.of(CaseColumns(start, positions, positions).take(own)).with_tests(
                 counter.name_tests(own)
             ),
-            worst=(
-                int(outcomes.harm[worst]),
+            worst=WorstSpan(
+                Harm(outcomes.harm[worst]),
                 int(start[worst]),
                 int(positions[worst]),
-                int(outcomes.outcome[worst]),
+                Outcome(outcomes.outcome[worst]),
             ),
             n_by_harm=Counter(harm.tolist()),
             requests=n_requests,
@@ -275,17 +292,18 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
             entries=frozenset(filter(None, job.take(own).to_list())),
             is_lone=bool(outcomes.is_lone_call[own[harm == Harm.FAILURE]].all()),
             is_deadlock=bool(is_deadlock[own].all()),
+            is_unanswered=not is_marked[at],
             crash=_find_crash(requests, rows[worst]) if errors.stack_trace.at(worst) else None,
         )
 
 
-def _find_crash(requests: Requests, row: int) -> tuple[str, int] | None:
+def _find_crash(requests: Requests, row: int) -> Crash | None:
     """A failed call is about its callee, unless it has the line of the application that made it."""
     span = Operation(requests, row)
     status = int(requests.attributes.http_status[span.entry])
     is_own = not requests.is_call[row] or requests.attributes.read_source(row)
     is_crash = is_own and requests.is_served[span.entry] and status >= SERVER_ERROR
-    return (span.request, status) if is_crash else None
+    return Crash(span.request, status) if is_crash else None
 
 
 def find_services_at(addresses: frozenset[str], requests: Requests) -> set[tuple[str, str, str]]:

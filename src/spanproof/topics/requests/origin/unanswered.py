@@ -24,6 +24,7 @@ from spanproof.table.grouping import mask_of, rows_where
 from spanproof.table.hashes import hash_columns
 from spanproof.vocabulary.otlp import SpanKind
 
+# It stands in for the message of an error, so identities contain it, and it must not change.
 NO_ANSWER: Final = "no answer before a timeout"
 _RECORDING: Final = re.compile(r"spanproof|opentelemetry\.instrumentation\.(?:httpx|aiohttp)")
 _CALLS_MIN: Final = 10
