@@ -88,7 +88,7 @@ def _list_origins(loops: Loops) -> Iterator[Finding]:
 
     # If an origin's line was edited during the run, only its last version can be fixed.
     versions = sorted(loops.usages.items(), key=lambda item: item[1].latest)
-    usages = {version[:2]: usage for version, usage in versions}
+    usages = {(version.service, version.origin): usage for version, usage in versions}
     origins: dict[tuple[str, str], list[Total]] = defaultdict(list)
     for total in (total for total in loops.series.values() if total.worst.part):
         origins[total.worst.key[0], total.worst.part].append(total)

@@ -1,14 +1,30 @@
-"""Tallies the series. The calls of one may belong to several origins, and so to several fixes."""
+"""Adds up the loops that series.py finds, and describes the worst case of each.
+
+    series   the calls of one key, such as one statement, in one request
+    origin   the query that selected the objects for which an ORM loads a relation lazily
+    share    the calls of a series that have one origin, and so one fix; usually the whole series
+
+    GET /books   ━━━━━━━━━━━━━━━━━━━━━━━━━━━━━━━━━
+      books       ━━              drafts ━━            two origins
+      author         ━  ━  ━  ━             ━  ━  ━    one series, in two shares
+
+Arrays have one of four indices, which their comments name. A *row* is a span of the part. A
+*series* or a *share* is the number of its group in a `Groups`. A *place* is an index into
+`Groups.rows`, which lists the calls of all groups, each group in the order of their starts.
+
+`tally_loops` is the entry. `_tally_shares` has the steps, and `_describe_share` the facts.
+"""
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32
+from spanproof.arrays import Float64, Int32, Mask
 from spanproof.calls import released, statements
 from spanproof.calls.costs import are_on_critical_path
 from spanproof.calls.keys import REDACTED_ID, Basis, Keys
@@ -21,280 +37,414 @@ from spanproof.findings import ROWS_MAX
 from spanproof.recording import Recording
 from spanproof.rules.tallies import Example, Tally, find_worst, merge_tallies, tally
 from spanproof.table.grouping import Groups, number_keys, rows_where
+from spanproof.table.texts import Texts
 from spanproof.topics.requests.n_plus_one.advice import classify_statement
 from spanproof.topics.requests.n_plus_one.demands import Usage, Use
 from spanproof.topics.requests.n_plus_one.limits import CALLS, IN_TESTS
 from spanproof.topics.requests.n_plus_one.series import find_revisions, find_series
 
-_SOURCES_MAX: Final = 4  # lines that a series names
+_LINES_MAX: Final = 4  # source lines that a share names
 _SHARE_MIN: Final = 3  # calls of a series that give their origin a finding
-_Version = tuple[str, str, int, tuple[int, int]]  # a service, an origin, and where its call stands
+
+
+class Version(NamedTuple):
+    """An origin, and where its call stands in the source. An edit during the run may move it."""
+
+    service: str
+    origin: str
+    line: int
+    end: tuple[int, int]
 
 
 class Loops(NamedTuple):
-    """The `part` of a series names its origin. `uses` has the routes that run each line."""
+    """The loops of a part of the input, as plain data that adds up over parts."""
 
-    series: Tally
-    usages: dict[_Version, Usage]
-    uses: frozenset[Use]
+    series: Tally  # the `part` of each total's example names its origin, or is ""
+    usages: dict[Version, Usage]  # what is loaded for the objects of each origin
+    uses: frozenset[Use]  # the routes that run each line
 
     def plus(self, other: Loops) -> Loops:
         usages = _add_usages((*self.usages.items(), *other.usages.items()))
         return Loops(merge_tallies(self.series, other.series), usages, self.uses | other.uses)
 
 
-def _add_usages(usages: Iterable[tuple[_Version, Usage]]) -> dict[_Version, Usage]:
-    sums: dict[_Version, Usage] = {}
-    for key, usage in usages:
-        sums[key] = sums[key].plus(usage) if key in sums else usage
-    return sums
+class _Shares(NamedTuple):
+    """Columns by share."""
+
+    calls: Groups
+    first_of_series: Int32  # the row of the first call of its whole series
+    request: Int32  # the row of the span that received its request
+    route: Texts
+    keys: Keys
+    origin: list[str]  # its name, or ""
+    relation: list[str]  # if that is part of its identity; else ""
+    cost_ns: Float64
+    is_at_once: Mask
+
+    def spell_key(self, share: int) -> str:
+        """Return its key, as identities have it."""
+        key, relation = self.keys.spell(share), self.relation[share]
+        return f"{key} for {relation}" if relation else key
+
+
+class _Line(NamedTuple):
+    """The calls of a share that one source line makes."""
+
+    first_call: Operation
+    n_calls: int
 
 
 def tally_loops(part: Recording) -> Loops:
-    requests, (series, keys) = part.requests, find_series(part)
-    if not requests.attributes.has_orm:
-        return Loops(_tally_series(part, series, keys, {}), {}, frozenset())
+    """Return the loops of this part, and what the probe knows about their origins."""
+    requests = part.requests
+    series, keys = find_series(part)
+    if not requests.attributes.has_orm:  # only the probe records origins, so skip their imports
+        return Loops(_tally_shares(part, series, keys, {}), {}, frozenset())
     from spanproof.topics.requests.n_plus_one.loads import list_usages
     from spanproof.topics.requests.n_plus_one.uses import list_uses
 
-    found = [*list_usages(requests, requests.entry[series.first])]
-    origins = {row: name for name, _usage, rows in found for row in rows}
-    usages = _add_usages(
-        ((requests.service.at(rows[0]), name, site.line, site.end), usage)
-        for name, usage, rows in found
-        for site in [usage.worst.place.site]
+    origin_by_row: dict[int, str] = {}
+    usages = []
+    for origin, usage, rows in list_usages(requests, requests.entry[series.first]):
+        origin_by_row.update(dict.fromkeys(rows, origin))
+        site = usage.worst.place.site
+        usages.append((Version(requests.service.at(rows[0]), origin, site.line, site.end), usage))
+    totals = _tally_shares(part, series, keys, origin_by_row)
+    return Loops(totals, _add_usages(usages), frozenset(list_uses(requests)))
+
+
+def _add_usages(usages: Iterable[tuple[Version, Usage]]) -> dict[Version, Usage]:
+    sums: dict[Version, Usage] = {}
+    for version, usage in usages:
+        sums[version] = sums[version].plus(usage) if version in sums else usage
+    return sums
+
+
+def _tally_shares(
+    part: Recording, series: Groups, keys: Keys, origin_by_row: dict[int, str]
+) -> Tally:
+    """Return a total for each service, key, route, origin and relation. Each share is a case."""
+    if not len(series):
+        return {}
+    requests = part.requests
+    # Tests may ask that two rows be a loop. Each of their origins then needs no more than that.
+    n_min = 2 if part.thresholds[IN_TESTS] == 2 else _SHARE_MIN
+    calls, series_of_share, origins = _split_series(series, origin_by_row, n_min)
+    request = requests.entry[calls.first]
+    shares = _Shares(
+        calls=calls,
+        first_of_series=series.first[series_of_share],
+        request=request,
+        route=name_requests(requests, request),
+        keys=keys.take(series_of_share),
+        origin=origins,
+        relation=_name_relations(part, calls),
+        cost_ns=_measure_costs(requests, calls),
+        is_at_once=_are_at_once(requests, calls),
     )
-    return Loops(_tally_series(part, series, keys, origins), usages, frozenset(list_uses(requests)))
+    total_of_share = _number_totals(requests, shares)
+    totals = tally(
+        requests,
+        request,
+        (total_of_share,),
+        partial(_describe_share, requests, shares),
+        marked=(calls.first, request),
+        sizes=(calls.sizes, shares.cost_ns),  # the worst case has most calls, and then most cost
+        n_spans=calls.sizes,
+        cost_ns=shares.cost_ns,
+        revisions=find_revisions(requests, series, keys, part.thresholds)[series_of_share],
+        located=_find_busiest_lines(requests, calls),  # each share's cost goes to that line
+    )
+    partners = _find_partners(requests, shares, total_of_share)
+    return {
+        name: total._replace(partners=frozenset(partners[name])) for name, total in totals.items()
+    }
 
 
 def _split_series(
-    series: Groups, origins: dict[int, str], n_min: int
+    series: Groups, origin_by_row: dict[int, str], n_min: int
 ) -> tuple[Groups, Int32, list[str]]:
-    """Return the shares of the origins, and for each its series and its origin's name, or "".
-
-    A share that is too small to be a loop is counted with the largest.
-    """
-    if not origins:
+    """Return the calls of each share, its series, and the name of its origin or ""."""
+    if not origin_by_row:  # each series is one share, and the loop below is slow
         return series, np.arange(len(series), dtype=np.int32), [""] * len(series)
-    numbers: dict[tuple[int, str], int] = {}
-    shares: list[int] = []
-    for nth in range(len(series)):
-        names = [origins.get(row, "") for row in series.members(nth).tolist()]
-        sizes = Counter(names)
-        largest = sizes.most_common(1)[0][0]
-        for name in names:
-            is_loop = sizes[name] >= (n_min if name else CALLS.default)
-            shares.append(numbers.setdefault((nth, name if is_loop else largest), len(numbers)))
-    split = Groups.numbered(series.rows, np.array(shares), len(numbers))
-    return split, np.array([nth for nth, _ in numbers], np.int32), [name for _, name in numbers]
+    shares: dict[tuple[int, str], int] = {}  # their numbers, by series and origin
+    share_by_place: list[int] = []
+    for number in range(len(series)):
+        origins = [origin_by_row.get(row, "") for row in series.members(number).tolist()]
+        origins = _absorb_small_shares(origins, n_min)
+        share_by_place += [shares.setdefault((number, origin), len(shares)) for origin in origins]
+    calls = Groups.numbered(series.rows, np.array(share_by_place), len(shares))
+    series_of_share, origin_of_share = zip(*shares, strict=True)
+    return calls, np.array(series_of_share, np.int32), list(origin_of_share)
 
 
-def _tally_series(part: Recording, whole: Groups, keys: Keys, origins: dict[int, str]) -> Tally:
-    """By service, key, route and origin. A case is a request; its cost, the critical time."""
-    if not len(whole):
-        return {}
-    requests = part.requests
-    revisions = find_revisions(requests, whole, keys, part.thresholds)
-    n_min = 2 if part.thresholds[IN_TESTS] == 2 else _SHARE_MIN
-    series, of_whole, parts = _split_series(whole, origins, n_min)
-    keys, entries = keys.take(of_whole), requests.entry[series.first]
-    time = requests.duration[series.rows] + requests.attributes.prepared.preparing_ns[series.rows]
-    cost = series.sum(time * are_on_critical_path(requests, series.rows))
-    overlap = 2 * requests.cover(series)[1] <= series.sizes
+def _absorb_small_shares(origins: list[str], n_min: int) -> list[str]:
+    """Return the origin under which each call of one series is counted. "" is an unknown one.
 
-    relations = _name_relations(part, series)
-
-    def spell(case: int) -> str:
-        return keys.spell(case) + f" for {relations[case]}" * bool(relations[case])
-
-    def describe(case: int) -> Example:
-        calls, basis = series.members(case), Basis(keys.basis[case])
-        request = Operation(requests, entries[case])
-        counted = _choose_calls(requests, calls)
-        call, *others = counted
-        facts = {
-            "service": request.service,
-            "operation": route.at(case),
-            "call": _name_call(call, basis, keys.text.at(case)),
-            "shape": max(basis, Basis.NAME).name.lower(),
-            "calls": int(calls.size),
-            "worst_cost_ns": int(cost[case]),
-            "request_ns": int(requests.duration[request.row]),
-            **_read_code(requests, call.row),
-        }
-        if basis is Basis.URL and overlap[case]:
-            facts["at_once"] = True
-        if basis is Basis.NONE and requests.attributes.is_database[call.row]:
-            facts["lacks_statement"] = True
-        if basis is Basis.NAME and not requests.is_call[call.row] and requests.answer[call.row] < 0:
-            facts["is_internal"] = True
-        if basis >= Basis.OPERATION and (kind := classify_statement(keys.text.at(case))):
-            facts["query_kind"] = kind
-        if n_distinct := _count_distinct_reads(requests, calls, basis):
-            facts["distinct_calls"] = n_distinct
-        if 0 < n_distinct < calls.size and _is_written_meanwhile(requests, calls):
-            facts["has_writes"] = True
-        if others:
-            facts["other_sources"] = [str(one.source) for one in others]
-        first = int(whole.first[of_whole[case]])
-        entry = released.find_entry(requests, first)
-        subject = *released.name_span(requests, entry), *released.name_call(requests, first)
-        rows = [entry if requests.entry[entry] == request.row else request.row, *calls[:ROWS_MAX]]
-        key = request.service, spell(case)
-        example = Example(key, rows, facts, subject, route.at(case), call.source, culprit=1)
-        return example._replace(
-            operations=frozenset({call.in_route}),
-            part=parts[case],
-            n_by_line=tuple((one.source, n) for one, n in counted.items() if one.source),
-        )
-
-    route = name_requests(requests, entries)
-    named = (np.unique(names, return_inverse=True)[1] for names in (parts, relations))
-    number = number_keys(requests.service.codes[entries], keys.number, route.codes, *named)
-    found = tally(
-        requests,
-        entries,
-        (number,),
-        describe,
-        marked=(series.first, entries),
-        sizes=(series.sizes, cost),
-        n_spans=series.sizes,
-        cost_ns=cost,
-        revisions=revisions[of_whole],
-        located=_find_busiest_lines(requests, series),
-    )
-    partners: dict[tuple[str, ...], set[str]] = defaultdict(set)
-    is_free = np.array([not name for name in parts])
-    free = rows_where(is_free)
-    pairs = _pair_series(requests, series.keep(is_free), number[free]) if free.size else ()
-    for one, other in (free[[*pair]].tolist() for pair in pairs):
-        name = requests.service.at(entries[one]), spell(one), route.at(one)
-        partners[name].add(spell(other))
-    return {name: own._replace(partners=frozenset(partners[name])) for name, own in found.items()}
+    A share that is too small to be a loop is counted with the largest; of equal ones, the first.
+    """
+    sizes = Counter(origins)
+    largest = max(sizes, key=sizes.__getitem__)
+    # Without an origin, only their number shows that calls are a loop, so it takes the usual 5.
+    loops = {origin for origin, n in sizes.items() if n >= (n_min if origin else CALLS.default)}
+    return [origin if origin in loops else largest for origin in origins]
 
 
-def _name_relations(part: Recording, series: Groups) -> list[str]:
-    """For each series: its only relation, if that is to be part of its identity; or "".
+def _name_relations(part: Recording, calls: Groups) -> list[str]:
+    """Return, by share, the relation that is to be part of its identity, or "".
 
     `post.author` and `post.editor` have the same statement, and a baseline that knows one must not
-    hide the other. Older baselines lack the relation, so this takes the threshold for tests.
+    hide the other. So a share in a test is named by its relation, if it loads only one.
     """
+    # Older baselines lack the relation, so only the threshold for tests switches this on.
     if part.thresholds[IN_TESTS] < 2:
-        return [""] * len(series)
-    attributes, entries = part.requests.attributes, part.requests.entry[series.first]
-    is_single = series.count_distinct(attributes.relation.codes[series.rows]) == 1
-    names = attributes.relation.take(series.first).only(
-        is_single & attributes.test.present[entries]
+        return [""] * len(calls)
+    attributes = part.requests.attributes
+    has_one_relation = calls.count_distinct(attributes.relation.codes[calls.rows]) == 1
+    is_in_test = attributes.test.present[part.requests.entry[calls.first]]
+    relations = attributes.relation.take(calls.first).only(has_one_relation & is_in_test)
+    return [*map(relations.at, range(len(calls)))]
+
+
+def _measure_costs(requests: Requests, calls: Groups) -> Float64:
+    """Return, by share, the time of its calls on the critical path, with their preparation."""
+    rows = calls.rows  # by place
+    time_ns = requests.duration[rows] + requests.attributes.prepared.preparing_ns[rows]
+    return calls.sum(np.where(are_on_critical_path(requests, rows), time_ns, 0))
+
+
+def _are_at_once(requests: Requests, calls: Groups) -> Mask:
+    """Return, by share, whether at most half of its calls run one after another."""
+    _starts, n_in_turn = requests.cover(calls)
+    return 2 * n_in_turn <= calls.sizes
+
+
+def _number_totals(requests: Requests, shares: _Shares) -> Int32:
+    """Return, by share, a number that is equal for the shares that are added up."""
+    _origins, origin = np.unique(shares.origin, return_inverse=True)
+    _relations, relation = np.unique(shares.relation, return_inverse=True)
+    service = requests.service.codes[shares.request]
+    return number_keys(service, shares.keys.number, shares.route.codes, origin, relation)
+
+
+def _find_busiest_lines(requests: Requests, calls: Groups) -> Int32:
+    """Return, by share, the row of its first call from the line that makes most of its calls."""
+    file = requests.attributes.source_file.codes[calls.rows]  # by place, as all below; or −1
+    if file.max() < 0:  # no call names its line, as is usual without the probe
+        return calls.first
+    line = number_keys(calls.number, file, requests.attributes.source_line[calls.rows])
+    n_at_line = np.where(file >= 0, np.bincount(line)[line], 0)
+    return calls.rows[find_worst(calls.places, (n_at_line, -calls.position))]
+
+
+def _find_partners(
+    requests: Requests, shares: _Shares, total_of_share: Int32
+) -> dict[tuple[str, ...], set[str]]:
+    """Return, by the name of a total, the keys of those that take turns with it in one loop.
+
+    Partners become one finding. Shares with an origin have none, since their origin joins them.
+    """
+    partners: dict[tuple[str, ...], set[str]] = defaultdict(set)
+    lacks_origin = np.array([not origin for origin in shares.origin])
+    candidates = rows_where(lacks_origin)  # shares
+    later, earlier = _pair_overlapping(requests, shares.calls.keep(lacks_origin))
+    later, earlier = candidates[later], candidates[earlier]
+    # Many requests repeat each pair, and spelling is slow: one example of each is enough.
+    pairs = Groups.by(np.arange(later.size), total_of_share[later], total_of_share[earlier]).first
+    for share, partner in zip(later[pairs].tolist(), earlier[pairs].tolist(), strict=True):
+        service = requests.service.at(shares.request[share])
+        name = service, shares.spell_key(share), shares.route.at(share)
+        partners[name].add(shares.spell_key(partner))
+    return partners
+
+
+def _pair_overlapping(requests: Requests, calls: Groups) -> tuple[Int32, Int32]:
+    """Return the groups that begin during an earlier one of their request, and those earlier ones.
+
+    A group lasts from the start of its first call to the start of its last. Of several earlier
+    ones, that which lasts longest is taken: it overlaps the others too, so all are connected.
+    """
+    start, end = requests.start[calls.first], requests.start[calls.last]  # by group
+    by_request = Groups.by(np.arange(len(calls)), requests.entry[calls.first])
+    by_request = Timeline(start, end, requests.tiebreak[calls.first]).by_start(by_request)
+    later = by_request.rows  # groups, by request and then by start; the rest is aligned with it
+    last_to_end = by_request.find_leaders(end[later])  # among this group and those before it
+    earlier = np.roll(last_to_end, 1)
+    has_earlier = by_request.position > 0
+    overlaps = has_earlier & (start[later] < end[earlier])
+    return later[overlaps], earlier[overlaps]
+
+
+def _describe_share(requests: Requests, shares: _Shares, share: int) -> Example:
+    """Return a share as the example of its total. Only the worst case of each is described."""
+    calls, route = shares.calls.members(share), shares.route.at(share)
+    request, lines = Operation(requests, shares.request[share]), _choose_lines(requests, calls)
+    call = lines[0].first_call
+    basis, text = Basis(shares.keys.basis[share]), shares.keys.text.at(share)
+    facts = {
+        "service": request.service,
+        "operation": route,
+        "call": _name_call(call, basis, text),
+        "shape": max(basis, Basis.NAME).name.lower(),  # a name that says nothing is still a name
+        "calls": int(calls.size),
+        "worst_cost_ns": int(shares.cost_ns[share]),
+        "request_ns": int(requests.duration[request.row]),
+    }
+    if_known = {
+        **_read_code(requests, call.row),
+        "at_once": basis is Basis.URL and bool(shares.is_at_once[share]),
+        **_classify_call(requests, call.row, basis, text),
+        **_describe_repeats(requests, calls, basis),
+        "other_sources": [str(line.first_call.source) for line in lines[1:]],
+    }
+    facts.update((name, value) for name, value in if_known.items() if value)
+    # Fingerprints know nothing of shares, so each share has that of its whole series.
+    first = int(shares.first_of_series[share])
+    entry = released.find_entry(requests, first)
+    subject = *released.name_span(requests, entry), *released.name_call(requests, first)
+    # The span that the fingerprint names is shown above the calls, if it is of their request.
+    top = entry if requests.entry[entry] == request.row else request.row
+    return Example(
+        key=(request.service, shares.spell_key(share)),
+        rows=[top, *calls[:ROWS_MAX]],
+        facts=facts,
+        subject=subject,
+        route=route,
+        source=call.source,
+        culprit=1,
+        operations=frozenset({call.in_route}),
+        part=shares.origin[share],
+        n_by_line=tuple((first_call.source, n) for first_call, n in lines if first_call.source),
     )
-    return [*map(names.at, range(len(series)))]
+
+
+def _choose_lines(requests: Requests, calls: Int32) -> list[_Line]:
+    """Return the line that makes most of these calls, and then up to 3 others that make 5 or more.
+
+    Of lines with equally many calls, that with the earlier call comes first.
+    """
+    file, line = requests.attributes.source_file.codes, requests.attributes.source_line  # by row
+    located = calls[file[calls] >= 0]
+    if not located.size:  # no call names its line, so the first stands for all
+        return [_Line(Operation(requests, calls[0]), calls.size)]
+    _lines, firsts, counts = np.unique(
+        number_keys(file[located], line[located]), return_index=True, return_counts=True
+    )
+    busiest, *others = (
+        _Line(Operation(requests, located[firsts[nth]]), int(counts[nth]))
+        for nth in np.lexsort((firsts, -counts))[:_LINES_MAX]
+    )
+    return [busiest, *(other for other in others if other.n_calls >= CALLS.default)]
+
+
+def _name_call(call: Operation, basis: Basis, key_text: str) -> str:
+    """Return what a sentence calls the repeated call."""
+    if basis is Basis.NONE:  # its key is a name such as `GET`, and the label may know more
+        return call.label
+    if basis is Basis.STATEMENT and statements.is_sql(key_text):
+        return call.label
+    if basis is Basis.URL:
+        # The label lacks the keys of the query, which may be what names the item.
+        _path, mark, query = key_text.partition("?")
+        return REDACTED_ID.sub("{id}", call.label) + (mark + query)[:SENTENCE_ROOM]
+    return statements.summarise_statement(key_text, SENTENCE_ROOM)
 
 
 def _read_code(requests: Requests, row: int) -> dict[str, Any]:
-    """Return the facts about the code that makes a call."""
+    """Return the facts about the code that makes a call. Those that are unknown are empty."""
     attributes = requests.attributes
     relation, fix = attributes.read_lazy_load(row)
     loop, caller = attributes.read_loop(row)
+    orm = attributes.orm.at(row)
     facts: dict[str, Any] = {
         "source": str(attributes.read_source(row) or ""),
         "loop": loop,
         "called_at": caller,
-        "orm": attributes.orm.at(row),
-        "relation": fix and relation,
+        "orm": orm,
+        "relation": relation if fix else "",  # the advice for a relation is its fix
         "fix": fix,
         "declaration": attributes.declaration.at(row),
     }
-    if not loop and attributes.identify_connections(np.array([row]))[0] >= 0:  # a probe saw it
-        facts["has_no_orm"] = not facts["orm"]
+    # Only a probe names the connection. It would also have named an ORM, so then there is none.
+    is_probed = attributes.identify_connections(np.array([row]))[0] >= 0
+    if is_probed and not loop:  # the advice for Node.js needs these, and its probe names no loop
+        facts["has_no_orm"] = not orm
         facts["in_graphql"] = bool(attributes.graphql_operation.at(requests.entry[row]))
-    if facts["orm"]:
+    if orm:
         from spanproof.topics.requests.n_plus_one.loads import has_place
 
         facts["has_origin"] = has_place(requests, row)
-    return {key: value for key, value in facts.items() if value}
+    return facts
 
 
-def _is_written_meanwhile(requests: Requests, calls: Int32) -> bool:
-    """Whether their request writes to one of their tables between the first and the last."""
-    statement, start = requests.attributes.statement, requests.start
-    entries, writes = requests.remember(_list_writes)
-    entry = requests.entry[calls[0]]
-    own = writes[slice(*np.searchsorted(entries, [entry, entry + 1]))]
-    own = own[(start[own] > start[calls[0]]) & (start[own] < start[calls[-1]])]
-    read = set(read_query(statement.at(calls[0])).tables)
-    return bool(statement.take(own).matches(lambda t: read & {*read_query(t).tables[:1]}).any())
+def _classify_call(requests: Requests, row: int, basis: Basis, key_text: str) -> dict[str, Any]:
+    """Return the fact that says what kind of call it is, and so which advice fits."""
+    if basis is Basis.NONE:
+        return {"lacks_statement": bool(requests.attributes.is_database[row])}
+    if basis is Basis.NAME:
+        # A span that another service answers is a remote call, whatever its kind says.
+        is_remote = requests.is_call[row] or requests.answer[row] >= 0
+        return {"is_internal": not is_remote}
+    if basis in (Basis.OPERATION, Basis.STATEMENT):
+        return {"query_kind": classify_statement(key_text)}
+    return {}
 
 
-def _list_writes(requests: Requests) -> tuple[Int32, Int32]:
-    """Return the ascending entries of all statements that may write, and their rows."""
-    words = [b"insert ", b"update ", b"delete "]
-    statement = requests.attributes.statement
-    rows = rows_where(statement.only(statement.may_contain(words)).matches(statements.is_write))
-    rows = rows[np.argsort(requests.entry[rows], kind="stable")]
-    return requests.entry[rows], rows
-
-
-def _find_busiest_lines(requests: Requests, series: Groups) -> Int32:
-    """For each series: its first call from the line that makes most of them."""
-    attributes = requests.attributes
-    files = attributes.source_file.codes[series.rows]
-    if files.max() < 0:
-        return series.first
-    line = number_keys(series.number, files, attributes.source_line[series.rows])
-    ranks = np.bincount(line)[line] * (files >= 0), -series.position
-    return series.rows[find_worst(series.places, ranks)]
-
-
-def _pair_series(requests: Requests, series: Groups, number: Int32) -> Iterator[tuple[int, int]]:
-    """Series that overlap in one request; one example for each pair of numbers."""
-    times = Timeline(
-        requests.start[series.first], requests.start[series.last], requests.tiebreak[series.first]
-    )
-    alike = times.by_start(Groups.by(np.arange(len(series)), requests.entry[series.first]))
-    later, earlier = alike.rows, np.roll(alike.find_leaders(times.end[alike.rows]), 1)
-    overlap = (alike.position > 0) & (times.start[later] < times.end[earlier])
-    later, earlier = later[overlap], earlier[overlap]
-    examples = Groups.by(np.arange(later.size), number[later], number[earlier]).first
-    return zip(later[examples].tolist(), earlier[examples].tolist(), strict=True)
-
-
-def _choose_calls(requests: Requests, calls: Int32) -> dict[Operation, int]:
-    """The first one from the source line that made most of them, then from others that repeat.
-
-    Each has the number of calls at its line.
-    """
-    attributes = requests.attributes
-    located = calls[attributes.source_file.codes[calls] >= 0]
-    if not located.size:
-        return {Operation(requests, calls[0]): calls.size}
-    line = number_keys(attributes.source_file.codes[located], attributes.source_line[located])
-    _, first, counts = np.unique(line, return_index=True, return_counts=True)
-    most, *others = np.lexsort((first, -counts))[:_SOURCES_MAX]
-    chosen = [most, *(nth for nth in others if counts[nth] >= CALLS.default)]
-    return {Operation(requests, located[first[nth]]): int(counts[nth]) for nth in chosen}
-
-
-def _name_call(call: Operation, basis: Basis, text: str) -> str:
-    if basis is Basis.NONE or (basis is Basis.STATEMENT and statements.is_sql(text)):
-        return call.label
-    if basis is Basis.URL:
-        return (
-            REDACTED_ID.sub("{id}", call.label) + "".join(text.partition("?")[1:])[:SENTENCE_ROOM]
-        )
-    return statements.summarise_statement(text, SENTENCE_ROOM)
+def _describe_repeats(requests: Requests, calls: Int32, basis: Basis) -> dict[str, Any]:
+    """Return the facts that say whether the results of these calls could be kept and used again."""
+    n_distinct = _count_distinct_reads(requests, calls, basis)
+    has_repeats = 0 < n_distinct < calls.size
+    return {
+        "distinct_calls": n_distinct,
+        "has_writes": has_repeats and _is_written_meanwhile(requests, calls),
+    }
 
 
 def _count_distinct_reads(requests: Requests, calls: Int32, basis: Basis) -> int:
-    """How many of a series' reads differ; 0 for writes, and where the spans omit the arguments."""
+    """Return how many of these reads differ; 0 for writes, and if the spans do not show it."""
     attributes = requests.attributes
     if basis is Basis.URL and attributes.are_gets(calls[:1])[0]:
-        texts = attributes.read_urls(calls)
-    else:
-        texts = attributes.statement.take(calls)
-        if not statements.is_read(texts.at(0)):
-            return 0
-        if (hashes := attributes.hash_query_values(calls)).min() >= 0:
-            return len(set(zip(hashes, *attributes.identify_databases(calls), strict=True)))
-        if not statements.shows_values(texts.at(0)):
-            return 0
+        return _count_distinct_texts(attributes.read_urls(calls))
+    texts = attributes.statement.take(calls)
+    if not statements.is_read(texts.at(0)):
+        return 0  # a write, or a call without a statement, such as a POST
+    hashes = attributes.hash_query_values(calls)  # −1 where the values are not recorded
+    if hashes.min() >= 0:
+        # The same values in another database read other rows.
+        return len(set(zip(hashes, *attributes.identify_databases(calls), strict=True)))
+    if not statements.shows_values(texts.at(0)):
+        return 0  # it has placeholders, so equal texts may ask for different rows
+    return _count_distinct_texts(texts)
+
+
+def _count_distinct_texts(texts: Texts) -> int:
+    """Return their number, or 0 if all are equal: a single text may have lost its values."""
     n_distinct = len(set(texts.codes.tolist()))
-    return n_distinct if n_distinct > 1 else 0  # a single text may have had its values removed
+    return n_distinct if n_distinct > 1 else 0
+
+
+def _is_written_meanwhile(requests: Requests, calls: Int32) -> bool:
+    """Return whether their request writes to one of their tables between the first and the last."""
+    statement, start = requests.attributes.statement, requests.start  # by row
+    request_of_write, all_writes = requests.remember(_list_writes)
+    request = requests.entry[calls[0]]
+    writes = all_writes[slice(*np.searchsorted(request_of_write, [request, request + 1]))]
+    is_after_first = start[writes] > start[calls[0]]
+    is_before_last = start[writes] < start[calls[-1]]
+    tables_read = set(read_query(statement.at(calls[0])).tables)
+
+    def changes_their_rows(write: str) -> bool:
+        target = read_query(write).tables[:1]  # it only reads any further tables
+        return not tables_read.isdisjoint(target)
+
+    meanwhile = statement.take(writes[is_after_first & is_before_last])
+    return bool(meanwhile.matches(changes_their_rows).any())
+
+
+def _list_writes(requests: Requests) -> tuple[Int32, Int32]:
+    """Return the request and the row of each statement that may change rows, sorted by request."""
+    statement = requests.attributes.statement
+    has_verb = statement.may_contain([b"insert ", b"update ", b"delete "])  # a fast first filter
+    rows = rows_where(statement.only(has_verb).matches(statements.is_write))
+    rows = rows[np.argsort(requests.entry[rows], kind="stable")]
+    return requests.entry[rows], rows
