@@ -50,7 +50,7 @@ _CONCURRENCY: Final = {
     "celery": "raise the worker's --concurrency",
     "dramatiq": "raise the worker's --processes or --threads",
     "rq": "start more workers, as with rq worker-pool --num-workers 4",
-    "temporal": "raise the worker's limit of concurrent activities",
+    "temporal": "raise the worker's {concurrency}",
 }
 
 

@@ -50,23 +50,27 @@ and "process". "group" is the consumer, and "queue" its service with the destina
 
 _AT_ONCE_NS: Final = 100 * MS  # within which the copies of a broadcast arrive
 _OVERLAP_NS: Final = 500 * MS  # between two clocks
-_SPELLINGS: Final = {  # Temporal's settings in plain words, and in each of its SDKs
-    "limit of concurrent activities": {
+_SPELLINGS: Final = {  # Temporal's settings in plain words (under ""), and in each of its SDKs
+    "concurrency": {
+        "": "limit of concurrent activities",
         "go": "MaxConcurrentActivityExecutionSize",
         "java": "maxConcurrentActivityExecutionSize",
         "nodejs": "maxConcurrentActivityTaskExecutions",
         "python": "max_concurrent_activities",
     },
-    "the maximum attempts": {
+    "attempts": {
+        "": "the maximum attempts",
         **dict.fromkeys(("dotnet", "go"), "MaximumAttempts"),
         **dict.fromkeys(("java", "nodejs"), "maximumAttempts"),
         "python": "maximum_attempts",
     },
-    "retry policy": {
+    "policy": {
+        "": "retry policy",
         **dict.fromkeys(("dotnet", "go", "python"), "RetryPolicy"),
         "java": "RetryOptions",
     },
-    "start-to-close timeout": {
+    "timeout": {
+        "": "start-to-close timeout",
         **dict.fromkeys(("dotnet", "go"), "StartToCloseTimeout"),
         **dict.fromkeys(("java", "nodejs"), "startToCloseTimeout"),
         "python": "start_to_close_timeout",
@@ -217,8 +221,9 @@ def describe_consumer(
 
 
 def advise_consumer(general: str, by_library: Mapping[str, str], total: Total) -> str:
-    """As `advise`, with each setting spelt as in the consumer's language, if that is known."""
-    advice = advise(general, by_library, total)
-    for words, by_language in _SPELLINGS.items():
-        advice = advice.replace(words, by_language.get(total.language, words))
-    return advice
+    """Return what `advise` does, with Temporal's settings spelt as in the consumer's language.
+
+    The advice names a setting by its key in `_SPELLINGS`, in braces.
+    """
+    settings = {key: names.get(total.language, names[""]) for key, names in _SPELLINGS.items()}
+    return advise(general, by_library, total).format_map(settings)

@@ -34,6 +34,7 @@ _STOP_CAPTURING: Final = {
     "python": "set OTEL_INSTRUMENTATION_HTTP_CAPTURE_HEADERS_SANITIZE_FIELDS={}",
     "nodejs": "take {} out of headersToSpanAttributes",
 }
+# These two stand in for the name of an attribute. Identities contain them, so they must not change.
 _IN_STATEMENT: Final = "a statement"
 _IN_PARAMETERS: Final = "the parameters of a statement"
 _STEMS_OF_STATEMENTS: Final = tuple(stem.encode() for stem in statement_secrets.STEMS)

@@ -39,7 +39,7 @@ _GIVE_UP: Final = {
     "celery": "lower the task's max_retries, or list the error in dont_autoretry_for",
     "dramatiq": "set the actor's max_retries=2, or list the error in its throws",
     "rq": "enqueue the job with retry=Retry(max=2)",
-    "temporal": "set the maximum attempts in the activity's retry policy",
+    "temporal": "set {attempts} in the activity's {policy}",
     "rabbitmq": "reject it with requeue set to false, and give the queue a dead-letter exchange",
 }
 

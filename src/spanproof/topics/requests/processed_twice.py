@@ -43,7 +43,7 @@ _TIMEOUTS: Final = {
     "celery": "visibility_timeout in broker_transport_options (Redis, SQS) or the broker's "
     "consumer_timeout (RabbitMQ)",
     "dramatiq": "the broker's heartbeat_timeout (Redis) or consumer_timeout (RabbitMQ)",
-    "temporal": "the activity's start-to-close timeout",
+    "temporal": "the activity's {timeout}",
 }
 # RQ queues a job as often as its id is enqueued, so runs that overlap prove no timeout.
 _FOR_RQ: Final = (

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from enum import Enum, auto
 from itertools import islice
 from typing import Final
 
@@ -55,14 +56,13 @@ _BY_LANGUAGE: Final = {
     "select": _EAGER_LOADING,
     "count": {"python": "annotate(Count(…)) (Django), func.count() with group_by() (SQLAlchemy)"},
 }
-_NO_RELATION: Final = "move the query out of the loop: fetch the rows for the whole list at once"
+_CACHE_EACH: Final = "cache each result for the rest of the request"
 _SKIPS: Final = "; this skips save() and its signals"
 # Where the probe has seen that the query loads no relation.
 _BY_ORM: Final = {
     "django": {
         "count": "count for all items before the loop, with values(…).annotate(Count(…))",
         "lookup": "load all objects before the loop, with in_bulk(ids)",
-        "select": _NO_RELATION,
         "insert": f"collect the objects, and call bulk_create() after the loop{_SKIPS}",
         "update": f"call update() on the queryset, or bulk_update() after the loop{_SKIPS}",
         "delete": "call delete() on a queryset of all; this skips the model's own delete()",
@@ -70,10 +70,47 @@ _BY_ORM: Final = {
     "sqlalchemy": {
         "count": "count for all items before the loop, with func.count() and group_by()",
         "lookup": "load all objects before the loop with id.in_(ids), into a dictionary",
-        "select": _NO_RELATION,
         "insert": "add all objects first, and flush or commit once after the loop",
         "update": "change all objects first, and flush or commit once after the loop",
     },
+}
+
+
+class _Remedy(Enum):
+    """How the calls of a series become fewer, apart from a cache."""
+
+    LIST_ENDPOINT = auto()  # the calls run at once already
+    WORK_ONCE = auto()  # they are spans of the application's own work
+    ONE_QUERY = auto()  # they are queries whose statement is not recorded
+    ONE_CALL = auto()  # they are other calls without a statement
+    LOAD_BEFORE = auto()  # their origin is known, and no eager load fits it
+    IN_NODE = auto()  # the probe of Node.js has seen which ORM makes them, if any
+    MOVE_OUT = auto()  # an ORM selects rows that are no relation
+    BY_STATEMENT = auto()  # the kind of the statement decides
+
+
+class _Cache(Enum):
+    """What the advice says about keeping results."""
+
+    NO_USE = auto()
+    RUN_ONCE = auto()  # all calls are equal
+    ALONE = auto()
+    AS_ALTERNATIVE = auto()  # to the remedy
+
+
+_REMEDIES: Final = {
+    _Remedy.LIST_ENDPOINT: "send all items in one call, to an endpoint that accepts a list",
+    _Remedy.WORK_ONCE: (
+        "do this work once for all items, or cache it; if it waits, trace what it calls"
+    ),
+    _Remedy.ONE_QUERY: (
+        "send all items in one query; record db.query.text to see which statements repeat"
+    ),
+    _Remedy.ONE_CALL: "send all items in one call, or make the calls at the same time",
+    _Remedy.LOAD_BEFORE: (
+        "no eager load is sure to help; load the rows of all items before the loop"
+    ),
+    _Remedy.MOVE_OUT: "move the query out of the loop: fetch the rows for the whole list at once",
 }
 
 
@@ -89,49 +126,77 @@ def has_few_values(total: Total) -> bool:
 
 
 def advise_loop(lead: Total, *others: Total) -> str:
-    """The advice for its lead, and then for the first of its other series that writes."""
-    every = [one.worst.facts for one in (lead, *others)]
-    if any(facts.get("fix") == "expire_on_commit=False" for facts in every):
+    """Return the advice for a loop's lead, and then for the first of its series that writes."""
+    loop = [lead, *others]
+    writes = (series for series in loop if series.worst.facts.get("query_kind") in _WRITES)
+    write = next(writes, lead)
+    if any(series.worst.facts.get("fix") == "expire_on_commit=False" for series in loop):
         advice = EXPIRED  # which also loads their relations again
     elif _is_lazy_load(lead):
-        advice = _advise_eager_loading([lead, *others])
+        advice = _advise_eager_loading(loop)
+    elif _choose_remedy(lead) is _Remedy.MOVE_OUT and _choose_cache(lead) is _Cache.NO_USE:
+        return _advise_series(write)  # the advice for a write is more specific than that
     else:
         advice = _advise_series(lead)
-    writes = (one for one in (lead, *others) if one.worst.facts.get("query_kind") in _WRITES)
-    write = next(writes, lead)
-    if write is not lead and advice == _NO_RELATION:
-        return _advise_series(write)
     return advice if write is lead else f"{advice}; then {_advise_series(write)}"
 
 
-def _advise_series(lead: Total) -> str:
-    facts = lead.worst.facts
+def _choose_remedy(series: Total) -> _Remedy:
+    facts = series.worst.facts
     kind = facts.get("query_kind", "")
     if facts.get("at_once"):
-        advice = "send all items in one call, to an endpoint that accepts a list"
-    elif facts.get("is_internal"):
-        advice = "do this work once for all items, or cache it; if it waits, trace what it calls"
-    elif facts.get("lacks_statement"):
-        advice = "send all items in one query; record db.query.text to see which statements repeat"
-    elif facts["shape"] not in ("statement", "operation"):
-        advice = "send all items in one call, or make the calls at the same time"
-    elif facts.get("has_origin") and kind in ("lookup", "select"):
-        advice = "no eager load is sure to help; load the rows of all items before the loop"
-    elif lead.language == "nodejs" and facts.keys() & {"orm", "has_no_orm"}:
-        special = advise_in_node(facts.get("orm", ""), kind, is_in_graphql="in_graphql" in facts)
-        advice = special or _GENERAL[kind]
-    elif not (advice := _BY_ORM.get(facts.get("orm", ""), {}).get(kind, "")):
-        special = "" if "loop" in facts else _BY_LANGUAGE.get(kind, {}).get(lead.language, "")
-        advice = ": ".join(filter(None, (_GENERAL[kind], special)))
-    if facts.get("has_writes") or not has_few_values(lead):  # a kept result would go stale
-        return advice
+        return _Remedy.LIST_ENDPOINT
+    if facts.get("is_internal"):
+        return _Remedy.WORK_ONCE
+    if facts.get("lacks_statement"):
+        return _Remedy.ONE_QUERY
+    if facts["shape"] not in ("statement", "operation"):
+        return _Remedy.ONE_CALL
+    if facts.get("has_origin") and kind in ("lookup", "select"):
+        return _Remedy.LOAD_BEFORE
+    if series.language == "nodejs" and facts.keys() & {"orm", "has_no_orm"}:
+        return _Remedy.IN_NODE
+    if kind == "select" and facts.get("orm") in _BY_ORM:
+        return _Remedy.MOVE_OUT
+    return _Remedy.BY_STATEMENT
+
+
+def _choose_cache(series: Total) -> _Cache:
+    facts = series.worst.facts
+    if facts.get("has_writes"):
+        return _Cache.NO_USE  # a kept result would go stale
+    if not has_few_values(series):
+        return _Cache.NO_USE
     if facts["distinct_calls"] == 1:
-        return "run it once and pass the result on, or cache it for the rest of the request"
-    if advice == _NO_RELATION and facts["distinct_calls"] >= CALLS.default:
-        return advice  # a cache would leave a loop
-    return "cache each result for the rest of the request" + f", or {advice}" * (
-        advice != _NO_RELATION and not facts.get("has_origin")
-    )
+        return _Cache.RUN_ONCE
+    if _choose_remedy(series) is _Remedy.MOVE_OUT:
+        leaves_loop = facts["distinct_calls"] >= CALLS.default
+        return _Cache.NO_USE if leaves_loop else _Cache.ALONE
+    return _Cache.ALONE if facts.get("has_origin") else _Cache.AS_ALTERNATIVE
+
+
+def _advise_series(series: Total) -> str:
+    match _choose_cache(series):
+        case _Cache.RUN_ONCE:
+            return "run it once and pass the result on, or cache it for the rest of the request"
+        case _Cache.ALONE:
+            return _CACHE_EACH
+        case _Cache.AS_ALTERNATIVE:
+            return f"{_CACHE_EACH}, or {_write_remedy(series)}"
+    return _write_remedy(series)
+
+
+def _write_remedy(series: Total) -> str:
+    facts, remedy = series.worst.facts, _choose_remedy(series)
+    orm, kind = facts.get("orm", ""), facts.get("query_kind", "")
+    if remedy is _Remedy.IN_NODE:
+        return advise_in_node(orm, kind, is_in_graphql="in_graphql" in facts) or _GENERAL[kind]
+    if remedy is not _Remedy.BY_STATEMENT:
+        return _REMEDIES[remedy]
+    if for_orm := _BY_ORM.get(orm, {}).get(kind):
+        return for_orm
+    examples = "" if "loop" in facts else _BY_LANGUAGE.get(kind, {}).get(series.language, "")
+    return f"{_GENERAL[kind]}: {examples}" if examples else _GENERAL[kind]
 
 
 def _is_lazy_load(total: Total) -> bool:

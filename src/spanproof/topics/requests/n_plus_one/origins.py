@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
+from enum import Enum, auto
 from typing import Final
 
 from spanproof.findings import Finding
@@ -27,6 +28,35 @@ from spanproof.topics.requests.wording import join_route_names
 
 _RANK: Final = (2**62,)  # of equal ranks, a server shows the newest message, which fits its diff
 _UNUSED_MIN: Final = 10  # rows for each one that the loop uses
+
+
+class _Obstacle(Enum):
+    """What the user must see to before an eager load can be added. With any, there is no diff."""
+
+    WRITES = auto()
+    STALE_ELSEWHERE = auto()
+    HAS_PREFETCH = auto()
+    DEFERS_FIELDS = auto()
+    SEVERAL_MODELS = auto()
+    STREAMED = auto()
+    LAZYLOAD = auto()
+
+
+_CAVEATS: Final = {
+    _Obstacle.WRITES: (
+        "but check first that nothing loaded goes stale, since the request writes meanwhile"
+    ),
+    _Obstacle.STALE_ELSEWHERE: (
+        "but only for this route, since another one reads these relations after a write"
+    ),
+    _Obstacle.HAS_PREFETCH: "but only for requests that have no Prefetch of these relations",
+    _Obstacle.DEFERS_FIELDS: (
+        "but not for the requests that use only() or defer(), which may lack the keys"
+    ),
+    _Obstacle.SEVERAL_MODELS: "but only where it selects {model}",
+    _Obstacle.STREAMED: "and give iterator() a chunk_size, which a prefetch needs",
+    _Obstacle.LAZYLOAD: "in place of any lazyload() of these relationships",
+}
 
 
 def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use], unit: str) -> Finding:
@@ -136,24 +166,32 @@ def _make_edit(usage: Usage, eager: EagerLoad) -> Edit | None:
     return edit._replace(imports=tuple(sorted({*edit.imports, CONFIGURE_IMPORT})), setup=CONFIGURE)
 
 
-def _find_obstacle(usage: Usage, eager: EagerLoad) -> str:
-    """Return what the user must see to before the calls can be added, or ""."""
+def _find_obstacle(usage: Usage, eager: EagerLoad) -> _Obstacle | None:
+    """Return what the user must see to before the calls can be added, if anything."""
     traits = usage.traits
     if "writes" in traits or any(demand.kind == "expired" for demand in usage.demands):
-        return "but check first that nothing loaded goes stale, since the request writes meanwhile"
-    paths = [name_path(demand.path) for demand in usage.demands if demand.kind == "plain"]
-    if any(f"stale:{name}" in traits for names in paths for name in names):
-        return "but only for this route, since another one reads these relations after a write"
-    if any(f"prefetch:{'__'.join(p[: n + 1])}" in traits for p in paths for n in range(len(p))):
-        return "but only for requests that have no Prefetch of these relations"
-    if "deferring" in traits and "deferring" not in usage.worst.origin.traits:
-        return "but not for the requests that use only() or defer(), which may lack the keys"
-    if usage.worst.place.position and sum(trait.startswith("model:") for trait in traits) > 1:
-        return f"but only where it selects {usage.worst.origin.model}"
+        return _Obstacle.WRITES
+    if obstacle := _find_other_use(usage):
+        return obstacle
     is_streamed = not traits.isdisjoint(("streamed", "aiterator"))
     if is_streamed and any(call.method == "prefetch_related" for call in eager.calls):
-        return "and give iterator() a chunk_size, which a prefetch needs"
-    return "in place of any lazyload() of these relationships" * ("lazyload" in traits)
+        return _Obstacle.STREAMED
+    return _Obstacle.LAZYLOAD if "lazyload" in traits else None
+
+
+def _find_other_use(usage: Usage) -> _Obstacle | None:
+    """Return how the eager load would harm other requests that run the same line, if it would."""
+    traits = usage.traits
+    paths = [name_path(demand.path) for demand in usage.demands if demand.kind == "plain"]
+    if traits & {f"stale:{name}" for names in paths for name in names}:
+        return _Obstacle.STALE_ELSEWHERE
+    lookups = ("__".join(names[: nth + 1]) for names in paths for nth in range(len(names)))
+    if traits & {f"prefetch:{lookup}" for lookup in lookups}:
+        return _Obstacle.HAS_PREFETCH
+    if "deferring" in traits and "deferring" not in usage.worst.origin.traits:
+        return _Obstacle.DEFERS_FIELDS
+    n_models = sum(trait.startswith("model:") for trait in traits)
+    return _Obstacle.SEVERAL_MODELS if usage.worst.place.position and n_models > 1 else None
 
 
 def _advise_eager_load(usage: Usage, eager: EagerLoad) -> str:
@@ -176,9 +214,13 @@ def _advise_eager_load(usage: Usage, eager: EagerLoad) -> str:
             f"build the query here, and add {code}; {helper.function} "
             f"({shorten_path(helper.path)}:{helper.line}) may serve other models too"
         )
+    elif position:
+        advice = f"add {code} to that query"
     else:
-        advice = f"add {code} to that query" + f", where it selects {model}" * (not position)
-    return ", ".join(filter(None, (advice, _find_obstacle(usage, eager))))
+        advice = f"add {code} to that query, where it selects {model}"
+    if obstacle := _find_obstacle(usage, eager):
+        return f"{advice}, {_CAVEATS[obstacle].format(model=model)}"
+    return advice
 
 
 def _list_details(usage: Usage, routes: list[str], sharing: list[str]) -> Iterator[str]:
