@@ -106,6 +106,21 @@ def test_a_look_alike_of_an_early_send_is_not_found(steps):
     assert list_codes(play(steps)) == []
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("steps", "codes"),
+    [
+        ("BEGIN, W, send, COMMIT, BEGIN, W, COMMIT", [EARLY]),
+        ("BEGIN, W, send, ROLLBACK, BEGIN, W, COMMIT", []),
+        ("SAVEPOINT a, W, send, ROLLBACK TO a, SAVEPOINT b, W, RELEASE b", []),
+        ("1@BEGIN, 1@W, send, 2@BEGIN, 2@SELECT 1, 2@COMMIT", []),
+    ],
+)
+def test_a_send_counts_only_if_its_own_transaction_commits(steps, codes):
+    """A request without any commit is dropped at once, so each of these has a later one."""
+    assert list_codes(play(steps)) == codes
+
+
 def test_the_deletion_of_an_unknown_key_is_minor():
     assert [one.harm.label for one in list_faults(play("BEGIN, W, >DEL ?, COMMIT"))] == ["minor"]
 
