@@ -120,6 +120,24 @@ def test_a_changed_mix_blames_no_service():
     assert "GET /export" in report.headline
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    "faults",
+    [
+        {"slow": {"stock-1": 40 * MS}},
+        {"failing": {"stock-1": 0.1}},
+        {"down": ("stock-1",)},
+        {"n_queries": 12},
+        {"messages": {"stock-1": "no shelf {}"}},
+        {"export_share": 0.6},
+    ],
+)
+def test_the_text_states_the_evidence_once(faults):
+    report = compare(**faults)
+    assert report.text().count(report.suspects[0].evidence[0].text) == 1
+    assert "quotes_cause" not in report.json()
+
+
 @pytest.mark.parametrize(
     ("faults", "expected"),
     [

@@ -12,7 +12,7 @@ from tests.support.stores import Request as Stored
 from tests.support.stores import make_request
 
 from spanproof.cli import main
-from spanproof.findings.durations import moment
+from spanproof.findings.durations import moment, time_of_day
 from spanproof.formats.otlp.outline import read_outline
 from spanproof.formats.store.reader import StoreReader
 from spanproof.page.standalone import content_policy
@@ -181,6 +181,14 @@ def test_the_view_has_the_suspect(shop, at):
     request = Request("GET", "/api/view/why", {"at": [moment(at)], "window": ["1h"]})
     answer = Site(WhyRoute(Task(directory=shop), Workers()).list_routes()).answer(request)
     assert json.loads(answer.body)["suspects"][0]["place"].startswith("catalogue")
+
+
+def test_the_view_does_not_date_the_change_at_the_start_of_its_period(shop, at):
+    task, periods = Task(directory=shop), Periods((0, at), (at, at + 3600 * SECOND))
+    dated = compare_periods(task, periods, NOW).headline
+    start = f" at {time_of_day(at)}"
+    assert start in dated
+    assert describe_periods(task, periods, NOW).headline == dated.replace(start, "")
 
 
 @pytest.mark.parametrize(

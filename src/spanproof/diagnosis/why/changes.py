@@ -119,6 +119,7 @@ class Change:
     is_growing   its spans get slower and slower
     spreads      if it passes harm on to others, as a holder or a retry does: how, in a few words
     advice       if its text names the mechanism: what to do about that
+    condition    if it is of a resource: its text without figures, as "CPU is at its limit"
 
     A change of the traffic as a whole has no service.
     """
@@ -149,6 +150,7 @@ class Change:
     is_growing: bool = False
     spreads: str = ""
     advice: str = ""
+    condition: str = ""
 
 
 def find_dominant(values: Integers, weights: Integers | None = None) -> int:

@@ -64,6 +64,7 @@ def compare_counts(telemetry: Telemetry, division: Division) -> Diagnosis:
         changed=bool(rises),
         too_few=too_few,
         headline=headline,
+        quotes_cause=bool(rises),
         before=describe_period(telemetry, division, BEFORE),
         during=describe_period(telemetry, division, DURING),
         moment_ns=division.moment_ns,

@@ -30,43 +30,68 @@ class Wording(NamedTuple):
     is_direct: bool  # nearly all of the added time is in the suspect's own spans
     is_quoted: bool  # its evidence names the mechanism, which its place alone would hide
     spread: str  # how its harm reaches other requests, or ""
+    condition: str  # of the resource, if that is the cause: "CPU is at its limit"
 
 
-def state_cause(symptom: Symptom | None, suspect: Suspect, wording: Wording) -> str:
-    sentence = _state_origin(symptom, suspect, wording)
-    return f"{sentence}; meanwhile {wording.spread}" if wording.spread else sentence
+class Headline(NamedTuple):
+    """If it `quotes_cause`, it has the first suspect's first evidence, so no line repeats that."""
+
+    text: str
+    quotes_cause: bool = False
+
+    def plus(self, ending: str) -> Headline:
+        return self._replace(text=self.text + ending)
 
 
-def _state_origin(symptom: Symptom | None, suspect: Suspect, wording: Wording) -> str:
-    text, kind, (place, when, is_direct, is_quoted, _) = (
-        suspect.evidence[0].text,
-        suspect.kind,
-        wording,
-    )
+def state_cause(symptom: Symptom | None, suspect: Suspect, wording: Wording) -> Headline:
+    origin = _state_origin(symptom, suspect, wording)
+    return origin.plus(f"; meanwhile {wording.spread}") if wording.spread else origin
+
+
+def _state_origin(symptom: Symptom | None, suspect: Suspect, wording: Wording) -> Headline:
+    evidence, when = suspect.evidence[0].text, wording.when
     failing = _describe_failures(symptom, when) if symptom else ""
     slower = _describe_latency(symptom, when) if symptom else ""
     if suspect.service is None:
-        return f"{failing or slower}; {text}" if failing or slower else f"{text}{when}"
-    where = f"{place} · {shorten(suspect.operation)}" if suspect.operation else place
-    if kind is Kind.RESOURCE:
-        where += f", whose {text.removeprefix('its ').partition(':')[0]}"
-    elif suspect.attribute:
-        where += f", with {suspect.attribute.key}={suspect.attribute.value}"
+        harm = failing or slower
+        return Headline(f"{harm}; {evidence}" if harm else f"{evidence}{when}", quotes_cause=True)
     if failing and suspect.failure_share >= _SHARE_MIN:
-        share = f"{write_share(suspect.failure_share)} of the added failures"
-        if kind is Kind.SILENT:
-            return f"{failing}; {share} are calls to {place}, which does not answer"
-        if kind in (Kind.ERRORS, Kind.RESOURCE) and not is_quoted:
-            return f"{failing}; {share} begin in {where}"
-        return f"{failing}; {share} come from {place}: {text}"
+        return _blame_for_failures(failing, suspect, wording)
     if slower and suspect.time_share >= _SHARE_MIN:
-        share = f"{write_share(suspect.time_share)} of the added time"
-        if kind in _WHERE and is_direct and not is_quoted:
-            return f"{slower}; {share} {_WHERE[kind].format(where)}"
-        if kind in (Kind.OWN_TIME, Kind.RESOURCE) and not is_quoted:
-            return f"{slower}; {share} comes from {where}"
-        return f"{slower}; {share} comes from {place}: {text}"
-    return f"{place} changed{when}: {text}"
+        return _blame_for_time(slower, suspect, wording)
+    return Headline(f"{wording.place} changed{when}: {evidence}", quotes_cause=True)
+
+
+def _blame_for_failures(failing: str, suspect: Suspect, wording: Wording) -> Headline:
+    start = f"{failing}; {write_share(suspect.failure_share)} of the added failures"
+    if suspect.kind is Kind.SILENT:
+        return Headline(f"{start} are calls to {wording.place}, which does not answer")
+    if suspect.kind in (Kind.ERRORS, Kind.RESOURCE) and not wording.is_quoted:
+        return Headline(f"{start} begin in {_name_origin(suspect, wording)}")
+    evidence = suspect.evidence[0].text
+    return Headline(f"{start} come from {wording.place}: {evidence}", quotes_cause=True)
+
+
+def _blame_for_time(slower: str, suspect: Suspect, wording: Wording) -> Headline:
+    start = f"{slower}; {write_share(suspect.time_share)} of the added time"
+    kind, origin = suspect.kind, _name_origin(suspect, wording)
+    if kind in _WHERE and wording.is_direct and not wording.is_quoted:
+        return Headline(f"{start} {_WHERE[kind].format(origin)}")
+    if kind in (Kind.OWN_TIME, Kind.RESOURCE) and not wording.is_quoted:
+        return Headline(f"{start} comes from {origin}")
+    evidence = suspect.evidence[0].text
+    return Headline(f"{start} comes from {wording.place}: {evidence}", quotes_cause=True)
+
+
+def _name_origin(suspect: Suspect, wording: Wording) -> str:
+    """Name the place and the operation, with the resource or the attribute that sets it apart."""
+    place = wording.place
+    where = f"{place} · {shorten(suspect.operation)}" if suspect.operation else place
+    if suspect.kind is Kind.RESOURCE:
+        return f"{where}, whose {wording.condition}"
+    if suspect.attribute:
+        return f"{where}, with {suspect.attribute.key}={suspect.attribute.value}"
+    return where
 
 
 def state_symptom(symptom: Symptom, general: str, when: str) -> str:

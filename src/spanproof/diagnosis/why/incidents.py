@@ -17,6 +17,7 @@ from spanproof.diagnosis.why.blame import Cause, rank_causes
 from spanproof.diagnosis.why.changes import DURING, MOST, NEITHER
 from spanproof.diagnosis.why.comparison import find_changes
 from spanproof.diagnosis.why.coverage import REQUESTS_MIN
+from spanproof.diagnosis.why.headline import Headline
 from spanproof.diagnosis.why.model import Suspect
 from spanproof.diagnosis.why.summary import write_headline
 from spanproof.diagnosis.why.suspects import describe_cause, find_symptom
@@ -40,7 +41,7 @@ class Trouble(NamedTuple):
     starts   when those requests began, ascending
     """
 
-    headline: str
+    headline: Headline
     suspect: Suspect
     places: frozenset[tuple[str, str]]
     request: str
@@ -107,7 +108,7 @@ def _describe(telemetry: Telemetry, division: Division, cause: Cause) -> Trouble
 
 def _state_trouble(
     telemetry: Telemetry, division: Division, cause: Cause, suspect: Suspect, starts: Int64
-) -> str:
+) -> Headline:
     """Return the headline, with the figures from the onset to the last hurt request.
 
     An incident is announced as early as possible, when much of the second period lies before it.
@@ -130,4 +131,4 @@ def _state_trouble(
     if suspect.failure_share or not _SEEN_MIN <= slow.size <= MOST * own.size:
         return headline
     usual = roughly(int(np.median(scene.request_ns[slow])))
-    return f"{headline}; {slow.size:,} of {own.size:,} such requests take about {usual}"
+    return headline.plus(f"; {slow.size:,} of {own.size:,} such requests take about {usual}")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -19,7 +19,18 @@ _COLLAPSE_ADVICE: Final = "check whatever sends or routes these requests; it has
 _SLOW_ADVICE: Final = "find out who sends these requests; no service is to blame for this part"
 
 
-def find_mix_change(rates: Rates) -> Suspect | None:
+class MixChange(NamedTuple):
+    """`figures` says how the share of one kind of request moved."""
+
+    suspect: Suspect
+    figures: str
+
+
+def state_mix_change(figures: str, when: str = "") -> str:
+    return f"the mix of traffic changed{when}: {figures}"
+
+
+def find_mix_change(rates: Rates) -> MixChange | None:
     """A common kind of request that stopped, or else a slow kind that makes the mean slower."""
     split, periods = rates.split, rates.traces
     scene, n = split.scene, len(split.scene.operations)
@@ -29,13 +40,14 @@ def find_mix_change(rates: Rates) -> Suspect | None:
     k0, k1 = (np.bincount(scene.request[each], minlength=n) for each in periods)
     needed = split.surprise_min(int(np.count_nonzero(k0 + k1)))
 
-    def describe(request: int, tail: str, time_share: float, advice: str) -> Suspect | None:
+    def describe(request: int, tail: str, time_share: float, advice: str) -> MixChange | None:
         counts = sorted(((int(k0[request]), n0), (int(k1[request]), n1)), key=lambda c: c[0] / c[1])
         surprise = fisher_surprise(*counts[0], *counts[1]) - needed + SURPRISE_MIN
-        text = (
-            f"the mix of traffic changed: {scene.title(request)} went from "
+        figures = (
+            f"{scene.title(request)} went from "
             f"{100 * k0[request] / n0:.0f} % to {100 * k1[request] / n1:.0f} % of requests{tail}"
         )
+        text = state_mix_change(figures)
         n_requests = int(max(k0[request], k1[request]))
         suspect = Suspect(
             service=None,
@@ -49,7 +61,7 @@ def find_mix_change(rates: Rates) -> Suspect | None:
             evidence=(Evidence(Kind.MIX, text, n_requests, round(surprise, 1)),),
             advice=advice,
         )
-        return suspect if surprise >= SURPRISE_MIN else None
+        return MixChange(suspect, figures) if surprise >= SURPRISE_MIN else None
 
     has_stopped = (k0 >= _COMMON_SHARE * n0) & (_COLLAPSE_FACTOR * k1 * n0 < k0 * n1)
     if has_stopped.any() and k1[k0 > 0].sum() > n1 / 2:  # else the periods are not comparable

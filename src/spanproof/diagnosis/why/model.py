@@ -224,3 +224,4 @@ class Diagnosis:
     vanished: tuple[FindingLine, ...] = ()  # also if there is no suspect
     notes: tuple[str, ...] = ()  # what was not compared, and what was assumed
     sample: Sample | None = None
+    quotes_cause: bool = False  # internal; the headline has the first suspect's first evidence

@@ -132,13 +132,15 @@ def _describe(split: Split, service: int, what: str, rises: dict[int, _Rise]) ->
     rows = peers[(split.side[peers] == DURING) & np.isin(scene.instance[peers], list(rises))]
     state = "is at its limit" if level >= _FULL else "is nearing its limit"
     where = f" in {len(rises)} instances" if len(rises) > 1 else ""
+    condition = f"{what} {state}{where}"
     figures = f"{name} rose from {100 * usual:.0f} % to {100 * level:.0f} %"
     does_harm = what == "CPU" and (level >= _FULL or _may_be_slower(split, rows, peers))
     return Change(
         kind=Kind.RESOURCE,
         service=service,
         instance=next(iter(rises)) if len(rises) == 1 else -1,
-        text=f"its {what} {state}{where}: {figures}",
+        text=f"its {condition}: {figures}",
+        condition=condition,
         rows=rows,
         peers=peers,
         weight=min(level, 1.0) / 2 if does_harm else 0.0,

@@ -15,7 +15,8 @@ from spanproof.diagnosis.why.changes import BEFORE, DURING, MOST, Change, Split
 from spanproof.diagnosis.why.counts import CountShifts
 from spanproof.diagnosis.why.coverage import describe_period, explain_too_few, list_omissions
 from spanproof.diagnosis.why.findings import NewFinding, place_findings
-from spanproof.diagnosis.why.mix import find_mix_change
+from spanproof.diagnosis.why.headline import Headline
+from spanproof.diagnosis.why.mix import find_mix_change, state_mix_change
 from spanproof.diagnosis.why.model import Diagnosis, Kind, OperationRow, Suspect, Symptom
 from spanproof.diagnosis.why.rates import Rates
 from spanproof.diagnosis.why.repairs import list_repairs
@@ -43,38 +44,36 @@ def diagnose(
 ) -> Diagnosis:
     split, rates = division.split, Rates(division.split)
     causes = rank_causes(split, [*changes, *place_findings(split, findings, changes)])
-    doubtful = [each.lead for each in causes if not each.harm and each.lead.is_reason]
-    doubtful += (
-        change
-        for change in changes
-        if change.is_note and not change.is_sampled and not (causes and change.waits)
-    )
+    doubtful = _list_doubtful(causes, changes)
     causes = [each for each in causes if each.harm > _HARM_SHARE_MIN * causes[0].harm]
     suspects = [describe_cause(split, cause) for cause in causes[:SUSPECTS_MAX]]
-    is_unknown = rates.is_thinned and any(change.is_sampled for change in changes)
-    if len(suspects) < SUSPECTS_MAX and (mix := find_mix_change(rates)):
-        suspects.append(mix)
+    mix = find_mix_change(rates) if len(suspects) < SUSPECTS_MAX else None
+    if mix:
+        suspects.append(mix.suspect)
     before, during = (describe_period(telemetry, division, side) for side in (BEFORE, DURING))
     operations, n_operations = figures.tabulate_operations(split)
     routes, repairs = CountShifts(split, find_intact(split)).list_routes(), list_repairs(split)
     worsening = None if causes else find_worsening(rates)
     symptom = _find_symptom(division, causes, worsening.request if worsening else -1)
     changed, when = bool(suspects or worsening), _describe_when(division)
-    too_few = "" if changed else _SAMPLED if is_unknown else explain_too_few(telemetry, division)
+    too_few = "" if changed else _explain_unknown(telemetry, division, rates, changes)
     if causes:
         first = write_headline(division, causes[0], suspects[0])
-        if all(change.target >= 0 for cause in causes for change in cause.changes[:1]):
-            first += headline.state_repair(routes)  # beside added calls, not beside skipped ones
+        if _only_add_calls(causes):  # beside skipped calls, fewer queries are no repair
+            first = first.plus(headline.state_repair(routes))
     elif symptom and worsening:
-        first = headline.state_symptom(symptom, worsening.text, when)
-    elif suspects:
-        first = suspects[0].summary.replace(":", f"{when}:", 1)
+        first = Headline(headline.state_symptom(symptom, worsening.text, when))
+    elif mix:
+        first = Headline(state_mix_change(mix.figures, when), quotes_cause=True)
     elif too_few:
-        first = f"too few requests to say: {too_few}"
+        first = Headline(f"too few requests to say: {too_few}")
     else:
-        first = headline.state_no_change(before, during, routes, by_attribute=division.by_attribute)
+        by_attribute = division.by_attribute
+        first = Headline(
+            headline.state_no_change(before, during, routes, by_attribute=by_attribute)
+        )
     if repairs and not suspects:
-        first += "; lost context was repaired"
+        first = first.plus("; lost context was repaired")
     notes = [
         *division.notes,
         *notes,
@@ -89,7 +88,8 @@ def diagnose(
     return Diagnosis(
         changed=changed,
         too_few=too_few,
-        headline=first,
+        headline=first.text,
+        quotes_cause=first.quotes_cause,
         before=before,
         during=during,
         moment_ns=division.moment_ns,
@@ -104,7 +104,30 @@ def diagnose(
     )
 
 
-def write_headline(division: Division, cause: Cause, suspect: Suspect) -> str:
+def _list_doubtful(causes: list[Cause], changes: list[Change]) -> list[Change]:
+    """Return the changes that are mentioned but not blamed."""
+    harmless = [cause.lead for cause in causes if not cause.harm and cause.lead.is_reason]
+    return harmless + [
+        change
+        for change in changes
+        if change.is_note and not change.is_sampled and not (causes and change.waits)
+    ]
+
+
+def _explain_unknown(
+    telemetry: Telemetry, division: Division, rates: Rates, changes: list[Change]
+) -> str:
+    """Say why the data cannot show that nothing changed, or return "" if it can."""
+    if rates.is_thinned and any(change.is_sampled for change in changes):
+        return _SAMPLED
+    return explain_too_few(telemetry, division)
+
+
+def _only_add_calls(causes: list[Cause]) -> bool:
+    return all(change.target >= 0 for cause in causes for change in cause.changes[:1])
+
+
+def write_headline(division: Division, cause: Cause, suspect: Suspect) -> Headline:
     lead = cause.lead
     is_broad = lead.kind is Kind.OWN_TIME and lead.operation < 0
     is_specific = bool(lead.advice) or lead.is_growing or is_broad
@@ -114,6 +137,7 @@ def write_headline(division: Division, cause: Cause, suspect: Suspect) -> str:
         is_direct=cause.is_direct,
         is_quoted=is_specific and lead.kind is not Kind.RESOURCE,
         spread=cause.spreader.spreads if cause.spreader else "",
+        condition=lead.condition,
     )
     return headline.state_cause(_find_symptom(division, [cause], -1), suspect, wording)
 
@@ -158,9 +182,10 @@ def _list_unexplained(
 def _describe_when(division: Division) -> str:
     if division.by_attribute:
         return f" with {division.names[DURING]}"
-    moment_ns = division.moment_ns
+    if division.moment_ns is None or not division.states_moment:
+        return ""
     word = "around" if division.is_estimate else "at"
-    return "" if moment_ns is None else f" {word} {time_of_day(moment_ns)}"
+    return f" {word} {time_of_day(division.moment_ns)}"
 
 
 def _find_symptom(division: Division, causes: list[Cause], worse: int) -> Symptom | None:

@@ -36,6 +36,7 @@ class Division:
     names: tuple[str, str] = ("before", "during")
     moment_ns: int | None = None
     is_estimate: bool = False  # the moment was found, not given
+    states_moment: bool = True  # in the headline, as that of the change
     by_attribute: bool = False
     notes: tuple[str, ...] = ()
 

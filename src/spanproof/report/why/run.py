@@ -122,10 +122,14 @@ def compare_intervals(
     names: Names = None,
     *,
     counts: bool = False,
+    states_moment: bool = True,
 ) -> WhyReport:
-    """Internal: the requests that start in two intervals, which do not overlap."""
+    """Internal: the requests that start in two intervals, which do not overlap.
+
+    With `states_moment`, the headline dates the change at the start of the second.
+    """
     telemetry = _prepare(recording)
-    division = telemetry.divide_by_time(before, during)
+    division = replace(telemetry.divide_by_time(before, during), states_moment=states_moment)
     if counts:
         return _count_parts(read_plan(names), recording, telemetry, [division])
     changes = find_changes(telemetry, division)

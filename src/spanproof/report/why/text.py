@@ -27,8 +27,7 @@ class Inputs(NamedTuple):
 def render(diagnosis: Diagnosis, *, top: int = 10, inputs: Inputs = Inputs()) -> str:  # noqa: B008 - immutable
     lines = [diagnosis.headline]
     for suspect in diagnosis.suspects[:1]:
-        is_stated = suspect.summary.split(": ", 1)[-1] in diagnosis.headline
-        lines += [] if is_stated else ["", f"cause: {suspect.summary}"]
+        lines += [] if diagnosis.quotes_cause else ["", f"cause: {suspect.summary}"]
         lines += _describe_first(suspect, inputs, ("--engine", "local") if diagnosis.sample else ())
     for suspect in () if diagnosis.by_counts else diagnosis.suspects[1:]:
         lines += ["", *_describe_other(suspect)]

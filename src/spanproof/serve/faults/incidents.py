@@ -53,7 +53,7 @@ def describe_occurrence(
         cases[column] = cases[f"other_{column}"] = ids[rows]
     traces, spans = spell_ids(cases["trace"]), spell_ids(cases["span"])
     first, last = (date(bytes.fromhex(traces[at])) for at in (0, -1))
-    message = earlier.message if earlier else printable(trouble.headline, MESSAGE_MAX)
+    message = earlier.message if earlier else printable(trouble.headline.text, MESSAGE_MAX)
     if earlier:  # a request that began later may have ended sooner
         last = max(last, earlier.last)
     places = [
@@ -97,8 +97,9 @@ def _describe_incident(name: str, trouble: Trouble) -> Summary:
 
 def _draw_card(name: str, trouble: Trouble, summary: Summary) -> Card:
     suspect, about, culprit = trouble.suspect, BUILT_IN.about(INCIDENT), None
+    cause = [] if trouble.headline.quotes_cause else [f"Cause: {suspect.summary}"]
     details = [
-        *[f"Cause: {suspect.summary}"] * (suspect.evidence[0].text not in trouble.headline),
+        *cause,
         *(f"Also: {evidence.text}" for evidence in suspect.evidence[1:]),
         *(f"It explains: {consequence}" for consequence in suspect.consequences),
     ]
@@ -113,7 +114,7 @@ def _draw_card(name: str, trouble: Trouble, summary: Summary) -> Card:
         id=name,
         code=INCIDENT,
         severity=name_level(about.severity),
-        message=printable(trouble.headline, MESSAGE_MAX),
+        message=printable(trouble.headline.text, MESSAGE_MAX),
         details=[printable(detail, MESSAGE_MAX) for detail in details],
         advice=summary.description.advice,
         why=about.why,

@@ -12,7 +12,7 @@ from typing import Final
 import msgspec
 
 from spanproof.errors import LimitError, TraceError, UsageError
-from spanproof.findings.durations import plural, time_of_day, unread
+from spanproof.findings.durations import plural, unread
 from spanproof.formats.store.reader import StoreReader
 from spanproof.page.documents.why import Why
 from spanproof.page.standalone import content_policy
@@ -45,21 +45,22 @@ def answer_question(task: Task, periods: Periods, form: str, now: int) -> Respon
 
 def compare_periods(task: Task, periods: Periods, now: int) -> WhyReport:
     """`now` decides which traces are still arriving. Raises TraceError, LimitError, OSError."""
-    return _compare(task, periods, now)[0]
+    report, _arriving = _compare(task, periods, now, states_moment=True)
+    return report
 
 
 def describe_periods(
     task: Task, periods: Periods, now: int, sleep: Callable[[float], None] = time.sleep
 ) -> Why:
     """For the page. If the answer depends on traces that are still arriving, it waits once."""
-    report, arriving = _compare(task, periods, now)
+    # A stretch starts where the user began to drag, which need not be when the change began.
+    compare = partial(_compare, task, periods, states_moment=False)
+    report, arriving = compare(now)
     if _is_early(report, arriving):
         wait_ns = min(arriving.wait_ns, int(task.quiet * 1e9), _WAIT_MAX_NS)
         sleep(wait_ns / 1e9)
-        report, arriving = _compare(task, periods, now + wait_ns)
-    # A stretch starts where the user began to drag, which need not be when the change began.
-    when = f" at {time_of_day(periods.during[0])}"
-    why = describe_why(replace(report, headline=report.headline.replace(when, "", 1)))
+        report, arriving = compare(now + wait_ns)
+    why = describe_why(report)
     if not _is_early(report, arriving):
         return why
     headline = (
@@ -73,13 +74,17 @@ def _is_early(report: WhyReport, arriving: Arriving) -> bool:
     return not report.changed and arriving.n_traces > _ARRIVING_MAX * report.during.requests
 
 
-def _compare(task: Task, periods: Periods, now: int) -> tuple[WhyReport, Arriving]:
+def _compare(
+    task: Task, periods: Periods, now: int, *, states_moment: bool
+) -> tuple[WhyReport, Arriving]:
     reader = StoreReader(task.directory, skips_hidden=True)
     excerpt = Excerpt(reader, task, periods, now)
     messages = excerpt.read_messages()
     recording, n_unread = decode_messages(messages, task, is_partial=excerpt.is_partial)
     n_unread += len(reader.usage().damage)
-    compare = partial(compare_intervals, recording, *periods, names=task.names)
+    compare = partial(
+        compare_intervals, recording, *periods, names=task.names, states_moment=states_moment
+    )
     report = count_if_too_few(compare) if task.may_count else compare()
     notes = [unread(n_unread)] if n_unread else []
     return replace(report, notes=(*notes, *excerpt.notes, *report.notes)), excerpt.arriving
