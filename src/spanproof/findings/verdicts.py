@@ -236,6 +236,9 @@ def find_harm(severity: Severity, about: Code, impact: Impact) -> Harm:
 CauseKey = tuple[str, tuple[int, ...], str]
 """A finding: its code, its `rows`, and its evidence's `edge` or ""."""
 
+Stop = Literal["", "budget", "memory", "mistake", "bug"]
+"""What cut a check short. A mistake is in a user's check, and a bug is in spanproof."""
+
 UNLISTED: Final = Code(Severity.WARNING, "", "", "")
 
 
@@ -250,6 +253,7 @@ class Judgement:
     - `covered`, `figures`: named counts of what it looked at, and named measurements. Both are
       added up over the parts of the input.
     - `check`, `counts`: its name, and the exact number of findings by code. They are filled in.
+    - `stopped_by`: internal; what cut it short, if anything did. `lacking` says more.
     - `properties`: internal; a judgement for each property, if each has its own verdict.
     - `leadership`: internal; the terms and leaders of each Raft cluster.
     - `explains`, `causes`: internal; for codes of other checks, how many findings each of its
@@ -265,6 +269,7 @@ class Judgement:
     lacking: str = ""
     missing: tuple[str, ...] = ()
     assumed: tuple[str, ...] = ()  # what it took for granted, each with what changes it
+    stopped_by: Stop = field(default="", compare=False, repr=False)
     properties: tuple[Judgement, ...] = ()
     leadership: tuple[dict[str, Any], ...] = field(default=(), repr=False)
     explains: dict[str, dict[str, int]] = field(default_factory=dict)

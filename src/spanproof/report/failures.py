@@ -14,7 +14,7 @@ from spanproof.recording.steps import Steps, limit_time
 from spanproof.rules.check import Check
 
 MISTAKE: Final = "stopped by a mistake in the check"
-"""How the reason begins if a user's check went wrong."""
+"""How the reason begins if a user's check went wrong. A server stores only the reason."""
 
 
 def concerns(check: Check, recording: Recording) -> bool:
@@ -39,23 +39,29 @@ def judge_or_give_up(
         return (yield from (analysis if budget is None else limit_time(analysis, budget)))
     except OutOfTimeError:
         lacking = f"stopped after its budget of {budget:g} s; help: raise --budget"
-        return Judgement(check=check.name, lacking=lacking)
+        return Judgement(check=check.name, lacking=lacking, stopped_by="budget")
     except (UsageError, KernelsError):
         raise
     except Exception as error:
         if check.name == "monitor":
             raise
-        return Judgement(check=check.name, lacking=_describe(check, error))
+        return _give_up(check.name, error)
 
 
-def _describe(check: Check, error: Exception) -> str:
+def _give_up(check: str, error: Exception) -> Judgement:
     if isinstance(error, CheckError):
-        return f"{MISTAKE}: {error}"
-    if isinstance(error, TraceError):
-        place = ":".join(filter(None, (error.path, error.place)))
-        return f"{place}: " * bool(place) + error.found + f" ({error.hint})" * bool(error.hint)
+        return Judgement(check=check, lacking=f"{MISTAKE}: {error}", stopped_by="mistake")
+    if isinstance(error, TraceError):  # it came to an end: the input has no answer
+        return Judgement(check=check, lacking=_describe_bad_input(error))
     if isinstance(error, MemoryError):
-        return "out of memory"
+        return Judgement(check=check, lacking="out of memory", stopped_by="memory")
     reason = f"stopped by {type(error).__name__} at {locate(error)}: {error!s:.200}"
-    warnings.warn(f"the check {check.name} was {reason}", RuntimeWarning, stacklevel=1)
-    return f"{reason} (a bug in spanproof, not in your traces)"
+    warnings.warn(f"the check {check} was {reason}", RuntimeWarning, stacklevel=1)
+    lacking = f"{reason} (a bug in spanproof, not in your traces)"
+    return Judgement(check=check, lacking=lacking, stopped_by="bug")
+
+
+def _describe_bad_input(error: TraceError) -> str:
+    place = ":".join(filter(None, (error.path, error.place)))
+    found = f"{place}: {error.found}" if place else error.found
+    return f"{found} ({error.hint})" if error.hint else found

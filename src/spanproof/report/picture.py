@@ -20,7 +20,7 @@ from spanproof.recording import Options, Recording, Source
 from spanproof.recording.files import can_look_up
 from spanproof.report.assembly import drop_own_evidence
 from spanproof.report.drawings import along
-from spanproof.report.failures import MISTAKE, concerns
+from spanproof.report.failures import concerns
 from spanproof.report.judging import run_checks
 from spanproof.rules.check import Check
 from spanproof.topics.registry import add_checks
@@ -119,7 +119,7 @@ def _judged(
     ]
     judgements = recording.run(run_checks(recording, checks, None, registry=registry))
     for each in judgements:
-        if each.lacking.startswith(MISTAKE):
+        if each.stopped_by == "mistake":
             raise UsageError(f"{each.check}: {each.lacking}")
     findings = [f for f in fold_causes(judgements, registry).findings if f.rows]
     drawer = Drawer(recording.order, registry.list_codes(), len(recording.left_out))

@@ -187,7 +187,7 @@ def _is_narrow(recording: Recording) -> bool:
 
 
 def _note_gaps(judgements: list[Judgement], *, is_narrow: bool) -> list[str]:
-    stopped = (each for each in judgements if each.lacking.startswith(("stopped", "out of memory")))
+    stopped = (each for each in judgements if each.stopped_by)
     notes = [f"the check {each.check} has no answer: {each.lacking}" for each in stopped]
     if is_narrow:
         notes.append("some traces are left out, so of the checks only `pattern` was run")
