@@ -3,12 +3,14 @@
 import threading
 from itertools import count
 
+import pytest
 from msgspec.structs import replace
 from tests.support.assistant import encode, make_request
 from tests.support.judged_store import STORED
 
 import spanproof
-from spanproof.mcp.changes import Known, follow_forgotten
+from spanproof.mcp.changes import Known, follow_forgotten, list_changes
+from spanproof.mcp.findings import list_findings
 from spanproof.mcp.waiting import Watcher
 from spanproof.page.documents.search import Hit, NewRequests
 from spanproof.page.faults.cards import outline_card
@@ -16,6 +18,7 @@ from spanproof.serve.faults.outcome import Listing, describe_outcome
 from spanproof.serve.status import Checking, Received, Status
 
 HIT = Hit("ab" * 16, "cd" * 8, "shop", "GET /books", 1, 1000, failed=False, findings=[])
+CHECKING = Checking(True, 0, 0.0, 21, 0, [])
 
 
 def make_status(checking):
@@ -76,3 +79,38 @@ def test_a_forgotten_finding_is_not_seen_only_when_enough_clean_requests_are_che
     assert follow([HIT] * 10) == "not_seen"
     assert follow([HIT] * 10, n_waiting=5) == "open"
     assert follow([HIT] * 9 + [replace(HIT, failed=True), replace(HIT, name="GET /")]) == "open"
+
+
+@pytest.fixture(scope="module")
+def card():
+    [fault] = spanproof.check(encode(make_request(1, 20))).faults
+    return outline_card(fault)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("later", "persists"),
+    [
+        ({}, False),
+        ({"n_cases": 100}, True),
+        ({"change": "same", "state_reason": "another"}, True),
+        ({"change": "better", "state_reason": "another"}, False),
+    ],
+)
+def test_a_finding_persists_only_if_new_requests_show_it_as_it_was(card, later, persists):
+    findings = describe_outcome(Listing([replace(card, **later)], 1), make_status(None))
+    [update] = list_changes({card.id: Known(card, "")}, findings, [])
+    assert update.persists is persists
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("checking", "state", "has_title"),
+    [(CHECKING, "open", False), (CHECKING, "muted", True), (None, "open", True)],
+)
+def test_the_title_is_left_out_only_if_a_card_repeats_it(card, checking, state, has_title):
+    status = make_status(checking)
+    findings = describe_outcome(Listing([replace(card, state=state)], 1), status)
+    text = str(list_findings(findings, 0, status))
+    assert text.count(card.message) == 1
+    assert (f"{findings.title}. {findings.summary}" in text) is has_title

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from msgspec.structs import replace
 
 from spanproof.findings.printable import label
 from spanproof.mcp.findings import name_card, outline_card
-from spanproof.page.documents.findings import Card, Findings
+from spanproof.page.documents.findings import Card, Change, Findings
 from spanproof.page.documents.search import Hit
 from spanproof.serve.faults.outcome import ACTIVE
 from spanproof.serve.faults.states import WORDS
@@ -28,6 +28,13 @@ class Known(NamedTuple):
     card: Card
     route: str
     is_forgotten: bool = False
+
+
+class Update(NamedTuple):
+    """What to say of one finding. It `persists` if new requests have shown it again."""
+
+    lines: list[str]
+    persists: bool = False
 
 
 def follow_forgotten(
@@ -62,45 +69,59 @@ def _is_refused(hit: Hit) -> bool:
 
 def list_changes(
     known: Mapping[str, Known], findings: Findings, forgotten: Sequence[Known]
-) -> Iterator[tuple[str, list[str]]]:
-    """(a word, lines): whole findings if they are new or back, then the others in brief."""
-    cards = [*findings.cards, *(one.card for one in forgotten)]
-    later, minor = [], []
+) -> Iterator[Update]:
+    """Yield whole findings if they are new or back, then the others in brief."""
+    cards = [*findings.cards, *(followed.card for followed in forgotten)]
+    brief: list[Update] = []
+    minor: list[Update] = []
     for card in cards:
         before = known[card.id].card if card.id in known else None
-        if word := _name_news(card, before):
-            head, *rest = outline_card(card, findings)
-            lines = ["", f"{word}: {head}" if card.state in ACTIVE else head, *rest]
+        if news := _find_news(card, before):
+            update = _describe_fully(card, news, findings)
             if card.harm == "minor":  # such as the slowness of a first request
-                minor.append((word, lines))
+                minor.append(update)
             else:
-                yield word, lines
+                yield update
         elif before and card.state in ACTIVE:
             has_recurred = card.last_seen_us != before.last_seen_us or card.n_cases > before.n_cases
             word = "occurred again" if has_recurred else "no new case"
-            later.append((word, card))
+            brief.append(Update(_describe_briefly(card, word), persists=has_recurred))
         elif before and card.state != before.state:
-            later.insert(0, (label(card.state), card))
-    listed = {card.id for card in cards}
-    for card, _route, _is_forgotten in () if findings.left_out else known.values():
-        if card.id not in listed and card.state in ACTIVE:
-            reason = "Later spans refuted it, a newer finding replaced it, or the data was cleared."
-            later.append(("no longer listed", replace(card, state_reason=reason)))
-    for word, card in later:
-        place = f" at {card.location}" * bool(card.location)
-        lines = [f"  {line}" for line in (card.message, card.state_reason) if line]
-        yield word, ["", f"{word}: {name_card(card)}{place}", *lines]
+            brief.insert(0, Update(_describe_briefly(card, label(card.state))))
+    yield from brief
+    if not findings.left_out:  # else a missing card may only have had no room
+        yield from _list_vanished(known, {card.id for card in cards})
     yield from minor
 
 
-def _name_news(card: Card, before: Card | None) -> str:
-    """Return a word if the whole finding is worth reading, since an edit changes its advice."""
+def _find_news(card: Card, before: Card | None) -> Change | Literal["new"]:
+    """Return why the whole finding is worth reading, or "". An edit changes its advice."""
     if before is None:
         return "new"
     if card.state in ACTIVE and before.state not in ACTIVE:
         return "back"
     is_decided = card.state in ("muted", "resolved")
-    return WORDS[card.change] if card.state_reason != before.state_reason and not is_decided else ""
+    return card.change if card.state_reason != before.state_reason and not is_decided else ""
+
+
+def _describe_fully(card: Card, news: Change | Literal["new"], findings: Findings) -> Update:
+    head, *rest = outline_card(card, findings)
+    if card.state in ACTIVE:  # else the head begins with its state
+        head = f"{WORDS.get(news, news)}: {head}"
+    return Update(["", head, *rest], persists=news == "same")
+
+
+def _describe_briefly(card: Card, word: str) -> list[str]:
+    place = f" at {card.location}" if card.location else ""
+    lines = [f"  {line}" for line in (card.message, card.state_reason) if line]
+    return ["", f"{word}: {name_card(card)}{place}", *lines]
+
+
+def _list_vanished(known: Mapping[str, Known], listed: set[str]) -> Iterator[Update]:
+    reason = "Later spans refuted it, a newer finding replaced it, or the data was cleared."
+    for card, _route, _is_forgotten in known.values():
+        if card.id not in listed and card.state in ACTIVE:
+            yield Update(_describe_briefly(replace(card, state_reason=reason), "no longer listed"))
 
 
 def find_fix(known: Mapping[str, Known], findings: Findings) -> int:

@@ -15,7 +15,8 @@ from spanproof.mcp.sources import Source
 from spanproof.mcp.spans import Spans
 from spanproof.page.documents.findings import Card, Findings, Instance, SpanReference, State
 from spanproof.report.pages import page
-from spanproof.serve.faults.outcome import ACTIVE
+from spanproof.serve.faults.outcome import ACTIVE, choose_lead
+from spanproof.serve.status import Status
 
 _CAVEAT_TOKENS: Final = 500
 _SPAN_TOKENS: Final = 700
@@ -25,10 +26,11 @@ _SPANS_MAX: Final = 4
 _STATES: Final = {label(state) for state in get_args(State)}
 
 
-def list_findings(findings: Findings, offset: int) -> Answer:
+def list_findings(findings: Findings, offset: int, status: Status | None = None) -> Answer:
+    """Outline the findings from `offset` on. `status` is that of their server, if they have one."""
     answer, cards = Answer(), findings.cards
     most_time = findings.most_time and f"most time: {findings.most_time}"
-    answer.quote(*filter(None, (_write_title(findings), most_time)))
+    answer.quote(*filter(None, (_write_title(findings, status), most_time)))
     quote_caveats(answer, findings)
     n = answer.quote_each(["", *outline_card(card, findings)] for card in cards[offset:])
     if not n and cards[offset:]:  # so that every offset shows one
@@ -43,10 +45,11 @@ def list_findings(findings: Findings, offset: int) -> Answer:
     return answer
 
 
-def _write_title(findings: Findings) -> str:
-    """A server's title may repeat its worst finding."""
-    is_repeated = any(card.message.startswith(findings.title[:-1]) for card in findings.cards)
-    return ". ".join(filter(None, ("" if is_repeated else findings.title, findings.summary)))
+def _write_title(findings: Findings, status: Status | None) -> str:
+    """Return the title and the summary. A server's title is left out if a card repeats it."""
+    if status and choose_lead(findings.cards, status):
+        return findings.summary
+    return ". ".join(filter(None, (findings.title, findings.summary)))
 
 
 def quote_caveats(answer: Answer, findings: Findings) -> None:

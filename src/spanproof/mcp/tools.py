@@ -72,7 +72,9 @@ class Tools:
     def _answer(self, call: calls.Call, stop: threading.Event) -> Answer:
         match call:
             case calls.Check(paths=[]):
-                return findings.list_findings(self._reach()[1].read_findings(), call.offset)
+                _server, watcher = self._reach()
+                found, status = watcher.read_findings()
+                return findings.list_findings(found, call.offset, status)
             case calls.Check():
                 with self._open(call) as source:
                     return findings.list_findings(source.read_findings(), call.offset)

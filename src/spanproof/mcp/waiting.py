@@ -40,14 +40,17 @@ _FORGOT: Final = "`spanproof dev` was restarted without --data DIR, and forgot t
 
 
 class Change(NamedTuple):
-    """When the code probably changed, and the sign of that."""
+    """When the code probably changed, and the sign of that.
+
+    It `is_guess` if only a call of `wait` suggests it, so any other sign replaces it.
+    """
 
     at_ns: int
     sign: str
+    is_guess: bool = False
 
 
 _LOST: Final = Change(0, "a restart that forgot all before")
-_BY_WAIT: Final = "before the requests of the last wait"
 
 
 class _Snapshot(NamedTuple):
@@ -87,19 +90,22 @@ class Watcher:
 
     def find_change(self) -> Change | None:
         """Raises UsageError if the server no longer has the requests before it."""
-        if self._change == _LOST:
+        if self._change is _LOST:
             hint = "wait still confirms fixes; to compare the later requests, give `at`"
             raise UsageError(_FORGOT, hint)
         return self._change
 
-    def read_findings(self) -> Findings:
-        """A later `wait` reports what has changed since, unless spans were still waiting."""
+    def read_findings(self) -> tuple[Findings, Status]:
+        """Return the server's findings and its status.
+
+        A later `wait` reports what has changed since, unless spans were still waiting.
+        """
         old = self._find_snapshot("")
         news = self._poll(old)
         findings = self._server.read_findings()
         if not news.n_waiting:
             self._remember(old, news, findings, self._follow(old, news, findings)[1])
-        return findings
+        return findings, news.status
 
     def wait(self, n_requests: int, seconds: float, since: str, stop: threading.Event) -> Answer:
         """Raises UnreachableError if no server answers in all that time."""
@@ -113,12 +119,12 @@ class Watcher:
         )
         quote_caveats(answer, findings)
         changes = [*list_changes(old.known, findings, forgotten)]
-        if n := len(changes) - answer.quote_each(lines for _word, lines in changes):
+        if n := len(changes) - answer.quote_each(update.lines for update in changes):
             answer.note(f"Left out: {plural(n, 'more finding')}. check lists all.")
         if not changes:
             is_sure = findings.tone == "passed" and not news.n_waiting
             answer.quote("No open findings" + ("." if is_sure else " in what was checked so far."))
-        if any(word in ("occurred again", "unchanged") for word, _lines in changes):
+        if any(update.persists for update in changes):
             answer.note("If a finding that you had fixed occurred again, was the new code loaded?")
         if news.has_forgotten:
             answer.note(f"{_FORGOT}.")
@@ -212,10 +218,10 @@ def _guess_change(
     if old.started not in ("", news.status.started):
         return Change(parse_moment(news.status.started, 0, 0), "the server's restart")
     at_ns = find_fix(old.known, findings)
-    if at_ns and (earlier is None or earlier.sign == _BY_WAIT or at_ns > earlier.at_ns):
+    if at_ns and (earlier is None or earlier.is_guess or at_ns > earlier.at_ns):
         return Change(at_ns, "the last case of a finding that has been clean since")
-    if news.n_requests and old.until_ns and (earlier is None or earlier.sign == _BY_WAIT):
-        return Change(old.until_ns, _BY_WAIT)
+    if news.n_requests and old.until_ns and (earlier is None or earlier.is_guess):
+        return Change(old.until_ns, "before the requests of the last wait", is_guess=True)
     return earlier
 
 

@@ -53,8 +53,7 @@ def describe_outcome(listing: Listing, status: Status) -> Findings:
         has_data = bool(listing.cards or listing.problem)
     n_spans = _count_checked(status)
     tone: Tone = "passed"
-    serious = [card for card in listing.cards if card.harm != "minor" and card.state in ACTIVE]
-    if serious:
+    if serious := _list_serious(listing.cards):
         tone = "error" if serious[0].severity == "error" else "warning"
     elif not has_data:
         tone = "plain"
@@ -62,7 +61,7 @@ def describe_outcome(listing: Listing, status: Status) -> Findings:
         tone = "unknown"
     title, summary = _write_title(listing, status), _write_summary(status)
     basis = f"Checked: {plural(n_spans, 'span')}. {summary}"
-    if checking and (lead := _choose_lead(serious)):
+    if lead := choose_lead(listing.cards, status):
         title, summary = printable(lead.message), f"{title}. {summary}"
     return Findings(
         tone=tone,
@@ -88,14 +87,24 @@ def _count_checked(status: Status) -> int:
     return min(max((stored.later_spans or 0) - checking.spans_waiting, 0), checking.spans_checked)
 
 
-def _choose_lead(cards: list[Card]) -> Card | None:
-    """An error; or else the worst of the faults that were seen last."""
-    since_us = max((card.last_seen_us or 0 for card in cards), default=0) - _RECENT_US
+def _list_serious(cards: list[Card]) -> list[Card]:
+    return [card for card in cards if card.harm != "minor" and card.state in ACTIVE]
+
+
+def choose_lead(cards: list[Card], status: Status) -> Card | None:
+    """Return the card whose message is the title, if any.
+
+    That is an error; or else the worst of the faults that were seen last.
+    """
+    if status.checking is None:  # the title has to say that
+        return None
+    serious = _list_serious(cards)
+    since_us = max((card.last_seen_us or 0 for card in serious), default=0) - _RECENT_US
 
     def rank(card: Card) -> tuple[bool, bool]:
         return card.severity != "error", (card.last_seen_us or 0) < since_us
 
-    return min(cards, key=rank, default=None)
+    return min(serious, key=rank, default=None)
 
 
 def _write_title(listing: Listing, status: Status) -> str:
