@@ -10,7 +10,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.support import samples
+from tests.support.assistant import encode, make_request, spell_attributes
 
+import spanproof
 from spanproof.findings import Severity, durations, printable
 from spanproof.report import groups
 
@@ -131,3 +133,12 @@ def test_groups_stand_worst_first() -> None:
         ("structure.invalid_id", 1, 0),
     ]
     assert groups.severities(samples.report()) == [(Severity.ERROR, 1), (Severity.WARNING, 9_903)]
+
+
+def test_only_the_detail_that_names_tests_can_be_left_out():
+    spans = make_request(1, 20)
+    [outside] = spanproof.check(encode(spans)).findings
+    spans[0]["attributes"] += spell_attributes({"test.case.name": "test_books"})
+    [inside] = spanproof.check(encode(spans)).findings
+    assert outside.details_without_tests == outside.details != ()
+    assert set(inside.details) - set(inside.details_without_tests) == {"Seen in 1 test: test_books"}

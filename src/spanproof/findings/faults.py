@@ -97,6 +97,11 @@ class NamedFinding:
         return [*dict.fromkeys([span.service for span in self.spans] or self.blamed)]
 
     @property
+    def details_without_tests(self) -> tuple[str, ...]:
+        """Its details without the one that names its tests, which is the first."""
+        return self.details[1:] if self.tests else self.details
+
+    @property
     def clues(self) -> dict[str, Any]:
         """The evidence whose keys reports may interpret. A user's keys can mean anything."""
         if not self.is_own:

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from spanproof.diagnosis.causes import fold_causes
 from spanproof.findings import Finding, Harm, Judgement, Severity, Verdict
@@ -153,12 +154,9 @@ def _name(
     registry: Registry,
     finding: Finding,
 ) -> NamedFinding:
-    own, evidence = [spans[position] for position in finding.rows], dict(finding.evidence)
-    if path := own[0].input if len(judged.inputs) > 1 and own else "":
-        evidence.setdefault("input", path)
-    stacks = {span.line.span_id: list(span.stack) for span in own if span.stack}
-    if stacks and (check := registry.check_of(finding.code)) and check.stacks:
-        evidence["stacks"] = stacks
+    own = [spans[position] for position in finding.rows]
+    path = own[0].input if len(judged.inputs) > 1 and own else ""
+    tests = hide_in_data(_list_tests(finding, own))
     impact, template = finding.impact, finding.template
     blamed = (k for k, span in enumerate(own) if span.line.service in finding.services)
     culprit = next(blamed, 0) if finding.culprit is None else finding.culprit
@@ -168,17 +166,14 @@ def _name(
     )
     affected = dict(impact.requests)
     n_in_routes = sum(max(judged.in_routes[route], n) for route, n in affected.items())
-    details = finding.details
-    if tests := hide_in_data(_list_tests(finding, own)):
-        details = describe_tests(tests), *details
-        evidence |= {} if registry.is_own(finding.code) else {"tests": tests}
+    details = (describe_tests(tests), *finding.details) if tests else finding.details
     named = NamedFinding(
         code=finding.code,
         severity=finding.severity,
         message=hide_credentials(finding.message),
         trace_id=own[0].trace_id if own else "",
         spans=tuple(span.line for span in own),
-        evidence=hide_in_data(evidence),
+        evidence=hide_in_data(_extend_evidence(finding, own, registry, path, tests)),
         details=hide_in_data(details),
         advice=hide_credentials(finding.advice),
         explains=finding.explains,
@@ -219,6 +214,21 @@ def _name(
         template=template and template._replace(text=hide_credentials(template.text)),
     )
     return named if named.key else replace(named, key=subject(named))
+
+
+def _extend_evidence(
+    finding: Finding, spans: list[NamedSpan], registry: Registry, path: str, tests: list[str]
+) -> dict[str, Any]:
+    """Return its evidence with the path of its input, its spans' stacks and its tests."""
+    evidence = dict(finding.evidence)
+    if path:
+        evidence.setdefault("input", path)
+    stacks = {span.line.span_id: list(span.stack) for span in spans if span.stack}
+    if stacks and (check := registry.check_of(finding.code)) and check.stacks:
+        evidence["stacks"] = stacks
+    if tests and not registry.is_own(finding.code):
+        evidence["tests"] = tests
+    return evidence
 
 
 def _list_tests(finding: Finding, spans: list[NamedSpan]) -> list[str]:

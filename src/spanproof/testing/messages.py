@@ -11,7 +11,7 @@ from typing import Final
 
 from spanproof.findings import Harm, Verdict
 from spanproof.findings.durations import plural
-from spanproof.findings.faults import Fault, NamedFinding, describe_tests, hash_names, write_help
+from spanproof.findings.faults import Fault, NamedFinding, hash_names, write_help
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.printable import printable
 from spanproof.report.groups import (
@@ -114,8 +114,7 @@ def _explain(
     message = printable(finding.message, _MESSAGE_MAX)
     more = f" (and {n - 1:,} like it)" if n > 1 else ""
     yield f"{finding.severity.label} {printable(group.code)}: {message}{more}"
-    details = [one for one in finding.details if one != describe_tests(finding.tests)]
-    yield from (line.plain for line in describe_code(finding, 2, details))
+    yield from (line.plain for line in describe_code(finding, 2, finding.details_without_tests))
     if not any(frame.text and not frame.is_caller for frame in finding.excerpts):
         yield from _list_places(finding, by_id, root)
     if todo := write_help(group.about, finding.advice):

@@ -32,7 +32,7 @@ STEPS_DEFAULT: Final = 60
 LINES_MAX: Final = 12
 GROUPS_MAX: Final = 2000  # lines that are computed, to choose the largest
 KEYS_MAX: Final = 100
-NARROW_DOWN: Final = "; filter or group the series"
+_NARROW_DOWN: Final = "; filter or group the series"
 _HISTOGRAMS: Final = (Data.HISTOGRAM, Data.EXPONENTIAL_HISTOGRAM)
 _Measure: TypeAlias = Literal["rate", "mean", "sum", "change"]
 
@@ -53,10 +53,18 @@ class _Groups(NamedTuple):
     n_left_out: int  # series
 
 
+class Drawing(NamedTuple):
+    """If it `lacks_series`, there were too many for one chart."""
+
+    chart: MetricChart
+    lacks_series: bool
+
+
 def draw_chart(name: str, metrics: Metrics, choices: Choices, notes: list[str]) -> MetricChart:
     own = list(streams(metrics))
     keys = sorted({key for stream in own for key in _list_keys(metrics, stream)})
-    chart = draw_streams(name, metrics, Labels(metrics), own, choices, notes)
+    labels = Labels(metrics)
+    chart = draw_streams(name, metrics, labels, own, choices, notes, advice=_NARROW_DOWN).chart
     return structs.replace(chart, keys=[printable(key) for key in keys[:KEYS_MAX]])
 
 
@@ -67,12 +75,14 @@ def draw_streams(
     own: list[Stream],
     choices: Choices,
     notes: list[str],
-) -> MetricChart:
-    """Of some series of the table, without its keys."""
+    *,
+    advice: str = "",
+) -> Drawing:
+    """Draw some series of the table, without its keys. `advice` ends a note on left-out series."""
     every = [_group(metrics, labels, stream, choices) for stream in own]
     every = [groups for groups in every if groups.names]
     if not every:
-        return MetricChart(name, None, None, 0, [], [], notes)
+        return Drawing(MetricChart(name, None, None, 0, [], [], notes), lacks_series=False)
     chosen = [(groups.stream, groups.of_point >= 0) for groups in every]
     over = choose_period(chosen, *choices.period, choices.steps_max)
     is_alone = sum(len(groups.names) for groups in every) == 1
@@ -91,16 +101,17 @@ def draw_streams(
                 drawn = _draw_lines(metrics, groups, shown, over, omissions)
                 lines |= {(number, group): line for group, line in zip(shown, drawn, strict=True)}
     notes = [*notes, *(text.format(f"{n:,}") for text, n in omissions.items() if n)]
-    if (n_more := len(sizes) - len(largest)) > 0:
-        notes.append(f"not shown: {plural(n_more, 'smaller line')}{NARROW_DOWN}")
-    if n_more := sum(groups.n_left_out for groups in every):
-        notes.append(f"not compared: {n_more:,} more series{NARROW_DOWN}")
+    if n_smaller := len(sizes) - len(largest):
+        notes.append(f"not shown: {plural(n_smaller, 'smaller line')}{advice}")
+    if n_left_out := sum(groups.n_left_out for groups in every):
+        notes.append(f"not compared: {n_left_out:,} more series{advice}")
     if any(groups.stream.data == Data.SUMMARY for groups in every):
         notes.append("not shown: the quantiles of a summary, which cannot be combined")
     start_us, end_us = over.begin_ns // 1000, over.end_ns // 1000
-    return MetricChart(
+    chart = MetricChart(
         name, start_us, end_us, over.steps, [*map(lines.__getitem__, largest)], [], notes
     )
+    return Drawing(chart, lacks_series=bool(n_smaller or n_left_out))
 
 
 def _group(metrics: Metrics, labels: Labels, stream: Stream, choices: Choices) -> _Groups:

@@ -8,14 +8,12 @@ from itertools import islice
 from typing import Final
 
 import numpy as np
-from msgspec import structs
 
 from spanproof.arrays import Mask
 from spanproof.findings.durations import moment
 from spanproof.findings.printable import printable
 from spanproof.page.documents.embedded import ServiceChart
-from spanproof.page.documents.metrics import MetricChart
-from spanproof.page.metrics.chart import NARROW_DOWN, Choices, draw_streams
+from spanproof.page.metrics.chart import Choices, Drawing, draw_streams
 from spanproof.page.signals import read_services
 from spanproof.table.metrics import POINTS, Metrics
 from spanproof.topics.metrics.labels import Labels
@@ -37,12 +35,12 @@ def choose_charts(metrics: Metrics) -> list[ServiceChart]:
             metrics, notes = kept, [f"not in this report: points before {moment(since)}"]
     charts, further = [], []
     for metric in islice(_split(metrics), CHARTS_MAX):
-        chart = metric.draw(metric.is_own, notes)
-        charts.append(ServiceChart("", _drop_advice(chart)))
-        if any(note.endswith(NARROW_DOWN) for note in chart.notes):
+        drawing = metric.draw(metric.is_own, notes)
+        charts.append(ServiceChart("", drawing.chart))
+        if drawing.lacks_series:
             further += [(metric, service) for service in metric.list_services()]
     return charts + [
-        ServiceChart(service, _drop_advice(metric.draw(is_chosen, notes)))
+        ServiceChart(service, metric.draw(is_chosen, notes).chart)
         for metric, (service, is_chosen) in further[: CHARTS_MAX - len(charts)]
     ]
 
@@ -62,7 +60,8 @@ class _Metric:
         used = np.unique(numbers[self.is_own]).tolist()
         return [(printable(names[n]), self.is_own & (numbers == n)) for n in used if len(used) > 1]
 
-    def draw(self, is_chosen: Mask, notes: list[str]) -> MetricChart:
+    def draw(self, is_chosen: Mask, notes: list[str]) -> Drawing:
+        """Draw it without advice, since a report cannot filter or group the series."""
         own = []
         for stream in self._streams:
             keep = is_chosen[self._table.numbers(stream.batch, "parent_id")[stream.ordered]]
@@ -91,8 +90,3 @@ def _count_points(metrics: Metrics, masks: dict[str, Mask]) -> np.ndarray:
     """By row of the metrics; of a batch with a mask, only those points."""
     parents = [metrics.numbers(b, "parent_id")[masks.get(b, slice(None))] for b in POINTS]
     return np.bincount(np.concatenate(parents), minlength=len(metrics))
-
-
-def _drop_advice(chart: MetricChart) -> MetricChart:
-    """A report cannot filter or group the series."""
-    return structs.replace(chart, notes=[note.removesuffix(NARROW_DOWN) for note in chart.notes])

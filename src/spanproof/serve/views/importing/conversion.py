@@ -43,6 +43,7 @@ REQUEST_BYTES: Final = 1 << 19
 _HEAD_BYTES: Final = 1 << 16
 _GAPS_NAMED_MAX: Final = 10
 _LINE_MAX: Final = 600
+_HISTORY: Final = "history"  # as the format of a file
 _NO_LEVEL: Final = (
     "a history promises no consistency level, so only what every level forbids is a finding; "
     "run `spanproof consistency` on the file to test linearizability or serializability"
@@ -71,7 +72,8 @@ def _convert(name: str, content: bytes, request_bytes_max: int) -> Converted:
     held, losses = make_storable(reading.in_spans().mixed)
     gaps = [*_describe_gaps(reading), *losses]
     notes = [*gaps, *reading.describe_skipped(), *reading.remarks]
-    gaps += [_NO_LEVEL] if _NO_LEVEL in notes else []
+    if reading.format == _HISTORY:
+        gaps.append(_NO_LEVEL)
     counts = len(held.traces), len(held.logs), held.metrics.n_points
     if not any(counts):
         cause = losses[0] if losses else "it has no spans, log records or data points"
@@ -117,7 +119,7 @@ def _read_histories(text: bytes) -> Reading:
         spans_of(history, id=f"{label or 'history'} ({digest}-{number})")
         for number, (label, history) in enumerate(histories_of(text), 1)
     )
-    return replace(Reading.of(Mixed(traces=spans)), format="history", remarks=(_NO_LEVEL,))
+    return replace(Reading.of(Mixed(traces=spans)), format=_HISTORY, remarks=(_NO_LEVEL,))
 
 
 def _describe_gaps(reading: Reading) -> Iterator[str]:
