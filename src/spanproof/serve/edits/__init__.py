@@ -4,6 +4,6 @@
 a new window with each version. So a fault's newest card describes only the newest code.
 
 `measuring.py` turns the requests of a window into the values of `records.py`. `comparing.py`
-compares a request with a fault's last case, `following.py` keeps the results for each route, and
-`remarks.py` words them for the terminal. A race is decided by its replay instead (`replays.py`).
+compares a request with a fault's last case, `remarks.py` words the results, and `following.py`
+keeps them for each route. A race is decided by its replay instead (`replays.py`).
 """

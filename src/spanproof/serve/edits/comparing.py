@@ -1,230 +1,472 @@
-"""Compares a request of newer code with a fault's last case.
+"""Decides what an edit did to a fault, by comparing a request with the fault's last case.
+
+    the request has the fault again   `compare_cases` says "better", "same" or "worse"
+    it lacks an N+1                   `doubt_loops` gives a `Doubt`, or None for "fixed"
+    it lacks another fault            `judge_absence` gives a `Doubt`, or the `Sign` for "fixed"
 
 That the fault is absent proves little: a list may be shorter, or the request may have ended at a
 login. So a fix needs a sign of its own, and without one it stays unconfirmed.
+
+A case is a request that had the fault. Throughout, `old` is that case, `before` is its request,
+and `now` is the request that ran the newer code. `records.py` defines them; in short:
+
+    request.name    its method and its URL, with the parameters
+    request.calls   how often it made each `Call`: a statement without its values, from one function
+    request.rows    by model or table, the length of each list that it selected
+    case.loops      the repeated calls of an N+1, each with the line that made it
+    case.queries    likewise, the query that lacks an index, or is too large or badly shaped
+    case.lines      other lines that the finding names, such as that of the `for`
+    measure         the kind of a fault: "loops" is an N+1, "repeats" a duplicate query, "time" any
+                    slowness, "error" a crash, and `OF_GROWTH` has those of tables and of pools
+
+`remarks.py` puts the answers into words.
 """
 
 from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
+from enum import Enum, auto
 from pathlib import Path
-from typing import Final, Literal
+from typing import Final, Literal, NamedTuple
 
-from spanproof.findings.durations import plural, roughly
-from spanproof.findings.verdicts import Code, Measure
+from spanproof.findings.verdicts import Measure
+from spanproof.page.documents.findings import Change
 from spanproof.report.project.files import read_source
 from spanproof.serve.edits.measuring import OF_GROWTH, hash_line
-from spanproof.serve.edits.records import Call, Case, CodeLine, Outcome, Request
+from spanproof.serve.edits.records import Call, Case, CodeLine, Request
 
 _REFUSED: Final = (401, 403, 405, 429)  # usually before the view runs
-_NOISE: Final = 1.5  # the factor by which two durations must differ
+_NOISE: Final = 1.5  # the factor by which two durations, or two counts, must differ
 _FEWER: Final = 0.9  # of the calls of a loop
-_FEWER_ROWS: Final = Outcome(
-    "unconfirmed", "this request has too few rows to show it", lacks_rows=True
-)
-_STILL_LOOPS: Final = Outcome(
-    "same", "the N+1 is still there, but this list is shorter", lacks_rows=True
-)
-NO_SIGN: Final = _FEWER_ROWS._replace(text="the loop did not run, but its list may just be empty")
+
+Trend = Literal["better", "same", "worse"]
 
 
-def compare_cases(measure: Measure, old: Case, new: Case, project: Path) -> Outcome:
-    """The request has the fault again."""
-    before, now = old.request, new.request
-    queries = count_queries(before.n_queries, now.n_queries)
+class Sign(Enum):
+    """What shows that a fault is fixed."""
+
+    INDEX_SERVES = auto()
+    NO_ERROR = auto()
+    FEWER_QUERIES = auto()
+    FASTER = auto()
+    ABSENT = auto()  # the request reached the code of the fault, and did not have it
+
+
+class Doubt(Enum):
+    """Why a request without the fault confirms no fix."""
+
+    RULE_UNSURE = auto()  # the fault's rule may only have been silent
+    OTHER_URL = auto()
+    ENDED_EARLY = auto()
+    FEWER_ROWS = auto()
+    STILL_LOOPS = auto()  # with too few calls to be reported as an N+1
+    NO_SIGN = auto()  # the loop made no call, but nothing shows that the edit is the reason
+    NO_QUERY_LESS = auto()
+    HARDLY_FASTER = auto()
+    MAY_HAVE_SKIPPED = auto()
+
+    @property
+    def change(self) -> Change:
+        """A loop that still runs is known to be unchanged. Any other doubt leaves that open."""
+        return "same" if self is Doubt.STILL_LOOPS else "unconfirmed"
+
+    @property
+    def shows_short_list(self) -> bool:
+        return self in (Doubt.FEWER_ROWS, Doubt.STILL_LOOPS)
+
+    @property
+    def may_lack_rows(self) -> bool:
+        """If so, no number of such requests shows that the fault is gone."""
+        return self.shows_short_list or self is Doubt.NO_SIGN
+
+
+# The request has the fault again.
+
+
+def compare_cases(measure: Measure, old: Case, new: Case, project: Path) -> Trend:
+    """Return whether the fault has shrunk or grown. `new` is its case in the newer code."""
     if measure == "loops":
-        gone = (call for call in old.loops if call not in new.loops)
-        is_better = any(_doubt_loop(call, old, now, project) is None for call in gone)
-        known = {call.statement for call in before.calls}
-        has_more = len(new.loops) > len(old.loops) and not new.signature <= known
-        # If one of its loops is as long as before, so is the list.
-        is_as_long = any(now.calls.get(call) == before.calls[call] for call in old.loops)
-        is_as_long |= bool(before.rows) and before.rows.items() <= now.rows.items()
-        is_same_data = before.name == now.name and is_as_long
-        n_before, n_now = (sum(map(c.request.calls.__getitem__, c.loops)) for c in (old, new))
-        if has_more or (is_same_data and n_now >= _NOISE * n_before > 0):
-            return Outcome("worse", queries)
-        if is_better or (is_same_data and n_now < _FEWER * n_before and was_edited(old, project)):
-            return Outcome("better", queries)
-    elif before.name == now.name and not has_fewer_rows(before, now):
-        if measure == "repeats" and new.n_repeats != old.n_repeats:
-            return Outcome("better" if new.n_repeats < old.n_repeats else "worse", queries)
-        if measure == "time" and _NOISE * new.cost_ns < old.cost_ns:
-            return Outcome("better", _write_times(before, now))
-        if measure == "time" and new.cost_ns > _NOISE * old.cost_ns:
-            return Outcome("worse", _write_times(before, now))
-    return Outcome("same", "the edit did not remove it")
-
-
-def judge_loops(old: Case, now: Request, project: Path, taken: Collection[Call]) -> Outcome | None:
-    """The request lacks this N+1. Return why that is no fix, or None.
-
-    The calls that are `taken` belong to other findings, which it had before too.
-    """
-    doubts = (_doubt_loop(call, old, now, project, taken) for call in old.loops)
-    return _doubt_status(old.request, now) or next(
-        filter(None, doubts), None if old.loops else NO_SIGN
-    )
-
-
-def judge_absence(about: Code, old: Case, now: Request, project: Path) -> Outcome:
-    """The request lacks this fault, which is no N+1."""
-    before, measure = old.request, about.measure
-    statements = {call.statement for call in now.calls}
-    does_the_same = bool(before.calls) and all(one.statement in statements for one in before.calls)
-    if reason := now.doubts.get(measure) or now.doubts.get(old.index):
-        return Outcome("unconfirmed", reason)
-    has_query = bool(old.queries) and all(one.statement in statements for one in old.queries)
-    if measure == "index" and has_query and not now.has_failed:
-        return Outcome("fixed", f"an index serves {old.index}")
-    if now.name != before.name and (measure in ("error", "time") or not does_the_same):
-        return Outcome("unconfirmed", f"repeat {before.name}, which had it")
-    got_as_far = (does_the_same or not before.calls) and was_edited(old, project)
-    if doubt := _doubt_status(before, now, may_redirect=got_as_far):
-        return doubt
-    if measure == "error":
-        if any(max(now.rows.get(name, [1])) == 0 < max(own) for name, own in before.rows.items()):
-            return _FEWER_ROWS
-        is_other = before.status != now.status
-        return Outcome(
-            "fixed", f"status {before.status} → {now.status}" if is_other else "no error"
-        )
-    if measure in OF_GROWTH:
-        return _judge_growth(about, old, now, project, has_query=has_query)
-    # Reading fewer rows is a way to fix a slow query, but then its statement is another.
-    if has_fewer_rows(before, now) and statements <= {call.statement for call in before.calls}:
-        return _FEWER_ROWS
+        return _compare_loops(old, new, project)
+    if old.request.name != new.request.name:
+        return "same"  # the figures of two URLs cannot be compared
+    if has_fewer_rows(old.request, new.request):
+        return "same"  # nor can those of a long list and a short one
     if measure == "repeats":
-        # On other data, the same queries may just have different values.
-        if before.calls and _count_statements(before) <= _count_statements(now):
-            return Outcome("unconfirmed", "every query runs at least as often as before")
-        return Outcome("fixed", count_queries(before.n_queries, now.n_queries))
-    if measure != "time":
-        return Outcome("fixed", f"no {about.noun} any more")
-    if 2 * (before.duration_ns - now.duration_ns) < old.cost_ns:
-        return Outcome("unconfirmed", f"it is hardly faster, {_write_times(before, now)}")
-    return Outcome("fixed", _write_times(before, now))
+        return _compare_costs(old.n_repeats, new.n_repeats, noise=1)
+    if measure == "time":
+        return _compare_costs(old.cost_ns, new.cost_ns, noise=_NOISE)
+    return "same"  # any other fault has no size
 
 
-def _judge_growth(
-    about: Code, old: Case, now: Request, project: Path, *, has_query: bool
-) -> Outcome:
-    """A cache may hide the fault. So its tables must still be read, or its line be changed."""
-    fixed = Outcome("fixed", f"no {about.noun} any more")
-    is_rewritten = any(_is_gone(line, project) for line in (*old.queries.values(), *old.lines))
-    if has_query:  # a smaller LIMIT is the same statement
-        return fixed if about.measure == "size" and is_rewritten else _FEWER_ROWS
-    # A query at fault needs a new one in its place. For a pool, the request's queries may stay.
-    known = {call.statement for call in old.request.calls} if old.queries else set()
-    tables = {table for call in now.calls if call.statement not in known for table in call.tables}
-    if is_rewritten or all(
-        tables & {*call.tables} for call in old.queries or old.request.calls if call.tables
-    ):
-        return fixed
-    return Outcome("unconfirmed", "this request made fewer queries, and may have skipped that code")
+def _compare_costs(before: int, now: int, *, noise: float) -> Trend:
+    if noise * now < before:
+        return "better"
+    return "worse" if now > noise * before else "same"
 
 
-def count_queries(before: int, now: int) -> str:
-    return "fewer calls" if before == now == 0 else f"{before:,} → {plural(now, 'query')}"
+def _compare_loops(old: Case, new: Case, project: Path) -> Trend:
+    before, now = old.request, new.request
+    has_more_loops = len(new.loops) > len(old.loops)
+    # A statement that was sent before may only have reached the length of a loop with more rows.
+    repeats_new_statement = not new.signature <= _list_statements(before.calls)
+    if has_more_loops and repeats_new_statement:
+        return "worse"
+
+    # The numbers of calls say something about the code only if the data is the same.
+    is_same_data = _has_same_data(old, now)
+    n_before, n_now = _count_loop_calls(old), _count_loop_calls(new)
+    has_grown = n_before > 0 and n_now >= _NOISE * n_before
+    if is_same_data and has_grown:
+        return "worse"
+
+    missing_loops = [loop for loop in old.loops if loop not in new.loops]
+    if any(_doubt_loop(loop, old, now, project) is None for loop in missing_loops):
+        return "better"  # one of its loops is fixed
+    has_shrunk = n_now < _FEWER * n_before
+    if is_same_data and has_shrunk and was_edited(old, project):
+        return "better"
+    return "same"
 
 
-def is_alike(call: Call, other: Call) -> bool:
-    """Whether an edit may have turned the one into the other."""
-    has_table = bool(call.tables) and call.tables[:1] == other.tables[:1]
-    return call.statement == other.statement or has_table
+def _has_same_data(old: Case, now: Request) -> bool:
+    """Return whether the same URL has gone through as many rows as before."""
+    before = old.request
+    if now.name != before.name:
+        return False
+    # If one of its loops is as long as before, so is the list.
+    has_equal_loop = any(now.calls.get(loop) == before.calls[loop] for loop in old.loops)
+    has_equal_lists = bool(before.rows) and before.rows.items() <= now.rows.items()
+    return has_equal_loop or has_equal_lists
 
 
-def _count_statements(request: Request) -> Counter[int]:
-    return Counter(call.statement for call in Counter(request.calls).elements())
+def _count_loop_calls(case: Case) -> int:
+    return sum(case.request.calls[loop] for loop in case.loops)
 
 
-def _write_times(before: Request, now: Request) -> str:
-    return f"{roughly(before.duration_ns)} → {roughly(now.duration_ns)}"
+# The request lacks an N+1.
 
 
-def _doubt_status(before: Request, now: Request, *, may_redirect: bool = False) -> Outcome | None:
-    """A crash may rightly become a 404, or the redirect after a form."""
-    if before.has_failed:
-        is_redirected = now.status // 100 == 3 and now.name.startswith("GET ")
-        ended_early = now.status in _REFUSED or (is_redirected and not may_redirect)
-    else:
-        ended_early = now.status // 100 != before.status // 100
-    if now.has_failed or ended_early:
-        return Outcome("unconfirmed", "this request may have ended before that code")
+class _ListNow(Enum):
+    """What has become of the list that drove a loop."""
+
+    KEPT = auto()  # it is at least as long as before
+    SHORTER = auto()
+    EMPTY = auto()
+    ABSENT = auto()  # the request has not selected it this time
+    UNKNOWN = auto()  # no list of the old request fits the loop, as with an untraced library
+
+
+class _LoopFacts(NamedTuple):
+    """What the newer request and the source show of one loop of the old case."""
+
+    list_now: _ListNow
+    n_left: int  # of its calls, also if they have moved
+    is_replaced: bool  # a new query, which is not the moved loop, uses the loop's table
+    is_rewritten: bool  # the text of its line, or of one of `case.lines`, is no longer in the file
+    is_edited: bool  # a file that the finding names has changed, in whichever line
+
+
+def doubt_loops(old: Case, now: Request, project: Path, taken: Collection[Call]) -> Doubt | None:
+    """Return why the absence of this N+1 is no fix, or None if each of its loops is fixed.
+
+    The calls that are `taken` belong to other findings, which the request had before too.
+    """
+    if _may_have_ended_early(old.request, now, accepts_redirect=False):
+        return Doubt.ENDED_EARLY
+    if not old.loops:
+        return Doubt.NO_SIGN  # its calls are not known, so nothing can show that they are gone
+    for loop in old.loops:
+        if doubt := _doubt_loop(loop, old, now, project, taken):
+            return doubt
     return None
 
 
 def _doubt_loop(
     loop: Call, old: Case, now: Request, project: Path, taken: Collection[Call] = ()
-) -> Outcome | None:
+) -> Doubt | None:
     """Return None if the loop is gone for good: replaced by one query, cached, or removed."""
-    before, is_same_url = old.request, old.request.name == now.name
-    data, is_edited = _compare_list(before, now, before.calls[loop]), was_edited(old, project)
-    new = {call: n for call, n in now.calls.items() if call not in before.calls}
+    facts = _collect_facts(loop, old, now, project, taken)
+    is_same_url = now.name == old.request.name
+    if facts.n_left > 0:
+        is_fixed = is_same_url and _is_fixed_despite_calls(loop, old, facts)
+        return None if is_fixed else Doubt.STILL_LOOPS
+    # From here on, the loop has made no call. A lack of rows may be the only reason for that.
+    if facts.list_now is _ListNow.EMPTY:
+        return Doubt.FEWER_ROWS
+    if facts.list_now is _ListNow.SHORTER and not facts.is_replaced:
+        return Doubt.FEWER_ROWS
+    if is_same_url:
+        return None if _is_fixed_at_same_url(facts) else Doubt.NO_SIGN
+    return None if _is_fixed_at_other_url(old.request, now, facts) else Doubt.OTHER_URL
 
-    def is_moved(call: Call) -> bool:
-        """The loop itself may now be in another function, or select other columns."""
-        is_equal = call.statement == loop.statement and call.is_batch == loop.is_batch
-        repeats = bool(call.relation) or (new[call] > 1 and data != "kept")
-        return is_equal or (is_alike(loop, call) and repeats)
 
-    moved = [*filter(is_moved, new)]
-    n_left = sum(now.calls.get(call, 0) for call in (loop, *moved) if call not in taken)
-    is_replaced = any({*loop.tables[:1]} & {*call.tables} for call in new if call not in moved)
-    is_rewritten = any(_is_gone(line, project) for line in (old.loops[loop], *old.lines))
-    if n_left:  # as when a login makes the same query
-        is_cached = n_left <= old.n_distinct < before.calls[loop] and not loop.relation
-        if data == "kept":
-            is_fixed = is_replaced or is_cached or (n_left == 1 and is_rewritten)
-        else:
-            is_single = n_left == 1 and (is_replaced or (is_rewritten and not loop.tables))
-            is_fixed = data == "unknown" and (is_single or (is_cached and is_edited))
-        return None if is_fixed and is_same_url else _STILL_LOOPS
-    if data == "empty" or (data == "shorter" and not is_replaced):
-        return _FEWER_ROWS
-    if not is_same_url:  # another parameter may take another branch
-        is_like = _list_parameters(before) == _list_parameters(now) and is_edited
-        if is_replaced and is_like and (data in ("kept", "shorter") or is_rewritten):
-            return None
-        return Outcome("unconfirmed", f"repeat {before.name}, which had it")
-    is_fixed = is_rewritten or (is_replaced and data != "absent") or (data == "kept" and is_edited)
-    return None if is_fixed else NO_SIGN
+def _is_fixed_despite_calls(loop: Call, old: Case, facts: _LoopFacts) -> bool:
+    """Return whether the calls that are left are no loop, as when a login makes the same query."""
+    is_single = facts.n_left == 1
+    is_cached = _is_cached(loop, old, facts.n_left)
+    if facts.list_now is _ListNow.KEPT:  # so the data does not explain why there are fewer calls
+        if facts.is_replaced or is_cached:
+            return True
+        return is_single and facts.is_rewritten
+    if facts.list_now is _ListNow.UNKNOWN:  # it may be shorter, so each sign needs a second one
+        if is_cached and facts.is_edited:
+            return True
+        if is_single and facts.is_replaced:
+            return True
+        # A call without a table, such as one by HTTP, has no replacement that could be recognised.
+        return is_single and facts.is_rewritten and not loop.tables
+    return False  # a shorter, empty or absent list explains why there are fewer calls
+
+
+def _is_cached(loop: Call, old: Case, n_left: int) -> bool:
+    """Return whether the loop repeated its values, and now makes at most one call for each."""
+    if loop.relation:
+        return False  # the ORM loads it for each object, so fewer loads mean fewer objects
+    repeated_values = old.n_distinct < old.request.calls[loop]
+    return repeated_values and n_left <= old.n_distinct  # that is 0 if the values are not known
+
+
+def _is_fixed_at_same_url(facts: _LoopFacts) -> bool:
+    """Return whether there is a sign that the edit has removed the calls of the loop."""
+    if facts.is_rewritten:
+        return True
+    # If the list was not selected, the new query may belong to another branch of the view.
+    if facts.is_replaced and facts.list_now is not _ListNow.ABSENT:
+        return True
+    # The rows are there, and the calls are not.
+    return facts.list_now is _ListNow.KEPT and facts.is_edited
+
+
+def _is_fixed_at_other_url(before: Request, now: Request, facts: _LoopFacts) -> bool:
+    """Return whether all signs agree, since another URL may not reach the loop at all."""
+    if _list_parameters(now) != _list_parameters(before):
+        return False  # another parameter may take another branch
+    if not (facts.is_edited and facts.is_replaced):
+        return False
+    has_list = facts.list_now in (_ListNow.KEPT, _ListNow.SHORTER)
+    return has_list or facts.is_rewritten
 
 
 def _list_parameters(request: Request) -> set[str]:
+    """Return the names of the parameters in its URL, without their values."""
     return set(re.findall(r"[?&]([^&=]++)", request.name))
 
 
-def _compare_list(
-    before: Request, now: Request, n_calls: int
-) -> Literal["kept", "shorter", "empty", "absent", "unknown"]:
-    """Of the list that most likely drove a loop: the nearest in size. Ties count together."""
-    sizes = [(n, name) for name, own in before.rows.items() for n in own]
-    fitting = [n for n, _name in sizes if n >= n_calls or (n > 1 and n_calls % n == 0)]
-    fitting = fitting or [max(own) for own in before.rows.values() if sum(own) >= n_calls]
-    size = min(fitting, key=lambda n: abs(n - n_calls), default=-1)
-    lists = [(before.rows[k], now.rows[k]) for n, k in sizes if n == size and k in now.rows]
-    if any(max(new) == 0 or min(new) == 0 < min(old) for old, new in lists):
-        return "empty"
-    if any(max(new) < size for _old, new in lists):
-        return "shorter"
-    return "kept" if lists else "absent" if fitting else "unknown"
-
-
-def has_fewer_rows(before: Request, now: Request) -> bool:
-    return any(
-        _NOISE * max(now.rows.get(name, own)) < max(own) for name, own in before.rows.items()
+def _collect_facts(
+    loop: Call, old: Case, now: Request, project: Path, taken: Collection[Call]
+) -> _LoopFacts:
+    before = old.request
+    list_now = _compare_list(before, now, before.calls[loop])
+    new_calls = [call for call in now.calls if call not in before.calls]
+    moved = [call for call in new_calls if _is_moved(loop, call, now.calls[call], list_now)]
+    others = [call for call in new_calls if call not in moved]
+    return _LoopFacts(
+        list_now=list_now,
+        n_left=sum(now.calls.get(call, 0) for call in (loop, *moved) if call not in taken),
+        is_replaced=loop.first_table in _list_tables(others),
+        is_rewritten=_is_any_rewritten([old.loops[loop], *old.lines], project),
+        is_edited=was_edited(old, project),
     )
 
 
-def _is_gone(line: CodeLine, project: Path) -> bool:
-    file = read_source(project, line.path) if line.text else None
-    return file is not None and line.text not in map(hash_line, file.lines)
+def _is_moved(loop: Call, new_call: Call, n_calls: int, list_now: _ListNow) -> bool:
+    """Return whether a new call is the loop itself, in another function or with other columns."""
+    # A batch, such as that of `executemany`, has the statement of the loop that it replaces.
+    if new_call.statement == loop.statement and new_call.is_batch == loop.is_batch:
+        return True
+    if not is_alike(loop, new_call):
+        return False
+    if new_call.relation:
+        return True  # it is a lazy load, which runs for each row
+    # If the list is as long as before, a loop over it would have been reported as an N+1.
+    return n_calls > 1 and list_now is not _ListNow.KEPT
+
+
+def is_alike(call: Call, other: Call) -> bool:
+    """Return whether an edit may have turned the first call into the other."""
+    has_same_table = call.first_table is not None and call.first_table == other.first_table
+    return has_same_table or call.statement == other.statement
+
+
+def _compare_list(before: Request, now: Request, n_calls: int) -> _ListNow:
+    """Return what has become of the list that drove a loop of so many calls.
+
+    If several models had a list of that length, the worst answer among those selected now counts.
+    """
+    length = _guess_list_length(before, n_calls)
+    if length is None:
+        return _ListNow.UNKNOWN
+    models = [model for model in now.rows if length in before.rows.get(model, ())]
+    if not models:
+        return _ListNow.ABSENT
+    if any(_has_emptied(before.rows[model], now.rows[model]) for model in models):
+        return _ListNow.EMPTY
+    if any(max(now.rows[model]) < length for model in models):
+        return _ListNow.SHORTER
+    return _ListNow.KEPT
+
+
+def _guess_list_length(request: Request, n_calls: int) -> int | None:
+    """Return the length of the list that most likely drove a loop: the nearest that fits."""
+    fitting = [n for lengths in request.rows.values() for n in lengths if _can_drive(n, n_calls)]
+    if not fitting:  # it may have gone through several lists of a model; the longest stands for all
+        fitting = [max(lengths) for lengths in request.rows.values() if sum(lengths) >= n_calls]
+    return min(fitting, key=lambda n_rows: abs(n_rows - n_calls), default=None)
+
+
+def _can_drive(n_rows: int, n_calls: int) -> bool:
+    if n_rows >= n_calls:
+        return True  # some rows may need no call
+    return n_rows > 1 and n_calls % n_rows == 0  # each row makes the same number of calls
+
+
+def _has_emptied(lengths_before: list[int], lengths_now: list[int]) -> bool:
+    """Return whether all lists of a model are empty, or one is although none was before."""
+    is_any_newly_empty = 0 in lengths_now and 0 not in lengths_before
+    return max(lengths_now) == 0 or is_any_newly_empty
+
+
+# The request lacks another fault.
+
+
+def judge_absence(measure: Measure, old: Case, now: Request, project: Path) -> Sign | Doubt:
+    """Return the sign that this fault, which is no N+1, is fixed; or why that is in doubt."""
+    before = old.request
+    # `doubts.py` says when a rule cannot tell, for a kind of fault or for the column of an index.
+    if measure in now.doubts or old.index in now.doubts:
+        return Doubt.RULE_UNSURE
+    # The query was sent and checked, so its URL and its kind of status do not matter.
+    if measure == "index" and _sends_again(old.queries, now) and not now.has_failed:
+        return Sign.INDEX_SERVES
+    if now.name != before.name and not _can_stand_in(measure, before, now):
+        return Doubt.OTHER_URL
+    # A redirect is no early end if the edited code has got at least as far as the crash did.
+    got_as_far = _list_statements(before.calls) <= _list_statements(now.calls)
+    if _may_have_ended_early(before, now, accepts_redirect=got_as_far and was_edited(old, project)):
+        return Doubt.ENDED_EARLY
+    if measure == "error":
+        return _judge_error(before, now)
+    if measure in OF_GROWTH:
+        return _judge_growth(measure, old, now, project)
+    return _judge_cost(measure, old, now)
+
+
+def _can_stand_in(measure: Measure, before: Request, now: Request) -> bool:
+    """Return whether a request with another URL can confirm the fix."""
+    if measure in ("error", "time"):
+        return False  # these depend on the values in the URL
+    return _sends_again(before.calls, now)  # so it has taken the same branch
+
+
+def _judge_error(before: Request, now: Request) -> Sign | Doubt:
+    for model in before.rows.keys() & now.rows.keys():
+        had_rows, has_rows = any(before.rows[model]), any(now.rows[model])
+        if had_rows and not has_rows:
+            return Doubt.FEWER_ROWS  # one of those rows may have caused the error
+    return Sign.NO_ERROR
+
+
+def _judge_growth(measure: Measure, old: Case, now: Request, project: Path) -> Sign | Doubt:
+    """Judge a fault of a table or of a pool, which a cache may merely hide.
+
+    So its line must have changed, or its tables must still be read.
+    """
+    is_rewritten = _is_any_rewritten([*old.queries.values(), *old.lines], project)
+    if _sends_again(old.queries, now):
+        # A smaller LIMIT is the same statement. Otherwise only the data can have changed.
+        return Sign.ABSENT if measure == "size" and is_rewritten else Doubt.FEWER_ROWS
+    if is_rewritten or _still_reads_tables(old, now):
+        return Sign.ABSENT
+    return Doubt.MAY_HAVE_SKIPPED
+
+
+def _still_reads_tables(old: Case, now: Request) -> bool:
+    """Return whether each old query that has tables has a successor that uses one of them."""
+    if old.queries:  # a query at fault needs a new one in its place
+        known = _list_statements(old.request.calls)
+        needed = list(old.queries)
+        tables = _list_tables(call for call in now.calls if call.statement not in known)
+    else:  # for a pool, all queries of the request count, and they may stay as they are
+        needed = list(old.request.calls)
+        tables = _list_tables(now.calls)
+    return all(tables.intersection(call.tables) for call in needed if call.tables)
+
+
+def _judge_cost(measure: Measure, old: Case, now: Request) -> Sign | Doubt:
+    """Judge a duplicate query, slowness, or a fault that is simply there or not."""
+    before = old.request
+    # Reading fewer rows is a way to fix a slow query, but then its statement is another.
+    has_new_statement = not _list_statements(now.calls) <= _list_statements(before.calls)
+    if has_fewer_rows(before, now) and not has_new_statement:
+        return Doubt.FEWER_ROWS
+    if measure == "repeats":
+        # On other data, the same queries may just have different values.
+        is_none_rarer = _count_statements(before) <= _count_statements(now)
+        return Doubt.NO_QUERY_LESS if before.calls and is_none_rarer else Sign.FEWER_QUERIES
+    if measure == "time":
+        # The request must have gained at least half of the time that the fault cost.
+        saved_ns = before.duration_ns - now.duration_ns
+        return Sign.FASTER if 2 * saved_ns >= old.cost_ns else Doubt.HARDLY_FASTER
+    return Sign.ABSENT
+
+
+# What the requests and the source show, for any kind of fault.
+
+
+def _may_have_ended_early(before: Request, now: Request, *, accepts_redirect: bool) -> bool:
+    """Return whether the status suggests that the request did not reach the code of the fault."""
+    if now.has_failed:
+        return True
+    if not before.has_failed:
+        # Another kind of status confirms nothing, such as 302 instead of 200.
+        return now.status // 100 != before.status // 100
+    # A crash may rightly become another kind, such as a 404, or the redirect after a form.
+    if now.status in _REFUSED:
+        return True
+    may_lead_to_login = now.status // 100 == 3 and now.name.startswith("GET ")
+    return may_lead_to_login and not accepts_redirect
+
+
+def has_fewer_rows(before: Request, now: Request) -> bool:
+    """Return whether the longest list of a model that both select has shrunk by over a third."""
+    models = before.rows.keys() & now.rows.keys()
+    return any(_NOISE * max(now.rows[model]) < max(before.rows[model]) for model in models)
+
+
+def _sends_again(calls: Collection[Call], now: Request) -> bool:
+    """Return whether there are such calls, and the request has the statement of each."""
+    return bool(calls) and _list_statements(calls) <= _list_statements(now.calls)
+
+
+def _list_statements(calls: Iterable[Call]) -> set[int]:
+    return {call.statement for call in calls}
+
+
+def _list_tables(calls: Iterable[Call]) -> set[str]:
+    return {table for call in calls for table in call.tables}
+
+
+def _count_statements(request: Request) -> Counter[int]:
+    """Return how often it sent each statement, from whichever function."""
+    counts: Counter[int] = Counter()
+    for call, n_calls in request.calls.items():
+        counts[call.statement] += n_calls
+    return counts
+
+
+def _is_any_rewritten(lines: Iterable[CodeLine], project: Path) -> bool:
+    """Return whether the text of one of these lines is nowhere in its file any more."""
+    for line in lines:
+        # A line that could not be read then, or a file that cannot be read now, shows nothing.
+        file = read_source(project, line.path) if line.text else None
+        if file is not None and line.text not in map(hash_line, file.lines):
+            return True
+    return False
 
 
 def was_edited(old: Case, project: Path) -> bool:
-    """Whether one of its own files has changed since."""
+    """Return whether a file that the finding names has changed since the code of this case."""
     files = (read_source(project, path) for path in old.files)
     return any(file.changed_ns > old.request.version for file in files if file)

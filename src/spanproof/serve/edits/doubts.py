@@ -14,12 +14,15 @@ from spanproof.topics.requests.missing_index.access import list_unserved
 
 
 def name_index(table: str, key: str) -> str:
-    """That of `upper(email)` is that of `email`, since an edit may turn the one into the other."""
+    """Return `table.column`, the name of the index that a condition on this key needs.
+
+    That of `upper(email)` is that of `email`, since an edit may turn the one into the other.
+    """
     return f"{table}.{key.rstrip(')').rpartition('(')[2].lower()}"
 
 
 def list_doubts(attributes: CallAttributes, entry: int, queries: Iterable[int]) -> dict[str, str]:
-    """Return them by measure, or by `name_index`. The request's `queries` have a catalog."""
+    """Return a request's doubts, by measure or by `name_index`. Its `queries` have a catalog."""
     doubts: dict[str, str] = {}
     for row in queries:
         statement = read_statement(attributes.statement.at(row), attributes.catalog.at(row))

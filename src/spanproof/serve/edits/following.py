@@ -3,21 +3,22 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from itertools import product
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
 from spanproof.findings.faults import NamedFinding
-from spanproof.findings.printable import printable
 from spanproof.findings.verdicts import Code
 from spanproof.page.documents.findings import Change
 from spanproof.recording import Recording
 from spanproof.serve.dev.versions import is_certain
-from spanproof.serve.edits import comparing
+from spanproof.serve.edits import comparing, remarks
+from spanproof.serve.edits.comparing import Doubt, Sign
 from spanproof.serve.edits.measuring import Measurements
-from spanproof.serve.edits.records import Case, Outcome, Request, RouteState
+from spanproof.serve.edits.records import BACK, Case, Outcome, Request, RouteState, Visit
 from spanproof.serve.faults.database import Database
 from spanproof.serve.faults.exposure import Affected
 from spanproof.serve.judge.checking import Answer
@@ -28,21 +29,28 @@ _URLS_MAX: Final = 5  # of a route
 _REMEMBERED_MAX: Final = 1000
 
 
-class Visit(NamedTuple):
-    """A request, and by fault: what it has, and what it has changed.
+class CheckedRequest(NamedTuple):
+    """A request, with what the checks have found. The mappings are by fault.
 
-    `earlier` is the last request with the same URL.
+    position  that of its trace in the store
+    cases     of those `findings` that one request can show
+    may_have  the faults that it has, and those whose cases are not all known
+    accepted  the findings, of any request, that a comment in the source hides
     """
 
     request: Request
-    earlier: Request | None
-    findings: dict[str, NamedFinding]
-    cases: dict[str, Case]
-    outcomes: dict[str, Outcome]
+    position: int
+    findings: Mapping[str, NamedFinding]
+    cases: Mapping[str, Case]
+    may_have: set[str]
+    accepted: Mapping[str, NamedFinding]
 
 
 class Follower:
-    """Commits nothing. `visits` and `replayed` grow until the judge takes them."""
+    """Follows faults through edits, and commits nothing.
+
+    `visits` and `replayed` grow until the judge takes them.
+    """
 
     def __init__(self, database: Database, project: Path) -> None:
         self._database, self._project = database, project
@@ -59,63 +67,90 @@ class Follower:
         affected: Mapping[str, Affected],
         was_checked: Callable[[str], bool],
     ) -> None:
-        """`positions` has the traces that are new. The database has their faults already."""
-        database, measurements = self._database, Measurements(recording, self._project, version)
+        """Follow the requests of the new traces, which are those in `positions`.
+
+        The database has their faults already.
+        """
+        measurements = Measurements(recording, self._project, version)
         causes = {fault.id: fault.example for fault in answer.faults}
-        accepted = {name: f for f in answer.accepted for name in database.identities.find_faults(f)}
+        find_faults = self._database.identities.find_faults
+        accepted = {name: finding for finding in answer.accepted for name in find_faults(finding)}
         by_request = defaultdict(set)
-        for name, cases in affected.items():
-            for row in recording.requests.entry[cases.span].tolist():
+        for name, spans in affected.items():
+            for row in recording.requests.entry[spans.span].tolist():
                 by_request[row].add(name)
         # Of these faults, not every case is listed.
-        unlisted = {name for name, cases in affected.items() if not cases.is_complete}
+        unlisted = {name for name, spans in affected.items() if not spans.is_complete}
         for row, position, request in measurements.list_requests(positions):
-            findings = {name: one for name, one in causes.items() if name in by_request[row]}
-            states = database.list_route_states(request.route)
-            # An error page may make queries of its own, so a crash tells nothing of a known loop.
-            for name in findings.keys() & states.keys() if request.has_failed else ():
-                if not states[name].newest.request.has_failed:
-                    del findings[name]
-            visit = Visit(request, self._last.pop(request.name, None), findings, {}, {})
-            self._last[request.name] = request
-            if len(self._last) > _REMEMBERED_MAX:
-                del self._last[next(iter(self._last))]
-            for name, finding in findings.items():
-                if finding.about.measure and len(set(finding.trace_ids)) == 1:
-                    visit.cases[name] = measurements.describe_case(finding, request)
-            for name in sorted(states.keys() - by_request[row] - unlisted):
-                about = BUILT_IN.about(code := database.find_fault(name).summary.description.code)
-                if was_checked(code) and about.measure != "replay":
-                    self._note_absence(name, about, states, visit, position, accepted.get(name))
-            for name in visit.cases:
-                self._note_case(name, states.get(name), visit, position)
-            self.visits.append(visit)
+            findings = {name: cause for name, cause in causes.items() if name in by_request[row]}
+            cases = {
+                name: measurements.describe_case(finding, request)
+                for name, finding in findings.items()
+                if _is_shown_by_one_request(finding)
+            }
+            may_have = by_request[row] | unlisted
+            checked = CheckedRequest(request, position, findings, cases, may_have, accepted)
+            self.follow_request(checked, was_checked)
+
+    def follow_request(self, checked: CheckedRequest, was_checked: Callable[[str], bool]) -> None:
+        """Store what this request shows of each fault of its route, and add it to `visits`.
+
+        `was_checked` says whether the rule of a code has given an answer.
+        """
+        request = checked.request
+        states = self._database.list_route_states(request.route)
+        visit = Visit(request, self._remember(request), {}, {}, {})
+        for name, finding in checked.findings.items():
+            if not _is_hidden_by_crash(request, states.get(name)):
+                visit.findings[name] = finding
+                if name in checked.cases:
+                    visit.cases[name] = checked.cases[name]
+        # Absent faults come first, since a new finding may take over the state of one.
+        for name in sorted(states.keys() - checked.may_have):
+            code = self._database.find_fault(name).summary.description.code
+            about = BUILT_IN.about(code)
+            if was_checked(code) and about.measure != "replay":
+                self._note_absence(name, about, states, visit, checked)
+        for name in visit.cases:
+            self._note_case(name, states.get(name), visit, checked.position)
+        self.visits.append(visit)
+
+    def _remember(self, request: Request) -> Request | None:
+        """Keep it as the last request with its URL, and return the one before it."""
+        earlier = self._last.pop(request.name, None)
+        self._last[request.name] = request
+        if len(self._last) > _REMEMBERED_MAX:
+            del self._last[next(iter(self._last))]
+        return earlier
 
     def _note_case(self, name: str, state: RouteState | None, visit: Visit, position: int) -> None:
-        request, finding, case = visit.request, visit.findings[name], visit.cases[name]
+        """Store a case of this fault, and compare it with the last if the code is newer."""
+        request = visit.request
         if state is None:
             state = RouteState({}, {}, version=request.version)
         elif request.version < state.version:  # a process that has not been reloaded yet
             return
         elif request.version > state.newest.request.version or state.is_settled:
-            if finding.is_after_start:
+            if visit.findings[name].is_after_start:
                 return  # the next request decides
-            old = state.choose_case(request)
-            outcome = comparing.compare_cases(finding.about.measure, old, case, self._project)
-            if state.is_settled:
-                outcome = Outcome("back", "it has occurred again")
+            outcome = self._judge_recurrence(name, state, visit)
             if outcome.change == "same" and not is_certain(request.version):
-                return
-            if outcome.change != "same" or request.version > state.version + 1:  # else no new edit
+                return  # it may still have had the old template
+            # A version grows by 1 when it becomes certain, which is no new edit.
+            is_new_edit = request.version > state.version + 1
+            if outcome.change != "same" or is_new_edit:
                 state = replace(state, outcome=outcome, position=position)
                 visit.outcomes[name] = outcome
         elif state.outcome.change == "unconfirmed" or state.outcome.lacks_rows:
-            state = replace(state, outcome=Outcome())
-        others = [item for item in state.cases.items() if item[0] != request.name]
-        cases = dict([*others[1 - _URLS_MAX :], (request.name, case)])
-        firsts = {url: state.first_queries.get(url, request.n_queries) for url in cases}
-        state = replace(state, cases=cases, first_queries=firsts, version=request.version)
-        self._store(name, request, state)
+            state = replace(state, outcome=Outcome())  # this case ends the doubt
+        self._store(name, request, _add_case(state, visit.cases[name]))
+
+    def _judge_recurrence(self, name: str, state: RouteState, visit: Visit) -> Outcome:
+        if state.is_settled:
+            return BACK
+        measure, old = visit.findings[name].about.measure, state.choose_case(visit.request)
+        trend = comparing.compare_cases(measure, old, visit.cases[name], self._project)
+        return remarks.describe_trend(trend, measure, old.request, visit.request)
 
     def _note_absence(
         self,
@@ -123,74 +158,109 @@ class Follower:
         about: Code,
         states: dict[str, RouteState],
         visit: Visit,
-        position: int,
-        accepted: NamedFinding | None,
+        checked: CheckedRequest,
     ) -> None:
+        """Store what it means that the request lacks this fault of its route."""
         state, request = states[name], visit.request
         if request.name in state.unrepeated and not request.has_failed:
-            state = replace(state, unrepeated=[u for u in state.unrepeated if u != request.name])
+            state = replace(state, unrepeated=_list_others(state.unrepeated, request))
             self._store(name, request, state)
         if state.is_settled or request.version < state.version:
             return
-        if accepted:
-            outcome = Outcome("ignored", f"by the comment at {printable(str(accepted.source))}")
+        if name in checked.accepted:
+            outcome = remarks.describe_comment(checked.accepted[name])
         elif request.version == state.newest.request.version:
-            self._note_same_code(name, about, state, visit)
+            self._note_same_code(name, about, state, request)
             return
         elif about.measure == "loops":
             outcome = self._judge_loops(name, states, visit)
         elif state.is_intermittent:
-            outcome = Outcome(
-                "unconfirmed", "it came and went before; repeat this request ten times"
-            )
+            outcome = remarks.INTERMITTENT
         else:
-            outcome = comparing.judge_absence(
-                about, state.choose_case(request), request, self._project
-            )
-            others = [
-                url for url in state.cases if url != request.name and about.measure == "error"
-            ]
+            outcome = self._judge_absence(about, state.choose_case(request), request)
+            # An error can depend on the values in a URL, so the other URLs may still have it.
+            others = _list_others(state.cases, request) if about.measure == "error" else []
             state = replace(state, unrepeated=others)
-        if (outcome, request.version) != (state.outcome, state.version):
-            if outcome.change != "unconfirmed" or comparing.was_edited(state.newest, self._project):
-                visit.outcomes[name] = outcome  # otherwise nobody has tried to fix it
-            state = replace(state, outcome=outcome, version=request.version, position=position)
-            self._store(name, request, state)
+        if (outcome, request.version) == (state.outcome, state.version):
+            return  # the user has read just this about this code
+        if self._is_worth_telling(outcome, state):
+            visit.outcomes[name] = outcome
+        state = replace(state, outcome=outcome, version=request.version, position=checked.position)
+        self._store(name, request, state)
 
-    def _note_same_code(self, name: str, about: Code, state: RouteState, visit: Visit) -> None:
-        """The data or chance made the difference."""
-        request, old = visit.request, state.choose_case(visit.request)
+    def _is_worth_telling(self, outcome: Outcome, state: RouteState) -> bool:
+        """Return False for a doubt about a fault that nobody has tried to fix."""
+        return outcome.change != "unconfirmed" or comparing.was_edited(state.newest, self._project)
+
+    def _note_same_code(self, name: str, about: Code, state: RouteState, request: Request) -> None:
+        """Note that the code which had the fault lacks it now, because of the data or by chance."""
+        old = state.choose_case(request)
         if about.measure == "loops":
-            doubt = comparing.judge_loops(old, request, self._project, ())
-            outcome = state.outcome._replace(
-                lacks_rows=bool(doubt and doubt.lacks_rows and doubt != comparing.NO_SIGN)
-            )
+            doubt = comparing.doubt_loops(old, request, self._project, ())
+            lacks_rows = doubt is not None and doubt.shows_short_list
+            outcome = state.outcome._replace(lacks_rows=lacks_rows)
             self._store(name, request, replace(state, outcome=outcome))
-            return
-        is_same = (old.request.name, old.request.version) == (request.name, request.version)
-        if (
-            is_same
-            and comparing.judge_absence(about, old, request, self._project).change == "fixed"
-        ):
-            self._store(name, request, replace(state, is_intermittent=True))
+        elif (old.request.name, old.request.version) == (request.name, request.version):
+            answer = comparing.judge_absence(about.measure, old, request, self._project)
+            if isinstance(answer, Sign):  # it looks fixed, although nothing was edited
+                self._store(name, request, replace(state, is_intermittent=True))
+
+    def _judge_absence(self, about: Code, old: Case, request: Request) -> Outcome:
+        answer = comparing.judge_absence(about.measure, old, request, self._project)
+        if isinstance(answer, Doubt):
+            return remarks.describe_doubt(answer, about.measure, old, request)
+        return remarks.describe_fix(answer, about, old, request)
 
     def _judge_loops(self, name: str, states: dict[str, RouteState], visit: Visit) -> Outcome:
-        """If a new finding has its loop, such as after a renaming, that takes over its state."""
+        """Return the outcome of an N+1 that the request lacks.
+
+        If a new finding has its loop, such as after a renaming, that takes over its state.
+        """
         state, request = states[name], visit.request
         old = state.choose_case(request)
-        known = {other for other, own in states.items() if not own.is_settled}
-        taken = [call for other in known & visit.cases.keys() for call in visit.cases[other].loops]
-        if not (doubt := comparing.judge_loops(old, request, self._project, taken)):
-            if comparing.has_fewer_rows(old.request, request):
-                return Outcome("fixed", "the loop is gone")  # the figures would claim too much
+        open_faults = {fault for fault in states if not states[fault].is_settled}
+        still_there = open_faults & visit.cases.keys()
+        taken = [loop for fault in still_there for loop in visit.cases[fault].loops]
+        doubt = comparing.doubt_loops(old, request, self._project, taken)
+        if doubt is None:
             # The last fix of a request gives the whole gain.
-            n_first = old.request.n_queries if taken else state.first_queries[old.request.name]
-            return Outcome("fixed", comparing.count_queries(n_first, request.n_queries))
-        for other in sorted(visit.cases.keys() - known):
-            if any(comparing.is_alike(a, b) for a in old.loops for b in visit.cases[other].loops):
-                states[other] = state
-                return Outcome("replaced", "a newer finding describes this loop")
-        return doubt
+            n_before = old.request.n_queries if taken else state.first_queries[old.request.name]
+            has_fewer_rows = comparing.has_fewer_rows(old.request, request)
+            return remarks.describe_fixed_loop(
+                n_before, request.n_queries, has_fewer_rows=has_fewer_rows
+            )
+        for new_fault in sorted(visit.cases.keys() - open_faults):
+            pairs = product(old.loops, visit.cases[new_fault].loops)
+            if any(comparing.is_alike(loop, new_loop) for loop, new_loop in pairs):
+                states[new_fault] = state
+                return remarks.REPLACED
+        return remarks.describe_doubt(doubt, "loops", old, request)
 
     def _store(self, name: str, request: Request, state: RouteState) -> None:
         self._database.store_route_state(name, request.route, state, _ROUTES_MAX)
+
+
+def _is_shown_by_one_request(finding: NamedFinding) -> bool:
+    """Return whether requests can be compared for its kind of fault, and it lies in one trace."""
+    return bool(finding.about.measure) and len(set(finding.trace_ids)) == 1
+
+
+def _is_hidden_by_crash(request: Request, state: RouteState | None) -> bool:
+    """Return whether the request has crashed, and the last case of this known fault had not.
+
+    An error page may make queries of its own, so a crash tells nothing of a known loop.
+    """
+    return request.has_failed and state is not None and not state.newest.request.has_failed
+
+
+def _add_case(state: RouteState, case: Case) -> RouteState:
+    """Return the state with this case as the newest, and without the URLs that are too old."""
+    request = case.request
+    urls = _list_others(state.cases, request)[1 - _URLS_MAX :]
+    cases = {url: state.cases[url] for url in urls} | {request.name: case}
+    first_queries = {url: state.first_queries.get(url, request.n_queries) for url in cases}
+    return replace(state, cases=cases, first_queries=first_queries, version=request.version)
+
+
+def _list_others(urls: Iterable[str], request: Request) -> list[str]:
+    return [url for url in urls if url != request.name]

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 from msgspec import Struct
 
+from spanproof.findings.faults import NamedFinding
 from spanproof.page.documents.findings import Change
 
 _NAMED_MAX: Final = 3
@@ -21,10 +22,16 @@ class Call(NamedTuple):
     relation: str  # that an ORM loads lazily
     is_batch: bool = False
 
+    @property
+    def first_table(self) -> str | None:
+        """The table of its outermost statement. Any others are joined or in a subquery."""
+        return self.tables[0] if self.tables else None
+
 
 class Request(Struct, frozen=True):
-    """`name` has the method and the URL. `rows` has the sizes of its lists, by model or table.
+    """What is compared of a request or a task.
 
+    `name` has the method and the URL. `rows` has the sizes of its lists, by model or table.
     `doubts` says why this request cannot show that a fault is gone (doubts.py).
     """
 
@@ -41,7 +48,7 @@ class Request(Struct, frozen=True):
 
 
 class CodeLine(NamedTuple):
-    """`text` is a hash of the line, or 0 if it could not be read."""
+    """A line of source. `text` is a hash of it, or 0 if it could not be read."""
 
     path: str
     line: int
@@ -73,11 +80,30 @@ class Case(Struct, frozen=True):
 
 
 class Outcome(NamedTuple):
-    """`text` follows the change after a colon. If it `lacks_rows`, clean requests prove nothing."""
+    """What an edit did to a fault, as it is stored and shown.
+
+    `text` follows the change after a colon. If it `lacks_rows`, clean requests prove nothing.
+    """
 
     change: Change = ""
     text: str = ""
     lacks_rows: bool = False
+
+
+BACK: Final = Outcome("back", "it has occurred again")
+
+
+class Visit(NamedTuple):
+    """A request, and by fault: what it has, and what it has changed.
+
+    `earlier` is the last request with the same URL.
+    """
+
+    request: Request
+    earlier: Request | None
+    findings: dict[str, NamedFinding]
+    cases: dict[str, Case]
+    outcomes: dict[str, Outcome]
 
 
 class RouteState(Struct, frozen=True):
@@ -107,7 +133,7 @@ class RouteState(Struct, frozen=True):
         return self.outcome.change in ("fixed", "replaced", "ignored")
 
     def choose_case(self, request: Request) -> Case:
-        """The one to compare this request with."""
+        """Return the case to compare this request with: that of its URL, or else the newest."""
         return self.cases.get(request.name, self.newest)
 
 
@@ -116,34 +142,61 @@ def join_routes(routes: Mapping[str, RouteState], last_case: int) -> Outcome:
 
     A fix in one route counts for the others that have the same cause. They are named.
     """
-    decided = [route for route, state in routes.items() if state.outcome.change]
     lacks_rows = any(state.outcome.lacks_rows for state in routes.values())
-    if not decided:
+    route = _choose_deciding_route(routes)
+    if route is None:
         return Outcome(lacks_rows=lacks_rows)
+    outcome = routes[route].outcome
+    if outcome.change in ("fixed", "ignored"):
+        return _extend_to_other_routes(routes, route, last_case, lacks_rows=lacks_rows)
+    text = f"{outcome.text} ({route})" if len(routes) > 1 else outcome.text
+    return Outcome(outcome.change, text, lacks_rows)
+
+
+def _choose_deciding_route(routes: Mapping[str, RouteState]) -> str | None:
+    """Return the route with the latest outcome. A doubt counts only if nothing else is known."""
 
     def rank(route: str) -> tuple[bool, int]:
         return routes[route].outcome.change != "unconfirmed", routes[route].position
 
-    state = routes[route := max(decided, key=rank)]
-    change, text = state.outcome.change, f"{state.outcome.text} in {route}"
-    if not state.is_settled or change == "replaced":
-        return Outcome(change, state.outcome.text + f" ({route})" * (len(routes) > 1), lacks_rows)
-    rest = {name: one.newest for name, one in routes.items() if not one.is_settled}
-    cured = {n for one in routes.values() if one.is_settled for n in one.newest.signature}
-    if still := [name for name, case in rest.items() if case.request.version >= state.version]:
-        return Outcome("better", f"{text}, but it still occurs in {_name_some(still)}", lacks_rows)
+    decided = [route for route, state in routes.items() if state.outcome.change]
+    return max(decided, key=rank, default=None)
+
+
+def _extend_to_other_routes(
+    routes: Mapping[str, RouteState], route: str, last_case: int, *, lacks_rows: bool
+) -> Outcome:
+    """Return the outcome of a whole fault that is fixed or ignored in this route."""
+    state = routes[route]
+    gain = f"{state.outcome.text} in {route}"
+    open_cases = {name: other.newest for name, other in routes.items() if not other.is_settled}
+    in_new_code = [
+        name for name, case in open_cases.items() if case.request.version >= state.version
+    ]
+    if in_new_code:
+        text = f"{gain}, but it still occurs in {_name_some(in_new_code)}"
+        return Outcome("better", text, lacks_rows)
     if last_case > state.position:
-        return Outcome("back", "it has occurred again")
-    if change == "ignored":
+        return BACK
+    if state.outcome.change == "ignored":
         return state.outcome
-    if other := [name for name, case in rest.items() if not case.signature <= cured]:
-        return Outcome("better", f"{text}; request {_name_some(other)} too", lacks_rows)
-    fixed = [f"{s.outcome.text} in {n}" for n, s in routes.items() if s.outcome.change == "fixed"]
-    unsure = [*rest, *(url for one in routes.values() for url in one.unrepeated)]
-    text = _name_some(fixed) + f"; not requested again: {_name_some(unsure)}" * bool(unsure)
-    return Outcome(change, text)
+    settled = (other for other in routes.values() if other.is_settled)
+    cured = {cause for other in settled for cause in other.newest.signature}
+    with_other_cause = [name for name, case in open_cases.items() if not case.signature <= cured]
+    if with_other_cause:
+        return Outcome("better", f"{gain}; request {_name_some(with_other_cause)} too", lacks_rows)
+    return Outcome("fixed", _describe_fixes(routes))
+
+
+def _describe_fixes(routes: Mapping[str, RouteState]) -> str:
+    """Return what changed in each fixed route, and the routes and URLs that have not shown it."""
+    fixed = {route: state for route, state in routes.items() if state.outcome.change == "fixed"}
+    text = _name_some([f"{state.outcome.text} in {route}" for route, state in fixed.items()])
+    unrepeated = [route for route, state in routes.items() if not state.is_settled]
+    unrepeated += (url for state in routes.values() for url in state.unrepeated)
+    return f"{text}; not requested again: {_name_some(unrepeated)}" if unrepeated else text
 
 
 def _name_some(routes: list[str]) -> str:
-    n_more = len(routes) - _NAMED_MAX
-    return ", ".join(routes[:_NAMED_MAX]) + f" and {n_more:,} more" * (n_more > 0)
+    named, n_more = ", ".join(routes[:_NAMED_MAX]), len(routes) - _NAMED_MAX
+    return f"{named} and {n_more:,} more" if n_more > 0 else named

@@ -6,11 +6,13 @@ from collections.abc import Iterator, Mapping
 
 from spanproof.findings.faults import NamedFinding
 from spanproof.findings.printable import printable
+from spanproof.findings.replays import Record
 from spanproof.order.names import Names
 from spanproof.page.documents.findings import Change
 from spanproof.recording import Recording
+from spanproof.serve.edits import remarks
 from spanproof.serve.edits.measuring import hash_line
-from spanproof.serve.edits.records import Case, Outcome, Request, RouteState
+from spanproof.serve.edits.records import BACK, Case, Outcome, Request, RouteState
 from spanproof.serve.faults.database import Database
 from spanproof.serve.judge.checking import Answer
 from spanproof.topics.replays.records import list_records
@@ -26,38 +28,65 @@ def follow_replays(
         position = positions.get(Names(recording.spans).id_of(row, "trace_id"))
         if position is None or record is None:
             continue
-        if record.proof:
-            code, key = record.proof.code, record.proof.key
-        elif record.decided:
-            code, key = record.decided[:2]
-        else:
+        if (race := _identify_race(record)) is None:
             continue
+        code, key = race
         sign, route = hash_line(f"{code} {service} {key}"), printable(record.route)
         name, old = database.find_signed(sign) or (faults.get(sign, ""), None)
-        outcome = Outcome()
-        if record.decided:
-            outcome = Outcome(*record.decided[2:])
-        elif sign in accepted:
-            outcome = Outcome(
-                "ignored", f"by the comment at {printable(str(accepted[sign].source))}"
-            )
-        elif old and old.outcome.change == "replaced":  # by a milder proof that came sooner
-            outcome = Outcome("same", "the edit did not remove it")
-        elif old and old.is_settled:
-            is_elsewhere = route not in old.cases
-            how = (
-                "another route reaches the same write" if is_elsewhere else "it has occurred again"
-            )
-            outcome = Outcome("back", how)
-        elif old and record.version > old.newest.request.version:
-            outcome = Outcome("same", "the edit did not remove it")
-        request = Request(route, route, 0, False, 0, 0, record.version, {}, {})
-        cases = {route: Case(request, signature=frozenset({sign}))}
-        cases = old.cases if old and record.decided else cases
+        outcome = _judge_record(record, route, old, accepted.get(sign))
+        if old and record.decided:  # a decision is no new case
+            cases = old.cases
+        else:
+            cases = {route: _make_case(route, record.version, sign)}
         state = RouteState(cases, {}, outcome, record.version, position if outcome.change else 0)
         database.store_route_state(name, route, state, 1)
         if old and outcome.change:
             yield name, outcome.change
+
+
+def _identify_race(record: Record) -> tuple[str, str] | None:
+    """Return the code and the key of the race that the record proves or decides, if any."""
+    if record.proof:
+        return record.proof.code, record.proof.key
+    if record.decided:
+        code, key, _verdict, _reason = record.decided
+        return code, key
+    return None
+
+
+def _judge_record(
+    record: Record, route: str, old: RouteState | None, accepted: NamedFinding | None
+) -> Outcome:
+    """Return what a decision or a proof means for a race whose state was `old`."""
+    if record.decided:
+        _code, _key, verdict, reason = record.decided
+        return Outcome(verdict, reason)
+    if accepted:
+        return remarks.describe_comment(accepted)
+    if old is None:
+        return Outcome()  # the race is new
+    if old.outcome.change == "replaced":  # by a milder proof that came sooner
+        return remarks.UNCHANGED
+    if old.is_settled:
+        return BACK if route in old.cases else remarks.BACK_IN_OTHER_ROUTE
+    is_newer_code = record.version > old.newest.request.version
+    return remarks.UNCHANGED if is_newer_code else Outcome()
+
+
+def _make_case(route: str, version: int, sign: int) -> Case:
+    """Return the case of a race. It has no figures, since no request is compared with it."""
+    request = Request(
+        name=route,
+        route=route,
+        status=0,
+        has_failed=False,
+        duration_ns=0,
+        n_queries=0,
+        version=version,
+        calls={},
+        rows={},
+    )
+    return Case(request, signature=frozenset({sign}))
 
 
 def _sign(finding: NamedFinding) -> int:
