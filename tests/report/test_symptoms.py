@@ -82,6 +82,16 @@ def test_a_request_that_fails_for_two_reasons_counts_once():
     )
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("service", "places"), [("pdf", "calls to cart and in pdf"), ("cart", "calls to cart")]
+)
+def test_a_service_is_named_apart_from_calls_unless_they_go_to_it(service, places):
+    world = refused()
+    world.add(host(service), "GET /file", SERVER, 1000, 5, error="disk full")
+    assert f" fail in {places}, for example" in first_line(world, only="status")
+
+
 def test_an_unmarked_500_is_an_origin_and_a_cancelled_callee_is_none():
     world, api = Script(), host("api")
     world.add(WEB, "GET /pdf", SERVER, 0, 9, None, asks("web/pdf", 500))

@@ -328,13 +328,12 @@ def _went_away(origin: Finding, resets: list[dict[str, Any]]) -> Finding:
     detail = (
         f"{duration(abs(apart_ns))} {'earlier' if apart_ns >= 0 else 'later'}, "
         f"{plural(len(resets), 'CPU counter' if cpu else 'counter')} of {source} fell"
-        f"{' to 0' * zero} ({_RESET})."
+        f"{' to 0' if zero else ''} ({_RESET})."
     )
-    gone = f"{callee} went away: " * origin.evidence["unreachable"]
+    is_gone = origin.evidence["unreachable"]
     return replace(
         origin,
-        message=gone
-        + origin.message.replace(f" to {callee} ", " to it " if gone else f" to {callee} ", 1),
+        message=f"{callee} went away: {origin.sequel}" if is_gone else origin.message,
         details=(*origin.details, detail),
         advice=f"find out why {source} stopped or restarted",
         evidence=origin.evidence

@@ -50,6 +50,7 @@ class NamedFinding:
     blamed: tuple[str, ...] = field(default=(), compare=False, repr=False)  # `Finding.services`
     calls: tuple[tuple[str, str], ...] = field(default=(), compare=False, repr=False)
     place: str = field(default="", compare=False, repr=False)
+    callee: str = field(default="", compare=False, repr=False)
     culprit: int = field(default=0, compare=False, repr=False)
     roles: tuple[str, ...] = field(default=(), compare=False, repr=False)
     is_of_worst_case: bool = field(default=False, compare=False, repr=False)

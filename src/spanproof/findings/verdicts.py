@@ -94,7 +94,9 @@ class Finding:
     - `services`: internal; those at fault, if its spans do not show that.
     - `calls`: internal; pairs of caller and callee at fault, if its spans do not show them.
     - `place`: internal; where it happens, for the first line of a report.
+    - `callee`: internal; if that place is the calls to something, what they call.
     - `brief`: internal; what happens there, for the same line.
+    - `sequel`: internal; if its callee was not reached, its message to follow that one's name.
     - `culprit`: internal; the index of the span at fault, if not the first of `services`.
     - `roles`: internal; a word for each span, where their times do not show the point.
     - `operations`: internal; names of what its spans do. A cause and its effect share one.
@@ -126,7 +128,9 @@ class Finding:
     services: tuple[str, ...] = field(default=(), repr=False)
     calls: tuple[tuple[str, str], ...] = field(default=(), repr=False)
     place: str = field(default="", repr=False)
+    callee: str = field(default="", compare=False, repr=False)
     brief: str = field(default="", repr=False)
+    sequel: str = field(default="", compare=False, repr=False)
     culprit: int | None = field(default=None, repr=False)
     roles: tuple[str, ...] = field(default=(), repr=False)
     operations: frozenset[tuple[str, ...]] = field(default=frozenset(), repr=False)

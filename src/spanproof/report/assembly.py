@@ -14,7 +14,7 @@ from spanproof.findings.credentials import hide_credentials, hide_in_data
 from spanproof.findings.faults import CasesByFinding, NamedFinding, describe_tests
 from spanproof.findings.frames import CodeFrame, parse_callers
 from spanproof.findings.harm import RARE_REQUESTS, Rate, describe_share
-from spanproof.findings.spans import NamedSpan
+from spanproof.findings.spans import NamedSpan, SourceLine
 from spanproof.report.fingerprints import subject
 from spanproof.report.judging import Judged
 from spanproof.report.model import Report
@@ -158,8 +158,7 @@ def _name(
     path = own[0].input if len(judged.inputs) > 1 and own else ""
     tests = hide_in_data(_list_tests(finding, own))
     impact, template = finding.impact, finding.template
-    blamed = (k for k, span in enumerate(own) if span.line.service in finding.services)
-    culprit = next(blamed, 0) if finding.culprit is None else finding.culprit
+    culprit = _find_culprit(finding, own)
     series = (
         replace(one, impact=one.impact._replace(harm=impact.harm, is_rare=impact.is_rare))
         for one in finding.series
@@ -195,6 +194,7 @@ def _name(
         blamed=finding.services,
         calls=finding.calls,
         place=finding.place,
+        callee=finding.callee,
         brief=hide_credentials(finding.brief),
         share="" if tests else describe_share(dict(impact.entered) or affected, judged.requests),
         tests=tuple(tests),
@@ -208,12 +208,24 @@ def _name(
         trace_ids=tuple(span.trace_id for span in own),
         n_cases=finding.cases.n if finding.cases else 1,
         cause=finding.cause,
-        source=finding.source or next((span.source for span in own if span.source), None),
+        source=_find_source(finding, own),
         input=path,
         common_identity=finding.common_identity,
         template=template and template._replace(text=hide_credentials(template.text)),
     )
     return named if named.key else replace(named, key=subject(named))
+
+
+def _find_culprit(finding: Finding, spans: list[NamedSpan]) -> int:
+    """Return the index of the span at fault, by default the first of a service that it blames."""
+    if finding.culprit is not None:
+        return finding.culprit
+    return next((k for k, span in enumerate(spans) if span.line.service in finding.services), 0)
+
+
+def _find_source(finding: Finding, spans: list[NamedSpan]) -> SourceLine | None:
+    """Return the line to fix, by default the first that its spans name."""
+    return finding.source or next((span.source for span in spans if span.source), None)
 
 
 def _extend_evidence(

@@ -84,16 +84,27 @@ def _add_brief(findings: list[NamedFinding]) -> str:
 
 
 def _name_places(findings: list[NamedFinding]) -> str:
-    by_service: dict[str, str] = {}
+    """Name one or two places. A service and the calls to it count as one."""
+    by_service: dict[str, NamedFinding] = {}
     for finding in findings:
-        place = finding.place or next(iter(finding.services), "")
-        by_service.setdefault(place.removeprefix("calls to "), place)
-    first, *others = [printable(name, _NAME_MAX) or "a service" for name in by_service.values()]
+        by_service.setdefault(finding.callee or _find_place(finding), finding)
+    first, *others = by_service.values()
+    if not others:
+        return _name_place(first)
     if len(others) > 1:
-        return f"{first} and {len(others):,} more services"
-    if first.startswith("calls to ") and others:
-        is_call = others[0].startswith("calls to ")
-        return (
-            f"{first} and {others[0].removeprefix('calls to ') if is_call else f'in {others[0]}'}"
-        )
-    return " and ".join([first, *others])
+        return f"{_name_place(first)} and {len(others):,} more services"
+    (second,) = others
+    if first.callee and second.callee:  # "in calls to cart and mail"
+        room = _NAME_MAX - len(second.place) + len(second.callee)
+        return f"{_name_place(first)} and {printable(second.callee, room)}"
+    if first.callee:  # without "in", the second would read as a callee too
+        return f"{_name_place(first)} and in {_name_place(second)}"
+    return f"{_name_place(first)} and {_name_place(second)}"
+
+
+def _find_place(finding: NamedFinding) -> str:
+    return finding.place or next(iter(finding.services), "")
+
+
+def _name_place(finding: NamedFinding) -> str:
+    return printable(_find_place(finding), _NAME_MAX) or "a service"

@@ -234,7 +234,7 @@ def _describe(
         is_of_worst_case=True,
     )
     callee = total.worst.key[1] if "callee" in total.worst.facts else ""
-    return replace(finding, place=f"calls to {callee}") if callee else finding
+    return replace(finding, place=f"calls to {callee}", callee=callee) if callee else finding
 
 
 def _describe_inside(total: Total) -> tuple[str, str]:

@@ -99,6 +99,7 @@ class _Description:
 
     def make_finding(self) -> Finding:
         assessment, frames = self.assessment, _label_frames(self.assessment)
+        callee = self._name_blamed()
         sort_key = (-self.first.earliest.start_ns,)
         return Finding.of(
             CODES,
@@ -118,31 +119,44 @@ class _Description:
             cases=add_cases(origin.cases for origin in self.origins),
             impact=assessment.impact,
             operations=frozenset(name_operations(self.origins, assessment)),
-            place=self._name_place(),
+            place=f"calls to {callee}" if callee else self.callers[0],
+            callee=callee,
+            sequel=self._write_sequel(),
             brief=_write_brief(self.summary, self.operations, assessment.account),
             calls=tuple(self._list_calls()),
         )
 
     def _write_message(self, n: int) -> str:
+        return self._state_errors(n, self.assessment.callee, self.summary)
+
+    def _write_sequel(self) -> str:
+        """Return the message to follow the name of a callee that was not reached, or ""."""
+        callee = self.assessment.callee
+        if not (callee and self.first.failure.reason):
+            return ""
+        if self.has_several_callers and not self.assessment.crash:
+            return self._state_errors(self.n_errors, "it", self.summary)
+        # The client's error may name it again, as in "Failed to connect to cart port 80".
+        summary = self.summary.replace(f" to {callee} ", " to it ", 1)
+        return self._state_errors(self.n_errors, callee, summary)
+
+    def _state_errors(self, n: int, callee: str, summary: str) -> str:
         if crash := self.assessment.crash:
-            return self._write_crash(crash, n)
-        message = f"{self._name_spans(n)} {'fails' if n == 1 else 'fail'}"
+            return f"{self._state_crash(crash, n, callee)}: {summary}"
+        message = f"{self._name_spans(n, callee)} {'fails' if n == 1 else 'fail'}"
         if self.first.is_timed:
             time = time_of_day(self.first.earliest.start_ns)
             message += f" at {time}" if n == 1 else f", the first at {time}"
-        return f"{message}: {self.summary}" if self.summary else message
+        return f"{message}: {summary}" if summary else message
 
-    def _write_crash(self, crash: Crash, n: int) -> str:
+    def _state_crash(self, crash: Crash, n: int, callee: str) -> str:
         where = _join_service(self.callers[0], self.crashed_routes)
         message = f"{where} crashed with status {crash.status}"
-        if callee := self.assessment.callee:
-            message += f" ({plural(n, 'failed call')} to {callee})"
-        elif n > 1:
-            message += f" ({n:,} times)"
-        return f"{message}: {self.summary}"
+        if callee:
+            return f"{message} ({plural(n, 'failed call')} to {callee})"
+        return f"{message} ({n:,} times)" if n > 1 else message
 
-    def _name_spans(self, n: int) -> str:
-        callee = self.assessment.callee
+    def _name_spans(self, n: int, callee: str) -> str:
         if not callee:
             return f"{plural(n, 'call' if self.first.failure.reason else 'span')} of {self.who}"
         if self.has_several_callers:
@@ -156,13 +170,11 @@ class _Description:
             return f"Calls to {self.assessment.blamed} time out"
         return ""
 
-    def _name_place(self) -> str:
+    def _name_blamed(self) -> str:
         account, blamed = self.assessment.account, self.assessment.blamed
-        if not blamed:
-            return self.callers[0]
-        if account and account.call.database and is_address(blamed):
-            return f"calls to {account.call.database} at {blamed}"
-        return f"calls to {blamed}"
+        if blamed and account and account.call.database and is_address(blamed):
+            return f"{account.call.database} at {blamed}"
+        return blamed
 
     def _list_calls(self) -> list[tuple[str, str]]:
         """Return the pairs of caller and callee at fault."""
