@@ -45,7 +45,7 @@ def diagnose(
     split, rates = division.split, Rates(division.split)
     causes = rank_causes(split, [*changes, *place_findings(split, findings, changes)])
     doubtful = _list_doubtful(causes, changes)
-    causes = [each for each in causes if each.harm > _HARM_SHARE_MIN * causes[0].harm]
+    causes = _keep_harmful(causes)
     suspects = [describe_cause(split, cause) for cause in causes[:SUSPECTS_MAX]]
     mix = find_mix_change(rates) if len(suspects) < SUSPECTS_MAX else None
     if mix:
@@ -78,9 +78,8 @@ def diagnose(
         *division.notes,
         *notes,
         *(_note_doubt(split, each) for each in doubtful[:SUSPECTS_MAX]),
+        *_note_rates(rates, causes),
     ]
-    if not any(cause.lead.kind is Kind.MIX for cause in causes):
-        notes += filter(None, [rates.describe()])
     notes += _list_unexplained(division, causes, operations, changed=changed)
     notes += list_omissions(telemetry, division, before, during, operations)
     if n_operations > len(operations):
@@ -114,6 +113,11 @@ def _list_doubtful(causes: list[Cause], changes: list[Change]) -> list[Change]:
     ]
 
 
+def _keep_harmful(causes: list[Cause]) -> list[Cause]:
+    """Drop those whose harm is negligible beside that of the first."""
+    return [cause for cause in causes if cause.harm > _HARM_SHARE_MIN * causes[0].harm]
+
+
 def _explain_unknown(
     telemetry: Telemetry, division: Division, rates: Rates, changes: list[Change]
 ) -> str:
@@ -140,6 +144,14 @@ def write_headline(division: Division, cause: Cause, suspect: Suspect) -> Headli
         condition=lead.condition,
     )
     return headline.state_cause(_find_symptom(division, [cause], -1), suspect, wording)
+
+
+def _note_rates(rates: Rates, causes: list[Cause]) -> list[str]:
+    """Say how the traffic changed, unless that is one of the causes."""
+    if any(cause.lead.kind is Kind.MIX for cause in causes):
+        return []
+    note = rates.describe()
+    return [note] if note else []
 
 
 def _note_doubt(split: Split, change: Change) -> str:
