@@ -140,7 +140,7 @@ class Terminal:
         if (card := self._find_card(fault)) and (
             not route or route.endswith(card.operation.rpartition("…")[2])
         ):
-            advice = re.sub(r":\d+", "", card.advice)
+            advice = re.sub(r":\d+", "", card.advice)  # an edit that only moves lines is no news
             if _is_of_tests(card) and not card.change:  # the report follows, and knows all tests
                 if fault not in self._advice:
                     self._write(islice(write_finding(restore_finding(card)), 1))

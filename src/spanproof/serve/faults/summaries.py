@@ -144,6 +144,8 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
             if n_cases == template.sums.n_cases:
                 return self.worst_message
             return template.fill(self.sums) if n_cases > 1 else self.description.any_case
+        # No stored field says whether the message has its count, so look for that number, where it
+        # is neither a part of a name nor a duration.
         count = rf"(?<![\w.,-]){n_stated:,} (?!(?:[nµm]?s|min|h|d)\b)"
         if self.is_group and n_cases != n_stated and re.search(count, self.message):
             return f"{self.message} (in its latest window; {n_cases:,} cases in all)"
