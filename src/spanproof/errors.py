@@ -1,7 +1,8 @@
 """The exceptions: wrong usage, bad input, or an exceeded limit.
 
 A violation found in a trace is never an exception; it is a finding. Every class here keeps
-all it knows in `args`, so that it survives pickling when a check runs in another process.
+its texts in `args`, and takes no other arguments, so that it survives pickling when a check runs in
+another process. What code needs to know beside the texts is in attributes, which pickle keeps.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ class TraceError(SpanproofError):
 
     def within(self, path: str) -> TraceError:
         """Return a copy of this error with `path` set."""
-        return type(self)(self.found, self.place, self.hint, path)
+        return copy_error(self, path=path)
 
     def __str__(self) -> str:
         where = ":".join(part for part in (self.path, self.place) if part).replace("\n", "\\n")
@@ -58,6 +59,8 @@ class NotATraceError(TraceError):
 class LimitError(TraceError):
     """An input exceeds a limit. `hint` names the option that sets the limit."""
 
+    max_bytes: int | None = None  # the limit, if it is one on the size of a file's content
+
 
 class ExtractError(Exception):
     """Internal: the answer depends on spans that were not gathered. Its analysis catches it."""
@@ -65,6 +68,34 @@ class ExtractError(Exception):
 
 class CheckError(Exception):
     """Internal: a user's check went wrong while it ran. The message says where and how."""
+
+
+def copy_error(
+    error: TraceError,
+    *,
+    found: str | None = None,
+    place: str | None = None,
+    path: str | None = None,
+) -> TraceError:
+    """Return the error with other texts. It keeps its class and that class's attributes."""
+    copy = type(error)(
+        error.found if found is None else found,
+        error.place if place is None else place,
+        error.hint,
+        error.path if path is None else path,
+    )
+    vars(copy).update(vars(error) | vars(copy))
+    return copy
+
+
+def exceeded_size(found: str, place: str, hint: str, *, max_bytes: int) -> LimitError:
+    """Return the error for a file with more content than `max_bytes`.
+
+    `check` switches engines if that is the default limit.
+    """
+    error = LimitError(found, place, hint)
+    error.max_bytes = max_bytes
+    return error
 
 
 def locate(error: BaseException) -> str:

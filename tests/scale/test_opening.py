@@ -13,6 +13,7 @@ from tests.support.traces import LATE_CLOCK
 import spanproof
 from spanproof import cli
 from spanproof.errors import LimitError, UsageError
+from spanproof.formats.source import over_limit
 from spanproof.recording import Recording, sizes
 from spanproof.recording.steps import collect, keep_first
 from spanproof.scale import machine, one_trace, switching
@@ -137,14 +138,14 @@ def test_work_is_not_repeated_against_the_arguments_or_for_a_pipe(tmp_path):
 
 
 def test_only_the_default_limit_on_size_leads_to_the_local_engine():
-    def explain(found, **options):
-        return switching.explain_failure(Recording(LATE_CLOCK, **options), LimitError(found))
+    def explain(error, **options):
+        return switching.explain_failure(Recording(LATE_CLOCK, **options), error)
 
     with pytest.raises(LimitError) as raised:
         spanproof.check(LATE_CLOCK, max_bytes=100)
-    at_default = raised.value.found.replace(" 100 bytes", f" {2**30:,} bytes")
+    at_default = over_limit("a file", 2**30)
     assert explain(at_default)
-    assert not explain(raised.value.found)
+    assert not explain(raised.value)
     assert not explain(at_default, max_bytes=2**30)
 
 

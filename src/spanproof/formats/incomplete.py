@@ -41,9 +41,18 @@ _TRUNCATED: Final = re.compile(rb"trace has more than \d++ spans, showing first 
 _NOTES: Final = {"hit": "more_hits", "row": "more_rows"}
 
 
-def incomplete(reason: str, place: str = "") -> TraceError:
+class IncompleteError(TraceError):
+    """An answer says that it lacks something."""
+
+    server_error: str = ""  # the reason, if it is an error that the server sent beside the data
+
+
+def incomplete(reason: str, place: str = "", *, is_server_error: bool = False) -> TraceError:
     """What stands among the parts that were left out."""
-    return TraceError(INCOMPLETE + reason, place)
+    gap = IncompleteError(INCOMPLETE + reason, place)
+    if is_server_error:
+        gap.server_error = reason
+    return gap
 
 
 def tempo_partial(message: str) -> str:
@@ -64,6 +73,7 @@ class Answers:
 
     def __init__(self) -> None:
         self._reasons: dict[str, str] = {}  # with the first place of each
+        self._server_errors: set[str] = set()  # some of the reasons
         self._returned: dict[tuple[str, int], set[object]] = {}  # by noun and declared total
         self._n_rows: Counter[int] = Counter()
         self._last_has_cursor = False
@@ -82,7 +92,10 @@ class Answers:
 
     def gaps(self, notes: Counter[str]) -> list[TraceError]:
         """All that they lack; hits and rows are counted in `notes` too."""
-        found = [incomplete(reason, place) for reason, place in self._reasons.items()]
+        found = [
+            incomplete(reason, place, is_server_error=reason in self._server_errors)
+            for reason, place in self._reasons.items()
+        ]
         pages = {key: len(items) for key, items in self._returned.items()}
         pages |= {("row", total): n for total, n in self._n_rows.items()}
         for (noun, total), n in pages.items():
@@ -104,6 +117,7 @@ class Answers:
                 yield from self._reasons_in(item, depth + 1)
         elif members and _is_answer(members):
             yield from _failures(members)
+            yield from self._of_state(members)
             yield from _of_frame(members)
             self._count_page(members)
             if "hits" in members:
@@ -111,6 +125,16 @@ class Answers:
             for inner in filter(members.__contains__, _AROUND):
                 if inner != "data" or "state" in members:  # else it holds records
                     yield from self._reasons_in(members[inner], depth + 1, inner)
+
+    def _of_state(self, members: Members) -> Iterator[str]:
+        if errors := _small(members, "errors") or _small(members, "error"):
+            more = f" and {len(errors) - 1:,} more" if type(errors) is list and errors[1:] else ""
+            message = first_message(errors) or "without a message"
+            reason = f"the server reports an error: {message}{more}"
+            self._server_errors.add(reason)
+            yield reason
+        elif (state := _small(members, "state")) in ("Error", "Loading", "Streaming"):
+            yield f"Grafana's query is in the state {state}"
 
     def _of_hits(self, value: Any) -> Iterator[str]:
         members = opened(value)
@@ -173,11 +197,6 @@ def _failures(members: Members) -> Iterator[str]:
         yield tempo_partial(message if isinstance(message, str) else "")
     if "_id" in members and _small(members, "found") is False:
         yield "a document was not found"
-    if errors := _small(members, "errors") or _small(members, "error"):
-        more = f" and {len(errors) - 1:,} more" if type(errors) is list and errors[1:] else ""
-        yield f"the server reports an error: {first_message(errors) or 'without a message'}{more}"
-    elif (state := _small(members, "state")) in ("Error", "Loading", "Streaming"):
-        yield f"Grafana's query is in the state {state}"
 
 
 def _of_frame(members: Members) -> Iterator[str]:

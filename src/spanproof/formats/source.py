@@ -20,7 +20,7 @@ from typing import IO, TYPE_CHECKING, Final, TypeGuard
 import numpy as np
 
 from spanproof.arrays import Bytes
-from spanproof.errors import LimitError, TraceError, UsageError
+from spanproof.errors import LimitError, TraceError, UsageError, exceeded_size
 from spanproof.guards.reading import BYTES_MAX, read_remote_file, too_large
 
 if TYPE_CHECKING:
@@ -220,8 +220,11 @@ def _read(file: IO[bytes], limit: int) -> Bytes:
 
 
 def over_limit(what: str, limit: int) -> LimitError:
-    return LimitError(
-        f"{what}, over the limit of {limit:,} bytes", "byte 0", "--max-bytes N raises the limit"
+    return exceeded_size(
+        f"{what}, over the limit of {limit:,} bytes",
+        "byte 0",
+        "--max-bytes N raises the limit",
+        max_bytes=limit,
     )
 
 
@@ -268,10 +271,11 @@ def _measure(pieces: Iterator[tuple[bytes, int]], allowed: int, *, explicit: boo
 def unpacks_too_far(allowed: int, total: int, at: int, *, explicit: bool) -> LimitError:
     """The error for `total` bytes that came of the first `at` stored ones."""
     ratio = "" if explicit else f", {total // max(at, 1):,} times what was read so far"
-    return LimitError(
+    return exceeded_size(
         f"unpacks to over {allowed:,} bytes{ratio}",
         f"byte {at}",
         "--max-bytes N lets it unpack to N bytes, if you trust the file",
+        max_bytes=allowed,
     )
 
 

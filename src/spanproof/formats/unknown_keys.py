@@ -6,7 +6,6 @@ field that was not read, and the input is then not whole. Refuses to know any fo
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
@@ -25,7 +24,6 @@ OTHERS: Final = "…"  # stands for all names beyond `NAMES_MAX`
 NAMES_MAX: Final = 32
 _LENGTH_MAX: Final = 40
 _LIKENESS_MIN: Final = 0.8
-_MISSPELT: Final = r"(?s)unknown key '(.*)' \(([0-9,]+) times?\): did you mean '(.*)'\?"
 
 
 def shape(plain: Iterable[str], **nested: Shape) -> Shape:
@@ -85,9 +83,19 @@ class UnknownKeys:
         return wire
 
 
+class MisspeltKeyError(TraceError):
+    """The key `name` stands `n` times where `meant` should."""
+
+    name: str
+    meant: str
+    n: int
+
+
 def report_misspelt(name: str, meant: str, n: int) -> TraceError:
     """What is left out for a key that was misspelt n times."""
-    return TraceError(f"unknown key '{name}' ({plural(n, 'time')}): did you mean '{meant}'?")
+    error = MisspeltKeyError(f"unknown key '{name}' ({plural(n, 'time')}): did you mean '{meant}'?")
+    error.name, error.meant, error.n = name, meant, n
+    return error
 
 
 def count_misspelt(
@@ -96,8 +104,8 @@ def count_misspelt(
     """(what `report_misspelt` reported, added up by name and meant key; the other errors)."""
     counts, others = Counter[tuple[str, str]](), []
     for error in errors:
-        if not error.place and (parts := re.fullmatch(_MISSPELT, error.found)):
-            counts[parts[1], parts[3]] += int(parts[2].replace(",", ""))
+        if isinstance(error, MisspeltKeyError) and not error.place:
+            counts[error.name, error.meant] += error.n
         else:
             others.append(error)
     return counts, others

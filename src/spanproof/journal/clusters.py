@@ -75,7 +75,7 @@ def _join(journals: Mapping[str, Journal]) -> Journal:
         from_log=True,
         signs=[sign._replace(path=path) for path, part in journals.items() for sign in part.signs],
         doubts={
-            kind: f"{path}: {why}" if "line " in why else why
+            kind: f"{path}: {why}" if kind in part.doubts_at_lines else why
             for path, part in reversed(list(journals.items()))
             for kind, why in part.doubts.items()
         },

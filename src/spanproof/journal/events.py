@@ -65,6 +65,7 @@ class Journal:
     proposal number. `n_records`: lines or span events that were read. `in_one_order`: one observer
     wrote all rows, so that the order holds between nodes too. `from_log`: its writer may have
     left out any kind of event. `doubts`: by kind, why such events may be missing or misread.
+    `doubts_at_lines`: the kinds whose doubt names a line of the log.
     `cluster`: its name, where a log has several. `alias`: another name of its only node.
     `edges`: where events may be missing. `is_numbered`: each node counts its events, so gaps show.
     `first_order`: of spans, the logical clock of its first event, or else its time.
@@ -98,6 +99,7 @@ class Journal:
     flaws: Mapping[Flaw, int] = field(default_factory=dict)  # of spans, counted
     from_log: bool = False
     doubts: Mapping[Kind, str] = field(default_factory=dict)
+    doubts_at_lines: frozenset[Kind] = frozenset()
     cluster: str = ""
     alias: str = ""
     edges: Edges = NO_EDGES

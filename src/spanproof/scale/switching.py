@@ -38,7 +38,7 @@ def explain_failure(recording: Recording, error: MemoryError | LimitError) -> st
         return ""
     if isinstance(error, MemoryError):
         return "the memory ran out"
-    is_over_default = recording.how.max_bytes is None and f"{MAX_BYTES:,} bytes" in error.found
+    is_over_default = recording.how.max_bytes is None and error.max_bytes == MAX_BYTES
     return f"{error.path} holds more than 1 GiB" if is_over_default else ""
 
 

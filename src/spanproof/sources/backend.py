@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from types import MappingProxyType
-from typing import ClassVar, Final, NamedTuple, TypeVar
+from typing import ClassVar, NamedTuple, TypeVar
 
 import msgspec
 import numpy as np
@@ -16,6 +16,7 @@ import numpy as np
 from spanproof.errors import NotATraceError, TraceError
 from spanproof.formats.filter import Condition
 from spanproof.formats.how import How
+from spanproof.formats.incomplete import IncompleteError
 from spanproof.formats.moments import DAY_NS
 from spanproof.formats.readers import read_bytes
 from spanproof.formats.reading import Reading
@@ -25,7 +26,6 @@ from spanproof.table import Table
 from spanproof.table.hashes import id_words
 
 T = TypeVar("T")
-SERVER_ERROR: Final = "the server reports an error"  # how `formats/incomplete.py` words it
 
 
 class Window(NamedTuple):
@@ -56,9 +56,11 @@ class Page(NamedTuple):
         """An error beside the data is about the search; other gaps are about its traces."""
         if traces is None:
             return Page({})
-        errors = [gap for gap in traces.left_out if SERVER_ERROR in gap.found]
+        errors = [
+            gap for gap in traces.left_out if isinstance(gap, IncompleteError) and gap.server_error
+        ]
         rest = tuple(gap for gap in traces.left_out if gap not in errors)
-        lacking = "".join(gap.found[gap.found.index(SERVER_ERROR) :] for gap in errors[:1])
+        lacking = errors[0].server_error if errors else ""
         starts, places = index_traces(traces.table)
         ends = dict(zip(starts, find_ends(traces.table, places), strict=True))
         return Page(starts, replace(traces, left_out=rest), lacking, ends)

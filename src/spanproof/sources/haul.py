@@ -12,7 +12,7 @@ import numpy as np
 from spanproof.errors import LimitError, TraceError
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
-from spanproof.formats.incomplete import incomplete
+from spanproof.formats.incomplete import IncompleteError, incomplete
 from spanproof.formats.reading import Reading, Unsettled
 from spanproof.formats.store.input import QUIET_NS, ROOTLESS_NS
 from spanproof.sources.backend import Backend, Page, find_ends, index_traces
@@ -35,7 +35,7 @@ class Haul:
         self._ends: dict[str, int] = {}
         self._n_bytes = self._n_lost = 0
         self._notes: Counter[str] = Counter()
-        self._left_out: dict[str, None] = {}
+        self._left_out: dict[str, TraceError] = {}  # each text once
         self._format = ""
 
     def take(self, page: Page) -> Page:
@@ -77,7 +77,7 @@ class Haul:
         starts, places = index_traces(read.table)
         new = (starts.keys() if only is None else only) - self.seen
         is_new = np.array([each in new for each in starts], np.bool_)[places]
-        self._left_out |= dict.fromkeys(gap.found for gap in read.left_out)
+        self._left_out |= {gap.found: gap for gap in read.left_out}
         if not is_new.any():
             return
         n_bytes = self._n_bytes + read.stored_bytes * int(is_new.sum()) // is_new.size
@@ -98,9 +98,15 @@ class Haul:
         gaps = list(dict.fromkeys(self._backend.gaps))
         if self._n_lost:
             gaps.append(f"{plural(self._n_lost, 'trace')} that the search found cannot be fetched")
-        sentences = [*self._left_out, *(incomplete(gap).found for gap in gaps)]
-        hidden = (printable(self._client.hide_secrets(each), 1000) for each in sentences)
-        return [TraceError(each, path=self._client.name) for each in hidden]
+        return [
+            self._prepare_gap(gap) for gap in (*self._left_out.values(), *map(incomplete, gaps))
+        ]
+
+    def _prepare_gap(self, gap: TraceError) -> TraceError:
+        """Return the gap without secrets, and without its place in one answer among many."""
+        found = printable(self._client.hide_secrets(gap.found), 1000)
+        kind = IncompleteError if isinstance(gap, IncompleteError) else TraceError
+        return kind(found, path=self._client.name)
 
     def to_reading(self, edges: Unsettled, now_ns: int) -> Reading:
         backend, name = self._backend, self._client.name

@@ -111,8 +111,16 @@ class Lines:
                 writer.add(Kind.PANICKED, None, {"error": panic.error}, panic.message.line)
         self.add_missed(writer)
         other = self.panics.describe_others()
-        doubts = {**(doubts or {}), **({Kind.PANICKED: other} if other else {})}
-        return writer.journal(n_records, declared=declared, doubts=doubts, from_log=True, **about)
+        at_lines = {Kind.PANICKED: other} if other else {}
+        doubts = {**(doubts or {}), **at_lines}
+        return writer.journal(
+            n_records,
+            declared=declared,
+            doubts=doubts,
+            doubts_at_lines=frozenset(at_lines),
+            from_log=True,
+            **about,
+        )
 
 
 def seconds_ns(seconds: Any) -> int:

@@ -165,7 +165,7 @@ class _Cluster:
     def __init__(self, name: str, observations: list[Observation], is_hashicorp: bool) -> None:
         self.name, self.is_hashicorp = name, is_hashicorp
         self.writer, self.may_lack_lines = Writer(), False
-        self.doubts: dict[Kind, str] = {}
+        self.doubts: dict[Kind, str] = {}  # each names a line
         self.signs: list[Sign] = []
         self.observations, self._n_panics = observations, 0
         self._nodes: defaultdict[str, set[str]] = defaultdict(set)  # by server
@@ -219,8 +219,11 @@ class _Cluster:
         declared |= set() if self.is_hashicorp else {Kind.VOTE_GRANTED, Kind.VOTE_RECEIVED}
         doubts = _NO_ENTRIES | (_NO_VOTES if self.is_hashicorp else {}) | self.doubts
         kinds = {seen.kind for seen in self.observations}
+        at_lines = frozenset(self.doubts)
         if not self.observations:
-            doubts |= dict.fromkeys((Kind.BECAME_LEADER, Kind.VOTE_GRANTED), _NO_TERMS)
+            of_elections = {Kind.BECAME_LEADER: _NO_TERMS, Kind.VOTE_GRANTED: _NO_TERMS}
+            doubts |= of_elections
+            at_lines = at_lines.difference(of_elections)
         if all(seen.term < 0 for seen in self.observations):
             doubts.setdefault(Kind.TERM_CHANGED, _NO_TERMS)
         doubts |= {} if Kind.CONFIGURATION_CHANGED in kinds else _NO_VOTERS
@@ -241,6 +244,7 @@ class _Cluster:
             declared=frozenset(declared),
             answers=Answers.QUEUED,
             doubts=doubts,
+            doubts_at_lines=at_lines,
             from_log=True,
         )
         return replace(journal, cluster=self.name, alias=aliases.pop() if len(aliases) == 1 else "")

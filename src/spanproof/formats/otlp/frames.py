@@ -13,7 +13,7 @@ from collections.abc import Iterator
 import numpy as np
 
 from spanproof.arrays import Bytes
-from spanproof.errors import LimitError, TraceError
+from spanproof.errors import LimitError, TraceError, exceeded_size
 from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.source import allowance, unzstd
 
@@ -134,8 +134,11 @@ def cut_off(at: int) -> TraceError:
 
 def unpacks_too_far(allowed: int, at: int) -> LimitError:
     """The error for the compressed frame with which they exceed what is allowed."""
-    return LimitError(
-        f"unpacks to over {allowed:,} bytes", f"byte {at}", "--max-bytes N allows more"
+    return exceeded_size(
+        f"unpacks to over {allowed:,} bytes",
+        f"byte {at}",
+        "--max-bytes N allows more",
+        max_bytes=allowed,
     )
 
 

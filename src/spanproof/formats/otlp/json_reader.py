@@ -438,16 +438,12 @@ class _Reader:
             wanted = f"a list of {field.name}"
         else:
             wanted = _WANTED[kind]
-        found = {
-            0x22: "text",
-            0x7B: "an object",
-            0x5B: "a list",
-            0x74: "true",
-            0x66: "false",
-            0x6E: "null",
-        }.get(int(self.data[at]), "a number")
-        more = f": {value}" if found in ("text", "a number") else ""
-        return f"{found} where {wanted} was expected{more}"
+        first = int(self.data[at])
+        unquoted = {0x7B: "an object", 0x5B: "a list", 0x74: "true", 0x66: "false", 0x6E: "null"}
+        if first in unquoted:
+            return f"{unquoted[first]} where {wanted} was expected"
+        found = "text" if first == 0x22 else "a number"
+        return f"{found} where {wanted} was expected: {value}"
 
     def _unknown(self) -> str:
         k = self.k

@@ -16,6 +16,7 @@ from typing import Final
 
 from spanproof.errors import TraceError
 from spanproof.findings.skipped import INVALID_TEXT
+from spanproof.formats.left_out_bytes import report_left_out
 from spanproof.formats.otlp.layout import layout
 from spanproof.formats.otlp.outline import find_fault
 from spanproof.formats.otlp.protobuf_reader import CAUSES, describe_cause
@@ -138,5 +139,4 @@ class _Repairer:
         return fault and (fault[0], fault[1] - (len(request) - len(fields)))
 
     def _leave_out(self, found: str, at: int, begin: int, end: int) -> None:
-        error = TraceError(f"{found}: left out bytes {begin} to {end}", f"byte {at}")
-        self.done.left_out.append(error)
+        self.done.left_out.append(report_left_out(found, begin, end, f"byte {at}"))

@@ -17,6 +17,7 @@ import numpy as np
 
 from spanproof.arrays import Bytes
 from spanproof.errors import TraceError
+from spanproof.formats.left_out_bytes import LeftOutBytesError
 from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.wire import Wire, block, number
 from spanproof.table import Table, views
@@ -81,7 +82,8 @@ def _repaired_spans(message: bytes, logs: Wire) -> Table:
 
 
 def _broken(error: TraceError) -> TraceError:
-    found = error.found.partition(": left out bytes")[0]  # they are not those of the file
+    # The range of bytes is not named, since its offsets are not those of the file.
+    found = error.cause if isinstance(error, LeftOutBytesError) else error.found
     return TraceError(f"a record of a span's start is broken: {found}", hint=error.hint)
 
 

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Final, NamedTuple
 import numpy as np
 import pyarrow as pa
 
-from spanproof.errors import LimitError, TraceError
+from spanproof.errors import LimitError, TraceError, exceeded_size
 from spanproof.formats.log import Log
 from spanproof.formats.parquet import footer, nesting
 from spanproof.formats.parquet.casting import cast_column, make_nulls
@@ -350,5 +350,6 @@ def check_size(groups: list[RowGroup], max_bytes: int, times: int = 1) -> None:
 
 
 def refuse_size(max_bytes: int) -> LimitError:
-    """Worded as for other formats: `check` switches engines if this names the default limit."""
-    return LimitError(f"unpacks to over {max_bytes:,} bytes", hint="--max-bytes N raises the limit")
+    """Return the error for a file that unpacks to more than is allowed."""
+    found = f"unpacks to over {max_bytes:,} bytes"
+    return exceeded_size(found, "", "--max-bytes N raises the limit", max_bytes=max_bytes)

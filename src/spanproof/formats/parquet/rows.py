@@ -226,7 +226,7 @@ def _find_wrong(
 ) -> Iterator[tuple[int, str]]:
     """Each row that cannot be read alone and why, by halving rows that gave this error."""
     if len(rows) == 1:
-        yield first, error.found.replace(_NO_TABLE, "a wrong value", 1)
+        yield first, f"a wrong value: {_shorten(error.__cause__)}"
     half = len(rows) // 2
     for at, part in ((first, rows[:half]), (first + half, rows[half:])) if half else ():
         try:
@@ -354,5 +354,9 @@ def as_trace_errors(
     except MemoryError:  # Arrow's is an ArrowException too
         raise
     except (pa.ArrowException, ValueError, OSError, KeyError, IndexError, OverflowError) as error:
-        reason = str(error).split("\n", 1)[0][:200]
-        raise kind(f"{what}: {reason}", hint=hint) from error
+        raise kind(f"{what}: {_shorten(error)}", hint=hint) from error
+
+
+def _shorten(error: BaseException | None) -> str:
+    """Return the beginning of what Arrow or `validate` said."""
+    return str(error).split("\n", 1)[0][:200]

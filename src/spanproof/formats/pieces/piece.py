@@ -12,12 +12,12 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Bytes
-from spanproof.errors import TraceError
-from spanproof.formats.incomplete import INCOMPLETE
+from spanproof.errors import TraceError, copy_error
+from spanproof.formats.incomplete import IncompleteError
+from spanproof.formats.left_out_bytes import LeftOutBytesError, report_left_out
 
 _LINE: Final = re.compile(r"(?:^|(?<= at or before ))line (\d+)")
 _BYTE: Final = re.compile(r"byte (\d+)")
-_RANGE: Final = re.compile(r"(?<=: left out bytes )(\d+) to (\d+)$")
 _INDEX: Final = re.compile(r"\[(\d+)\]")
 
 
@@ -66,19 +66,21 @@ class Piece:
 
     def place(self, error: TraceError) -> TraceError:
         """An error of its reader, as the reader of the whole file would have placed it."""
-        found = _RANGE.sub(lambda m: f"{self._locate(m[1])} to {self._locate(m[2])}", error.found)
+        if isinstance(error, LeftOutBytesError):
+            begin, end = self._locate(error.begin), self._locate(error.end)
+            error = report_left_out(error.cause, begin, end, error.place)
         place = error.place
         if byte := _BYTE.fullmatch(place):
-            place = f"byte {self._locate(byte[1])}"
+            place = f"byte {self._locate(int(byte[1]))}"
         elif self.lines_before is not None:
             return shift_lines(error, self.lines_before)
         else:
             place = self._shift_indices(place)
-        return place_in_line(type(error)(found, place, error.hint), self.line)
+        return place_in_line(copy_error(error, place=place, path=""), self.line)
 
-    def _locate(self, offset: str) -> int:
-        own, in_file = self.anchors[bisect_right(self.anchors, (int(offset), 2**63)) - 1]
-        return in_file + int(offset) - own
+    def _locate(self, offset: int) -> int:
+        own, in_file = self.anchors[bisect_right(self.anchors, (offset, 2**63)) - 1]
+        return in_file + offset - own
 
     def _shift_indices(self, place: str) -> str:
         done = ""
@@ -96,11 +98,11 @@ def place_in_line(error: TraceError, line: Line | None) -> TraceError:
     if line is None:
         return error
     if not error.place:
-        is_of_line = error.found.startswith(INCOMPLETE)
-        return TraceError(error.found, f"line {line.number}") if is_of_line else error
+        is_of_line = isinstance(error, IncompleteError)
+        return copy_error(error, place=f"line {line.number}", path="") if is_of_line else error
     byte = _BYTE.fullmatch(error.place)
     within = f", byte {int(byte[1]) - line.offset}" if byte else line.separator + error.place
-    return type(error)(error.found, f"line {line.number}{within}", error.hint)
+    return copy_error(error, place=f"line {line.number}{within}", path="")
 
 
 def shift_lines(error: TraceError, n: int) -> TraceError:
@@ -109,4 +111,4 @@ def shift_lines(error: TraceError, n: int) -> TraceError:
         _LINE.sub(lambda line: f"line {int(line[1]) + n}", text)
         for text in (error.found, error.place)
     )
-    return type(error)(found, place, error.hint, error.path)
+    return copy_error(error, found=found, place=place)

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from spanproof.errors import LimitError, TraceError
 from spanproof.findings.skipped import UNKNOWN_KEY
-from spanproof.formats.incomplete import INCOMPLETE
+from spanproof.formats.incomplete import IncompleteError
 from spanproof.formats.pieces.piece import shift_lines
 from spanproof.formats.reading import Reading
 from spanproof.formats.unknown_keys import NAMES_MAX, OTHERS, count_misspelt, report_misspelt
@@ -34,7 +34,7 @@ class Summary:
         misspelt, errors = count_misspelt(left_out)
         self.misspelt += misspelt
         for error in errors:
-            if error.found.startswith(INCOMPLETE):
+            if isinstance(error, IncompleteError):
                 self.reasons.setdefault(error.found, error)
             else:
                 self.errors.setdefault((error.found, error.place or len(self.errors)), error)

@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from spanproof.errors import TraceError
+from spanproof.errors import TraceError, copy_error
 from spanproof.findings.skipped import INVALID_TEXT
 from spanproof.formats.consoles import collector, dotnet
 from spanproof.formats.consoles.reader import JAVASCRIPT
@@ -80,7 +80,7 @@ class Text(NamedTuple):
         line = self.lines[int(found[1] or 1) - 1 if found else 0]
         path = error.place[found.end() if found else 0 :]
         place = ": ".join(filter(None, (f"line {line}", path)))
-        return type(error)(error.found, place, error.hint)
+        return copy_error(error, place=place, path="")
 
 
 @dataclass(slots=True)
