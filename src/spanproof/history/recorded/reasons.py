@@ -5,6 +5,8 @@ The keys of `Recorded.left_out` are part of release 0.2.0, so programs may compa
 
 from typing import Final
 
+from spanproof.findings.durations import plural
+
 NO_KEY: Final = "without the name of an object"
 NO_ANSWER: Final = "observations without an answer"
 UNKNOWN_CHANGE: Final = "of objects that were changed in an unknown way"
@@ -20,6 +22,6 @@ _WORDING: Final = {
 }
 
 
-def describe_reason(key: str) -> str:
-    """The words that are printed for a key of `Recorded.left_out`."""
-    return _WORDING.get(key, key)
+def describe_left_out(key: str, n_spans: int) -> str:
+    """Return the note on the spans under a key of `Recorded.left_out`."""
+    return f"{plural(n_spans, 'span')} left out: {_WORDING.get(key, key)}"

@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 from spanproof.arrays import Int64
 from spanproof.findings import Verdict
 
-EXCUSE: Final = "; a missing operation can explain that; help: record every operation"
+_EXCUSE: Final = "; a missing operation can explain that; help: record every operation"
 """The end of the reason for what would be a violation if the history were complete."""
 
 
@@ -50,6 +50,12 @@ class Answer:
     anomaly    violated: the field's name for it, such as "lost update"
     evidence   plain data from which the claim can be checked by hand
     unless     violated: another assumption, with which the level holds
+
+    For code that would otherwise have to read `algorithm` or `reason`:
+
+    implied_by   the level that was decided, if the answer only follows from that one's
+    tells_times  violated: the reason says which of `rows` came before the accused, by their times
+    is_excused   unknown: it would be violated if the history were complete
     """
 
     level: str
@@ -62,6 +68,9 @@ class Answer:
     anomaly: str = ""
     evidence: Mapping[str, Any] = field(default_factory=dict)
     unless: Assumption | None = None
+    implied_by: str = field(default="", repr=False)
+    tells_times: bool = field(default=False, repr=False)
+    is_excused: bool = field(default=False, repr=False)
 
     @property
     def proviso(self) -> str:
@@ -84,6 +93,16 @@ def violated(level: str, algorithm: str, reason: str, rows: tuple[int, ...], **m
 def unknown(level: str, algorithm: str, reason: str, **more: Any) -> Answer:
     """Nobody can tell, for want of what `reason` names."""
     return Answer(level=level, verdict=Verdict.UNKNOWN, algorithm=algorithm, reason=reason, **more)
+
+
+def excusable(level: str, algorithm: str, claim: str, **more: Any) -> Answer:
+    """Return the unknown for a claim of a violation that a missing operation can explain."""
+    return unknown(level, algorithm, claim + _EXCUSE, is_excused=True, **more)
+
+
+def doubted(answer: Answer, reason: str, **more: Any) -> Answer:
+    """Return an unknown in the place of this answer, which still says how it was reached."""
+    return unknown(answer.level, answer.algorithm, reason, implied_by=answer.implied_by, **more)
 
 
 def entry(key: object, value: object) -> str:

@@ -104,10 +104,8 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
         answers = _answers(recorded, timing)
         if best := _best(recorded, answers):
             levels[recorded.title] = best
-        for why in _undecided(recorded, answers):
-            may_declare = recording.is_window and not recorded.of_one_process
-            advised = advise_unique(recorded.history, why) if may_declare else why
-            lacking.append(f"{recorded.title}: {advised}")
+        for why in _undecided(recorded, answers, is_window=recording.is_window):
+            lacking.append(f"{recorded.title}: {why}")
         for each in assumptions(recorded.history, spans=True):
             assumed.setdefault(_in_check(each), []).append(recorded.title)
         if _promised(recorded) and rests_on_no_repeats(recorded.history, answers):
@@ -142,12 +140,15 @@ def _probe(recorded: Recorded, timing: Timing, budget: Budget | None = None) -> 
     return decide_recorded(recorded, timing, first, budget or UNASKED)
 
 
-def _undecided(recorded: Recorded, answers: dict[str, Answer]) -> Iterator[str]:
+def _undecided(recorded: Recorded, answers: dict[str, Answer], *, is_window: bool) -> Iterator[str]:
     """Why a promise is not known to be kept; without one, that the store never answered."""
     history, promised = recorded.history, _promised(recorded)
     yield from (no_level(x, history.object) for x in _named(recorded) if x not in answers)
     undecided = [a for a in answers.values() if promised and a.verdict is Verdict.UNKNOWN]
-    yield from (f"cannot decide whether {a.level} holds: {a.reason}" for a in undecided)
+    may_declare = is_window and not recorded.of_one_process
+    for answer in undecided:
+        advice = advise_unique(history, answer) if may_declare else ""
+        yield f"cannot decide whether {answer.level} holds: {answer.reason}{advice}"
     matters = promised or not (history.outcome == Outcome.OK).any()
     if matters and not undecided and (why := untested(history)):
         yield why

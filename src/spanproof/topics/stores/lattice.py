@@ -37,9 +37,7 @@ def settled(answers: Iterable[Answer], edges: Sequence[Edge]) -> dict[str, Answe
                 if given is None or given.verdict is not verdict:
                     continue
                 if taken is None or taken.verdict is Verdict.UNKNOWN:
-                    found[taker] = replace(
-                        given, level=taker, algorithm=f"implied by {_root(given)}"
-                    )
+                    found[taker] = _imply(given, taker)
                     changed = True
                 elif taken.verdict is not verdict:
                     raise ContradictionError(
@@ -57,8 +55,9 @@ def strongest(answers: Mapping[str, Answer], edges: Sequence[Edge]) -> list[str]
     return [x for x in held if not (above[x] - below[x]) & set(held)]
 
 
-def _root(answer: Answer) -> str:
-    """The level that was decided, and how."""
-    if answer.algorithm.startswith("implied by "):
-        return answer.algorithm.removeprefix("implied by ")
-    return f"{answer.level} ({answer.algorithm})"
+def _imply(answer: Answer, level: str) -> Answer:
+    """Return the answer as that of another level, naming the one that was decided, and how."""
+    if answer.implied_by:
+        return replace(answer, level=level)
+    algorithm = f"implied by {answer.level} ({answer.algorithm})"
+    return replace(answer, level=level, algorithm=algorithm, implied_by=answer.level)

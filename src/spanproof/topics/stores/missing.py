@@ -32,7 +32,7 @@ from spanproof.history import (
 )
 from spanproof.history.building import value_of
 from spanproof.history.operations import Assumed
-from spanproof.topics.stores.decision import EXCUSE, Answer, Assumption, unknown
+from spanproof.topics.stores.decision import Answer, Assumption, excusable
 from spanproof.topics.stores.first_values import Judge
 
 NO_REPEATS: Final = Assumption(
@@ -65,8 +65,12 @@ def excused(
         if level in asked and level in again and again[level].verdict is Verdict.VIOLATED:
             found[level] = again[level]
         else:
-            found[level] = unknown(
-                level, answer.algorithm, answer.reason + EXCUSE, rows=answer.rows
+            found[level] = excusable(
+                level,
+                answer.algorithm,
+                answer.reason,
+                rows=answer.rows,
+                implied_by=answer.implied_by,
             )
     return found
 
@@ -78,12 +82,12 @@ def rests_on_no_repeats(history: History | Transactions, answers: Mapping[str, A
     return assumed and violated and history.object not in (*_UNIQUE, *_UNAFFECTED)
 
 
-def advise_unique(history: History | Transactions, reason: str) -> str:
-    """Why a window is unknown, with what would decide it if its values are not declared unique."""
+def advise_unique(history: History | Transactions, answer: Answer) -> str:
+    """Return the end of an unknown's reason if declaring the values unique may decide it."""
     may_help = isinstance(history, Transactions) or history.object in (*_REGISTERS, *_SEQUENCES)
-    if history.unique or not may_help or not reason.endswith(EXCUSE):
-        return reason
-    return reason + ", or declare the values unique; see docs/verdicts.md"
+    if history.unique or not may_help or not answer.is_excused:
+        return ""
+    return ", or declare the values unique; see docs/verdicts.md"
 
 
 def _inexplicable(history: History | Transactions) -> History | Transactions | None:

@@ -21,7 +21,7 @@ from spanproof.findings import Verdict
 from spanproof.findings.durations import duration
 from spanproof.history import NEVER, History, Transactions
 from spanproof.history.transaction_building import transaction, transactions_of
-from spanproof.topics.stores.decision import Answer, Budget, unknown
+from spanproof.topics.stores.decision import Answer, Budget, doubted
 from spanproof.topics.stores.lattice import settled
 from spanproof.topics.stores.levels import decide, implications, levels_of
 from spanproof.topics.stores.linearizable import blame
@@ -102,7 +102,7 @@ def decide_timed(
 
 def _retold(likely: History | Transactions, sure: Answer) -> Answer:
     """Its sentence by the likely times: widened operations overlap where the real ones do not."""
-    if isinstance(likely, History) and sure.rows and sure.reason.startswith(blame.NO_ORDER):
+    if isinstance(likely, History) and sure.rows and sure.tells_times:
         return replace(sure, reason=blame.reason(likely, sure.rows))
     return sure
 
@@ -185,11 +185,10 @@ def _undecided(likely: History | Transactions, clocks: Clocks, found: Answer) ->
         if not wide_ns:  # what it was held against was timed by another clock
             doubt = f"the offset of {names} to the other clocks is not known well enough"
         reason = f"clock: {found.reason}; but {doubt}"
-        return unknown(found.level, found.algorithm, reason, rows=found.rows)
+        return doubted(found, reason, rows=found.rows)
     slack_ns = _slack(_part(likely, rows), clocks.of[rows], found.level)
-    return unknown(
-        found.level,
-        found.algorithm,
+    return doubted(
+        found,
         f"clock: {found.reason}; that depends on the clocks of {names}: it is a violation if "
         f"their estimated offsets are right to within {duration(slack_ns)}",
         rows=found.rows,

@@ -26,7 +26,7 @@ from spanproof.order.clocks import clocks_of
 from spanproof.order.skew.reconciling import Reconciled
 from spanproof.order.skew.system import system_of
 from spanproof.recording import Recording
-from spanproof.topics.stores.decision import Answer, Budget, unknown
+from spanproof.topics.stores.decision import Answer, Budget, doubted
 from spanproof.topics.stores.first_values import with_unless
 from spanproof.topics.stores.levels import decide, levels_of
 from spanproof.topics.stores.missing import excused
@@ -216,7 +216,7 @@ def _apart(
         return answers
     silent = is_open(history)  # which is then the one reason for all
     return {
-        level: unknown(level, answer.algorithm, "; ".join(lacking))
+        level: doubted(answer, "; ".join(lacking))
         if answer.verdict is Verdict.HOLDS or (silent and answer.verdict is Verdict.UNKNOWN)
         else answer
         for level, answer in answers.items()

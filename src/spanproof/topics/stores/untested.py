@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -15,22 +15,37 @@ _SUCCESS_TELLS: Final = ("mutex", "multi-register")
 _NAMED: Final = 5
 
 
+class Untested(NamedTuple):
+    """Why nothing in a history could contradict a level, and what to do about it."""
+
+    why: str = ""
+    hint: str = ""
+
+
 def untested(history: History | Transactions) -> str:
     """Why nothing in this history could contradict a level; "" if something could. O(n)."""
+    why, hint = explain_untested(history)
+    return f"{why}; help: {hint}" if hint else why
+
+
+def explain_untested(history: History | Transactions) -> Untested:
+    """Return the parts of what `untested` says."""
     noun = "operation" if isinstance(history, History) else "transaction"
     if isinstance(history, History) and history.strange:
         names = ", ".join(f"{name!r:.40}" for name in history.strange[:_NAMED])
-        return f"cannot infer the object from the functions {names}; help: name it with --object"
+        return Untested(
+            f"cannot infer the object from the functions {names}", "name it with --object"
+        )
     if not len(history):
-        return "the history has no operations"
+        return Untested("the history has no operations")
     if not (history.outcome == Outcome.OK).any():
         n_failed = int((history.outcome == Outcome.FAIL).sum())
         counts = ((n_failed, "failed"), (len(history) - n_failed, "got no answer"))
         told = " and ".join(f"{plural(n, noun)} {how}" for n, how in counts if n)
-        return f"nothing succeeded: {told}; help: check that the store was up"
+        return Untested(f"nothing succeeded: {told}", "check that the store was up")
     if not _observed(history):
-        return f"no {noun} returned a value to check; help: add reads to the workload"
-    return ""
+        return Untested(f"no {noun} returned a value to check", "add reads to the workload")
+    return Untested()
 
 
 def is_open(history: History | Transactions) -> bool:

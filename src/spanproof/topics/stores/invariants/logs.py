@@ -25,7 +25,7 @@ from typing import Any, Final
 
 from spanproof.history import NEVER, NOTHING, History, Outcome
 from spanproof.history.building import value_of
-from spanproof.topics.stores.decision import EXCUSE, Answer, holds, unknown, violated
+from spanproof.topics.stores.decision import Answer, excusable, holds, unknown, violated
 from spanproof.topics.stores.invariants.operations import asked, rows_of, who
 
 LEVEL: Final = "ordered-offsets"
@@ -44,7 +44,7 @@ def ordered_offsets(history: History) -> Answer:
     if found:
         return violated(LEVEL, OFFSETS, found[1], found[2], anomaly=found[0])
     if log.doubts:
-        return unknown(LEVEL, OFFSETS, log.doubts[0])
+        return log.doubts[0]
     if not log.polled:
         return unknown(LEVEL, OFFSETS, "no poll returned a message")
     counts = {"messages": len(log.at), "never polled": len(log.at.keys() - log.polled)}
@@ -57,7 +57,7 @@ class _Log:
         self.at: dict[tuple[Any, int], tuple[Any, int]] = {}  # (key, offset) → message, row
         self._offset_of: dict[tuple[Any, Any], tuple[int, int]] = {}
         self.polled: dict[tuple[Any, int], int] = {}  # (key, offset) → row
-        self.doubts: list[str] = []  # what only an operation that is not known can explain
+        self.doubts: list[Answer] = []  # what only an operation that is not known can explain
 
     def _calls(self, function: str, *outcomes: Outcome) -> Iterator[tuple[int, Any, Any]]:
         """Of those that succeeded, only the ones whose answer is known."""
@@ -189,9 +189,8 @@ class _Log:
             if offset < most and (key, offset) not in self.polled:
                 claim = f"polled offset {most} of {key!r}, but no client polled offset {offset}"
                 if since <= history.returned[row]:
-                    self.doubts.append(
-                        f"{who(history, row)} {claim}, unless a poll of unknown outcome did"
-                    )
+                    doubt = f"{who(history, row)} {claim}, unless a poll of unknown outcome did"
+                    self.doubts.append(unknown(LEVEL, OFFSETS, doubt))
                 else:
                     yield from self._if_whole("lost write", claim, row, send)
 
@@ -200,7 +199,7 @@ class _Log:
         if self._history.complete:
             yield name, did, rows
         else:
-            self.doubts.append(f"{who(self._history, rows[0])} {did}{EXCUSE}")
+            self.doubts.append(excusable(LEVEL, OFFSETS, f"{who(self._history, rows[0])} {did}"))
 
     def _commits(self) -> Iterator[Anomaly]:
         """A consumer begins at the committed offset, or just behind it."""

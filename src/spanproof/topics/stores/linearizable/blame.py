@@ -155,10 +155,6 @@ def accused_first(history: History, rows: tuple[int, ...]) -> tuple[int, ...]:
     return (last, *(row for row in rows if row != last))
 
 
-NO_ORDER: Final = "no order explains"
-"""How every `reason` begins."""
-
-
 def reason(history: History, rows: Sequence[int]) -> str:
     """Why the first of these has no place among the others."""
     accused, *others = rows
@@ -166,7 +162,7 @@ def reason(history: History, rows: Sequence[int]) -> str:
     others.sort(key=lambda row: (int(history.returned[row]), row))
     before = [row for row in others if history.returned[row] < began]
     beside = [row for row in others if history.returned[row] >= began]
-    text = f"{NO_ORDER} {said(history, accused)}"
+    text = f"no order explains {said(history, accused)}"
     if not others:
         return f"{text}: no other operation can produce that answer"
     if before:

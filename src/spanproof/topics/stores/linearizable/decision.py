@@ -17,7 +17,7 @@ from spanproof.findings.durations import plural
 from spanproof.history import History, Outcome
 from spanproof.history.building import value_of
 from spanproof.history.operations import Assumed
-from spanproof.topics.stores.decision import EXCUSE, Answer, Budget, holds, unknown, violated
+from spanproof.topics.stores.decision import Answer, Budget, excusable, holds, unknown, violated
 from spanproof.topics.stores.linearizable.blame import accused_first, core, reason, with_additions
 from spanproof.topics.stores.linearizable.drains import out_of_order
 from spanproof.topics.stores.linearizable.objects import STEPS
@@ -66,7 +66,7 @@ def _recorded(history: History, budget: Budget) -> Answer:
         if excused
         else "some answers contain values that no operation in this history wrote"
     )
-    return unknown(LEVEL, answer.algorithm, why + EXCUSE, rows=answer.rows)
+    return excusable(LEVEL, answer.algorithm, why, rows=answer.rows)
 
 
 def _contradicts_itself(history: History, row: int) -> bool:
@@ -120,7 +120,9 @@ def _searched(history: History, budget: Budget) -> Answer:
         more = {} if least else {"evidence": {"minimal": False}}
         if least:  # else they are many, and all of them are there
             accused = with_additions(history, accused)
-        return violated(LEVEL, "search", reason(history, accused), accused, **more)
+        return violated(
+            LEVEL, "search", reason(history, accused), accused, tells_times=True, **more
+        )
     order = rows[found.order[np.argsort(found.point, kind="stable")]]
     return holds(LEVEL, "search", order)
 

@@ -12,7 +12,7 @@ import numpy as np
 from spanproof.findings.printable import printable
 from spanproof.history import NEVER, History, Transactions
 from spanproof.history.recorded import Recorded
-from spanproof.history.recorded.reasons import describe_reason
+from spanproof.history.recorded.reasons import describe_left_out
 from spanproof.topics.stores.report.wording import call, extent, when, who
 
 Name = Callable[[int], str]
@@ -30,10 +30,10 @@ def render(
     many spans of each rule that left any out. `name` says what a span row is called."""
     lines = [f"{printable(title)}: {extent(history)}"]
     by_key = recorded.left_out if recorded is not None and explain else {}
-    left_out = {describe_reason(key): spans for key, spans in by_key.items()}
+    left_out = {describe_left_out(key, spans.n): spans for key, spans in by_key.items()}
     for note in notes:
         lines.append(f"  {printable(note)}")
-        of_rule = left_out.get(note.partition(": ")[2])
+        of_rule = left_out.get(note)
         if of_rule is not None and name is not None:
             lines += (f"    {printable(name(row))}" for row in of_rule.rows[:explain])
             if (more := of_rule.n - explain) > 0:

@@ -14,6 +14,7 @@ from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.topics.stores.levels import are_adjectives
 from spanproof.topics.stores.report.model import Judged, first, highest
+from spanproof.topics.stores.untested import explain_untested
 
 SIGNS: Final = {Verdict.HOLDS: "✓", Verdict.VIOLATED: "✗", Verdict.UNKNOWN: "?"}
 _SENTENCE_MAX: Final = 2000
@@ -27,7 +28,7 @@ def headline(judged: Judged) -> str:
     if judged.verdict is Verdict.HOLDS:
         return listed(of[Verdict.HOLDS])
     if judged.untested and not of[Verdict.VIOLATED]:
-        return printable(judged.untested.partition("; help")[0], _SENTENCE_MAX)
+        return printable(explain_untested(judged.history).why, _SENTENCE_MAX)
     told = []
     if of[Verdict.VIOLATED]:
         provisos = {
@@ -75,7 +76,7 @@ def reason(judged: Judged, level: str) -> str:
     answer = judged.answers[level]
     told = printable(_LONG_WORDS.sub(r"\1…", answer.reason), _SENTENCE_MAX)
     told += printable(answer.proviso, _SENTENCE_MAX)
-    if answer.anomaly and not told.startswith(answer.anomaly):
+    if answer.anomaly:
         told = f"{printable(answer.anomaly)}: {told}"
     return told
 

@@ -56,8 +56,7 @@ def name_of(history: History | Transactions, process: int) -> str:
 
 def decided(answer: Answer) -> str:
     """The level that was decided: the answer's own, or the one that it follows from."""
-    _before, implied, source = answer.algorithm.partition("implied by ")
-    return source.partition(" ")[0] if implied else answer.level
+    return answer.implied_by or answer.level
 
 
 def view_name(history: History | Transactions, answer: Answer, number: int) -> str:

@@ -98,7 +98,7 @@ def answers(
             found[level] = unknown(level, "search", case.decision.reason)
             told = in_time() if level == "strict-serializable" else None
             if told and told.verdict is Verdict.VIOLATED:
-                found[level] = replace(told, level=level, algorithm="search in time")
+                found[level] = replace(told, level=level, algorithm="search in time", implied_by="")
     for level in DECIDE:  # the weakest first: it is the plainest reason for all above it
         if level in broken and level not in settled(found.values(), edges):
             found[level] = _blamed(history, broken[level], level)

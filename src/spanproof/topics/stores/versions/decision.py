@@ -19,7 +19,7 @@ import numpy as np
 
 from spanproof.findings import Verdict
 from spanproof.history import History, Outcome, Transactions
-from spanproof.topics.stores.decision import Answer, Budget, holds, unknown, violated
+from spanproof.topics.stores.decision import Answer, Budget, doubted, holds, unknown, violated
 from spanproof.topics.stores.lattice import settled
 from spanproof.topics.stores.versions.assumed import assumed
 from spanproof.topics.stores.versions.cycles import cycle_of
@@ -166,7 +166,7 @@ class _Judge:
                 reason = (
                     "the level holds with some version order, but possibly not with the assumed one"
                 )
-                return unknown(level, found.algorithm, reason)
+                return doubted(found, reason)
             return found
         reason = untold_versions(self._versions)
         return unknown(
