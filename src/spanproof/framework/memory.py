@@ -101,7 +101,7 @@ class LockTracer:
         errors = _errors(judgement.findings)
         found = [error for error in errors if predicted or error.code != "deadlock.predicted"]
         is_unused = isinstance(trace, Recorder) and not self._has_locked
-        if judgement.lacking == deadlock.NOTHING and is_unused:
+        if is_unused and deadlock.is_blank(recording):
             return found
         return confirm(found, judgement, recording)
 

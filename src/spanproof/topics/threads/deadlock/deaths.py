@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.frames import parse_place
@@ -17,8 +17,22 @@ from spanproof.vocabulary.concurrency import PROC, TASK_ERROR, TASK_ERROR_AT, TA
 _THREADS_MAX: Final = 100  # in the evidence
 
 
-def add_deaths(judgement: Judgement, table: Table, limit: int | None) -> Judgement:
-    """Add a finding for each exception and line, unless the finding of a hang has them."""
+class Raised(NamedTuple):
+    """The class of an exception, and its line with the file's folders left out; "" if unknown."""
+
+    error: str
+    place: str
+
+    @classmethod
+    def at(cls, error: str, place: str) -> Raised:
+        """Return the exception for a place that may have folders."""
+        return cls(error, base(place))
+
+
+def add_deaths(
+    judgement: Judgement, table: Table, limit: int | None, named: Collection[Raised]
+) -> Judgement:
+    """Add a finding for each exception and line, but for those `named` in the finding of a hang."""
     keys = TASK_UNCAUGHT, PROC, TASK_ERROR, TASK_ERROR_AT
     uncaught, threads, errors, places = (table.attribute("spans", key) for key in keys)
     until_ns = _find_interrupt(judgement.findings)
@@ -27,11 +41,10 @@ def add_deaths(judgement: Judgement, table: Table, limit: int | None) -> Judgeme
     for row, flag in enumerate(uncaught):
         if flag is True and end_ns[row] <= until_ns:
             groups.setdefault((str(errors[row]), str(places[row] or "")), []).append(row)
-    shown = " ".join(line for one in judgement.findings for line in (one.message, *one.details))
     found = []
     for (error, place), rows in groups.items():
-        what = f"{error} at {base(place)}" if place else error
-        if what not in shown:
+        if not _is_named(Raised.at(error, place), named):
+            what = f"{error} at {base(place)}" if place else error
             who = [str(threads[row]) for row in rows]
             evidence = {"threads": who[:_THREADS_MAX], "exception": error, "place": place}
             message = f"{few(who)} died of {what}"
@@ -51,6 +64,13 @@ def add_deaths(judgement: Judgement, table: Table, limit: int | None) -> Judgeme
         return judgement
     counts = {**judgement.counts, DEAD_THREAD: len(found)}
     return replace(judgement, findings=(*judgement.findings, *found[:limit]), counts=counts)
+
+
+def _is_named(death: Raised, named: Collection[Raised]) -> bool:
+    """Return whether it is among these. If its line is unknown, its class decides."""
+    if death.place:
+        return death in named
+    return any(raised.error == death.error for raised in named)
 
 
 def _find_interrupt(findings: Iterable[Finding]) -> float:

@@ -27,7 +27,7 @@ from spanproof.recording.steps import Steps
 from spanproof.topics.threads.certainty import Certainty, missing
 from spanproof.topics.threads.deadlock import sentences_actual, sentences_predicted
 from spanproof.topics.threads.deadlock.classes import class_pairs
-from spanproof.topics.threads.deadlock.deaths import add_deaths
+from spanproof.topics.threads.deadlock.deaths import Raised, add_deaths
 from spanproof.topics.threads.deadlock.dissolved import dissolved
 from spanproof.topics.threads.deadlock.knots import Deadlock, at_the_end
 from spanproof.topics.threads.deadlock.lock_graph import (
@@ -71,16 +71,27 @@ def judge(recording: Recording, *, limit: int | None = None, predicted: bool = T
     It also analyses the hangs in which the recorded programs ended. The result lists at most
     `limit` findings of each code. Without `predicted`, other schedules cannot make it unknown.
     """
-    judgement = _judge_waits(recording, limit, predicted=predicted)
+    judgement, named = _judge_waits(recording, limit, predicted=predicted)
     if recording.mentions(TASK_UNCAUGHT):
-        return add_deaths(judgement, recording.operations.table, limit)
+        return add_deaths(judgement, recording.operations.table, limit, named)
     return judgement
 
 
-def _judge_waits(recording: Recording, limit: int | None, *, predicted: bool) -> Judgement:
+def is_blank(recording: Recording) -> bool:
+    """Return whether no operation and no watched program was recorded, and none was lost."""
+    if recording.mentions(STANDSTILL, PROGRAM):
+        return False
+    return not any(len(execution) or execution.lossy for _path, execution in recording.executions)
+
+
+def _judge_waits(
+    recording: Recording, limit: int | None, *, predicted: bool
+) -> tuple[Judgement, set[Raised]]:
+    """Return the judgement, and the exceptions that its findings name."""
+    named: set[Raised] = set()
     judge_one = partial(judge_execution, predicted=predicted)
     if not recording.mentions(STANDSTILL, PROGRAM):
-        return of_each(recording, judge_one, limit)
+        return of_each(recording, judge_one, limit), named
     from spanproof.topics.threads.deadlock.standstill import answer, programs, reading
 
     records, execution = recording.operations, recording.executions[0][1]
@@ -100,7 +111,7 @@ def _judge_waits(recording: Recording, limit: int | None, *, predicted: bool) ->
         groups = programs.group_by_program(
             standstills, recording.identity, records, recording.runs.of
         )
-        judgement = answer.add_standstills(judgement, records, execution, groups)
+        judgement, named = answer.add_standstills(judgement, records, execution, groups)
     if not unended and all(process.forked for process in standstills):
         unended = programs.find_survivors(records, spans)
     unended -= {process.life for process in standstills if not process.forked}
@@ -108,7 +119,7 @@ def _judge_waits(recording: Recording, limit: int | None, *, predicted: bool) ->
     reason = _IN_TEARDOWN if teardowns.issuperset(map(spans.get, unended)) else UNENDED
     lacking = [reason] if unended and not execution.complete else []
     lacking += judgement.lacking, *programs.list_unrecorded(records)[:_UNRECORDED_MAX]
-    return replace(judgement, lacking="; ".join(filter(None, lacking)))
+    return replace(judgement, lacking="; ".join(filter(None, lacking))), named
 
 
 def judge_execution(

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -17,6 +17,7 @@ from spanproof.execution import Execution
 from spanproof.execution.records import Records
 from spanproof.findings import Finding, Judgement
 from spanproof.topics.threads.deadlock.codes import CODES
+from spanproof.topics.threads.deadlock.deaths import Raised
 from spanproof.topics.threads.deadlock.standstill import sentences
 from spanproof.topics.threads.deadlock.standstill.causes import MISTAKES, Cause, cause_of
 from spanproof.topics.threads.deadlock.standstill.links import Links
@@ -30,13 +31,23 @@ from spanproof.vocabulary.standstill import Doing, EndsBy
 _MISTAKES_MOST: Final = 10  # of different kinds or places
 
 
+class _Worded(NamedTuple):
+    """A finding, and the exceptions that its sentences name."""
+
+    finding: Finding
+    named: Collection[Raised] = ()
+
+
 def add_standstills(
     judgement: Judgement,
     records: Records,
     execution: Execution,
     programs: Sequence[Program],
-) -> Judgement:
-    """What the events alone have shown, and what the standstills of each program add to it."""
+) -> tuple[Judgement, set[Raised]]:
+    """Return what the events alone have shown, with what the standstills of each program add.
+
+    Also return the exceptions that these findings name.
+    """
     processes = {each.life: each for program in programs for each in program.processes}
     analyses = [_analyse(records, execution, program) for program in programs]
     by_member = {
@@ -45,7 +56,7 @@ def add_standstills(
         for cause in causes
         for party in cause.root.members
     }
-    kept: list[Finding] = []
+    kept: list[_Worded] = []
     known: set[tuple[int, str]] = set()
     for finding in judgement.findings:
         life = int(records.process_of(np.array(finding.rows[:1]))[0]) if finding.rows else -1
@@ -53,19 +64,26 @@ def add_standstills(
         if process and process.interrupted and _came_of(finding, process):
             continue
         if not process or finding.code != "deadlock.actual":
-            kept.append(finding)
+            kept.append(_Worded(finding))
             continue
         names = list(map(strip_process, finding.evidence["members"]))
         members = [process.parties[name] for name in names if name in process.parties]
         if not any(map(_may_continue, members)):
             same = by_member.get(members[0]) if members else None
-            kept.append(_reword(finding, *same) if same else finding)
+            kept.append(_reword(finding, *same) if same else _Worded(finding))
             known |= {(life, name) for name in names}
-    found = [
-        finding
+    added = [
+        worded
         for program, analysis in zip(programs, analyses, strict=True)
-        for finding in _findings(execution, program, *analysis, known)
+        for worded in _findings(execution, program, *analysis, known)
     ]
+    named = {raised for worded in (*kept, *added) for raised in worded.named}
+    old, new = ([worded.finding for worded in some] for some in (kept, added))
+    return _with_findings(judgement, old, new), named
+
+
+def _with_findings(judgement: Judgement, kept: list[Finding], found: list[Finding]) -> Judgement:
+    """Return the judgement with these findings instead of its own, and with their counts."""
     undecided = [CODES[f.code].undecided for f in found if CODES[f.code].undecided]
     counts = Counter(judgement.counts) + Counter(finding.code for finding in (*kept, *found))
     counts -= Counter(finding.code for finding in judgement.findings)
@@ -103,17 +121,18 @@ def _analyse(records: Records, execution: Execution, program: Program) -> tuple[
     return [cause_of(root, pasts[root.members[0].process]) for root in roots_of(pasts)], pasts
 
 
-def _reword(finding: Finding, cause: Cause, pasts: Pasts) -> Finding:
+def _reword(finding: Finding, cause: Cause, pasts: Pasts) -> _Worded:
     """Use the standstill's words for a deadlock if it knows a fact, a task or a child process."""
     lead = cause.lead
     if cause.fact or lead.blocks_loop:
         return _finding(finding.code, cause, pasts)
     if lead.process.forked or any(party.is_task for party in cause.root.members):
-        other = _finding(finding.code, cause, pasts)
-        return replace(finding, message=other.message, details=other.details)
+        other, named = _finding(finding.code, cause, pasts)
+        return _Worded(replace(finding, message=other.message, details=other.details), named)
     if cause.kind == "self_deadlock":  # its callers show how it got there a second time
-        return replace(finding, details=tuple(sentences.details(cause, pasts)))
-    return finding
+        details = tuple(sentences.details(cause, pasts))
+        return _Worded(replace(finding, details=details), sentences.list_raised(cause, pasts))
+    return _Worded(finding)
 
 
 def _findings(
@@ -122,7 +141,7 @@ def _findings(
     causes: list[Cause],
     pasts: Pasts,
     known: Collection[tuple[int, str]],
-) -> list[Finding]:
+) -> list[_Worded]:
     """`known`: members of deadlocks that the events alone have shown, each with its process. Of an
     execution that is complete, whatever waits does so for ever."""
     standstills = program.processes
@@ -162,8 +181,8 @@ def _matters(cause: Cause, parent_stands: bool) -> bool:
     return process.interrupted != "SIGTERM" and bool(lead.place)
 
 
-def _finding(code: str, cause: Cause, pasts: Pasts) -> Finding:
-    return Finding.of(
+def _finding(code: str, cause: Cause, pasts: Pasts) -> _Worded:
+    finding = Finding.of(
         CODES,
         code,
         sentences.headline(cause, certain=code == "deadlock.actual"),
@@ -173,3 +192,4 @@ def _finding(code: str, cause: Cause, pasts: Pasts) -> Finding:
         advice=cause.advice,
         subject=f"{cause.kind} {cause.lead.function}",
     )
+    return _Worded(finding, sentences.list_raised(cause, pasts))

@@ -168,7 +168,7 @@ def _find_abandoned(cause: Cause, fact: Fact | None, past: Past) -> Doing | None
     parties = (cause.lead, *cause.root.members, *cause.root.victims)
     doing = next((party.doing for party in parties if fact in party.facts), None)
     has_raised = fact.kind in _FAILURES or (
-        fact.kind == "peer_died" and fact.detail.startswith(process_facts.ENDED_WITH)
+        fact.kind == "peer_died" and isinstance(fact, process_facts.FactOfError)
     )
     is_thread = fact.kind == LocalFact.THREAD_FAILED and cause.kind != "pool_empty"
     return doing if is_thread or (has_raised and doing in CONSUMED) else None
@@ -215,7 +215,7 @@ def _classify_pipes(root: Root) -> Cause | None:
         return Cause("unread_queue" if lead.object == "queue" else "unread_pipe", lead, root)
     if any(party.doing in _LOCKS for party in members):
         return None
-    return Cause("open_stdin" if lead.object == "its stdin" else "pipe_cycle", lead, root)
+    return Cause("open_stdin" if lead.own_stream == "stdin" else "pipe_cycle", lead, root)
 
 
 def _kind_alone(party: Party, root: Root, past: Past) -> str:

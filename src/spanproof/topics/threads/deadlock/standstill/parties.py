@@ -102,6 +102,8 @@ class Party:
     enablers: frozenset[Enabler] = frozenset()  # one of them has to go on; empty if unknown
     blockers: tuple[Party, ...] = ()  # those that best explain the wait
     is_drained: bool = False  # another process waits for an item of its queue
+    own_stream: str = ""  # "stdin", "stdout" or "stderr", if its pipe is that of its process
+    is_on_stream_of_child: bool = False  # its pipe is a standard stream of another process
     clause: str = ""  # continues the sentence about the wait
     notes: tuple[str, ...] = ()
 

@@ -7,9 +7,11 @@ from functools import cached_property
 from typing import Final
 
 from spanproof.order.names import base
+from spanproof.topics.threads.deadlock.deaths import Raised
 from spanproof.topics.threads.deadlock.names import few, verb
 from spanproof.topics.threads.deadlock.standstill.links import PIPES, SHARED_LOCKS, Hold, Links
 from spanproof.topics.threads.deadlock.standstill.parties import Explanation, Party, Standstill
+from spanproof.topics.threads.deadlock.standstill.past import Act
 from spanproof.topics.threads.deadlock.standstill.roots import Pasts
 from spanproof.vocabulary.interprocess import Holding, ProcessFact, Resource, split_resource
 from spanproof.vocabulary.standstill import Doing, Fact
@@ -18,7 +20,6 @@ SIGNALS: Final = (
     *(Doing.ITEM, Doing.ROOM, Doing.QUEUE_DONE, Doing.EVENT, Doing.CONDITION),
     *(Doing.BARRIER, Doing.SEMAPHORE, Doing.NOTIFY),
 )
-ENDED_WITH: Final = "ended with"  # an exception, not a signal or an exit status
 _PASSIVE: Final = (*SIGNALS, Doing.PROCESS, Doing.JOIN, Doing.EXIT, Doing.POOL_RESULT)
 _STREAMS: Final = ("stdin", "stdout", "stderr")
 _SHOWN_MAX: Final = 3
@@ -101,6 +102,23 @@ EXPLANATIONS: Final[dict[str, Explanation]] = {
 """By the kind of fact. If several facts concern a hang, the earliest kind here is its cause."""
 
 
+class FactOfError(Fact):
+    """A fact about a thread or process that an exception ended, not a signal or an exit status."""
+
+    raised: Raised
+
+
+def _with_error(fact: Fact, error: str, place: str) -> FactOfError:
+    with_error = FactOfError(*fact)
+    with_error.raised = Raised.at(error, place)
+    return with_error
+
+
+def find_raised(fact: Fact) -> Raised:
+    """Return the exception that a fact names. The recorded facts have it as their detail."""
+    return fact.raised if isinstance(fact, FactOfError) else Raised.at(fact.detail, fact.place)
+
+
 class Explainer:
     """Gives the parties of one program their facts and the words for their waits."""
 
@@ -151,17 +169,22 @@ class Explainer:
                 else [split_resource(n)[1] for n in party.needs]
             )
             if self._links.census:
-                party.object = few(list(map(self._links.name_process, pids))).replace(
-                    " and ", " or "
-                )
+                party.object = few(list(map(self._links.name_process, pids)), "or")
         elif party.doing in PIPES and not party.object:
-            listed = self._links.census.get(party.process.pid)
-            streams = zip(_STREAMS, listed.streams if listed else (), strict=False)
-            own = (f"its {name}" for name, one in streams if one.endswith(f":{identifier}"))
-            party.object = next(own, self._streams.get(identifier, ""))
+            self._name_pipe(party, identifier)
         elif kind in (Resource.LOCK, Resource.PERMIT):
             named = self._facts[ProcessFact.NAMED].get(party.needs[0])
             party.object = named.detail if named else party.object or "of multiprocessing"
+
+    def _name_pipe(self, party: Party, inode: str) -> None:
+        """Name the pipe that it waits for, if that is a standard stream."""
+        listed = self._links.census.get(party.process.pid)
+        streams = zip(_STREAMS, listed.streams if listed else (), strict=False)
+        party.own_stream = next((name for name, end in streams if end.endswith(f":{inode}")), "")
+        if party.own_stream:
+            party.object = f"its {party.own_stream}"
+        elif inode in self._streams:
+            party.object, party.is_on_stream_of_child = self._streams[inode], True
 
     def _explain(self, party: Party) -> Iterator[Fact]:
         if Resource.EXIT.of(party.process.pid) in self._facts[ProcessFact.STOPPED]:
@@ -179,9 +202,8 @@ class Explainer:
         for fact in party.facts:
             if fact.kind == ProcessFact.POOL_THREAD_DIED:
                 end = self._pasts[party.process].ended.get(fact.who)
-                error, place = (f" with {end.error}", end.place) if end and end.error else ("", "")
                 party.blockers = ()
-                yield Fact("handler_failed", fact.who, error, place, fact.object)
+                yield _describe_handler(fact, end)
         if not (dead := [fact for fact in party.facts if fact.kind == ProcessFact.WORKER_DIED]):
             return
         party.blockers = tuple(one for one in party.blockers if one.process.has_stacks)
@@ -207,7 +229,7 @@ class Explainer:
         if reads and all(self._has_only_inherited(peer, party) for peer in peers):
             party.blockers = ()
             yield Fact("inherited_pipe", who)
-        elif reads and not party.object.startswith("the "):
+        elif reads and not party.is_on_stream_of_child:
             party.notes += (f"{who} {verb(peers, 'keep')} the other end of the pipe open",)
 
     def _has_only_inherited(self, writer: Standstill, reader: Party) -> bool:
@@ -219,7 +241,7 @@ class Explainer:
         if listed.parent not in census:
             return True
         is_idle = writer.has_stacks and not self._links.list_busy(writer)
-        return reader.needs[0] not in listed.streams and (is_idle or reader.object == "its stdin")
+        return reader.needs[0] not in listed.streams and (is_idle or reader.own_stream == "stdin")
 
     def _explain_lock(self, party: Party, need: str) -> Iterator[Fact]:
         links, kind = self._links, split_resource(need)[0]
@@ -233,10 +255,7 @@ class Explainer:
             if party.doing is not Doing.ITEM:
                 party.clause = _describe_holds(party, living)
         elif holds:
-            process, _party, fact = holds[-1]
-            end = self._find_end(process.pid) if not process.parties else None
-            how = self._describe_end(end) if end else "ended"
-            yield Fact("ended_holding", process.describe(fact.who), how, fact.place, what)
+            yield self._describe_ended_holder(holds[-1], what)
         elif outside := self._facts[ProcessFact.HELD_OUTSIDE].get(need):
             yield outside
         elif owners := links.list_peers(party, need) or links.owners[need]:
@@ -247,14 +266,22 @@ class Explainer:
             else:
                 party.clause = f", which {who} {verb(owners, 'hold')}"
         elif kind == Resource.LOCK and party.is_confirmed:
-            unseen = [
-                p for p in links.processes.values() if not p.has_stacks and links.list_busy(p)
-            ]
-            ends = self._deaths or list(self._facts[ProcessFact.ENDED].values())
-            if unseen:
-                party.notes += ("its holder is unknown: no process that stands still has taken it",)
-            elif ends:
-                yield self._describe_death("holder_died", ends[-1])._replace(object=what)
+            yield from self._explain_unknown_holder(party, what)
+
+    def _describe_ended_holder(self, hold: Hold, what: str) -> Fact:
+        process, _party, taken = hold
+        fact = Fact("ended_holding", process.describe(taken.who), "ended", taken.place, what)
+        end = self._find_end(process.pid) if not process.parties else None
+        return self._with_end(fact, end) if end else fact
+
+    def _explain_unknown_holder(self, party: Party, what: str) -> Iterator[Fact]:
+        links = self._links
+        unseen = [p for p in links.processes.values() if not p.has_stacks and links.list_busy(p)]
+        ends = self._deaths or list(self._facts[ProcessFact.ENDED].values())
+        if unseen:
+            party.notes += ("its holder is unknown: no process that stands still has taken it",)
+        elif ends:
+            yield self._with_end(Fact("holder_died", self._name(ends[-1]), object=what), ends[-1])
 
     def _explain_signal(self, party: Party) -> Iterator[Fact]:
         links, need = self._links, party.needs[0]
@@ -286,12 +313,23 @@ class Explainer:
         return f"process {self._links.name_process(split_resource(end.object)[1])}"
 
     def _describe_death(self, kind: str, end: Fact) -> Fact:
-        return Fact(kind, self._name(end), self._describe_end(end))
+        return self._with_end(Fact(kind, self._name(end)), end)
 
-    def _describe_end(self, end: Fact) -> str:
+    def _with_end(self, fact: Fact, end: Fact) -> Fact:
+        """Return the fact with a detail that says how the process ended."""
         if raised := self._facts[ProcessFact.RAISED].get(end.object):
-            return f"{ENDED_WITH} {raised.detail}{at(raised.place)}"
-        return f"{'exited with status' if end.detail.isdigit() else 'died of'} {end.detail}"
+            how = f"ended with {raised.detail}{at(raised.place)}"
+            return _with_error(fact._replace(detail=how), raised.detail, raised.place)
+        how = "exited with status" if end.detail.isdigit() else "died of"
+        return fact._replace(detail=f"{how} {end.detail}")
+
+
+def _describe_handler(died: Fact, end: Act | None) -> Fact:
+    """Return the fact that a thread of a pool has ended, with its exception if that is known."""
+    if not (end and end.error):
+        return Fact("handler_failed", died.who, object=died.object)
+    fact = Fact("handler_failed", died.who, f" with {end.error}", end.place, died.object)
+    return _with_error(fact, end.error, end.place)
 
 
 def at(place: str, form: str = " at {}") -> str:

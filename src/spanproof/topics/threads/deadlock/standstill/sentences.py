@@ -5,18 +5,22 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from spanproof.findings.durations import plural
 from spanproof.order.names import base
+from spanproof.topics.threads.deadlock.deaths import Raised
 from spanproof.topics.threads.deadlock.names import Evidence, few, verb
 from spanproof.topics.threads.deadlock.standstill import clues
 from spanproof.topics.threads.deadlock.standstill.causes import EXPLANATIONS, UNANSWERED, Cause
-from spanproof.topics.threads.deadlock.standstill.library_facts import describe_pool
+from spanproof.topics.threads.deadlock.standstill.earlier import (
+    Line,
+    describe_end,
+    find_error,
+    tell_earlier,
+)
 from spanproof.topics.threads.deadlock.standstill.links import PIPES
 from spanproof.topics.threads.deadlock.standstill.parties import Party, Standstill
-from spanproof.topics.threads.deadlock.standstill.past import Act, Past
-from spanproof.topics.threads.deadlock.standstill.process_facts import at
-from spanproof.topics.threads.deadlock.standstill.roots import CONSUMED, Pasts, ahead_of, keepers
-from spanproof.vocabulary.standstill import Doing, EndsBy, Fact, LocalFact
+from spanproof.topics.threads.deadlock.standstill.process_facts import at, find_raised
+from spanproof.topics.threads.deadlock.standstill.roots import Pasts, ahead_of, keepers
+from spanproof.vocabulary.standstill import Doing, EndsBy, Fact
 
 _LINES_MOST: Final = 8  # of other parties
 _CALLERS_MOST: Final = 3
@@ -144,11 +148,7 @@ def _summary(cause: Cause) -> str:
 def details(cause: Cause, pasts: Pasts) -> Iterator[str]:
     """Why, what the others are at, and for how long."""
     lead, root = cause.lead, cause.root
-    groups: dict[str, list[Party]] = {}
-    named = () if _summary(cause) else (lead, _find_anchor(cause))
-    for party in _everybody(cause, pasts):
-        if _is_told(party) and party not in named and (party is lead or not _is_helper(party)):
-            groups.setdefault(_doing([party]), []).append(party)
+    groups = _group_others(cause, pasts)
     waits = [
         f"{few([p.label for p in g])} {_doing(g)}" for g in list(groups.values())[:_LINES_MOST]
     ]
@@ -156,27 +156,74 @@ def details(cause: Cause, pasts: Pasts) -> Iterator[str]:
         yield waits.pop(0)
     if callers := _callers(lead):
         yield f"called from {', '.join(callers)}"
-    held_up = (party for party in (lead, *root.members, *root.victims) if not party.behind)
-    near = list({(p.process, p.doing, p.object): p for p in held_up}.values())[:_LINES_MOST]
-    yield from list(dict.fromkeys(w for p in near for w in _why(p, pasts[p.process])))[:_LINES_MOST]
-    told = {act.who for party in near for act in keepers(party, pasts[party.process])}
-    told |= {fact.who for fact in lead.process.facts if fact.kind not in clues.EXPLANATIONS}
-    failed = [end for end in pasts[lead.process].failed if end.who not in told]
-    yield from (f"{end.who} {_ended(end)}" for end in failed[-_ERRORS_MOST:])
-    if cause.kind in UNANSWERED and not (cause.fact or lead.needs):
-        ends = [end for end in pasts[lead.process].ended.values() if not end.has_failed]
-        ends = [end for end in ends if end.who not in lead.process.parties][-_ERRORS_MOST:]
-        yield from (f"{end.who} has already {_ended(end)}" for end in ends)
-    facts = [fact for process in pasts for fact in process.facts if fact.kind in EXPLANATIONS]
-    shown = cause.fact if not _summary(cause) else None
-    others = (fact for fact in facts if not shown or fact[1:3] != shown[1:3])
-    yield from list(dict.fromkeys(_describe_other(f, lead) for f in others))[:_ERRORS_MOST]
+    yield from (line.text for line in _list_reasons(cause, pasts))
     yield from waits
     if unseen := [p.label for p in (*root.members, *root.victims) if not p.process.has_stacks]:
         yield f"no stacks were recorded of {few(unseen)}"
     if n_more := sum(map(len, list(groups.values())[_LINES_MOST:])):
         yield f"{n_more:,} more threads and tasks; a JSON report has the stacks of {_PARTIES_MOST}"
     yield _lasted(lead.process)
+
+
+def _group_others(cause: Cause, pasts: Pasts) -> dict[str, list[Party]]:
+    """Return the parties whose waits the headline does not describe, by what they are at."""
+    lead = cause.lead
+    groups: dict[str, list[Party]] = {}
+    named = () if _summary(cause) else (lead, _find_anchor(cause))
+    for party in _everybody(cause, pasts):
+        if _is_told(party) and party not in named and (party is lead or not _is_helper(party)):
+            groups.setdefault(_doing([party]), []).append(party)
+    return groups
+
+
+def list_raised(cause: Cause, pasts: Pasts) -> set[Raised]:
+    """Return the exceptions that the headline and the details name."""
+    named = {line.raised for line in _list_reasons(cause, pasts) if line.raised}
+    if fact := _find_fact_of_headline(cause):
+        named.add(find_raised(fact))
+    return named
+
+
+def _find_fact_of_headline(cause: Cause) -> Fact | None:
+    return None if _summary(cause) else cause.fact
+
+
+def _list_reasons(cause: Cause, pasts: Pasts) -> list[Line]:
+    """Return the lines that say what happened before the wait."""
+    root = cause.root
+    held_up = (party for party in (cause.lead, *root.members, *root.victims) if not party.behind)
+    near = list({(p.process, p.doing, p.object): p for p in held_up}.values())[:_LINES_MOST]
+    whys = _drop_repeats(
+        line for party in near for line in tell_earlier(party, pasts[party.process])
+    )
+    others = _drop_repeats(_tell_other_facts(cause, pasts))
+    return [*whys[:_LINES_MOST], *_tell_ends(cause, near, pasts), *others[:_ERRORS_MOST]]
+
+
+def _drop_repeats(lines: Iterable[Line]) -> list[Line]:
+    return list({line.text: line for line in lines}.values())
+
+
+def _tell_ends(cause: Cause, near: Iterable[Party], pasts: Pasts) -> Iterator[Line]:
+    """Say which threads and tasks have ended, unless another line does."""
+    lead, past = cause.lead, pasts[cause.lead.process]
+    told = {act.who for party in near for act in keepers(party, pasts[party.process])}
+    told |= {fact.who for fact in lead.process.facts if fact.kind not in clues.EXPLANATIONS}
+    failed = [end for end in past.failed if end.who not in told]
+    for end in failed[-_ERRORS_MOST:]:
+        yield Line(f"{end.who} {describe_end(end)}", find_error(end))
+    if cause.kind in UNANSWERED and not (cause.fact or lead.needs):
+        ends = [end for end in past.ended.values() if not end.has_failed]
+        for end in [end for end in ends if end.who not in lead.process.parties][-_ERRORS_MOST:]:
+            yield Line(f"{end.who} has already {describe_end(end)}", find_error(end))
+
+
+def _tell_other_facts(cause: Cause, pasts: Pasts) -> Iterator[Line]:
+    facts = [fact for process in pasts for fact in process.facts if fact.kind in EXPLANATIONS]
+    shown = _find_fact_of_headline(cause)
+    for fact in facts:
+        if not shown or (fact.who, fact.detail) != (shown.who, shown.detail):
+            yield Line(_describe_other(fact, cause.lead), find_raised(fact))
 
 
 def _everybody(cause: Cause, pasts: Pasts) -> list[Party]:
@@ -237,19 +284,32 @@ def _is_helper(party: Party) -> bool:
     )
 
 
+def _list_awaited(party: Party) -> str:
+    """Return the names of those that it waits for, or "" if they are unknown."""
+    names = [_name(party, name) for name in party.on]
+    return few(names, "or" if party.ends_by is EndsBy.ANY else "and") if names else ""
+
+
 def _doing(group: Sequence[Party]) -> str:
     """Of parties that are at the same thing."""
     party = group[0]
-    action, rest = _SAID[party.doing]
     if party.behind:
         return f"{verb(group, 'wait')} for the blocked event loop{_where(party)}"
+    unknown = "a task" if party.is_task and not party.blocks_loop else "a thread"
+    who = _list_awaited(party) or unknown
+    action, rest, what = _choose_words(party)
+    said = " ".join(filter(None, (verb(group, action), rest.format(what=what, who=who))))
+    if party.ends_by is EndsBy.TIME and party.doing is not Doing.SLEEP:
+        said += " with a time-out"
+    return (said + _where(party)).rstrip(",") + _whose(party, who)
+
+
+def _choose_words(party: Party) -> tuple[str, str, str]:
+    """Return the verb for its wait, the template of what follows that, and its {what}."""
+    action, rest = _SAID[party.doing]
     if party.polls and party.doing is Doing.SLEEP:
         action, rest = "poll", ""
-    unknown = "a task" if party.is_task and not party.blocks_loop else "a thread"
-    who = few([_name(party, name) for name in party.on]) if party.on else unknown
-    if party.ends_by is EndsBy.ANY:
-        who = " or ".join(who.rsplit(" and ", 1))
-    what = party.object or "process" * (party.doing is Doing.POOL_RESULT)
+    what = party.object or ("process" if party.doing is Doing.POOL_RESULT else "")
     if what:
         rest = _NAMED.get(party.doing, rest)
     if party.doing is Doing.UNSEEN and any(fact.kind == "stopped" for fact in party.facts):
@@ -260,15 +320,20 @@ def _doing(group: Sequence[Party]) -> str:
         rest, what = "on a condition in {what}()", party.library_call
     elif party.doing is Doing.CHANNEL and any(name in party.stack for name in _SENDS):
         rest = f"to send {rest}"
-    elif party.doing is Doing.JOIN and "Queue._finalize_join" in party.stack:
-        rest = "at exit until its queue is read"
-    elif party.doing is Doing.JOIN and " in _python_exit" in party.stack:
-        rest = f"at exit {rest}"
-    elif party.doing is Doing.JOIN and "ThreadPoolExecutor.shutdown" in party.stack:
-        rest = "in the executor's shutdown for the job of {who}"
-    said = " ".join(filter(None, (verb(group, action), rest.format(what=what, who=who))))
-    limited = " with a time-out" * (party.ends_by is EndsBy.TIME and party.doing is not Doing.SLEEP)
-    return (said + limited + _where(party)).rstrip(",") + _whose(party, who)
+    elif party.doing is Doing.JOIN:
+        rest = _choose_words_of_join(party.stack, rest)
+    return action, rest, what
+
+
+def _choose_words_of_join(stack: str, usual: str) -> str:
+    """Return the template for a join, which the standard library may make for its own ends."""
+    if "Queue._finalize_join" in stack:
+        return "at exit until its queue is read"
+    if " in _python_exit" in stack:
+        return f"at exit {usual}"
+    if "ThreadPoolExecutor.shutdown" in stack:
+        return "in the executor's shutdown for the job of {who}"
+    return usual
 
 
 def _name(party: Party, name: str) -> str:
@@ -309,63 +374,6 @@ def _whose(party: Party, who: str) -> str:
             else ", whose event loop is not running"
         )
     return party.clause
-
-
-def _why(party: Party, past: Past) -> Iterator[str]:
-    """What happened earlier to what it waits for."""
-    yield from party.notes
-    if party.needs or party.process.attached:  # no operations on it were recorded
-        return
-    is_cleared = any(fact.kind == LocalFact.EVENT_CLEARED for fact in party.facts)
-    if party.doing is Doing.FORKED_LOCK:
-        yield "a forked child inherits a held lock, but not the thread that would release it"
-    elif party.doing is Doing.LOCK and party.on and (end := past.ended.get(party.on[0])):
-        yield f"{end.who} {_ended(end)} without releasing it"
-    elif party.doing is Doing.WAKEUP and (given := past.uses(past.awaited(party)).given):
-        yield f"{given.who} ended the wait{at(given.place)}, but from outside the event loop"
-    elif (
-        party.doing is Doing.CONDITION
-        and not party.library_call
-        and (given := past.was_early(party))
-    ):
-        yield f"{given.who} notified{at(given.place)}, before the wait began"
-    elif party.doing is Doing.EVENT and not is_cleared:
-        given = past.uses(party.object).given
-        yield (
-            f"{given.who} set {party.object}{at(given.place)}, before this wait"
-            if given
-            else f"{party.object} was never set"
-        )
-    elif party.doing is Doing.ITEM and not keepers(party, past):
-        if given := past.uses(party.object).given:
-            yield f"{given.who} put the last item{at(given.place)}"
-    elif party.doing is Doing.BARRIER:
-        there = [p for p in party.process.parties.values() if p.object == party.object]
-        yield f"only {plural(len(there), 'party')} arrived at {party.object}"
-    yield from describe_pool(party)
-    yield from _kept(party, keepers(party, past), past)
-
-
-def _kept(party: Party, acts: Iterable[Act], past: Past) -> Iterator[str]:
-    groups: dict[tuple[str, str], list[str]] = {}
-    for act in acts:
-        end = past.ended.get(act.who)
-        groups.setdefault((act.place, f", and {_ended(end)}" if end else ""), []).append(act.who)
-    for (place, ended), who in groups.items():
-        if party.doing in CONSUMED:
-            yield f"{few(who)} last took an item from that queue{at(place)}{ended}"
-        elif party.doing is Doing.CONDITION:
-            yield f"{few(who)} got past that wait{at(place)} without notifying afterwards{ended}"
-        else:
-            what = "a permit" if party.doing is Doing.SEMAPHORE else "an item"
-            if ended:
-                yield f"{few(who)} took {what}{at(place)}{ended} without returning it"
-            else:
-                yield f"{few(who)} {verb(who, 'hold')} {what}{at(place, ', taken at {}')}"
-
-
-def _ended(end: Act) -> str:
-    return f"ended with {end.error}{at(end.place)}" if end.error else "ended"
 
 
 def _callers(party: Party) -> list[str]:
