@@ -27,6 +27,10 @@ _FOR_POOL: Final = re.compile(
     r"(?i)pool[ ._]?(?:timeout|connect|get)|acquir|queuepool|from (?:the )?pool"
 )
 _REACH: Final = "check that the other end runs, its address, and any proxy or firewall on the way"
+_UNREACHED: Final = (
+    r"refused|unreachable|connect call failed|connection attempts failed|cannot connect"
+)
+_CUT_OFF: Final = r"reset|aborted|hang up|broken pipe|closed|unavailable"
 _BY_MESSAGE: Final = (
     (r"certificate|x509|\b(?:ssl|tls)", "check its certificates: their dates, names and issuer"),
     (
@@ -56,15 +60,20 @@ _BY_MESSAGE: Final = (
     ),
     (r"\b429\b|exhausted|rate limit|quota", "check the rate limit or quota, and what uses it up"),
     (r"\b503\b", "check why the callee sheds load: its limits, its readiness and its dependencies"),
-    (r"refused|unreachable|connect call failed|connection attempts failed|cannot connect", _REACH),
+    (_UNREACHED, _REACH),
     (r"time(?:d)? ?out|deadline", "compare the timeout with the time that these calls need"),
-    (r"reset|aborted|hang up|broken pipe|closed|unavailable", _REACH),
+    (_CUT_OFF, _REACH),
 )
 
 
 def advise_by_message(message: str) -> str:
     """What the text of an error alone suggests, or ""."""
-    fitting = (advice for sign, advice in _BY_MESSAGE if re.search(f"(?i){sign}", message[:1000]))
+    return dict(_BY_MESSAGE).get(_find_sign(message), "")
+
+
+def _find_sign(message: str) -> str:
+    """Return the first pattern of `_BY_MESSAGE` that the text of an error matches, or ""."""
+    fitting = (sign for sign, _advice in _BY_MESSAGE if re.search(f"(?i){sign}", message[:1000]))
     return next(fitting, "")
 
 
@@ -190,7 +199,7 @@ class Account(NamedTuple):
         call = self.call
         if call.timed_out:
             return self._advise_on_timeout(message[:1000])
-        if call.callee_ns < 0 or advise_by_message(message) != _REACH:
+        if call.callee_ns < 0 or _find_sign(message) not in (_UNREACHED, _CUT_OFF):
             return ""
         if call.callee_failed:
             return f"{self.callee} gets these calls and fails them, so read its logs"

@@ -97,11 +97,12 @@ class Matrix(NamedTuple):
         )
 
     @property
+    def extent(self) -> str:
+        return f"{plural(len(self.seeds), 'run')} each, on {self.n_nodes} nodes"
+
+    @property
     def setting(self) -> str:
-        return (
-            f"{plural(len(self.seeds), 'run')} each, on {self.n_nodes} nodes; liveness is checked "
-            "after the faults end"
-        )
+        return f"{self.extent}; liveness is checked after the faults end"
 
     def names(self, of: str) -> list[str]:
         return list(dict.fromkeys(getattr(cell, of) for cell in self.cells))
@@ -248,6 +249,6 @@ def svg(found: Matrix) -> str:
     return slide(
         bottom + 48,
         "Which failures each protocol tolerates",
-        f"{found.headline}; {found.setting}".partition("; liveness")[0],
+        f"{found.headline}; {found.extent}",
         *marks(),
     )

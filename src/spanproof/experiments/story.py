@@ -40,7 +40,7 @@ _DID: Final = {
     Kind.ROUND_BEGUN: "round {term} with {value}",
     Kind.VALUE_DECIDED: "decides {value}",
 }
-_LOADED: Final = ("appends", "installs", "voters")
+_LOADED: Final = (Kind.APPENDED_LOCALLY, Kind.SNAPSHOT_INSTALLED, Kind.CONFIGURATION_CHANGED)
 _LINE_MAX: Final = 160
 
 
@@ -53,27 +53,42 @@ class Scene(NamedTuple):
     cause: int
     what: str
     done: list[str]
+    fault: str = ""  # its kind, if the step is a fault
 
 
-def scenes(world: World) -> list[Scene]:
-    """Up to where the network is left to itself. An entry is written index@term."""
+def _list_deeds(world: World) -> defaultdict[int, list[str]]:
+    """Return what was done in each step. An entry is written index@term."""
     did: defaultdict[int, list[str]] = defaultdict(list)
+    starts = {
+        step
+        for step, (_at, _tie, _node, source, *_) in enumerate(world.steps, 1)
+        if source == START
+    }
     for kind, _node, term, index, peer, mark, value, step in world.notes:
+        if step in starts and kind in _LOADED:  # what a node loads is nothing new
+            continue
         if said := _DID.get(kind):
             did[step].append(
                 said.format(term=term, index=index, peer=peer, mark=mark, value=spoken(value))
             )
     for step, request, result in world.outputs:
         did[step].append(f"answers {request[0]}" + ("" if result is None else f": {result}"))
+    return did
+
+
+def scenes(world: World) -> list[Scene]:
+    """Return the steps up to where the network is left to itself."""
+    did = _list_deeds(world)
     found: list[Scene] = []
     for step, (_at, _tie, node, source, what, cause) in enumerate(world.steps, 1):
         if source == CALM:
             deaf = f", but node {what} receives nothing" if what >= 0 else ""
             return [*found, Scene(step, -1, source, 0, f"the faults end{deaf}", [])]
         if source != START:
-            found.append(Scene(step, node, source, cause, _event(source, what), did[step]))
-        elif found:  # the restart before it: what it loads is nothing new
-            found[-1].done.extend(said for said in did[step] if not said.startswith(_LOADED))
+            fault = what.kind if source == FAULT else ""
+            found.append(Scene(step, node, source, cause, _event(source, what), did[step], fault))
+        elif found:  # the restart before it
+            found[-1].done.extend(did[step])
     return found
 
 

@@ -94,11 +94,7 @@ def _turns(world: World, shown: list[Scene], node: int) -> Iterator[tuple[int, s
         step: noted[kind] for kind, who, *_, step in world.notes if who == node and kind in noted
     }
     for scene in shown:
-        if (
-            scene.node == node
-            and scene.source == FAULT
-            and scene.what.startswith(("crash", "restart"))
-        ):
-            yield scene.step, "up" if scene.what == "restart" else "down"
+        if scene.node == node and scene.fault in ("crash", "restart"):
+            yield scene.step, "up" if scene.fault == "restart" else "down"
         elif scene.step in turns:
             yield scene.step, turns[scene.step]

@@ -75,10 +75,12 @@ class Reconciled:
     visiting   bool[m]: constraints between a visitor's device and another clock
     shared     bool[domains]: names that are not one clock
     fitting    what is left, decided
-    lacking    what could not be decided
+    lacking    what could not be decided; `why_unsearched` if no step could be searched for
     """
 
-    def __init__(self, system: System, *, is_window: bool = False) -> None:
+    def __init__(
+        self, system: System, *, is_window: bool = False, why_unsearched: str = UNSEARCHED
+    ) -> None:
         self.system, self.conflicts = system, list[Conflict]()
         found, clocks = system.constraints, system.clocks
         self._between = found.source != found.target
@@ -87,7 +89,7 @@ class Reconciled:
         self.lacking = ""
         self._left = ~self.visiting
         self._doubted = clocks.assumed & (not system.vouched.service_clock)
-        self._is_window = is_window
+        self._is_window, self._why_unsearched = is_window, why_unsearched
         self.fitting = self._peeled()
 
     @property
@@ -239,7 +241,7 @@ class Reconciled:
         try:
             return judged.step()
         except UnsearchedError:
-            self.lacking = self.lacking or UNSEARCHED
+            self.lacking = self.lacking or self._why_unsearched
             return None
 
     # -- the offsets of every clock

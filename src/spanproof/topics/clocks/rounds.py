@@ -112,7 +112,9 @@ class _Rounds:
     def judge(self, *, one_run: bool = True) -> Steps[Judgement]:
         while _has_findings(collected := self._join_edges()):
             check_deadline()
-            work = partial(_judge_condensed, collected, one_run=one_run)
+            work = partial(
+                _judge_condensed, collected, self._describe_unsearched(), one_run=one_run
+            )
             detail = collected.digest.request.detail
             try:
                 select = partial(_select, *collected.find_needed_spans())
@@ -125,8 +127,6 @@ class _Rounds:
                 yield from self._digest_again(detail=detail)
                 continue
             if isinstance(answer, Judgement):
-                if answer.lacking == UNSEARCHED and self._refusal:
-                    return replace(answer, lacking=_describe_doubt(UNSEARCHED, self._refusal))
                 return answer
             if answer.median:
                 self._medians_ns[answer.median] = yield from _find_median(collected, answer.median)
@@ -134,6 +134,10 @@ class _Rounds:
                 detail = yield from self._add_detail(collected, answer)
                 yield from self._digest_again(detail=detail)
         return _describe_coverage(collected)
+
+    def _describe_unsearched(self) -> str:
+        """Return what is lacking if no step can be searched for, with the limit that forbids it."""
+        return _describe_doubt(UNSEARCHED, self._refusal) if self._refusal else UNSEARCHED
 
     def _add_detail(self, collected: Collected, wanted: Detail) -> Steps[Detail]:
         """Where all constraints of the clocks do not fit in memory, their hulls are kept."""
@@ -190,14 +194,14 @@ def _select_all(part: Recording) -> Int64:
 
 
 def _judge_condensed(
-    collected: Collected, spans: Recording, *, one_run: bool
+    collected: Collected, why_unsearched: str, spans: Recording, *, one_run: bool
 ) -> Judgement | Detail:
     """The judgement, or the detail that it needs first."""
     system, by = collected.build_system(spans)
     start = spans.spans.numbers("spans", "start_time_unix_nano")
     covered, limit = _describe_coverage(collected), collected.digest.request.limit
     try:
-        reconciled = Reconciled(system, is_window=spans.is_window)
+        reconciled = Reconciled(system, is_window=spans.is_window, why_unsearched=why_unsearched)
         return add_findings(covered, reconciled, by, start, limit, one_run=one_run)
     except DetailError as error:
         return error.wanted

@@ -96,8 +96,9 @@ def _agreement(
     for node in nodes:
         if lacking := [message for message in due if message not in delivered[node]]:
             first, name = due[lacking[0]], journal.name(node)
+            negation = "never" if settled else "has not yet"
             said = (
-                f"node {name} never delivered {shown(journal, lacking[0])}, which node "
+                f"node {name} {negation} delivered {shown(journal, lacking[0])}, which node "
                 f"{journal.name(journal.node[first])} delivered"
             )
             if settled:
@@ -106,6 +107,4 @@ def _agreement(
                     "broadcast.agreement", settled[node], first, said, certain=False, **about
                 )
             else:
-                breaches.unseen(
-                    "broadcast.agreement", first, said.replace("never", "has not yet", 1), "settled"
-                )
+                breaches.unseen("broadcast.agreement", first, said, "settled")

@@ -28,8 +28,9 @@ _BARS: Final = "▁▂▃▄▅▆▇█"
 _PREFIXES: Final = ((1e12, " T"), (1e9, " G"), (1e6, " M"), (1e3, " k"), (1.0, ""))
 _SECONDS: Final = ((1.0, " s"), (1e-3, " ms"), (1e-6, " µs"), (1e-9, " ns"))
 _TIMES: Final = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "µs": 1e-6, "ns": 1e-9}  # units, in seconds
+_GAUGES: Final = ("gauge", "up-down counter")
 _TABLES: Final = {  # heading: kinds of metrics in it
-    "gauges and up-down counters": ("gauge", "up-down counter"),
+    "gauges and up-down counters": _GAUGES,
     "counters": ("counter",),
     "histograms and summaries": ("histogram", "exponential histogram", "summary"),
 }
@@ -126,7 +127,7 @@ def text(report: MetricsReport, *, width: int = WIDTH_PIPED, top: int = ROWS_MAX
 
 def _table(heading: str, rows: Sequence[Summary], width: int, top: int) -> Iterator[str]:
     shown = rows[:top]
-    cells = [_cells(heading, summary) for summary in shown]
+    cells = [_cells(summary) for summary in shown]
     head = list(max((len(row), i, row) for i, row in enumerate(cells))[2])
     told = [[row.get(column, "–") for column in head] for row in cells]
     widths = [max(map(len, column)) for column in zip(head, *told, strict=True)]
@@ -135,25 +136,25 @@ def _table(heading: str, rows: Sequence[Summary], width: int, top: int) -> Itera
     named = min(room, max(cell_len(text) for text in [heading, *map(_name, shown)]))
     yield _row(heading, named, head, widths, "trend")
     for summary, row in zip(shown, told, strict=True):
-        least = None if heading.startswith("gauges") else 0.0
+        least = None if summary.kind in _GAUGES else 0.0
         yield _row(_name(summary, named), named, row, widths, sparkline(summary.course, least))
     if len(rows) > top:
         yield f"… {plural(len(rows) - top, 'more row')}: --top N shows N"
 
 
-def _cells(heading: str, summary: Summary) -> dict[str, str]:
+def _cells(summary: Summary) -> dict[str, str]:
     """What stands in a row, by its column."""
 
     def told(value: float | None) -> str:
         return number(value, summary.unit)
 
     row = {"series": f"{summary.series:,}"}
-    if heading == "counters":
+    if summary.kind == "counter":
         rate = summary.per_s
         if rate is not None:  # seconds a second
             rate *= _TIMES.get(summary.unit, 1.0)
         return row | {"total": told(summary.total), "per s": number(rate)}
-    if heading.startswith("gauges"):
+    if summary.kind in _GAUGES:
         return row | {
             "min": told(summary.low),
             "mean": told(summary.mean),

@@ -149,4 +149,5 @@ def _unit(row: Summary, *, counted: bool) -> str:
 
 
 def _tooltip(row: Summary) -> str:
-    return printable(f"{row.name}: {row.temporality} {row.kind}".replace(":  ", ": "), 300)
+    kind = f"{row.temporality} {row.kind}" if row.temporality else row.kind
+    return printable(f"{row.name}: {kind}", 300)

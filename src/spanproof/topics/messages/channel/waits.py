@@ -214,11 +214,9 @@ def abandoned(waits: Waits, *, sends: bool) -> Shape:
 def _wait(waits: Waits, task: int) -> dict[str, Any]:
     """One task's wait: its name, the ends it waits at, and that as a sentence."""
     traffic, name = waits.traffic, waits.traffic.name_of_task(task)
-    ends = sorted(
-        f"{'send' if end.sends else 'recv'}:{traffic.name_of_channel(end.channel)}"
-        for end in waits.ends[task]
-    )
+    places = sorted((end.sends, traffic.name_of_channel(end.channel)) for end in waits.ends[task])
+    ends = [f"{'send' if sends else 'recv'}:{channel}" for sends, channel in places]
     ways = " or ".join(
-        end.replace("send:", "to send on ").replace("recv:", "to receive from ") for end in ends
+        f"to {'send on' if sends else 'receive from'} {channel}" for sends, channel in places
     )
     return {"task": name, "at": ends, "says": f"{name} waits {ways}"}

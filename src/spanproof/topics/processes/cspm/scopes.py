@@ -54,11 +54,9 @@ UNSUPPORTED: Final = frozenset(
 
 
 class UndefinedError(ModelError):
-    """A name has no declaration; the message starts with it."""
+    """`name` has no declaration."""
 
-    @property
-    def name(self) -> str:
-        return self.found.split()[0]
+    name: str
 
 
 class Program(NamedTuple):
@@ -164,7 +162,9 @@ class Scope:
                 name.name, known, f"define it ({name.name} = …) or declare it (channel {name.name})"
             )
         )
-        raise UndefinedError(*name.at.error(f"{name.name} is not defined", hint).args)
+        error = UndefinedError(*name.at.error(f"{name.name} is not defined", hint).args)
+        error.name = name.name
+        raise error
 
     def index(self, name: str, binding: Binding) -> int:
         """Where a local variable is in the environment; every closure on the way captures it."""

@@ -18,7 +18,7 @@ from spanproof.drawing.spacetime.labels import fitted
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.printable import printable
 from spanproof.topics.speed.critical.report import CriticalPathReport, Frames, Name
-from spanproof.topics.speed.critical.text import name, share, too_many_contexts
+from spanproof.topics.speed.critical.text import name, name_briefly, share, too_many_contexts
 
 WIDTH_PX: Final = 1200
 ROW_PX: Final = 22
@@ -57,7 +57,7 @@ def svg(report: CriticalPathReport) -> str:
     height = last + _MARGIN_PX + (_LEGEND_PX if left_out else 0)
     body = [_frame(_style(N_SERIES), _all(report), 0, 0, whole, whole)]
     for frame in frames:
-        words = name(frame.operation), describe(frame, whole)
+        words = _Words(name(frame.operation), describe(frame, whole), name_briefly(frame.operation))
         place = (frame.depth + 1, frame.at_ns, frame.total_ns)
         body.append(_frame(styles[frame.operation[0]], words, *place, whole))
     if waits := report.in_flight_ns:
@@ -66,7 +66,7 @@ def svg(report: CriticalPathReport) -> str:
             f"{duration(waits)}, {share(waits, whole)}"
         )
         place = (1, whole - waits, waits)
-        body.append(_frame("wait stroke-c8", ("in flight", caption), *place, whole))
+        body.append(_frame("wait stroke-c8", _Words("in flight", caption), *place, whole))
     if left_out:
         caption = f"{plural(left_out, 'frame')} too narrow or too deep to draw"
         body.append(text(_MARGIN_PX, height - _MARGIN_PX, caption, "dim"))
@@ -88,10 +88,18 @@ def _by_time(report: CriticalPathReport) -> Iterator[Name]:
     yield from report.frames.operation
 
 
-def _all(report: CriticalPathReport) -> tuple[str, str]:
+class _Words(NamedTuple):
+    """What a frame shows: its label, its tooltip, and a label for where that one has no room."""
+
+    label: str
+    title: str
+    brief: str = ""
+
+
+def _all(report: CriticalPathReport) -> _Words:
     n = report.n_paths
     told = f"{f'all {n:,} traces' if n > 1 else 'the trace'}, {duration(report.total_ns)}"
-    return told, told
+    return _Words(told, told)
 
 
 def _totals(frames: Frames) -> list[int]:
@@ -144,13 +152,13 @@ def describe(frame: Frame, whole_ns: int) -> str:
     )
 
 
-def _frame(style: str, told: tuple[str, str], row: int, at: int, total: int, whole: int) -> str:
+def _frame(style: str, words: _Words, row: int, at: int, total: int, whole: int) -> str:
     x = _MARGIN_PX + WIDTH_PX * at / whole
     width = WIDTH_PX * total / whole
     y = _HEAD_PX + row * ROW_PX
-    label, title = told
+    label, title = words.label, words.title
     room = int((width - 8) / CHARACTER_PX)
     if cell_len(label) > room:  # the colour shows the service
-        label = label.partition(" · ")[2] or label
+        label = words.brief or label
     shown = text(x + 4, y + 14, fitted(label, room)) if room >= 3 else ""
     return titled(title, box(x, y, width, ROW_PX - 2, style, 0), shown)

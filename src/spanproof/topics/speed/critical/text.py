@@ -139,8 +139,14 @@ def _head(report: CriticalPathReport) -> Iterator[str]:
 
 def name(operation: Name) -> str:
     """ "service · operation", safe to show."""
-    service, what = operation
-    return f"{printable(service) or '(no service)'} · {printable(shorten(what)) or '(no name)'}"
+    service, _what = operation
+    return f"{printable(service) or '(no service)'} · {name_briefly(operation)}"
+
+
+def name_briefly(operation: Name) -> str:
+    """Return the operation's name without its service, safe to show."""
+    _service, what = operation
+    return printable(shorten(what)) or "(no name)"
 
 
 def share(part: int, whole: int) -> str:
