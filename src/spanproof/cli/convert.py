@@ -83,32 +83,29 @@ def parser() -> argparse.ArgumentParser:
 def run(args: argparse.Namespace) -> int:
     from spanproof.errors import UsageError
     from spanproof.findings.durations import plural
-    from spanproof.formats.incomplete import INCOMPLETE
     from spanproof.formats.source import is_remote
-    from spanproof.recording.conversion import convert
+    from spanproof.recording.conversion import Choices, convert_files
 
     *paths, out = (name for name in (*args.paths, args.out, args.output) if name is not None)
     if args.out is None and args.output is None and len(args.paths) <= max(len(args.backends), 1):
         raise UsageError("there is no file to write", "write IN OUT, or IN -o OUT")
+    choices = Choices(
+        trace=args.trace,
+        format=args.format,
+        normalise=args.normalise,
+        correct_skew=args.correct_skew,
+        vector_clocks=args.vector_clocks,
+        reference=args.reference,
+        trust=args.trust,
+        distrust=args.distrust,
+        same_clock=args.same_clock,
+    )
     with options.reading(args, *paths) as how:
-        mixed, notes = convert(
-            paths,
-            out,
-            trace=args.trace,
-            format=args.format,
-            normalise=args.normalise,
-            correct_skew=args.correct_skew,
-            vector_clocks=args.vector_clocks,
-            reference=args.reference,
-            trust=args.trust,
-            distrust=args.distrust,
-            same_clock=args.same_clock,
-            **how,
-        )
+        mixed, notes, is_incomplete = convert_files(paths, out, choices, **how)
     for note in notes:
         sys.stderr.write(f"{note}\n")
     if out != "-":
         sizes = ((mixed.traces, "span"), (mixed.metrics, "metric"), (mixed.logs, "log record"))
         counts = [plural(len(table), noun) for table, noun in sizes if len(table)]
         Output(quiet=args.quiet).inform(f"wrote {out}: {', '.join(counts) or 'nothing'}")
-    return 3 if any(map(is_remote, paths)) and any(INCOMPLETE in note for note in notes) else 0
+    return 3 if any(map(is_remote, paths)) and is_incomplete else 0

@@ -5,15 +5,16 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from typing import Unpack
+from typing import NamedTuple, Unpack
 
 from spanproof.errors import UsageError
 from spanproof.findings.durations import plural
 from spanproof.formats.how import How, Options
+from spanproof.formats.incomplete import IncompleteError
 from spanproof.formats.otlp.residue import n_unknown_fields
 from spanproof.formats.reading import Reading
 from spanproof.formats.writers import FORMATS, by_ending, write
-from spanproof.order.vouched import NOTHING
+from spanproof.order.vouched import NOTHING, Vouched
 from spanproof.recording.assumptions import Groups, vouched_for
 from spanproof.recording.correction import without_skew
 from spanproof.recording.files import Paths, read_files
@@ -21,6 +22,28 @@ from spanproof.recording.output import refuse_inputs, written
 from spanproof.recording.selection import keep_trace
 from spanproof.table import Table
 from spanproof.table.mixed import Mixed
+
+
+class Choices(NamedTuple):
+    """What to write. `convert` explains each."""
+
+    format: str | None
+    trace: str
+    normalise: bool
+    correct_skew: bool
+    vector_clocks: bool
+    reference: str | None
+    trust: str | Iterable[str]
+    distrust: str | Iterable[str]
+    same_clock: Groups
+
+
+class Conversion(NamedTuple):
+    """What was written. It `is_incomplete` if an input says that it lacks something."""
+
+    mixed: Mixed
+    notes: list[str]
+    is_incomplete: bool
 
 
 def convert(
@@ -53,60 +76,96 @@ def convert(
     Returns the tables, and sentences that describe what was not written and which clocks were
     moved. Raises TraceError if no offsets fit any clock.
     """
-    name = format or by_ending(out)
-    vouched = vouched_for(trust, same_clock, distrust=distrust)
-    if not correct_skew and (reference or vouched != NOTHING):
+    choices = Choices(
+        format=format,
+        trace=trace,
+        normalise=normalise,
+        correct_skew=correct_skew,
+        vector_clocks=vector_clocks,
+        reference=reference,
+        trust=trust,
+        distrust=distrust,
+        same_clock=same_clock,
+    )
+    conversion = convert_files(paths, out, choices, **options)
+    return conversion.mixed, conversion.notes
+
+
+def convert_files(
+    paths: Paths, out: str, choices: Choices, **options: Unpack[Options]
+) -> Conversion:
+    """Do what `convert` does, and also return what the command's exit status depends on."""
+    name = choices.format or by_ending(out)
+    vouched = vouched_for(choices.trust, choices.same_clock, distrust=choices.distrust)
+    if not choices.correct_skew and (choices.reference or vouched != NOTHING):
         raise UsageError("these options only apply when clocks are corrected", "add --correct-skew")
     if name not in FORMATS:
         raise UsageError(f"cannot write {name!r}", f"formats: {', '.join(FORMATS)}")
-    from spanproof.recording import rules
-
     if name == "parquet" and out == "-":
         raise UsageError("Parquet cannot be written to standard output", "name a file")
     refuse_inputs(out, paths)
     how = replace(How(**options), warn=None)  # the notes say it
-    readings = keep_trace(read_files(paths, how, trace), trace)
+    readings = keep_trace(read_files(paths, how, choices.trace), choices.trace)
     notes = _not_written(readings, name)
     if any(r.unsettled and r.unsettled.is_open and (r.backend or how.where) for r in readings):
         notes.append("these traces are a window of a longer run: check them with --missing both")
     mixed = Mixed.concat(r.in_spans().mixed for r in readings)
-    table = mixed.traces
-    whole = normalise or correct_skew or vector_clocks or name == "std"
-    table = rules.normalise(table)[0] if whole else rules.translate(table)
-    if correct_skew:
-        table, moved = without_skew(table, reference, vouched)
+    mixed, moved = _rewrite_spans(mixed, name, choices, vouched)
+    mixed, dropped = _fit_format(mixed, name)
+    notes += (*moved, *dropped)
+    how.progress(f"writing {out}")
+    with written(out) as file:
+        notes += write(mixed, name, file)
+    gaps = (gap for reading in readings for gap in reading.left_out)
+    return Conversion(mixed, notes, any(isinstance(gap, IncompleteError) for gap in gaps))
+
+
+def _rewrite_spans(
+    mixed: Mixed, name: str, choices: Choices, vouched: Vouched
+) -> tuple[Mixed, list[str]]:
+    """Return the tables as they are to be written, and notes on the clocks that were moved."""
+    from spanproof.recording import rules
+
+    notes: list[str] = []
+    whole = choices.normalise or choices.correct_skew or choices.vector_clocks or name == "std"
+    table = rules.normalise(mixed.traces)[0] if whole else rules.translate(mixed.traces)
+    if choices.correct_skew:
+        table, moved = without_skew(table, choices.reference, vouched)
         notes += moved
         if len(mixed.metrics) or len(mixed.logs):
             notes.append("not corrected: the times of metrics and log records")
-    if vector_clocks:
+    if choices.vector_clocks:
         from spanproof.order.event_order import build_events
         from spanproof.order.written_clocks import with_vector_clocks
 
         table = with_vector_clocks(build_events(table))
-    mixed = replace(mixed, traces=table)
+    return replace(mixed, traces=table), notes
+
+
+def _fit_format(mixed: Mixed, name: str) -> tuple[Mixed, list[str]]:
+    """Return the tables that the format can hold, and notes on what it cannot."""
     if name.startswith("otlp-json") and (n := sum(map(n_unknown_fields, mixed.tables))):
         what = plural(n, "unknown protobuf field")
-        notes.append(f"not written: {what}: JSON cannot represent them")
+        return mixed, [f"not written: {what}: JSON cannot represent them"]
     if name == "otlp-protobuf" and len(mixed.tables) > 1:
-        notes.append(
+        note = (
             "not written: signals after the first, since a protobuf message holds one; "
             "--format otlp-protobuf-delimited writes all"
         )
-        if len(mixed.traces):
-            mixed = Mixed(traces=mixed.traces)
-        elif len(mixed.metrics):
-            mixed = Mixed(metrics=mixed.metrics)
-        else:
-            mixed = Mixed(logs=mixed.logs)
+        return _keep_first_signal(mixed), [note]
     if name == "jaeger-json":
-        if not len(table):
+        if not len(mixed.traces):
             raise UsageError("there are no spans, and Jaeger's JSON holds nothing else", "use OTLP")
-        notes += _not_in_jaeger(mixed)
-        mixed = Mixed(traces=table)
-    how.progress(f"writing {out}")
-    with written(out) as file:
-        notes += write(mixed, name, file)
-    return mixed, notes
+        return Mixed(traces=mixed.traces), _not_in_jaeger(mixed)
+    return mixed, []
+
+
+def _keep_first_signal(mixed: Mixed) -> Mixed:
+    if len(mixed.traces):
+        return Mixed(traces=mixed.traces)
+    if len(mixed.metrics):
+        return Mixed(metrics=mixed.metrics)
+    return Mixed(logs=mixed.logs)
 
 
 def write_traces(table: Table, out: str) -> None:
