@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import pickle
-import re
 import select
 import socket
 import threading
@@ -17,20 +16,19 @@ from typing import Final, NamedTuple, Self
 
 import msgspec
 
-from spanproof.findings.printable import printable
 from spanproof.findings.replays import RECORD, SPAN, Record, encode_record
-from spanproof.probe.races.model import NotReplayedError
 from spanproof.probe.races.serving.messages import DevChannel, Job, Result, Visit
 from spanproof.probe.races.worker import describe_own_failure
 from spanproof.scale.machine import count_cores, measure_free_memory
+from spanproof.serve.dev.races.explaining import OBSTACLES, explain_error
 from spanproof.serve.dev.races.following import Follower
-from spanproof.serve.dev.races.planning import Planner, Purpose, Task, Use
+from spanproof.serve.dev.races.planning import Candidate, Planner, Purpose, Task
 from spanproof.vocabulary.otlp import SpanKind
 
 _JOBS_MAX: Final = 4  # at once; each has a database, and connections to it
-_QUIET_S: Final = 2
+_QUIET_S: Final = 2  # the user counts as busy for so long after a request
 _TICK_S: Final = 0.1
-_CLEANING_S: Final = 20
+_CLEANING_S: Final = 20  # that the forks get to remove their copies, at the end
 _SKIPS_MAX: Final = 200
 
 
@@ -44,7 +42,7 @@ class Progress(NamedTuple):
 
 
 class Coordinator:
-    """It works within `with`, on a thread of its own.
+    """Runs the replays of one `dev`. It works within `with`, on a thread of its own.
 
     `store` gets OTLP/JSON, and `warn` each new reason that something was not raced. `show` gets
     the progress after each job. `find_version` gets a process, and returns that of its code.
@@ -69,9 +67,10 @@ class Coordinator:
         self._listener.bind(f"/proc/self/fd/{inside}/socket")
         os.close(inside)
         self._listener.listen(socket.SOMAXCONN)
-        self._forks: dict[DevChannel, Use | None] = {}  # None until its request has ended
+        self._forks: dict[DevChannel, Candidate | None] = {}  # None until its request has ended
         self._leaving: list[DevChannel] = []  # they remove their copies
-        self._hosts: list[Use | None] = [None] * min(count_cores(), _JOBS_MAX)  # with copies
+        # A slot runs one job at a time. Each has the host of its last job, which keeps its copies.
+        self._slots: list[Candidate | None] = [None] * min(count_cores(), _JOBS_MAX)
         self._progress, self._service, self._quiet_at = Progress(), "", 0.0
         self._skips: set[tuple[str, str]] = set()
         self._is_last, self._is_skipped = threading.Event(), threading.Event()
@@ -91,7 +90,7 @@ class Coordinator:
         return self._progress._replace(n_left=len(planner.waiting) + len(planner.running))
 
     def wait(self, seconds: float) -> bool:
-        """The application has ended. Return whether all is done within that time."""
+        """Return whether all is done within that time. Call it once the application has ended."""
         self._is_last.set()
         self._thread.join(seconds)
         return not self._thread.is_alive()
@@ -101,11 +100,12 @@ class Coordinator:
         self._is_skipped.set()
 
     def store_totals(self, service: str) -> None:
-        """Call it after the end."""
+        """Store what was raced in all. Call it after the end; `service` is only a default."""
         self._service = self._service or service
-        if not (self._progress.n_requests or self._skips):
+        progress = self._progress
+        if not (progress.n_requests or self._skips):
             self._save(Record(skipped="no request wrote to a database, so nothing was raced"))
-        self._save(Record(tried=self._progress[:3]))
+        self._save(Record(tried=(progress.n_requests, progress.n_pairs, progress.n_schedules)))
 
     def _run(self) -> None:
         reason = "you skipped it"
@@ -128,7 +128,7 @@ class Coordinator:
         return not self.read_progress().n_left and None not in self._forks.values()
 
     def _serve(self, seconds: float) -> bool:
-        """Return whether anything has happened."""
+        """Wait so long for the forks, and act on their news. Return whether there was any."""
         ready = _wait_for([DevChannel(self._listener), *self._forks, *self._leaving], seconds)
         self._see_off(ready)
         for channel in ready:
@@ -138,8 +138,9 @@ class Coordinator:
                 self._read(channel)
         self._start_jobs()
         unneeded = self._planner.list_unneeded() if ready else []
-        for channel in [own for own, use in self._forks.items() if use in unneeded]:
-            self._release(channel, "")
+        for channel, candidate in [*self._forks.items()]:
+            if candidate in unneeded:
+                self._release(channel, "")  # it has no jobs that would need a reason
         return bool(ready)
 
     def _read(self, channel: DevChannel) -> None:
@@ -149,31 +150,52 @@ class Coordinator:
             self._release(channel, "the process that was to replay it was killed")
             return
         if isinstance(message, Visit):
-            use = self._forks[channel] = Use(message, self._find_version(message.writer))
-            self._service, self._quiet_at = message.service, time.monotonic() + _QUIET_S
-            if reason := self._planner.add(use):
-                self._skip(message.route, reason)
-            self._planner.waiting += self._follower.list_confirmations(use)
-        elif task := next(
-            (t for t in self._planner.running if t.host is self._forks[channel]), None
-        ):
+            self._admit(channel, message)
+        elif task := self._find_running(self._forks[channel]):
             self._finish(task, message)
 
+    def _admit(self, channel: DevChannel, visit: Visit) -> None:
+        """Plan the tasks for the request that this fork was made for."""
+        candidate = self._forks[channel] = Candidate(visit, self._find_version(visit.writer))
+        self._service, self._quiet_at = visit.service, time.monotonic() + _QUIET_S
+        if obstacle := self._planner.add(candidate):
+            self._skip(visit.route, OBSTACLES[obstacle])
+        self._planner.waiting += self._follower.list_confirmations(candidate)
+
+    def _find_running(self, host: Candidate | None) -> Task | None:
+        return next((task for task in self._planner.running if task.host is host), None)
+
     def _start_jobs(self) -> None:
-        """Each place in `_hosts` runs one job at a time. One stays free while the user is busy."""
-        channels = {use: channel for channel, use in self._forks.items()}
-        for place, last in enumerate(self._hosts):
-            if any(task.host is last for task in self._planner.running):
-                continue
-            others = [host for host in self._hosts if host is not last]
-            is_held = place == 0 and len(self._hosts) > 1 and time.monotonic() < self._quiet_at
-            task = None if is_held else self._planner.take(last, others)
-            job = task.make_job(self._follower.choose_file(task.host)) if task else None
-            host = self._hosts[place] = task.host if task else None
-            if last and last in channels and (host is not last or (job and job.is_separate)):
-                _send(channels[last], None)
-            if host:
-                _send(channels[host], job)
+        for slot, last_host in enumerate(self._slots):
+            if not self._find_running(last_host):
+                self._start_job(slot)
+
+    def _start_job(self, slot: int) -> None:
+        """Give a free slot its next job, if there is one."""
+        last_host = self._slots[slot]
+        occupied = [host for host in self._slots if host is not last_host]
+        task = None if self._is_reserved(slot) else self._planner.take(last_host, occupied)
+        if not task:
+            self._slots[slot] = None
+            self._send(last_host, None)
+            return
+        self._slots[slot] = task.host
+        job = task.make_job(self._follower.choose_file(task.host))
+        if task.host is not last_host or job.is_separate:  # the last job's copies are of no use
+            self._send(last_host, None)
+        self._send(task.host, job)
+
+    def _is_reserved(self, slot: int) -> bool:
+        """Return whether this slot stays free, to leave a core to a user who is busy."""
+        is_first_of_several = slot == 0 and len(self._slots) > 1
+        return is_first_of_several and time.monotonic() < self._quiet_at
+
+    def _send(self, host: Candidate | None, job: Job | None) -> None:
+        """Send a job to the host's fork, if it has one. None makes it remove its copies."""
+        for channel, candidate in self._forks.items():
+            if host and candidate is host:
+                with suppress(EOFError):  # the next read notices it
+                    channel.send(job)
 
     def _finish(self, task: Task, result: Result) -> None:
         self._planner.finish(task, result)
@@ -181,33 +203,40 @@ class Coordinator:
             for record in self._follower.list_records(task, result):
                 self._save(record, task.host.visit)
         except Exception:  # noqa: BLE001 - it costs only this pair
-            self._skip(_name_task(task), _explain(describe_own_failure()))
-        if result.error and task.purpose is not Purpose.CONFIRM:
-            self._skip(_name_task(task), _explain(result.error))
+            self._skip(_name_task(task), explain_error(describe_own_failure()))
+        if result.error and task.purpose is not Purpose.CONFIRM:  # whose record has the reason
+            self._skip(_name_task(task), explain_error(result.error))
         elif result.does_apply and task.purpose is not Purpose.ALONE:
-            n_requests, n_pairs, n_schedules, _ = self._progress
-            n_requests += task.purpose is Purpose.DOUBLE
-            self._progress = Progress(n_requests, n_pairs + 1, n_schedules + result.n_schedules)
+            self._count(task, result)
         self._show(self.read_progress())
+
+    def _count(self, task: Task, result: Result) -> None:
+        """Add a pair that was raced to the progress. Each different request has one DOUBLE."""
+        n_requests, n_pairs, n_schedules, _n_left = self._progress
+        if task.purpose is Purpose.DOUBLE:
+            n_requests += 1
+        self._progress = Progress(n_requests, n_pairs + 1, n_schedules + result.n_schedules)
 
     def _release(self, channel: DevChannel, reason: str) -> None:
         """Let a fork end. `reason` is for the jobs that it has not done."""
-        use = self._forks.pop(channel)
-        for task in self._planner.drop(use) if use else ():
+        candidate = self._forks.pop(channel)
+        for task in self._planner.drop(candidate) if candidate else ():
             self._skip(_name_task(task), reason, is_news=not self._is_skipped.is_set())
         with suppress(OSError):
             channel.socket.shutdown(socket.SHUT_WR)
         self._leaving.append(channel)
 
     def _see_off(self, ready: list[DevChannel]) -> None:
-        for channel in (own for own in ready if own in self._leaving):
+        """Close the channels of the leaving forks that have ended."""
+        for channel in [channel for channel in ready if channel in self._leaving]:
             with suppress(ConnectionError):
-                if channel.socket.recv(2**16):
+                if channel.socket.recv(2**16):  # a late result; the fork is still there
                     continue
             self._leaving.remove(channel)
             channel.close()
 
     def _skip(self, route: str, reason: str, *, is_news: bool = True) -> None:
+        """Store that a route was not raced, once for each reason. Warn of it if that is news."""
         if (route, reason) not in self._skips and len(self._skips) < _SKIPS_MAX:
             self._skips.add((route, reason))
             self._save(Record(route, skipped=reason))
@@ -215,8 +244,9 @@ class Coordinator:
                 self._warn(f"{route} was not raced: {reason}")
 
     def _save(self, record: Record, visit: Visit | None = None) -> None:
-        """The span has the time of the request, by which its lines are found after an edit."""
+        """Store a record as a span."""
         text = encode_record(record)
+        # By the time of the request, the record's lines are found after an edit.
         moment = str(visit.start_ns if visit else time.time_ns())
         span = {
             "traceId": os.urandom(16).hex(),
@@ -234,11 +264,6 @@ class Coordinator:
         self._store("traces", msgspec.json.encode(body))
 
 
-def _send(channel: DevChannel, job: Job | None) -> None:
-    with suppress(EOFError):  # the next read notices it
-        channel.send(job)
-
-
 def _wait_for(channels: list[DevChannel], seconds: float) -> list[DevChannel]:
     poll = select.poll()
     for channel in channels:
@@ -250,18 +275,3 @@ def _wait_for(channels: list[DevChannel], seconds: float) -> list[DevChannel]:
 def _name_task(task: Task) -> str:
     first, second = task.first.visit.route, task.second.visit.route
     return first if first == second else f"{first} with {second}"
-
-
-def _explain(error: NotReplayedError) -> str:
-    """The engine's own words are about a test and its functions."""
-    reason = re.sub(r"^function [ABC] ", "it ", error.reason).replace("two functions", "requests")
-    place = re.match(r"/.*?:\d+(?=: )", error.details)
-    reason += f" at {place[0].removeprefix(f'{Path.cwd()}/')}" if place else ""
-    is_for_tests = re.search(r"\btests?\b|function|mock", error.hint)
-    reason += f" ({error.hint})" * bool(error.hint and not is_for_tests)
-    if "schedules were tried" in reason:
-        reason += " (if it hashes a password, choose a fast hasher for development)"
-    if error.details.startswith("Traceback"):
-        places = re.findall(r'File ".*?([^/"]+)", line (\d+)', error.details)
-        reason += f": {error.details.splitlines()[-1]} at {':'.join(places[-1])}"
-    return printable(reason.replace(";", ","), 600)

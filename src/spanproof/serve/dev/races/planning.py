@@ -1,255 +1,449 @@
-"""Which requests are raced, with which partners, and in which fork. It does no input or output.
+"""Decides which requests are raced, with which partners, and in which fork. It does no I/O.
 
-A request with new writes is raced against itself. That also shows which rows it changes, by which
-it gets its partners. A pair runs in the fork of the earlier request, where both have work to do.
+candidate  a request that the user has sent. A *parked* fork keeps the application and its data as
+           they were just before it, until that fork is no longer needed
+kind       candidates with the same route and the same writing statements are of one kind
+version    a number for the application's code, which grows with each edit
+task       two candidates to race. Its *host* is the candidate in whose fork it runs
+partner    another candidate that changes one of the same rows
+writer     a candidate that has sent a writing statement, whatever its status
+refused    a candidate that writes nothing, or answers with a status from 400 to 499
+suspect    an earlier writer that may be the reason why a candidate is refused
+spare      the newest writer of a kind that got no task. Its fork waits, since it may be a suspect
+
+Tasks are planned when a request arrives, in `add`, and when a task ends, in `finish`:
+
+    when                                    task    in the fork of
+    a kind writes for the first time        DOUBLE  that candidate
+    up to two more of that kind write       ALONE   that candidate
+    a candidate is refused                  PAIR    each of its suspects
+    a DOUBLE or an ALONE has shown rows     PAIR    the earlier of the candidate and each partner
+    a DOUBLE has met a limit                LIMIT   that candidate
+
+A candidate with a status from 500 gets none of these, nor does one for whose fork there is no room.
+Each version begins the counts again. `following` adds the tasks that CONFIRM a fix.
+`take` says in which order the tasks run, and `list_unneeded` which forks can end.
 """
 
 from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
-from enum import IntEnum
-from typing import Final
+from enum import Enum, IntEnum, auto
+from typing import Final, NamedTuple
 
 from spanproof.diagnosis.races.ranking import is_incidental, is_session
 from spanproof.probe.races.model import Change, Value
 from spanproof.probe.races.serving.messages import Job, Result, Visit
 
-PARTNERS_MAX: Final = 3  # that a request chooses
-VARIANTS_MAX: Final = 2  # further requests of one kind whose rows are looked at
-IDLE_MAX: Final = 24  # forks that wait only for partners
-FORKS_MAX: Final = 200
-_HISTORY_MAX: Final = 200
-_BODY_BYTES_MAX: Final = 10**5  # of a request that is remembered without its fork
-_TRIES_MAX: Final = 3  # of refused requests against one kind
-
-_Row = tuple[str, tuple[tuple[str, Value], ...]]  # a table, and a key
+PARTNERS_MAX: Final = 3  # that a candidate chooses; others may still choose it
+VARIANTS_MAX: Final = 2  # further candidates of one kind whose rows are looked at
+IDLE_MAX: Final = 24  # forks that have no task, and wait only for partners
+FORKS_MAX: Final = 200  # that have a task
+_HISTORY_MAX: Final = 200  # a candidate without a fork is forgotten behind so many newer ones
+_BODY_BYTES_MAX: Final = 10**5  # of a candidate that is remembered without its fork
+_REFUSALS_MAX: Final = 3  # with one status, that are raced against one kind of their own route
+_WHOLE_ROW: Final = "*"  # stands for the columns of a deleted row
 
 
 class Purpose(IntEnum):
-    """In the order in which they run."""
+    """Why a task is run. Those of one fork run in this order."""
 
-    CONFIRM, DOUBLE, ALONE, LIMIT, PAIR = range(5)
+    CONFIRM = auto()  # try a proven race with newer code
+    DOUBLE = auto()  # race a request against itself, which also shows the rows that it changes
+    ALONE = auto()  # no race: only learn which rows a request changes
+    LIMIT = auto()  # repeat a request until one place is left, then race it against itself
+    PAIR = auto()  # race two requests
+
+
+class Obstacle(Enum):
+    """Why a request that writes is not raced."""
+
+    SERVER_ERROR = auto()
+    TOO_MANY_FORKS = auto()
+
+
+class Kind(NamedTuple):
+    """Requests of one kind run the same code, as far as their writes show."""
+
+    route: str
+    writes: tuple[str, ...]
+
+
+class RowId(NamedTuple):
+    table: str
+    key: tuple[tuple[str, Value], ...]
 
 
 @dataclass(eq=False)
-class Use:
-    """A request that the user has sent. `rows` has the columns that it changes in each."""
+class Candidate:
+    """A request that the user has sent, and what is known of it.
+
+    `rows` has the rows that it updates or deletes, each with the columns that get a new value,
+    apart from times of use. It is empty until a DOUBLE or an ALONE of this candidate has ended.
+    """
 
     visit: Visit
     version: int
     is_parked: bool = True
-    is_doubled: bool = False  # it is raced against itself
-    rows: dict[_Row, frozenset[str]] = field(default_factory=dict)
-    n_partners: int = 0
+    is_doubled: bool = False  # a DOUBLE has been planned for it
+    rows: dict[RowId, frozenset[str]] = field(default_factory=dict)
+    n_partners: int = 0  # that it has chosen, or that have chosen it
 
     @property
-    def kind(self) -> tuple[object, ...]:
-        """Requests of one kind run the same code, as far as their writes show."""
-        return self.visit.route, self.visit.writes
-
-    def can_overwrite(self, other: Use) -> bool:
-        """Whether it sets a column that only the other changes."""
-        return any(
-            re.search(rf'(?i)UPDATE "?{re.escape(row[0])}\b.*\b{re.escape(column)}"? ?=', text)
-            for row in self.rows.keys() & other.rows.keys()
-            for column in other.rows[row] - self.rows[row]
-            for text in self.visit.writes
-        )
+    def kind(self) -> Kind:
+        return Kind(self.visit.route, self.visit.writes)
 
 
 @dataclass(eq=False)
 class Task:
-    """A job for the fork of `host`. If it does not apply there, the `fallback` is tried."""
+    """Two requests to race in the fork of `host`.
+
+    n_before  how often `first` is sent before they race
+    data      a file with older data, to race on those instead of the fork's
+    fallback  the task that is tried if this one does not apply, for example because a request
+              does not get as far as its write on these data
+    """
 
     purpose: Purpose
-    host: Use
-    first: Use
-    second: Use
+    host: Candidate
+    first: Candidate
+    second: Candidate
     n_before: int = 0
     data: str = ""
     fallback: Task | None = None
 
+    @property
+    def visits(self) -> tuple[Visit, Visit]:
+        return self.first.visit, self.second.visit
+
     def make_job(self, save_as: str) -> Job:
+        """Return what the fork is told. If it finds a race, it saves its data in `save_as`."""
         return Job(
             self.first.visit.request,
             self.second.visit.request,
             self.first.visit.status,
             is_alone=self.purpose is Purpose.ALONE,
-            needs_change=not self.data and bool(self.fallback or self.purpose is Purpose.CONFIRM),
+            needs_change=self._needs_change(),
             n_before=self.n_before,
             data=self.data,
             save_as=self.data or save_as,
         )
 
+    def _needs_change(self) -> bool:
+        """Return whether the task applies only if the second request changes a row too."""
+        if self.data:
+            return False  # these data have shown the race, so they are known to fit
+        if self.purpose is Purpose.CONFIRM:
+            return True  # a request that changes nothing would confirm any fix
+        return self.fallback is not None  # the other fork may have better data
+
 
 class Planner:
-    """`has_memory` says whether the machine has room for more forks."""
+    """Keeps the candidates and their tasks. `has_memory` says whether more forks have room."""
 
     def __init__(self, has_memory: Callable[[], bool]) -> None:
         self.waiting: list[Task] = []
         self.running: list[Task] = []
         self._has_memory = has_memory
-        self._uses: list[Use] = []  # the oldest first
-        self._latest: dict[object, Use] = {}  # of each kind, if it was not raced
-        self._tried: Counter[object] = Counter()
+        self._candidates: list[Candidate] = []  # the oldest first
+        self._spares: dict[Kind, Candidate] = {}
+        # By version and kind: how many candidates have got a DOUBLE or an ALONE.
+        self._n_examined: Counter[tuple[int, Kind]] = Counter()
+        # By version, the suspect's kind, and the refused route and status: how many PAIRs.
+        self._n_refusals: Counter[tuple[int, Kind, str, int]] = Counter()
+        # The two kinds of each PAIR of partners, with its version.
+        self._paired_kinds: set[tuple[int, frozenset[Kind]]] = set()
 
-    def add(self, use: Use) -> str:
-        """Return why it cannot be raced, or ""."""
-        visit, earlier = use.visit, self._uses[:]
-        self._uses.append(use)
-        if visit.status >= 500:
-            return "it fails even without a race" * bool(visit.writes)
-        if (n_busy := len(self._list_busy())) >= FORKS_MAX or (n_busy and not self._has_memory()):
-            is_new = visit.writes and not self._tried[use.version, use.kind]
-            return "too many others were waiting, so send it again later" * bool(is_new)
-        if not visit.writes or visit.status >= 400:
-            self._add_refused(use, earlier)
-        if not visit.writes:
-            return ""
-        is_other = all(one.visit.request != visit.request for one in earlier if one.rows)
-        if self._try((use.version, use.kind), 1):
-            use.is_doubled = True
-            self.waiting.append(Task(Purpose.DOUBLE, use, use, use))
-        elif is_other and not visit.test and self._try((use.version, use.kind), 1 + VARIANTS_MAX):
-            self.waiting.append(Task(Purpose.ALONE, use, use, use))
-        else:  # if the next one is refused, this one has taken the last place
-            self._latest[use.kind] = use
-        return ""
+    def add(self, candidate: Candidate) -> Obstacle | None:
+        """Plan the tasks for a new request. Return an obstacle if the user should hear of one."""
+        self._candidates.append(candidate)
+        visit = candidate.visit
+        if visit.status >= 500:  # it fails even without a race
+            return Obstacle.SERVER_ERROR if visit.writes else None
+        if self._is_full():  # that is a loss only if no other of its kind has been planned
+            return Obstacle.TOO_MANY_FORKS if self._is_new_writer(candidate) else None
+        is_refused = not visit.writes or visit.status >= 400
+        if is_refused:
+            self._plan_refused(candidate)
+        if visit.writes:  # even if it was refused: it may count the failed attempts, for example
+            self._plan_writer(candidate)
+        return None
 
-    def take(self, last_host: Use | None, occupied: list[Use | None]) -> Task | None:
-        """Return the next to run. A fork makes its copies only once for tasks in a row."""
-        free = (task for task in self.waiting if task.host not in occupied)
-        task = min(
-            free,
-            key=lambda own: (-own.host.version, own.host is not last_host, own.purpose),
-            default=None,
-        )
-        if task:
-            self.waiting.remove(task)
-            self.running.append(task)
+    def take(self, last_host: Candidate | None, occupied: list[Candidate | None]) -> Task | None:
+        """Start the next task whose host is not `occupied`, and return it.
+
+        `last_host` is the host of the task that has just run in the caller's slot.
+        """
+
+        def rank(task: Task) -> tuple[int, bool, Purpose]:
+            return (
+                -task.host.version,  # the newest code, since the user is working on that
+                task.host is not last_host,  # a fork makes its copies once for tasks in a row
+                task.purpose,  # and among equals, the task that has waited longest
+            )
+
+        free = [task for task in self.waiting if task.host not in occupied]
+        if not free:
+            return None
+        task = min(free, key=rank)
+        self.waiting.remove(task)
+        self.running.append(task)
         return task
 
     def finish(self, task: Task, result: Result) -> None:
+        """End a running task, and plan those that follow from its result."""
         self.running.remove(task)
-        use = task.first
-        if not result.does_apply and task.fallback and task.fallback.host.is_parked:
-            self.waiting.append(task.fallback)
-        elif task.purpose in (Purpose.DOUBLE, Purpose.ALONE) and not result.error:
-            use.rows = dict(filter(None, map(_read_row, result.changes)))
-            self._add_partners(use)
-            if result.n_places > 1:
-                self.waiting.append(Task(Purpose.LIMIT, use, use, use, result.n_places - 1))
+        if task.fallback and not result.does_apply:
+            if task.fallback.host.is_parked:  # it may have been killed
+                self.waiting.append(task.fallback)
+            return
+        if task.purpose not in (Purpose.DOUBLE, Purpose.ALONE):
+            return  # only those are run to learn about their candidate
+        if result.error:
+            return  # its pairs would meet the same error
+        candidate = task.first
+        candidate.rows = _read_rows(result.changes)
+        self._plan_partners(candidate)
+        # `n_places` says how often the request succeeds before it is refused, or is 0.
+        if result.n_places > 1:  # with a single place, the DOUBLE has raced for the last one
+            n_before = result.n_places - 1
+            self.waiting.append(Task(Purpose.LIMIT, candidate, candidate, candidate, n_before))
 
-    def drop(self, use: Use) -> list[Task]:
-        """Its fork is gone. Return the tasks that were meant for it."""
-        use.is_parked = False
-        lost = [task for task in (*self.waiting, *self.running) if task.host is use]
-        for tasks in (self.waiting, self.running):
-            tasks[:] = [task for task in tasks if task.host is not use]
+    def drop(self, candidate: Candidate) -> list[Task]:
+        """Note that its fork is gone, and return the tasks that are lost with that."""
+        candidate.is_parked = False
+        lost = [task for task in (*self.waiting, *self.running) if task.host is candidate]
+        self.waiting = [task for task in self.waiting if task not in lost]
+        self.running = [task for task in self.running if task not in lost]
         return lost
 
-    def list_unneeded(self) -> list[Use]:
-        """Return the uses whose forks can end."""
-        busy, newest = self._list_busy(), max((one.version for one in self._uses), default=0)
-        idle = [one for one in self._uses if one.is_parked and one not in busy]
-        wanted = [one for one in idle if one.version == newest and one.visit.writes]
-        wanted = [one for one in wanted if one.rows or self._latest.get(one.kind, one) is one]
-        kept = wanted[-IDLE_MAX:] if wanted and self._has_memory() else []
-        self._uses = [
-            one
-            for n, one in enumerate(self._uses, -len(self._uses))
-            if one.is_parked
-            or (one.rows and n >= -_HISTORY_MAX and len(one.visit.request.body) < _BODY_BYTES_MAX)
-        ]
-        self._latest = {kind: one for kind, one in self._latest.items() if one.is_parked}
-        return [one for one in idle if one not in kept]
+    def list_unneeded(self) -> list[Candidate]:
+        """Return the candidates whose forks can end, and forget those that are of no more use."""
+        busy = self._list_busy()
+        parked = [candidate for candidate in self._candidates if candidate.is_parked]
+        idle = [candidate for candidate in parked if candidate not in busy]
+        newest = max((candidate.version for candidate in self._candidates), default=0)
+        useful = [candidate for candidate in idle if self._may_host_later(candidate, newest)]
+        kept = useful[-IDLE_MAX:] if self._has_memory() else []
+        self._forget_old()
+        return [candidate for candidate in idle if candidate not in kept]
 
-    def _list_busy(self) -> set[Use]:
-        """A fork is also kept while a task may fall back on it."""
-        tasks = (*self.waiting, *self.running)
-        return {own.host for task in tasks for own in (task, task.fallback) if own}
+    # A request that writes
 
-    def _try(self, key: object, n_max: int) -> bool:
-        if self._tried[key] >= n_max:
+    def _is_new_writer(self, candidate: Candidate) -> bool:
+        """Return whether it writes, and its version has not yet got a DOUBLE for its kind."""
+        if not candidate.visit.writes:
             return False
-        self._tried[key] += 1
-        return True
+        return not self._n_examined[candidate.version, candidate.kind]
 
-    def _add_refused(self, use: Use, earlier: list[Use]) -> None:
-        """One request at a time, the second buyer of the last item writes nothing.
+    def _plan_writer(self, candidate: Candidate) -> None:
+        """Plan its DOUBLE or its ALONE, or else keep it as the spare of its kind."""
+        if self._is_new_writer(candidate):
+            purpose = Purpose.DOUBLE
+            candidate.is_doubled = True
+        elif self._may_show_other_rows(candidate):
+            purpose = Purpose.ALONE
+        else:  # if the next request is refused, this one has taken the last place
+            self._spares[candidate.kind] = candidate
+            return
+        self._n_examined[candidate.version, candidate.kind] += 1
+        self.waiting.append(Task(purpose, candidate, candidate, candidate))
 
-        So it goes back to the last request to its route, and to the last that wrote what it read.
+    def _may_show_other_rows(self, candidate: Candidate) -> bool:
+        """Return whether a further request of a kind is worth an ALONE, to get its own partners."""
+        if candidate.visit.test:
+            return False  # only the requests of one test are paired, and most tests send one
+        if self._n_examined[candidate.version, candidate.kind] >= 1 + VARIANTS_MAX:
+            return False  # the DOUBLE counts as one
+        # The very same request would change the same rows again.
+        with_known_rows = [other.visit.request for other in self._candidates if other.rows]
+        return candidate.visit.request not in with_known_rows
+
+    # A request that is refused
+
+    def _plan_refused(self, refused: Candidate) -> None:
+        """Race it against each of its suspects, on the data from before that suspect.
+
+        One request at a time, the second buyer of the last item writes nothing. Before the first
+        buyer, both can get past the check.
         """
-        visit = use.visit
-        hosts = [one for one in reversed(earlier) if one.is_parked and _can_meet(one, use)]
-        hosts = [one for one in hosts if one.visit.writes and one.version == use.version]
-        read = {table for table in visit.tables[visit.n_written :] if not is_session(table)}
-        alike = (one for one in hosts if one.visit.route == visit.route)
-        causes = (
-            one for one in hosts if read.intersection(one.visit.tables[: one.visit.n_written])
-        )
-        chosen = next(alike, None), next(causes, None) if visit.status >= 300 else None
-        for host in dict.fromkeys(chosen):
-            if host is None or (host.is_doubled and host.visit.request == visit.request):
-                continue
-            n_max = _TRIES_MAX if host.visit.route == visit.route else 1
-            if self._try((use.version, host.kind, visit.route, visit.status), n_max):
-                self.waiting.append(Task(Purpose.PAIR, host, host, use))
+        visit = refused.visit
+        for writer in self._list_suspects(refused):
+            if writer.is_doubled and writer.visit.request == visit.request:
+                continue  # its DOUBLE is this very pair
+            # Another route is less likely to be the reason, and so gets a single try.
+            n_max = _REFUSALS_MAX if writer.visit.route == visit.route else 1
+            attempt = refused.version, writer.kind, visit.route, visit.status
+            if self._n_refusals[attempt] < n_max:
+                self._n_refusals[attempt] += 1
+                self.waiting.append(Task(Purpose.PAIR, writer, writer, refused))
 
-    def _add_partners(self, use: Use) -> None:
-        """First those with which a column can be overwritten, and then those that have had few."""
+    def _list_suspects(self, refused: Candidate) -> list[Candidate]:
+        """Return the last writer to its route, and the last that wrote a table that it has read."""
+        visit = refused.visit
+        earlier = [other for other in self._candidates if other is not refused]
+        writers = [other for other in earlier if other.visit.writes and _can_host(other, refused)]
+        suspects = [writer for writer in writers if writer.visit.route == visit.route][-1:]
+        if visit.status >= 300:  # only a redirect or an error shows that a check has stopped it
+            feeding = [writer for writer in writers if _writes_what_is_read(writer.visit, visit)]
+            suspects += feeding[-1:]
+        return list(dict.fromkeys(suspects))  # both may be the same
 
-        def rank(other: Use) -> tuple[bool, bool, int, int]:
-            shared = use.rows.keys() & other.rows.keys()
-            width = sum(len(other.rows[row]) for row in shared)
-            return (
-                not use.can_overwrite(other),
-                not other.can_overwrite(use),
-                other.n_partners,
-                -width,
-            )
+    # Requests that change the same rows
 
+    def _plan_partners(self, candidate: Candidate) -> None:
+        """Pair a candidate, whose rows have just become known, with its best partners."""
+        newest_first = reversed(self._candidates)  # which decides among partners of equal rank
+        partners = [other for other in newest_first if _are_partners(candidate, other)]
+        partners.sort(key=lambda partner: _rank_partner(candidate, partner))
         n_chosen = 0
-        for other in sorted(self._list_neighbours(use), key=rank):
+        for partner in partners:
+            kinds = candidate.version, frozenset((candidate.kind, partner.kind))
+            if kinds in self._paired_kinds:
+                continue  # the same code has been raced with other requests
+            self._paired_kinds.add(kinds)
+            self.waiting.append(_make_pair(candidate, partner))
+            candidate.n_partners += 1
+            partner.n_partners += 1
+            n_chosen += 1
             if n_chosen == PARTNERS_MAX:
-                break
-            older, newer = sorted((use, other), key=lambda one: one.visit.start_ns)
-            hosts = [own for own in (older, newer) if own.is_parked and own.version == use.version]
-            if hosts and self._try((use.version, frozenset((use.kind, other.kind))), 1):
-                task = None
-                for host in reversed(hosts):
-                    task = Task(
-                        Purpose.PAIR, host, host, newer if host is older else older, fallback=task
-                    )
-                self.waiting += filter(None, [task])
-                n_chosen, use.n_partners, other.n_partners = (
-                    n_chosen + 1,
-                    use.n_partners + 1,
-                    other.n_partners + 1,
-                )
+                return
 
-    def _list_neighbours(self, use: Use) -> Iterator[Use]:
-        """A row counts if both change more than its times, or if one can overwrite the other."""
-        for other in reversed(self._uses):
-            if other.visit.request != use.visit.request and _can_meet(use, other):
-                shared = use.rows.keys() & other.rows.keys()
-                is_changed = any(use.rows[row] and other.rows[row] for row in shared)
-                if is_changed or use.can_overwrite(other) or other.can_overwrite(use):
-                    yield other
+    # Forks
+
+    def _list_busy(self) -> set[Candidate]:
+        """Return the hosts of all tasks that have not ended, and those of their fallbacks."""
+        tasks = [*self.waiting, *self.running]
+        fallbacks = [task.fallback for task in tasks if task.fallback]
+        return {task.host for task in tasks + fallbacks}
+
+    def _is_full(self) -> bool:
+        """Return whether no further fork may wait for its turn."""
+        n_busy = len(self._list_busy())
+        if not n_busy:
+            return False  # however little memory there is, one request at a time is raced
+        return n_busy >= FORKS_MAX or not self._has_memory()
+
+    def _may_host_later(self, candidate: Candidate, newest_version: int) -> bool:
+        """Return whether a future request may want to race in this fork, which has no task."""
+        if candidate.version != newest_version:
+            return False  # the fork has code that has been edited since
+        if not candidate.visit.writes:
+            return False  # only a writer is chosen as a partner or as a suspect
+        if candidate.rows:
+            return True  # it can be a partner
+        # It can only be a suspect, and for that the spare of its kind takes its place.
+        spare = self._spares.get(candidate.kind)
+        return spare is None or spare is candidate
+
+    def _forget_old(self) -> None:
+        """Keep the candidates that have a fork, and the recent ones that can still be partners."""
+        recent = set(self._candidates[-_HISTORY_MAX:])
+
+        def is_kept(candidate: Candidate) -> bool:
+            if candidate.is_parked:
+                return True
+            is_small = len(candidate.visit.request.body) < _BODY_BYTES_MAX
+            return bool(candidate.rows) and is_small and candidate in recent
+
+        self._candidates = [candidate for candidate in self._candidates if is_kept(candidate)]
+        self._spares = {kind: spare for kind, spare in self._spares.items() if spare.is_parked}
 
 
-def _can_meet(one: Use, other: Use) -> bool:
-    """Each test has rows of its own."""
-    return (one.visit.service, one.visit.test) == (other.visit.service, other.visit.test)
+def _share_data(first: Candidate, second: Candidate) -> bool:
+    """Return whether they can meet in a row. Each service and each test has rows of its own."""
+    return first.visit.service == second.visit.service and first.visit.test == second.visit.test
 
 
-def _read_row(change: Change) -> tuple[_Row, frozenset[str]] | None:
-    """A deleted row has the column "*". A new one has no partners yet."""
-    if not change.old or is_session(change.table):
-        return None
-    changed = (name for name, value in change.new.items() if value != change.old[name])
-    columns = frozenset(name for name in changed if not is_incidental(change, name))
-    return (change.table, change.key), columns if change.new else frozenset("*")
+def _can_host(host: Candidate, guest: Candidate) -> bool:
+    """Return whether the request of `guest` can be raced in the fork of `host`."""
+    if not host.is_parked:
+        return False
+    if host.version != guest.version:
+        return False  # the result would be about other code than the guest has run
+    return _share_data(host, guest)
+
+
+def _writes_what_is_read(writer: Visit, reader: Visit) -> bool:
+    """Return whether `writer` writes a table that `reader` has read, and not written itself."""
+    written = writer.tables[: writer.n_written]  # a visit lists those first
+    read = reader.tables[reader.n_written :]
+    # Nearly every request reads its session, so that would pair it with any login.
+    return any(table in written and not is_session(table) for table in read)
+
+
+def _are_partners(candidate: Candidate, other: Candidate) -> bool:
+    """Return whether they change one row in ways that can conflict."""
+    if candidate.visit.request == other.visit.request:
+        return False  # that would be a DOUBLE
+    if not _share_data(candidate, other):
+        return False
+    if any(candidate.rows[row] and other.rows[row] for row in _list_shared(candidate, other)):
+        return True
+    # One of them changes only a time of use. That matters only if the whole row is saved for it.
+    return _can_overwrite(candidate, other) or _can_overwrite(other, candidate)
+
+
+def _rank_partner(candidate: Candidate, partner: Candidate) -> tuple[bool, bool, int, int]:
+    """Return a key that sorts the most promising partner first."""
+    n_columns = sum(len(partner.rows[row]) for row in _list_shared(candidate, partner))
+    return (
+        not _can_overwrite(candidate, partner),  # first those whose change the candidate can undo
+        not _can_overwrite(partner, candidate),  # then those that can undo the candidate's
+        partner.n_partners,  # then those that have had few, so that each gets its turn
+        -n_columns,  # then those that change the most in the shared rows
+    )
+
+
+def _list_shared(first: Candidate, second: Candidate) -> set[RowId]:
+    """Return the rows that both update or delete."""
+    return first.rows.keys() & second.rows.keys()
+
+
+def _can_overwrite(writer: Candidate, victim: Candidate) -> bool:
+    """Return whether `writer` sets a column that only `victim` changes, as a full-row save does."""
+    for row in _list_shared(writer, victim):
+        for column in victim.rows[row] - writer.rows[row]:
+            assignment = rf'(?i)UPDATE "?{re.escape(row.table)}\b.*\b{re.escape(column)}"? ?='
+            if any(re.search(assignment, statement) for statement in writer.visit.writes):
+                return True
+    return False
+
+
+def _make_pair(candidate: Candidate, partner: Candidate) -> Task:
+    """Return the task that races them. A host's own request is always the first of its task."""
+    in_own_fork = Task(Purpose.PAIR, candidate, candidate, partner)
+    if not _can_host(partner, candidate):
+        return in_own_fork
+    in_partners_fork = Task(Purpose.PAIR, partner, partner, candidate)
+    # Before the earlier request, both still have their work to do. But the later one may need
+    # what has happened since, so its fork is the fallback.
+    if partner.visit.start_ns < candidate.visit.start_ns:
+        earlier, later = in_partners_fork, in_own_fork
+    else:
+        earlier, later = in_own_fork, in_partners_fork
+    earlier.fallback = later
+    return earlier
+
+
+def _read_rows(changes: Iterable[Change]) -> dict[RowId, frozenset[str]]:
+    """Return the rows by which a request gets its partners, each with its changed columns."""
+    rows = {}
+    for change in changes:
+        if not change.old:
+            continue  # an inserted row does not exist for a request that runs at the same time
+        if is_session(change.table):
+            continue  # it would pair all the requests of a user
+        is_deleted = not change.new
+        columns = [_WHOLE_ROW] if is_deleted else list_changed_columns(change)
+        rows[RowId(change.table, change.key)] = frozenset(columns)
+    return rows
+
+
+def list_changed_columns(change: Change) -> list[str]:
+    """Return the columns of an existing row that get another value, apart from times of use."""
+    changed = [column for column, value in change.new.items() if value != change.old[column]]
+    return [column for column in changed if not is_incidental(change, column)]
