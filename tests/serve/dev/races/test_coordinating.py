@@ -1,0 +1,405 @@
+"""What the coordinator of `dev --races` tells its forks, stores and warns of.
+
+A fork is here only the other end of its connection. The clock is simulated, and no thread runs.
+"""
+
+import json
+import os
+import pickle
+import socket
+import threading
+from pathlib import Path
+from types import SimpleNamespace
+
+import msgspec
+import pytest
+from tests.support.race_plans import make_proof, make_result, make_visit, update
+
+from spanproof.findings.replays import Record
+from spanproof.probe.races.model import NotReplayedError
+from spanproof.probe.races.serving.messages import DevChannel, Result
+from spanproof.serve.dev.races import coordinating, following
+from spanproof.serve.dev.races.coordinating import Coordinator, Progress
+
+pytestmark = pytest.mark.every_case
+
+PAY, RENAME, CLOSE = "POST /pay", "POST /rename", "POST /close"
+FEE, NAME = update(fee="35"), update(name="new")
+RACE, PROOF = "any race", make_proof((PAY, PAY))
+CLEAN, END = "remove the copies", "end"
+NOW_NS = 10**18
+wait_for = coordinating._wait_for
+
+
+class Fork(DevChannel):
+    def hear(self):
+        """Return what it has been told since the last time."""
+        heard = []
+        while END not in heard and wait_for([self], 0):
+            try:
+                heard.append(self.receive() or CLEAN)
+            except EOFError:
+                heard.append(END)
+        return heard
+
+    def hear_briefly(self):
+        """Return each job as the paths of its requests."""
+        return [
+            told if isinstance(told, str) else f"{told.first.path} {told.second.path}"
+            for told in self.hear()
+        ]
+
+
+class Dev:
+    """A coordinator and all around it. A request's `writer` is the version of its code."""
+
+    def __init__(self, folder, monkeypatch, n_cores):
+        self.seconds, self.free_bytes, self.is_store_broken = 0.0, 1000, False
+        self.spans, self.warnings, self.shown, self.forks, self._events = [], [], [], [], {}
+        clock = SimpleNamespace(monotonic=lambda: self.seconds, time_ns=lambda: NOW_NS)
+        threads = SimpleNamespace(Event=threading.Event, Thread=self._make_thread)
+        for name, fake in {
+            "time": clock,
+            "threading": threads,
+            "count_cores": lambda: n_cores,
+            "measure_free_memory": lambda: self.free_bytes,
+            "_wait_for": self._wait_for,
+        }.items():
+            monkeypatch.setattr(coordinating, name, fake)
+        self._n_waits = 0
+        self.coordinator = Coordinator(
+            folder, self._store, int, self.warnings.append, self.shown.append
+        )
+
+    def connect(self):
+        self.forks.append(fork := Fork(socket.socket(socket.AF_UNIX)))
+        folder = os.open(Path(self.coordinator.address).parent, os.O_PATH)
+        fork.socket.connect(f"/proc/self/fd/{folder}/socket")  # the path may be too long
+        os.close(folder)
+        return fork
+
+    def send(self, route, key=1, **fields):
+        """Return the fork of a new request."""
+        fork = self.connect()
+        fork.visit = make_visit(route, key, **fields)
+        self.tell(fork, fork.visit)
+        return fork
+
+    def answer(self, fork, *proofs, **fields):
+        self.tell(fork, make_result(*proofs, **fields))
+
+    def tell(self, fork, message):
+        fork.send(message)
+        self.settle()
+
+    def settle(self):
+        while self.coordinator._serve(0):
+            pass
+
+    def end(self, events=()):
+        """End the application, and play the events, which are given by their second."""
+        self._events = dict(events)
+        with self.coordinator:
+            assert self.coordinator.wait(60)
+        self.coordinator.store_totals("default")
+
+    def close(self):
+        coordinator = self.coordinator
+        for end in (*self.forks, *coordinator._forks, *coordinator._leaving, coordinator._listener):
+            end.close()
+
+    def list_records(self):
+        texts = [span["attributes"][0]["value"]["stringValue"] for span in self.spans]
+        return [msgspec.json.decode(text, type=Record) for text in texts]
+
+    def list_skips(self):
+        return [(news.route, news.skipped) for news in self.list_records() if news.skipped]
+
+    def _store(self, signal, body):
+        if self.is_store_broken:
+            self.is_store_broken = False
+            raise KeyError(signal)
+        (group,) = json.loads(body)["resourceSpans"]
+        service = group["resource"]["attributes"][0]["value"]["stringValue"]
+        self.spans += [span | {"service": service} for span in group["scopeSpans"][0]["spans"]]
+
+    def _make_thread(self, target, **_options):
+        """Its target runs when it is first joined."""
+        left = [target]
+        return SimpleNamespace(
+            start=lambda: None, join=lambda *_: left and left.pop()(), is_alive=lambda: bool(left)
+        )
+
+    def _wait_for(self, channels, seconds):
+        self._n_waits += 1
+        if self._n_waits > 3000:
+            pytest.fail("the coordinator does not come to rest")
+        if not (ready := wait_for(channels, 0)):
+            self.seconds += seconds
+            for moment in [moment for moment in self._events if moment <= self.seconds]:
+                self._events.pop(moment)()
+        return ready
+
+
+@pytest.fixture
+def start(tmp_path, monkeypatch):
+    monkeypatch.setattr(following, "write_proof", lambda *_: PROOF)
+    started = []
+
+    def start(n_cores=1):
+        started.append(Dev(tmp_path / "races", monkeypatch, n_cores))
+        return started[-1]
+
+    yield start
+    for dev in started:
+        dev.close()
+
+
+@pytest.fixture
+def dev(start):
+    return start()
+
+
+# Jobs
+
+
+def test_a_fork_races_its_request_against_itself_and_then_waits_without_copies(dev):
+    fork = dev.send(PAY)
+    (job,) = fork.hear()
+    assert job.first == job.second == fork.visit.request
+    assert job.save_as.startswith(dev.coordinator.address.removesuffix("socket"))
+    assert dev.coordinator.read_progress() == Progress(n_left=1)
+    dev.answer(fork, changes=[FEE], n_schedules=5)
+    assert fork.hear() == [CLEAN]
+    assert dev.shown == [Progress(n_requests=1, n_pairs=1, n_schedules=5)]
+
+
+def test_the_fork_of_a_request_that_only_reads_ends_at_once(dev):
+    writer, unfinished = dev.send(PAY), dev.connect()
+    assert dev.send("POST /search", writes=()).hear() == [END]
+    assert (writer.hear_briefly(), unfinished.hear()) == (["/pay/1 /pay/1"], [])
+    dev.answer(writer, changes=[FEE])
+    assert (unfinished.hear(), dev.warnings) == ([], [])
+
+
+def test_a_fork_keeps_its_copies_only_for_jobs_in_a_row_on_the_same_data(dev):
+    pay, rename = dev.send(PAY), dev.send(RENAME)
+    dev.send(PAY, 2, writes=(), status=409)
+    dev.answer(pay, changes=[FEE], n_places=3)
+    assert pay.hear_briefly() == ["/pay/1 /pay/1", CLEAN, "/pay/1 /pay/1"]  # for the last place
+    dev.answer(pay)
+    assert (pay.hear_briefly(), rename.hear()) == (["/pay/1 /pay/2"], [])
+    dev.answer(pay)
+    assert (pay.hear(), rename.hear_briefly()) == ([CLEAN], ["/rename/1 /rename/1"])
+
+
+@pytest.mark.parametrize(("n_cores", "n_busy", "n_quiet"), [(1, 1, 1), (2, 1, 2), (8, 3, 4)])
+def test_a_pair_runs_on_each_core_but_one_stays_free_for_the_user(start, n_cores, n_busy, n_quiet):
+    dev = start(n_cores)
+    forks = [dev.send(f"POST /{number}") for number in range(6)]
+    n_jobs = 0
+    for dev.seconds, expected in (1.9, n_busy), (2.0, n_quiet):
+        dev.settle()
+        n_jobs += sum(len(fork.hear()) for fork in forks)
+        assert n_jobs == expected
+
+
+def test_a_fork_gets_one_job_at_a_time_however_many_cores_are_free(start):
+    dev = start(4)
+    fork = dev.send(PAY)
+    dev.send(PAY, 2, writes=(), status=409)
+    assert fork.hear_briefly() == ["/pay/1 /pay/1"]
+    dev.answer(fork)
+    assert fork.hear_briefly() == ["/pay/1 /pay/2"]
+
+
+def test_a_result_belongs_to_the_job_of_its_fork(start):
+    dev = start(4)
+    _pay, rename = dev.send(PAY), dev.send(RENAME)
+    dev.answer(rename, error=NotReplayedError("it is slow"))
+    dev.answer(rename, error=NotReplayedError("it has no job"))
+    assert dev.list_skips() == [(RENAME, "it is slow")]
+
+
+def test_only_what_was_raced_is_counted(dev):
+    pay = dev.send(PAY)
+    dev.answer(pay, changes=[FEE], n_schedules=2)
+    dev.answer(dev.send(PAY, 2), changes=[update(2, fee="35")])  # it is only sent alone
+    rename = dev.send(RENAME)
+    dev.answer(rename, changes=[NAME], n_schedules=3)
+    dev.answer(pay, does_apply=False)
+    dev.answer(rename, n_schedules=4)
+    dev.answer(dev.send(CLOSE), error=NotReplayedError("it is slow"))
+    assert dev.shown[-1] == Progress(n_requests=2, n_pairs=3, n_schedules=9)
+
+
+# Records
+
+
+def test_a_proof_is_stored_with_the_service_and_the_time_of_its_request(start):
+    dev = start(4)
+    fork = dev.send(PAY, service="shop")
+    dev.send(RENAME, service="other")
+    dev.answer(fork, RACE)
+    assert dev.list_records() == [Record(PAY, 1, PROOF)]
+    (span,) = dev.spans
+    assert (span["name"], span["service"]) == ("spanproof.replay", "shop")
+    assert span["startTimeUnixNano"] == span["endTimeUnixNano"] == str(fork.visit.start_ns)
+
+
+def test_a_race_that_was_proven_before_an_error_is_stored_too(dev):
+    dev.answer(dev.send(PAY), RACE, error=NotReplayedError("it is slow"))
+    assert dev.list_records() == [Record(PAY, 1, PROOF), Record(PAY, skipped="it is slow")]
+
+
+@pytest.mark.parametrize(
+    ("error", "verdict"), [(None, "fixed"), (NotReplayedError("it is slow"), "unconfirmed")]
+)
+def test_after_an_edit_the_proven_pair_runs_first_in_the_new_fork(dev, error, verdict):
+    old = dev.send(PAY)
+    Path(old.hear()[0].save_as).touch()
+    dev.answer(old, RACE, changes=[FEE])
+    new = dev.send(PAY, 2, writer="2")
+    assert (old.hear(), new.hear_briefly()) == ([CLEAN, END], ["/pay/1 /pay/1"])
+    dev.answer(new, changes=[FEE], error=error)
+    assert dev.list_records()[-1].decided[2] == verdict
+    assert (dev.list_skips(), new.hear_briefly()) == ([], ["/pay/2 /pay/2"])
+
+
+# What was not raced
+
+
+def test_each_reason_is_stored_and_shown_once_for_each_route(dev):
+    for route in (PAY, PAY, RENAME):
+        dev.send(route, status=500)
+    reason = "it fails even without a race"
+    assert dev.list_skips() == [(PAY, reason), (RENAME, reason)]
+    assert dev.warnings == [f"{route} was not raced: {reason}" for route in (PAY, RENAME)]
+
+
+def test_at_most_200_reasons_are_stored(dev):
+    for number in range(201):
+        dev.send(f"POST /{number}", status=500).close()
+    assert len(dev.warnings) == len(dev.spans) == 200
+
+
+def test_a_pair_that_cannot_be_raced_is_named_by_both_routes(dev):
+    pay = dev.send(PAY)
+    dev.answer(pay, changes=[FEE])
+    dev.answer(dev.send(RENAME), changes=[NAME])
+    dev.answer(pay, error=NotReplayedError("uses MySQL", workers=("B",)))
+    assert dev.warnings == [f"{PAY} with {RENAME} was not raced: it uses MySQL"]
+
+
+@pytest.mark.parametrize(("free_bytes", "n_skips"), [(500, 0), (499, 1), (None, 1)])
+def test_no_fork_is_added_once_half_of_the_free_memory_is_gone(dev, free_bytes, n_skips):
+    dev.send(PAY)
+    dev.free_bytes = free_bytes
+    assert dev.send(RENAME).hear() == [END] * n_skips
+    reason = "too many others were waiting, so send it again later"
+    assert dev.list_skips() == [(RENAME, reason)] * n_skips
+
+
+def test_a_system_that_does_not_tell_its_memory_has_room(dev, tmp_path):
+    dev.close()
+    dev.free_bytes = None
+    dev.coordinator = Coordinator(tmp_path / "again", dev._store, int, dev.warnings.append, id)
+    dev.send(PAY), dev.send(RENAME)
+    assert dev.coordinator.read_progress().n_left == 2
+
+
+@pytest.mark.parametrize("harm", [Fork.close, lambda fork: fork.send(print)])
+def test_a_fork_that_is_killed_or_talks_nonsense_costs_only_its_own_jobs(dev, harm):
+    pay, rename = dev.send(PAY), dev.send(RENAME)
+    harm(pay)
+    dev.settle()
+    assert dev.warnings == [f"{PAY} was not raced: the process that was to replay it was killed"]
+    assert rename.hear_briefly() == ["/rename/1 /rename/1"]
+
+
+def test_a_fork_that_dies_before_its_request_ends_is_not_missed(dev):
+    dev.connect().close()
+    dev.end()
+    assert dev.warnings == []
+
+
+def test_a_result_that_cannot_be_stored_costs_only_its_pair(dev):
+    pay, rename = dev.send(PAY), dev.send(RENAME)
+    dev.is_store_broken = True
+    dev.answer(pay, RACE)
+    (warning,) = dev.warnings
+    assert f"{PAY} was not raced: spanproof failed (please report this): KeyError" in warning
+    assert len(rename.hear()) == 1
+
+
+def test_a_message_can_make_only_our_own_values():
+    ours, theirs = map(DevChannel, socket.socketpair())
+    theirs.send(Result(n_places=3))
+    assert ours.receive() == Result(n_places=3)
+    for message in (print, DevChannel):
+        theirs.send(message)
+        with pytest.raises(pickle.UnpicklingError):
+            ours.receive()
+    ours.close()
+    theirs.close()
+
+
+# The end
+
+
+def test_the_jobs_that_are_left_are_finished_and_the_forks_get_time_to_clean_up(dev):
+    fork = dev.send(PAY)
+    dev.end({3: lambda: fork.send(make_result(changes=[FEE], n_schedules=5)), 9: fork.close})
+    assert dev.list_records() == [Record(tried=(1, 1, 5))]
+    assert (dev.spans[0]["service"], dev.spans[0]["startTimeUnixNano"]) == ("app", str(NOW_NS))
+    assert dev.seconds == pytest.approx(9, abs=0.3)
+
+
+def test_a_request_that_reports_after_the_end_is_still_raced(dev):
+    fork = dev.connect()
+    dev.end({3: lambda: fork.send(make_visit(PAY)), 4: lambda: fork.send(Result()), 5: fork.close})
+    assert dev.list_records() == [Record(tried=(1, 1, 0))]
+
+
+def test_a_fork_that_connects_just_at_the_end_is_heard(dev):
+    gone, late = dev.send(PAY, writes=()), dev.connect()
+    gone.close()
+    late.send(make_visit(PAY, status=500))
+    dev.end({1: late.close})
+    assert dev.list_skips() == [(PAY, "it fails even without a race")]
+
+
+def test_it_goes_on_without_work_while_the_application_runs(dev):
+    dev._events = {5: dev.coordinator.skip}
+    dev.coordinator._run()
+    assert dev.seconds == pytest.approx(5, abs=0.3)
+
+
+def test_a_fork_that_does_not_end_is_left_after_20_seconds(dev):
+    fork = dev.send(PAY)
+    dev.answer(fork, changes=[FEE])
+    dev.end({3: lambda: fork.send(Result())})  # a late result does not mean that it has ended
+    assert fork.hear()[-1] == END
+    assert dev.seconds == pytest.approx(20, abs=0.3)
+
+
+def test_ctrl_c_skips_the_rest_which_is_stored_without_a_warning(dev):
+    forks = dev.send(PAY), dev.send(RENAME)
+    dev.end({1: dev.coordinator.skip, 2: forks[0].close, 3: forks[1].close})
+    assert dev.list_skips() == [(PAY, "you skipped it"), (RENAME, "you skipped it")]
+    assert dev.warnings == []
+
+
+def test_its_own_failure_is_reported_and_ends_the_forks(dev):
+    fork = dev.send(PAY)
+    dev.connect().send(make_visit(RENAME, writer="no version"))
+    dev.end()
+    assert "--races has failed" in dev.warnings[0]
+    assert (dev.list_skips(), fork.hear()[-1]) == ([(PAY, "spanproof failed")], END)
+
+
+def test_a_run_without_writes_says_so(dev):
+    dev.end()
+    nothing = Record(skipped="no request wrote to a database, so nothing was raced")
+    assert dev.list_records() == [nothing, Record(tried=(0, 0, 0))]
+    assert dev.spans[0]["service"] == "default"

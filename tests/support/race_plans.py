@@ -1,0 +1,73 @@
+"""Requests, changes and races as `dev --races` hears of them from its forks."""
+
+from itertools import count
+
+from spanproof.findings.replays import WRONG_ROWS, Proof, Row
+from spanproof.probe.races.model import Change
+from spanproof.probe.races.serving.messages import WSGI, Request, Result, Visit
+from spanproof.serve.dev.races import following
+
+ROW = {"name": "old", "fee": "30", "plan": "basic", "last_seen": "2030-01-01 10:00:00"}
+LATER = "2030-01-01 11:00:00"
+
+_moments = count(1)
+
+
+def make_visit(
+    route, key=1, *, writes=("UPDATE member",), written=("member",), read=(), body=b"", **fields
+):
+    """A request to `route`, such as "POST /pay", that has answered 200. Each is later."""
+    method, _, path = route.rpartition(" ")
+    request, moment = Request(method or "POST", f"{path}/{key}", "", (), body), next(_moments)
+    written = written if writes else ()
+    tables = (*written, *read), len(written)
+    visit = Visit(request, route, 200, writes, *tables, WSGI, "app", "1", moment, "", f"{moment:x}")
+    return visit._replace(**fields)
+
+
+def update(key=1, table="member", **columns):
+    return Change(table, (("id", str(key)),), ROW, ROW | columns)
+
+
+def insert(key=1, table="member"):
+    return update(key, table)._replace(old={})
+
+
+def delete(key=1, table="member"):
+    return update(key, table)._replace(new={})
+
+
+def make_proof(routes, code=WRONG_ROWS, key="member in pay", *, read_line=1, **fields):
+    texts = (
+        "kind",
+        "message",
+        "gist",
+        "summary",
+        "database",
+        "advice",
+        "test",
+        "trace_id",
+        "span_id",
+    )
+    schedule = [
+        Row("B", "SELECT", "views.py", 99),
+        Row("A", "SELECT", "views.py", read_line, role="read"),
+    ]
+    defaults = dict.fromkeys(texts, "") | {"table": "member", "outcomes": [], "notes": []}
+    return Proof(code, key, requests=routes, routes=routes, schedule=schedule, **defaults | fields)
+
+
+def make_result(*proofs, changes=(), second=None, **fields):
+    """A result whose races are proofs already; see `accept_proofs`. Both change the same rows."""
+    races = tuple((proof, None) for proof in proofs)
+    return Result(races, tuple(changes), tuple(changes if second is None else second), **fields)
+
+
+def accept_proofs(monkeypatch):
+    """Let a proof stand for its race, or a function from the changed columns to a proof."""
+
+    def write_proof(race, _lasting, _visits, _n_before, changed):
+        return race(changed) if callable(race) else race
+
+    monkeypatch.setattr(following, "write_proof", write_proof)
+    monkeypatch.setattr(following, "describe_overwrite", lambda proof, *_: f"also {proof.gist}")
