@@ -14,6 +14,7 @@ from typing import Final
 
 from spanproof.findings.credentials import hide_credentials
 from spanproof.guards.repeats import repeat_possessively
+from spanproof.probe import writes
 from spanproof.table.texts import MASK
 
 # The patterns are compiled when they are first used: most checks need none of them.
@@ -35,11 +36,6 @@ _BATCH_MIN: Final = 10  # values that make a list a batch, whatever else the sta
 
 _SQL: Final = r"(?i)\W*(?:SELECT|INSERT|UPDATE|DELETE|WITH|MERGE|REPLACE|CALL|EXEC)\b"
 _READ: Final = r"(?i)\W*(?:SELECT|WITH|H?GET|HGETALL)\b"
-_CHANGE: Final = r"(?:INSERT|UPDATE|DELETE|MERGE)\b"
-_WRITE: Final = (
-    rf"(?i)^\W*+(?:{_CHANGE}|(?:REPLACE|UPSERT|TRUNCATE|COPY|CALL|EXEC(?:UTE)?|CREATE|ALTER|DROP)\b)"
-    rf"|[;()] ?{_CHANGE}"  # after another statement, or in or after WITH
-)
 _UNSTABLE: Final = (
     r"(?i)(?:\b(?:nextval|rand(?:om)?|newid)|uuid(?:_generate)?(?:_?v\d)?|advisory\w{0,20}+) ?\("
     r"|\bFOR (?:NO KEY )?UPDATE\b|\bNEXT VALUE FOR\b|\.nextval\b"
@@ -137,7 +133,7 @@ def is_stable_read(shape: str) -> bool:
 @lru_cache(maxsize=2048)  # it is asked for the statements of each request
 def is_write(shape: str) -> bool:
     """Whether it may change rows."""
-    return bool(re.search(_WRITE, drop_comments(shape)))
+    return writes.is_write(drop_comments(shape))
 
 
 def _is_lookup(shape: str) -> bool:

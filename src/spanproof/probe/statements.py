@@ -60,6 +60,12 @@ def _mask(statement: str, is_mysql: bool) -> tuple[str, str, str]:
     )
 
 
+@lru_cache(512)
+def drop_comments(text: str) -> str:
+    """Return a masked text without its comments, and with single spaces between its words."""
+    return " ".join(re.sub(f"(?s){_COMMENT}", " ", text).split())
+
+
 def hash_values(literals: str, values: object) -> str:
     """Return a text that is equal for equal values, or "" if they cannot be compared."""
     try:

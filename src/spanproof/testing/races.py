@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import inspect
-import re
 import sys
 from collections.abc import Callable
 
@@ -53,9 +52,20 @@ def assert_no_race(first: Callable[[], object], second: Callable[[], object] | N
     try:
         race = replay(first, second)
     except NotReplayedError as error:
-        details = re.sub(r"(?m)^/.*?(?=:\d+: )", lambda path: shorten_path(path[0]), error.details)
-        lines = [f"not replayed: {error.reason}", *details.splitlines()]
-        lines += [f"help: {error.hint}"] * bool(error.hint)
-        raise ReplayError("\n  ".join(printable(line, 400) for line in lines)) from None
+        raise ReplayError(_explain(error)) from None
     if race:
         raise AssertionError(describe_race(race))
+
+
+def _explain(error: NotReplayedError) -> str:
+    """Word the reason for the author of a test."""
+    lines = [f"not replayed: {error.reason}"]
+    for place in error.lines:
+        path = shorten_path(place.path) if place.path.startswith("/") else place.path
+        lines.append(f"{path}:{place.line}: {place.text}")
+    if error.error:
+        lines += error.error.describe().splitlines()
+    lines += error.traceback.splitlines()
+    if hint := error.hint or error.test_hint:
+        lines.append(f"help: {hint}")
+    return "\n  ".join(printable(line, 400) for line in lines)

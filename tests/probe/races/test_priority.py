@@ -5,9 +5,8 @@ from types import SimpleNamespace
 import pytest
 
 from spanproof.probe import spool
-from spanproof.probe.races import scheduling
+from spanproof.probe.races import monitoring
 from spanproof.probe.races.handles import Handle
-from spanproof.probe.races.model import Schedule
 from spanproof.probe.races.serving import priority, watching
 from spanproof.probe.races.serving.priority import CLAIM_NS, are_processors_claimed
 
@@ -25,8 +24,8 @@ def clock(tmp_path, monkeypatch):
     monkeypatch.setattr(spool, "folder", str(tmp_path))
     for module in (priority, watching):
         monkeypatch.setattr(module, "read_clock", lambda: clock.ns)
-    monkeypatch.setattr(scheduling, "read_seconds", lambda: clock.ns / 1e9)
-    monkeypatch.setattr(scheduling, "wait_for_input", wait)
+    monkeypatch.setattr(monitoring, "read_seconds", lambda: clock.ns / 1e9)
+    monkeypatch.setattr(monitoring, "wait_for_input", wait)
     return clock
 
 
@@ -71,10 +70,9 @@ def test_a_request_is_answered_when_dev_is_gone(tmp_path):
 def test_a_run_waits_up_to_a_limit_and_does_not_count_that_time(clock, claimed_s, waited_s):
     worker = Handle("A", None, None, [])
     worker.list_readers = dict
-    stage = scheduling.Stage({}, None, None, None, -1, -1, [], are_processors_claimed)
-    scheduler, start = scheduling._Scheduler(stage, [worker], Schedule("A"), []), clock.ns
+    monitor, start = monitoring.Monitor([worker], [], -1, -1, are_processors_claimed), clock.ns
     priority.claim_processors(start + int(claimed_s * 1e9))
     for _ in range(3):
-        scheduler._serve(worker, 0)
+        monitor.serve(worker, 0)
     assert (clock.ns - start) / 1e9 == pytest.approx(waited_s, abs=0.01)
-    assert scheduler._measure() == pytest.approx(0, abs=0.001)
+    assert monitor.measure_seconds() == pytest.approx(0, abs=0.001)

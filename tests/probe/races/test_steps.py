@@ -2,15 +2,19 @@
 
 import re
 from types import SimpleNamespace
+from unittest import mock
 
 import pytest
 from tests.support.paths import ROOT
 
+from spanproof.probe.races import steps, worker
 from spanproof.probe.races.answers import read_result
 from spanproof.probe.races.copies.base import Route
 from spanproof.probe.races.hooks.effects import ACTING_WORDS
-from spanproof.probe.races.steps import read_sql
+from spanproof.probe.races.model import BUSY, DEADLOCK, DUPLICATE
 from spanproof.testing import ReplayError, assert_no_race
+
+pytestmark = pytest.mark.every_case
 
 ROUTE = Route("PostgreSQL", "", None, frozenset({"a", "s.B", "c d"}), frozenset({"view"}))
 
@@ -26,11 +30,92 @@ ROUTE = Route("PostgreSQL", "", None, frozenset({"a", "s.B", "c d"}), frozenset(
         ("BEGIN IMMEDIATE", "lock", ()),
         ("WITH n AS (UPDATE a SET x = 1 RETURNING x) SELECT * FROM n", "write", ("a",)),
         ("CALL anything()", "write", ()),
+        ("UPDATE a SET x = (SELECT x FROM view)", "write", ("a",)),
+        ("DO $$ BEGIN END $$", "write", ()),
+        ("SELECT nextval('numbers')", "write", ()),
+        ("SET x = nextval", "neutral", ()),
+        ("LOCK TABLE a", "lock", ("a",)),
+        ("END", "commit", ()),
         ("SAVEPOINT s1", "neutral", ()),
     ],
 )
 def test_statements(statement, action, tables):
-    assert read_sql(statement, ROUTE)[::2] == (action, tables)
+    step = steps.read_sql(statement, ROUTE)
+    assert (step.action, step.tables) == (action, tables)
+
+
+def test_errors_are_named_alike_for_every_driver():
+    deadlock, wrapped = Exception(), Exception()
+    deadlock.sqlstate, wrapped.__cause__ = "40P01", deadlock
+    assert steps.name_error(deadlock) == steps.name_error(wrapped) == DEADLOCK
+    assert steps.name_error(Exception("database is locked")) == BUSY
+    assert steps.name_error(Exception("UNIQUE constraint failed: a.x")) == DUPLICATE
+    assert steps.name_error(KeyError("x")) == "KeyError"
+
+
+def frame(path):
+    return re.sub("^lib/", "/env/site-packages/", path), 1, "function"
+
+
+ORM, GENERIC = frame("lib/django/db/models/query.py"), frame("lib/django/views/generic/edit.py")
+HANDLER, PYTHON = frame("lib/django/core/handlers/base.py"), frame(re.__file__)
+INSTALLED, MOCK = frame("lib/allauth/utils.py"), frame(mock.__file__)
+VIEW, SERVICE, MIDDLEWARE = (frame(f"/app/{name}.py") for name in ("views", "pay", "middleware"))
+TEST = frame("/app/test_pay.py")
+
+
+@pytest.mark.parametrize(
+    ("stack", "place"),
+    [
+        ((ORM, SERVICE, VIEW, HANDLER, TEST), SERVICE),
+        ((ORM, INSTALLED, VIEW, HANDLER, TEST), VIEW),
+        ((ORM, GENERIC, INSTALLED, TEST), INSTALLED),
+        ((ORM, GENERIC, TEST), TEST),
+        ((ORM, INSTALLED, frame("lib/allauth/views.py")), INSTALLED),
+        ((ORM, PYTHON, GENERIC, HANDLER, MIDDLEWARE, TEST), GENERIC),
+        ((ORM, HANDLER, MIDDLEWARE, TEST), MIDDLEWARE),
+        ((ORM, PYTHON), ("", 0, "")),
+    ],
+)
+def test_the_place_of_a_step_is_the_line_that_the_user_can_best_change(stack, place):
+    assert steps.choose_place(stack) == place
+
+
+@pytest.mark.parametrize(
+    ("function", "line", "is_skipped"),
+    [
+        ("save", "super().save()", True),
+        ("create", "super().create(**kwargs)", True),
+        ("create", "super().create(paid=True)", False),
+        ("save", "self.order.save()", False),
+    ],
+)
+def test_a_line_that_only_hands_a_call_on_is_no_place(tmp_path, function, line, is_skipped):
+    (tmp_path / "models.py").write_text(line)
+    model = str(tmp_path / "models.py"), 1, function
+    assert steps.choose_place((ORM, model, VIEW, TEST)) == (VIEW if is_skipped else model)
+
+
+def test_the_callers_end_at_the_view():
+    stack = ORM, PYTHON, INSTALLED, SERVICE, GENERIC, VIEW, HANDLER, MIDDLEWARE
+    assert steps.list_callers(stack) == (VIEW, GENERIC, SERVICE, INSTALLED)
+
+
+def test_a_stack_ends_at_the_function_that_is_raced():
+    assert steps.cut_stack([ORM, VIEW, frame(worker.__file__), TEST]) == (ORM, VIEW)
+
+
+@pytest.mark.parametrize(
+    ("stack", "is_mocked"),
+    [
+        ((ORM, TEST, MOCK, VIEW, TEST), True),
+        ((ORM, SERVICE, VIEW, HANDLER, TEST), False),
+        ((ORM, VIEW, TEST, GENERIC, TEST), False),
+        ((ORM, VIEW), False),
+    ],
+)
+def test_a_step_is_mocked_if_the_application_reaches_it_through_a_test(stack, is_mocked):
+    assert steps.is_mocked(stack) is is_mocked
 
 
 @pytest.mark.parametrize(

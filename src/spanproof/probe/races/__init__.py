@@ -11,7 +11,8 @@ the serial runs are the oracle, and a schedule that ends otherwise is the proof.
 All are forks, so the functions keep their mocks and settings. Each function has a process of its
 own, as under a server with two workers: two threads would share the test's client and session.
 
-Begin with `model`, then read `searching`, `scheduling` and `comparing`. The `hooks` lead a worker
+Begin with `model`, then read the three modules that decide: `searching`, `scheduling` and
+`comparing`. `staging` and `monitoring` give the scheduler its processes. The `hooks` lead a worker
 to the `copies`, and the `sandbox` stops whatever goes elsewhere. The probe's rules for hooks do not
 bind these, since they are installed only in a worker.
 """

@@ -15,41 +15,57 @@ from typing import Any, Final
 from ..files import APPLICATION, DISPATCHER, find_installed
 from ..masks import mask_message
 from ..places import rank_path
-from .model import Answer
+from .model import EXCEPTION, RESPONSE, RESULT, Answer, CodeLine, Ending, Raised
 
 _FRAMES_MAX: Final = 4
+_PARTS_MAX: Final = 8  # of a tuple or a list that a function returns
 _STATUSES: Final = frozenset(status.value for status in HTTPStatus if status >= 200)
 _REFUSALS: Final = ("StaleDataError", "ValidationError", "Http404")  # wherever they are raised
 _OF_CRASHES: Final = ("builtins", "django.db", "sqlalchemy", "psycopg", "asyncpg", "sqlite3")
 
 
 def read_result(result: Any, *, has_request: bool) -> Answer:
-    """A bare number is a status only after a request."""
+    """Return the answer of a function that has returned this."""
     if isinstance(result, Answer):
         return result
     if result is None or isinstance(result, bool):
-        return Answer(f"returns {result}")
+        return Answer((Ending(RESULT, repr(result)),))
     if type(result) in (tuple, list):  # several responses, or the result of `get_or_create`
-        parts = [read_result(part, has_request=has_request) for part in result[:8]]
-        if parts := [part for part in parts if re.match("answers|returns (True|False)", part.text)]:
+        parts = [read_result(part, has_request=has_request) for part in result[:_PARTS_MAX]]
+        if parts := [part for part in parts if _is_telling(part.endings[0])]:
             worst = max(parts, key=lambda part: (part.is_failure, part.is_refusal))
-            return worst._replace(text=", ".join(part.text for part in parts))
-    headers = getattr(result, "headers", None)
-    if headers is not None:
+            return worst._replace(endings=tuple(end for part in parts for end in part.endings))
+    if (status := _read_status(result, has_request=has_request)) is not None:
+        return _read_response(result, status)
+    is_empty = type(result) in (int, str, list, tuple, dict, set) and not result
+    return Answer((Ending(RESULT, repr(result) if is_empty else ""),))
+
+
+def _is_telling(ending: Ending) -> bool:
+    """Return whether this part of a result says how its function has fared."""
+    return ending.kind == RESPONSE or ending.value in ("True", "False")
+
+
+def _read_status(result: Any, *, has_request: bool) -> int | None:
+    """Return the status of a response. A bare number is a status only after a request."""
+    if getattr(result, "headers", None) is not None:
         status = getattr(result, "status_code", None) or getattr(result, "status", None)
-    else:
-        status = result if has_request and isinstance(result, int) else None
-    if not isinstance(status, int) or (headers is None and status not in _STATUSES):
-        is_empty = type(result) in (int, str, list, tuple, dict, set) and not result
-        return Answer(f"returns {result!r}" if is_empty else "returns a value")
+        return int(status) if isinstance(status, int) else None
+    if has_request and isinstance(result, int) and result in _STATUSES:
+        return int(result)
+    return None
+
+
+def _read_response(response: Any, status: int) -> Answer:
+    headers = getattr(response, "headers", None)
     target = str(headers.get("Location") or "") if headers and 300 <= status < 400 else ""
     location = re.sub(r"[^/]*\d[^/]*", "…", re.split("[?#]", target)[0])
     is_refusal = 400 <= status < 500 or bool(re.search(r"(?i)(log|sign)[_-]?in\b", location))
     method = ""
     with suppress(Exception):  # clients differ, and httpx raises an error if it has none
-        request = result.request
+        request = response.request
         method = str(request["REQUEST_METHOD"] if isinstance(request, dict) else request.method)
-    return Answer(f"answers {int(status)}", location, status >= 500, is_refusal, method=method)
+    return Answer((Ending.of_status(status),), location, status >= 500, is_refusal, method=method)
 
 
 def read_error(error: BaseException) -> Answer:
@@ -66,7 +82,10 @@ def read_error(error: BaseException) -> Answer:
     )
     is_refusal = is_deliberate and not is_request
     own = [place for place in places if rank_path(place[0]) <= APPLICATION][-_FRAMES_MAX:]
-    lines = [f"{path}:{line}: {linecache.getline(path, line).strip()}" for path, line in own]
-    message = mask_message(str(error)).partition("\n")[0]
-    details = "\n".join((*lines, f"{kind.__name__}: {message}"))
-    return Answer(f"raises {kind.__name__}", "", not is_refusal, is_refusal, details)
+    lines = tuple(read_line(path, line) for path, line in own)
+    raised = Raised(kind.__name__, mask_message(str(error)).partition("\n")[0], lines)
+    return Answer((Ending(EXCEPTION, raised.name),), "", not is_refusal, is_refusal, raised)
+
+
+def read_line(path: str, line: int) -> CodeLine:
+    return CodeLine(path, line, linecache.getline(path, line).strip())

@@ -1,126 +1,222 @@
-"""Whether a run ends as a serial order does."""
+"""Decides whether a run ends as a serial order does.
+
+The *outcome* of a run is the rows that it has changed, its effects (mails, tasks and the like),
+and the answers of its two functions. Two outcomes are compared only after they have been *masked*:
+what differs between two runs of the same serial order, such as a time or a new key, is hidden.
+
+`Oracle.allows` is the decision. It accepts a run in two cases:
+
+1. Its outcome is that of one of the two serial orders.
+2. One function has *declined*, as with a 409 for a stale version, and has left nothing behind.
+"""
 
 from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
+from typing import Final, NamedTuple
 
-from .masking import TIME, VARIES, choose_mask
+from .masking import TIME, VARIES, Mask, choose_mask
 from .model import DEADLOCK, NAMES, Change, Outcome, Row, Run, Value, name_other
 
-Column = tuple[str, str, bool]  # its table, its name, and whether its rows are new
+ROWS, EFFECTS, ANSWERS = "rows", "effects", "answers"  # the parts of an outcome
+_MASKED_TIME: Final = TIME + VARIES
+
+
+class Column(NamedTuple):
+    """What gets one mask. A column may vary in new rows, and yet be exact in updated ones."""
+
+    table: str
+    name: str
+    is_of_new_rows: bool
+
+
+class Disagreement(NamedTuple):
+    """What differs between two runs of the same serial order, in spite of the masks."""
+
+    part: str  # of their outcomes
+    table: str = ""
 
 
 class Oracle:
-    """The serial runs, which may repeat each order."""
+    """Knows how the serial orders end, and what varies in them anyway.
+
+    It gets at least one run of each order. With only one, nothing is known to vary, and so nothing
+    is masked. `serial` has the first run of each order, masked, by the function that begins.
+    """
 
     def __init__(self, runs: list[Run]) -> None:
         orders = [[run for run in runs if run.schedule.first == name] for name in NAMES]
-        # The outcomes within each group should be equal.
+        # The outcomes in one group should be equal: those of A then B, of B then A, of A, and of B.
         self._groups = [[run.outcome for run in order] for order in orders]
         self._groups += [[run.alone for run in order if run.alone] for order in orders]
-        self._has_locations = all(
-            len({tuple(one.location for one in outcome.answers.values()) for outcome in group}) == 1
-            for group in self._groups
-        )
-        values = [list(map(_collect_values, group)) for group in self._groups]
-        self._masks = {
-            column: choose_mask([[outcome[column] for outcome in group] for group in values])
-            for column in {own for group in values for outcome in group for own in outcome}
-        }
+        self._masks = _choose_masks(self._groups)
+        self._do_locations_vary = any(map(_do_locations_vary, self._groups))
         self.serial = {name: self.mask_run(order[0]) for name, order in zip(NAMES, orders)}
 
-    def find_disagreement(self) -> str:
-        """Return what differs between repetitions in spite of the masks, or ""."""
-        for group in self._groups:
-            first, *others = map(self.mask, group)
-            for other in others:
-                if tables := sorted(own.table for own in list_differences(first, other)):
-                    return f"the rows of {tables[0]}"
-                if not is_equal(first, other):
-                    return "the answers" if first.effects == other.effects else "the mails or tasks"
-        return ""
-
     def allows(self, run: Run) -> bool:
+        """Return whether this run shows no race."""
         outcome = self.mask(run.outcome)
         if any(is_equal(outcome, serial.outcome) for serial in self.serial.values()):
             return True
-        if any(step.error == DEADLOCK for step in run.steps):  # whatever a handler made of it
+        # A deadlock is a fault even if a handler turns it into a polite refusal.
+        if any(step.error == DEADLOCK for step in run.steps):
             return False
-        return any(list_traces(name, outcome, self.serial) == [] for name in NAMES)
+        # To notice the conflict and to give up cleanly is optimistic locking, which is right.
+        return any(
+            has_declined(name, outcome, self.serial)
+            and not list_leftovers(name, outcome, self.serial)
+            for name in NAMES
+        )
+
+    def find_disagreement(self) -> Disagreement | None:
+        """Return what differs between the repetitions of a serial order, or None if they agree."""
+        for group in self._groups:
+            first, *repetitions = map(self.mask, group)
+            for repetition in repetitions:
+                if changes := list_differences(first, repetition):
+                    return Disagreement(ROWS, min(change.table for change in changes))
+                if first.effects != repetition.effects:
+                    return Disagreement(EFFECTS)
+                if not _have_same_answers(first, repetition):
+                    return Disagreement(ANSWERS)
+        return None
 
     def mask_run(self, run: Run) -> Run:
         alone = self.mask(run.alone) if run.alone else None
         return run._replace(outcome=self.mask(run.outcome), alone=alone)
 
     def mask(self, outcome: Outcome) -> Outcome:
-        """An update keeps only its changed columns in `new`, and a new row loses its `key`."""
-        changes = []
-        for change in outcome.changes:
-            new: Row = {
-                name: value if value is None else mask(value)
-                for name, value in _list_cells(change)
-                if (mask := self._masks.get((change.table, name, not change.old), str))
-            }
-            if new or not change.new or not change.old:
-                changes.append(change._replace(key=change.key if change.old else (), new=new))
+        """Return the outcome without what varies anyway."""
+        changes = tuple(filter(None, map(self._mask_change, outcome.changes)))
         answers = outcome.answers
-        if not self._has_locations:
+        if self._do_locations_vary:  # as after a redirect to a random slug
             answers = {name: answer._replace(location="") for name, answer in answers.items()}
-        return Outcome(answers, outcome.effects, tuple(changes))
+        return Outcome(answers, outcome.effects, changes)
+
+    def _mask_change(self, change: Change) -> Change | None:
+        """Return it with only the masked values that it sets in `new`, or None if none is left."""
+        values: Row = {}
+        for column, value in _list_set_values(change):
+            mask = self._masks.get(column, str)  # what no serial run sets is compared exactly
+            if mask is None:  # the serial runs do not even agree on whether it is set
+                continue
+            values[column.name] = None if value is None else mask(value)
+        if not change.old:  # the key of a new row depends on who comes first
+            return change._replace(key=(), new=values)
+        if _is_update(change) and not values:
+            return None
+        return change._replace(new=values)
 
 
-def list_traces(loser: str, outcome: Outcome, serial: dict[str, Run]) -> list[str] | None:
-    """If it has declined, return the tables and effects in which it has still left something.
+def has_declined(loser: str, outcome: Outcome, serial: dict[str, Run]) -> bool:
+    """Return whether the function `loser` has given up and said so, while the other succeeded.
 
-    Without any, that is optimistic locking. A time such as `last_seen` does not count.
+    The outcome and the serial runs are masked.
     """
     winner = name_other(loser)
-    usual, expected = serial[loser].alone, serial[winner].alone
-    assert usual
-    assert expected
-    if not usual.changes:  # a reader with another answer has seen half a change
-        return None
-    answer = outcome.answers[loser]
-    has_declined = not answer.is_failure and answer[:2] != usual.answers[loser][:2]
-    if not has_declined or outcome.answers[winner][:2] != expected.answers[winner][:2]:
-        return None
-    effects = Counter(outcome.effects)
-    effects.subtract(expected.effects)
-    tables = {one.table for one in list_differences(outcome, expected) if not _is_touch(one)}
-    return sorted(tables) + sorted(effect for effect in effects if effects[effect])
+    loser_alone, winner_alone = _get_alone(serial, loser), _get_alone(serial, winner)
+    # A function that only reads has nothing to give up. With another answer, it saw half a change.
+    if not loser_alone.changes:
+        return False
+    # A crash is no way to decline.
+    if outcome.answers[loser].is_failure:
+        return False
+    # With its usual answer, its user believes that the work was done.
+    if outcome.answers[loser].visible == loser_alone.answers[loser].visible:
+        return False
+    # If both give up, nobody's work is done.
+    return outcome.answers[winner].visible == winner_alone.answers[winner].visible
 
 
-def _is_touch(change: Change) -> bool:
-    times = (re.match(TIME + VARIES, value or "") for value in change.new.values())
-    return bool(change.old and change.new) and all(times)
+def list_leftovers(loser: str, outcome: Outcome, serial: dict[str, Run]) -> list[str]:
+    """Return the tables, and then the effects, that are not as if the other had run alone.
+
+    The list is empty if the function `loser` has not declined. All outcomes are masked.
+    """
+    if not has_declined(loser, outcome, serial):
+        return []
+    expected = _get_alone(serial, name_other(loser))
+    # Middleware may note a time such as `last_seen` even for a request that is refused.
+    changes = [change for change in list_differences(outcome, expected) if not _is_touch(change)]
+    n_more = Counter(outcome.effects)
+    n_more.subtract(expected.effects)
+    effects = [effect for effect in n_more if n_more[effect]]
+    return sorted({change.table for change in changes}) + sorted(effects)
 
 
-def is_equal(one: Outcome, other: Outcome) -> bool:
-    """Both are masked."""
-    answers = [{name: own[:2] for name, own in each.answers.items()} for each in (one, other)]
-    is_same_outside = answers[0] == answers[1] and one.effects == other.effects
-    return is_same_outside and not list_differences(one, other)
+def is_equal(first: Outcome, second: Outcome) -> bool:
+    """Return whether two masked outcomes have the same answers, effects and rows."""
+    return (
+        _have_same_answers(first, second)
+        and first.effects == second.effects
+        and not list_differences(first, second)
+    )
 
 
-def list_differences(one: Outcome, other: Outcome) -> list[Change]:
-    """Return the changes that one of them has more often than the other."""
-    counts = Counter(map(_identify, one.changes))
-    counts.subtract(map(_identify, other.changes))
-    return [change for change in (*one.changes, *other.changes) if counts[_identify(change)]]
+def list_differences(first: Outcome, second: Outcome) -> list[Change]:
+    """Return the changes that one masked outcome has more often than the other, from both."""
+    n_more = Counter(map(_identify, first.changes))
+    n_more.subtract(map(_identify, second.changes))
+    return [change for change in (*first.changes, *second.changes) if n_more[_identify(change)]]
+
+
+def _get_alone(serial: dict[str, Run], name: str) -> Outcome:
+    """Return the outcome of this function when nothing else has run."""
+    outcome = serial[name].alone
+    assert outcome
+    return outcome
+
+
+def _have_same_answers(first: Outcome, second: Outcome) -> bool:
+    names = first.answers.keys()
+    return all(first.answers[name].visible == second.answers[name].visible for name in names)
 
 
 def _identify(change: Change) -> object:
-    return change.table, change.key, tuple(change.new.items())
+    """Return what equal changes share. The old values are the same in every run."""
+    return change.row, tuple(change.new.items())
 
 
-def _list_cells(change: Change) -> list[tuple[str, Value]]:
-    return [cell for cell in change.new.items() if not change.old or change.old[cell[0]] != cell[1]]
+def _is_update(change: Change) -> bool:
+    return bool(change.old and change.new)
+
+
+def _is_touch(change: Change) -> bool:
+    """Return whether this masked change only sets times from the clock in an existing row."""
+    values = (value or "" for value in change.new.values())
+    return _is_update(change) and all(re.match(_MASKED_TIME, value) for value in values)
+
+
+def _list_set_values(change: Change) -> list[tuple[Column, Value]]:
+    """Return all values of a new row, those of an update that differ, and none of a deletion."""
+    is_new = not change.old
+    return [
+        (Column(change.table, name, is_new), value)
+        for name, value in change.new.items()
+        if is_new or value != change.old[name]
+    ]
+
+
+def _do_locations_vary(group: list[Outcome]) -> bool:
+    """Return whether these outcomes, which should be equal, redirect to different paths."""
+    locations = {tuple(answer.location for answer in outcome.answers.values()) for outcome in group}
+    return len(locations) > 1
+
+
+def _choose_masks(groups: list[list[Outcome]]) -> dict[Column, Mask | None]:
+    """Return the weakest mask of each column under which the outcomes of every group agree."""
+    values = [[_collect_values(outcome) for outcome in group] for group in groups]
+    columns = {column for group in values for by_column in group for column in by_column}
+    return {
+        column: choose_mask([[by_column[column] for by_column in group] for group in values])
+        for column in columns
+    }
 
 
 def _collect_values(outcome: Outcome) -> dict[Column, list[Value]]:
     values: dict[Column, list[Value]] = defaultdict(list)
     for change in outcome.changes:
-        for name, value in _list_cells(change):
-            values[change.table, name, not change.old].append(value)
+        for column, value in _list_set_values(change):
+            values[column].append(value)
     return values

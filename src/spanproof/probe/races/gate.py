@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import linecache
 import os
 import threading
 from collections.abc import Callable, Iterator
@@ -10,6 +9,7 @@ from contextlib import AbstractContextManager, contextmanager
 from functools import wraps
 from typing import Any, Final, NoReturn
 
+from .answers import read_line
 from .copies.base import Route
 from .copies.folder import describe_full_disk
 from .model import LOCK, WRITE, Frame, NotReplayedError
@@ -43,8 +43,9 @@ class Gate:
         with self._talking:
             return self._channel.ask(*message)
 
-    def refuse(self, deed: str, hint: str = MOCK_IT) -> NoReturn:
-        self.end(make_refusal(self.name, deed, hint, read_stack()))
+    def refuse(self, deed: str, hint: str = "", *, test_hint: str = MOCK_IT) -> NoReturn:
+        """End the replay for what the function does. A `hint` takes the place of `test_hint`."""
+        self.end(make_refusal(self.name, deed, read_stack(), hint, "" if hint else test_hint))
 
     def end(self, reason: NotReplayedError) -> NoReturn:
         """End the replay. Raising it would not do, since the application could catch that."""
@@ -107,10 +108,12 @@ def is_locked(lock: Any) -> bool:
     return lock.locked() if hasattr(lock, "locked") else repr(lock).startswith("<locked")
 
 
-def make_refusal(worker: str, deed: str, hint: str, stack: tuple[Frame, ...]) -> NotReplayedError:
-    path, line, _ = choose_place(stack)
-    details = f"{path}:{line}: {linecache.getline(path, line).strip()}"
-    return NotReplayedError(f"function {worker} {deed}", hint, details if path else "")
+def make_refusal(
+    worker: str, deed: str, stack: tuple[Frame, ...], hint: str = "", test_hint: str = ""
+) -> NotReplayedError:
+    path, line, _function = choose_place(stack)
+    lines = (read_line(path, line),) if path else ()
+    return NotReplayedError(deed, hint, test_hint=test_hint, workers=(worker,), lines=lines)
 
 
 def replace(owner: Any, *names: str) -> Callable[[Callable[..., Any]], None]:

@@ -98,17 +98,14 @@ class Handle:
         """A cursor in the server takes its locks while it is read, which is outside any step."""
         return self._uses(POSTGRESQL) and bool(self.running or self.idle_seconds)
 
-    def interrupt(self, deed: str, hint: str, thread: int = 0) -> NotReplayedError:
-        """End it, and return an error that names the line at which the thread stood."""
-        stack: tuple[Frame, ...] = ()
+    def interrupt(self, thread: int = 0) -> tuple[Frame, ...]:
+        """End it, and return the stack of this thread, or of its main thread."""
         with suppress(OSError):
             call_kernel("tgkill", self.process, thread or self.process, STACK_SIGNAL)
             wait_for_input([self._channel.descriptor], 2)
             text = read_file(self._setting.name_stack_file(self.process)).decode("unicode_escape")
-            stack = cut_stack((path, int(n), name) for path, n, name in re.findall(_FRAME, text))
-        if hint == MOCK_IT and any(re.search(_DRIVERS, path) for path, _, _ in stack):
-            hint = _USE_THE_ORM
-        return make_refusal(self.name, deed, hint, stack)
+            return cut_stack((path, int(n), name) for path, n, name in re.findall(_FRAME, text))
+        return ()
 
     def _take_listener(self) -> None:
         passed = self._channel.socket.recvmsg(1, _socket.CMSG_SPACE(4))[1]
@@ -134,7 +131,10 @@ class Handle:
         try:
             self._guard.answer(held)
         except ForbiddenError as error:
-            raise self.interrupt(str(error), MOCK_IT, held.thread) from None
+            stack = self.interrupt(held.thread)
+            if any(re.search(_DRIVERS, path) for path, _line, _function in stack):
+                raise make_refusal(self.name, str(error), stack, _USE_THE_ORM) from None
+            raise make_refusal(self.name, str(error), stack, test_hint=MOCK_IT) from None
 
     def _read(self) -> None:
         try:

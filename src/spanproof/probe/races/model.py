@@ -14,18 +14,69 @@ READ, LOCK, WRITE, COMMIT, NEUTRAL = "read", "lock", "write", "commit", "neutral
 # The errors by which a database reports a conflict.
 DEADLOCK, DUPLICATE = "deadlock", "duplicate key"
 BUSY, NOT_SERIALIZABLE = "database is locked", "serialization failure"
+# How a function ends.
+RESPONSE, RESULT, EXCEPTION = "response", "result", "exception"
 
 Value = Optional[str]
 Row = dict[str, Value]
 Frame = tuple[str, int, str]  # a path, a line and a function
 
 
-class NotReplayedError(Exception):
-    """There is no verdict. `details` are lines of a traceback."""
+class CodeLine(NamedTuple):
+    """A line of the application, with its source."""
 
-    def __init__(self, reason: str, hint: str = "", details: str = "") -> None:
-        super().__init__(reason, hint, details)
-        self.reason, self.hint, self.details = reason, hint, details
+    path: str
+    line: int
+    text: str
+
+
+class Raised(NamedTuple):
+    """An exception. `lines` are the application's own in its traceback, innermost last."""
+
+    name: str  # of its class
+    message: str  # the first line, with its values masked
+    lines: tuple[CodeLine, ...] = ()
+
+    def describe(self) -> str:
+        return f"{self.name}: {self.message}"
+
+
+class NotReplayedError(Exception):
+    """There is no verdict. A test and `dev` each word the reason for their own readers.
+
+    text       the reason; if there are `workers`, only what is said of them, such as "uses MySQL"
+    hint       what to do, wherever the replay runs
+    test_hint  what to do in a test; it means nothing under `dev`
+    kind       one of those in `reasons.py`, if it is about the functions and not their surroundings
+    lines      where the application stood
+    error      what the application raised there
+    traceback  of a failure of spanproof itself
+    """
+
+    def __init__(
+        self,
+        text: str,
+        hint: str = "",
+        *,
+        test_hint: str = "",
+        kind: str = "",
+        workers: tuple[str, ...] = (),
+        lines: tuple[CodeLine, ...] = (),
+        error: Raised | None = None,
+        traceback: str = "",
+    ) -> None:
+        super().__init__(text, hint)
+        self.text, self.hint, self.test_hint, self.kind = text, hint, test_hint, kind
+        self.workers, self.lines, self.error, self.traceback = workers, lines, error, traceback
+
+    @property
+    def reason(self) -> str:
+        """The whole reason, in the words of a test."""
+        if not self.workers:
+            return self.text
+        if len(self.workers) > 1:
+            return f"the two functions {self.text}"
+        return f"function {self.workers[0]} {self.text}"
 
 
 class OwnRoleNeededError(NotReplayedError):
@@ -63,16 +114,56 @@ class Step(NamedTuple):
     has_begun: bool = False  # SQLite's driver was in a transaction; by default only after a write
 
 
-class Answer(NamedTuple):
-    """How a function ended. Only `text` and `location` are compared."""
+class Ending(NamedTuple):
+    """What the caller of a function gets.
 
-    text: str  # such as "answers 200"
+    `value` is the status of a RESPONSE, or the class of an EXCEPTION. Of a RESULT it is the `repr`
+    if that is None, true, false or empty; all other results count as equal, and have "".
+    """
+
+    kind: str
+    value: str
+
+    @classmethod
+    def of_status(cls, status: int) -> Ending:
+        return cls(RESPONSE, str(status))
+
+    def describe(self) -> str:
+        if self.kind == RESPONSE:
+            return f"answers {self.value}"
+        if self.kind == EXCEPTION:
+            return f"raises {self.value}"
+        return f"returns {self.value or 'a value'}"
+
+
+class Answer(NamedTuple):
+    """How a function ended. Runs are compared only by what is `visible`."""
+
+    endings: tuple[Ending, ...]  # several if it returns several responses
     location: str = ""  # of a redirect
     is_failure: bool = False  # a crash, or a status from 500
     is_refusal: bool = False  # a status from 400, or an exception that is raised on purpose
-    details: str = ""
+    error: Raised | None = None
     has_request: bool = False  # whether the function has sent one
     method: str = ""  # of that request, if its response says so
+    n_sent: int = 0  # by a function of ours that sends one request after the other
+
+    @property
+    def visible(self) -> tuple[tuple[Ending, ...], str]:
+        """What a client can tell apart. Two answers count as the same if this is equal."""
+        return self.endings, self.location
+
+    @property
+    def status(self) -> int:
+        """That of its only response, or else 0."""
+        if [ending.kind for ending in self.endings] != [RESPONSE]:
+            return 0
+        return int(self.endings[0].value)
+
+    @property
+    def text(self) -> str:
+        """Its endings in words, such as "answers 200"."""
+        return ", ".join(ending.describe() for ending in self.endings)
 
     def describe(self) -> str:
         return f"{self.text} to {self.location}" if self.location else self.text
@@ -85,6 +176,11 @@ class Change(NamedTuple):
     key: tuple[tuple[str, Value], ...]
     old: Row
     new: Row
+
+    @property
+    def row(self) -> tuple[str, tuple[tuple[str, Value], ...]]:
+        """What identifies the row: its table and its key."""
+        return self.table, self.key
 
 
 class Outcome(NamedTuple):
@@ -140,4 +236,5 @@ class Race(NamedTuple):
 
 
 def name_other(worker: str) -> str:
-    return NAMES[worker == NAMES[0]]
+    first, second = NAMES
+    return second if worker == first else first

@@ -31,8 +31,8 @@ from .mocks import Attributes, remove_mocks
 from .model import NAMES, NotReplayedError, Race, Setup
 from .processes import Channel, fork
 from .sandbox.inheritance import SharedMemory, replace_descriptors
-from .scheduling import Stage
 from .searching import find_race
+from .staging import Stage
 from .worker import Setting, describe_own_failure
 
 Function = Callable[[], object]

@@ -1,251 +1,208 @@
 """Runs two workers by a schedule, one step at a time.
 
-The first runs up to its pause. From then on, each runs until it ends or waits for the other. That a
-worker waits is learnt from the database, not from a clock, so a busy machine gives the same steps.
-If both wait, the database decides; that is how a deadlock appears.
+A worker stops at a *gate* before it begins, and then before each step: a statement, a commit or a
+command to a cache. It goes on only when the scheduler releases it. So a worker is in one of these
+states, which its `Handle` knows:
+
+    at the gate    `is_at_gate`; `next_step` is what it wants to do, or None before it has begun
+    running        it has been released, and has not come back yet; it may be blocked by the other
+    ended          it has an `answer`
+
+The first worker runs up to its pause. From then on they take turns, the second one first. A turn
+lasts until the worker ends or has to wait for the other, which it can do in three ways:
+
+1. Its statement is blocked in the database. The database tells us so, and no clock is needed, so a
+   busy machine gives the same steps. If both are blocked, the database ends that as a deadlock.
+2. It wants a lock in memory that the other holds, or it polls for a lock, as in Redis.
+3. It sleeps for much longer than a serial run takes, as for the lock of a file.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
-from contextlib import ExitStack
-from typing import Final, NamedTuple, TypeVar
+from typing import Final
 
-from ..system import Held
 from .copies.collection import Copies
-from .gate import MOCK_IT
 from .handles import Handle
-from .hooks.instances import list_refreshes
-from .model import (
-    NAMES,
-    THIRD,
-    Answer,
-    NotReplayedError,
-    Outcome,
-    OwnRoleNeededError,
-    Run,
-    Schedule,
-    Step,
-)
-from .processes import is_asleep, read_seconds, wait_for_input
-from .sandbox.inheritance import SharedMemory
-from .worker import Setting
+from .model import NAMES, Answer, Change, Outcome, Run, Schedule, Step
+from .monitoring import Monitor
 
-RUN_SECONDS_MAX = 30
-STEPS_MAX: Final = 5000
-_TICK_SECONDS: Final = 0.003
-_YIELD_SECONDS_MAX: Final = 0.5  # in one run, so that a busy program cannot stop its replays
-_KEY_OFFSET: Final = 7920  # between repetitions; few fixtures have such ids
-
-Result = TypeVar("Result")
+_TICK_SECONDS: Final = 0.003  # between two questions to the database
+_LONG_TICK_SECONDS: Final = 1  # between two looks at the limits, if nobody can block the worker
 
 
-class Stage(NamedTuple):
-    """All that a run needs. Input on `program` means that it has stopped waiting for us."""
+class Scheduler:
+    """Decides whose turn it is in one run. The first of the `workers` begins.
 
-    functions: dict[str, Callable[[], object]]
-    setting: Setting
-    copies: Copies
-    memory: SharedMemory
-    program: int
-    trapped: int  # has what was sent on inherited sockets
-    spares: list[Handle]  # the workers of the next run, which start during this one
-    should_yield: Callable[[], bool] | None = None  # whether the program needs the processors now
+    `has_outdated_objects` says whether some changes concern an object that the test has loaded.
+    `serial` has the serial runs so far, which show what is usual.
+    """
 
-    def play(self, schedule: Schedule, repetition: int, serial: list[Run]) -> Run:
-        """Each repetition has other generated keys and random numbers."""
-        self.memory.restore()
-        if not self.spares:
-            self._start_spares(is_warm=bool(serial))
-        workers = sorted(self.spares, key=lambda worker: worker.name != schedule.first)
-        with ExitStack() as cleanup:
-            for worker in workers:
-                cleanup.callback(worker.stop)
-                worker.seed = repetition
-            self.spares.clear()
-            if serial:
-                self._start_spares(is_warm=True)
-            self.copies.restore(repetition * _KEY_OFFSET)
-            return _Scheduler(self, workers, schedule, serial).run()
-
-    def go_on(self, function: Callable[[], object]) -> Answer:
-        """Call a third function alone, on the data as the last run has left them."""
-        worker = Handle(THIRD, self.setting._replace(is_warm=True), self.copies, [])
-        worker.start(function)
-        try:
-            return _Scheduler(self, [worker], Schedule(THIRD), []).run_alone()
-        finally:
-            worker.stop()
-            self.copies.read_changes()  # by which they learn what to restore
-
-    def attempt(self, work: Callable[[], Result]) -> Result:
-        """Return the result of some runs. They begin again if they need the application's role."""
-        while True:
-            try:
-                return work()
-            except OwnRoleNeededError:  # noqa: PERF203 - only a temporary role causes it
-                self.stop_spares()
-                self.copies.read_changes()  # by which they learn what to restore
-                self.copies.use_own_roles()
-
-    def stop_spares(self) -> None:
-        while self.spares:
-            self.spares.pop().stop()
-
-    def _start_spares(self, *, is_warm: bool) -> None:
-        steps: list[Step] = []
-        for name, function in self.functions.items():
-            self.spares.append(
-                Handle(name, self.setting._replace(is_warm=is_warm), self.copies, steps)
-            )
-            self.spares[-1].start(function)
-
-
-class _Scheduler:
     def __init__(
-        self, stage: Stage, workers: list[Handle], schedule: Schedule, serial: list[Run]
+        self,
+        workers: list[Handle],
+        monitor: Monitor,
+        copies: Copies,
+        has_outdated_objects: Callable[[tuple[Change, ...]], bool],
+        serial: list[Run],
     ) -> None:
-        self._stage, self._schedule, self._start = stage, schedule, read_seconds()
-        self.workers, self._steps = workers, workers[0].steps
+        self._workers, self._monitor, self._copies = workers, monitor, copies
+        self._has_outdated_objects, self._serial = has_outdated_objects, serial
+        self._steps = workers[0].steps  # the log, which the workers share
         self._lock_owners: dict[int, Handle] = {}
-        self._patience = 1 + 2 * max((run.seconds for run in serial), default=0)
-        self._usual: Counter[object] = Counter()  # how often a serial run sends each step
+        self._patience_seconds = 1 + 2 * max((run.seconds for run in serial), default=0)
+        # For each step: how often a serial run sends it at most, and how often this run has.
+        self._n_usual: Counter[object] = Counter()
         for run in serial:
-            self._usual |= Counter(map(_identify, run.steps))
-        self._answers = {name: run.outcome.answers[name] for name, run in zip(NAMES, serial)}
-        self._sent: Counter[object] = Counter()
-        self._yielded_seconds = 0.0
+            self._n_usual |= Counter(map(_identify, run.steps))
+        self._n_sent: Counter[object] = Counter()
 
-    def run(self) -> Run:
-        first, second = self.workers
-        self._advance(first, second, self._schedule.pause)
-        alone = self._read_outcome() if self._schedule.pause is None else None
-        setting = self._stage.setting
-        changes = alone.changes if alone and setting.has_test_objects else ()
-        has_outdated = bool(list_refreshes(setting.heap, changes))
-        if alone and has_outdated:
-            # Until the second has run, we assume that both send a request, or that neither does.
-            answer = self._answers.get(second.name) or alone.answers[first.name]
-            second.news = alone.changes, answer.has_request
+    def run(self, schedule: Schedule) -> Run:
+        """Run both workers to their ends."""
+        first, second = self._workers
+        self._take_turn(first, schedule.pause)
+        alone, has_outdated = None, False
+        if schedule.pause is None:  # the run is serial, and the first worker has ended
+            alone = self._read_outcome()
+            has_outdated = self._has_outdated_objects(alone.changes)
+            if has_outdated:
+                self._announce_changes(alone)
         while not (first.answer and second.answer):
-            self._advance(second, first)
-            self._advance(first, second)
-            if not (first.answer or second.answer):
-                self._wait_for_either(first, second)
-        outcome = self._read_outcome()
-        return Run(
-            self._schedule, tuple(self._steps), outcome, alone, has_outdated, self._measure()
-        )
+            self._take_turn(second)
+            self._take_turn(first)
+            if not (first.answer or second.answer):  # each has stopped to wait for the other
+                self._wait_for_either()
+        outcome, seconds = self._read_outcome(), self._monitor.measure_seconds()
+        return Run(schedule, tuple(self._steps), outcome, alone, has_outdated, seconds)
 
     def run_alone(self) -> Answer:
-        [worker] = self.workers
-        self._advance(worker, Handle("", self._stage.setting, self._stage.copies, []))
+        """Run the only worker to its end."""
+        [worker] = self._workers
+        self._take_turn(worker)
         assert worker.answer
         return worker.answer
 
-    def _advance(self, worker: Handle, other: Handle, pause: int | None = None) -> None:
-        """Let it run until it ends, pauses, or waits for the other one."""
+    def _announce_changes(self, alone: Outcome) -> None:
+        """Have the second worker bring the test's objects up to date with the first one's changes.
+
+        In production it would load its own. It also has to know whether it will send a request.
+        """
+        first, second = self._workers
+        if self._serial:
+            answer = self._serial[NAMES.index(second.name)].outcome.answers[second.name]
+        else:  # until it has run, we assume that both send a request, or that neither does
+            answer = alone.answers[first.name]
+        second.news = alone.changes, answer.has_request
+
+    def _take_turn(self, worker: Handle, pause: int | None = None) -> None:
+        """Let it run until it ends, has to wait for the other, or has taken `pause` steps."""
         worker.wake()
-        n_steps = 0
-        while self._settle(worker, other) and not worker.answer:
+        n_steps = 0  # in this turn
+        while self._wait_until_stopped(worker) and not worker.answer:
             if step := worker.next_step:
-                is_locked_out = not self._take_locks(worker)
+                has_its_locks = self._take_locks(worker)  # it keeps them during a pause
                 if n_steps == pause:
                     return
-                # A loop that polls for a lock, as in Redis, shows by sending one step too often.
-                is_polling = n_steps and self._sent[_identify(step)] > self._usual[_identify(step)]
-                if _is_under_way(other) and (is_locked_out or is_polling):
+                if self._must_give_way(worker, step, n_steps, has_its_locks=has_its_locks):
                     worker.next_step = step._replace(has_waited=True)
                     return
-                self._sent[_identify(step)] += 1
+                self._n_sent[_identify(step)] += 1
                 n_steps += 1
-            if _is_under_way(other):  # the last step may have let its statement go on
-                self._settle(other, worker)
+            # This worker's last step may have unblocked the other's statement. That must end
+            # first, or the order of the two statements would be left to chance.
+            if rival := self._find_rival(worker):
+                self._wait_until_stopped(rival)
             worker.release()
 
-    def _wait_for_either(self, first: Handle, second: Handle) -> None:
-        """Both have been waiting. Who goes on must not depend on whose reply comes sooner."""
-        self._serve(first, _TICK_SECONDS)
-        second.wake()
-        while not (self._settle(second, first) or self._settle(first, second)):
-            first.wake()
-            second.wake()
+    def _must_give_way(
+        self, worker: Handle, step: Step, n_steps: int, *, has_its_locks: bool
+    ) -> bool:
+        """Return whether it has to wait at the gate for the other, after `n_steps` of its turn."""
+        if not self._find_rival(worker):  # nobody could free a lock
+            return False
+        if not has_its_locks:
+            return True
+        if not n_steps:  # each turn allows one more try, or two that poll would never go on
+            return False
+        # A loop that polls for a lock shows by sending one step more often than in a serial run.
+        return self._n_sent[_identify(step)] > self._n_usual[_identify(step)]
 
-    def _settle(self, worker: Handle, other: Handle) -> bool:
-        """Wait until it is at the gate or has ended. Return False if it waits for the other."""
+    def _take_locks(self, worker: Handle) -> bool:
+        """Make it the owner of the locks in memory that it holds. Return False if the other is.
+
+        Each process has its own copy of such a lock, so both can acquire it. Here the copies become
+        one again: whoever comes to the gate with the lock first owns it, until it lets go.
+        """
+        self._lock_owners = {
+            lock: owner for lock, owner in self._lock_owners.items() if lock in owner.locks
+        }
+        for lock in sorted(worker.locks):
+            if self._lock_owners.setdefault(lock, worker) is not worker:
+                return False
+        return True
+
+    def _wait_until_stopped(self, worker: Handle) -> bool:
+        """Wait until it is at the gate or has ended. Return False if the other blocks it first."""
         while not (worker.is_at_gate or worker.answer):
-            if not _is_under_way(other):
+            if not self._find_rival(worker):  # nobody can block it
                 worker.wake()
-                self._serve(worker, 1)
-            elif self._is_waiting(worker):
+                self._monitor.serve(worker, _LONG_TICK_SECONDS)
+            elif self._is_blocked(worker):
                 for number in worker.running:
                     step = self._steps[number]
                     self._steps[number] = step._replace(has_waited=True, was_blocked=True)
                 return False
-        while worker.answer and self._stage.copies.is_connected(worker.process):
-            self._serve(worker, _TICK_SECONDS / 3)  # its locks last until the server notices
+        # The locks of a process that has ended last until the database server notices.
+        while worker.answer and self._copies.is_connected(worker.process):
+            self._monitor.serve(worker, _TICK_SECONDS / 3)
         return True
 
-    def _is_waiting(self, worker: Handle) -> bool:
-        if self._serve(worker, _TICK_SECONDS) or not worker.has_begun:
+    def _is_blocked(self, worker: Handle) -> bool:
+        """Watch a running worker for one tick. Return whether it is known to wait for the other."""
+        if self._monitor.serve(worker, _TICK_SECONDS):  # something still happens
             return False
-        if worker.may_wait_in_postgres() and self._stage.copies.is_blocking(worker.process):
+        if not worker.has_begun:  # its process is still starting
+            return False
+        if worker.may_wait_in_postgres() and self._copies.is_blocking(worker.process):
             return True
-        # For a wait that nothing reports, such as for a file's lock, only time can tell.
-        if not worker.running or self._steps[max(worker.running)].orm == "":
-            worker.idle_seconds += _TICK_SECONDS * is_asleep(worker.process)
-        return bool(worker.sleeps) or worker.idle_seconds > self._patience
+        if worker.sleeps:  # SQLite sleeps between its tries for a lock, and we hold that call
+            return True
+        # For a wait that nothing reports, such as for a file's lock, only time can tell. A
+        # statement that is merely slow does not count, and neither does work in Python.
+        if not self._is_in_statement(worker) and self._monitor.is_asleep(worker):
+            worker.idle_seconds += _TICK_SECONDS
+        return worker.idle_seconds > self._patience_seconds
 
-    def _take_locks(self, worker: Handle) -> bool:
-        """Each worker has its own copy of a lock in memory. Here they become one again."""
-        owners = {lock: own for lock, own in self._lock_owners.items() if lock in own.locks}
-        self._lock_owners = owners
-        return all(owners.setdefault(lock, worker) is worker for lock in sorted(worker.locks))
+    def _is_in_statement(self, worker: Handle) -> bool:
+        """Return whether its latest running step goes to a database. One to a cache has no ORM."""
+        return bool(worker.running) and self._steps[max(worker.running)].orm != ""
 
-    def _serve(self, active: Handle, seconds: float) -> bool:
-        """Answer what the workers send within that time. Return whether there was anything."""
-        self._yield_to_program()
-        everyone = *self.workers, *self._stage.spares
-        readers = {key: read for own in everyone for key, read in own.list_readers().items()}
-        ready = wait_for_input([self._stage.program, self._stage.trapped, *readers], seconds)
-        if self._stage.program in ready:
-            raise EOFError
-        if self._stage.trapped in ready:
-            while wait_for_input([self._stage.trapped], 0):  # it must not end a later run too
-                Held.read(self._stage.trapped, 2**16)
-            reason = f"function {active.name} uses a connection that was open before the replay"
-            raise NotReplayedError(reason, MOCK_IT)
-        if len(self._steps) > STEPS_MAX:
-            raise NotReplayedError(f"the two functions send more than {STEPS_MAX:,} statements")
-        if self._measure() > RUN_SECONDS_MAX:
-            hint = "if it waits for a thread of the test, such as a live server, use a test client"
-            raise active.interrupt(f"did not end within {RUN_SECONDS_MAX} s", hint)
-        for descriptor in ready:
-            readers[descriptor]()
-        return bool(ready)
+    def _wait_for_either(self) -> None:
+        """Wait until one of two blocked workers can go on, as after a deadlock has been broken.
 
-    def _yield_to_program(self) -> None:
-        """While they get no answer, all workers soon stop: at a statement, or in the sandbox."""
-        should_yield = self._stage.should_yield
-        while should_yield and self._yielded_seconds < _YIELD_SECONDS_MAX and should_yield():
-            start = read_seconds()
-            wait_for_input([], 2 * _TICK_SECONDS)
-            self._yielded_seconds += read_seconds() - start
+        The second is always asked first, so who goes on does not depend on whose reply is sooner.
+        """
+        first, second = self._workers
+        self._monitor.serve(first, _TICK_SECONDS)
+        second.wake()
+        while not (self._wait_until_stopped(second) or self._wait_until_stopped(first)):
+            first.wake()
+            second.wake()
 
-    def _measure(self) -> float:
-        copying_seconds = sum(own.copying_seconds for own in self.workers)
-        return read_seconds() - self._start - copying_seconds - self._yielded_seconds
+    def _find_rival(self, worker: Handle) -> Handle | None:
+        """Return the other worker if it has begun and not ended, since only then it holds locks."""
+        for other in self._workers:
+            if other is not worker and other.has_begun and not other.answer:
+                return other
+        return None
 
     def _read_outcome(self) -> Outcome:
-        answers = {worker.name: worker.answer for worker in self.workers if worker.answer}
-        effects = sorted(effect for worker in self.workers for effect in worker.effects)
-        return Outcome(answers, tuple(effects), self._stage.copies.read_changes())
-
-
-def _is_under_way(worker: Handle) -> bool:
-    return worker.has_begun and not worker.answer
+        answers = {worker.name: worker.answer for worker in self._workers if worker.answer}
+        effects = sorted(effect for worker in self._workers for effect in worker.effects)
+        return Outcome(answers, tuple(effects), self._copies.read_changes())
 
 
 def _identify(step: Step) -> object:
+    """Return what the repetitions of a step share, in one run or in several."""
     return step.worker, step.text, step.path, step.line

@@ -2,13 +2,18 @@
 
 Sound, as far as the masks of `masking` go: each schedule really ran. Complete for one pause,
 since a pause before a step that commutes with all of the other worker's equals a pause after it.
+
+A search has three ends: a `Race`, no race, or `NotReplayedError` if there is no verdict. That error
+has one of the kinds in `reasons`. `find_race` is the whole search of a test. `dev` drives a
+`Search` itself, since it wants every race of a pair.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from typing import Final
+from collections.abc import Callable, Iterable, Iterator
+from typing import Final, NamedTuple
 
+from . import reasons
 from .comparing import Oracle, is_equal
 from .model import (
     CACHE,
@@ -16,163 +21,256 @@ from .model import (
     NEUTRAL,
     READ,
     WRITE,
+    Answer,
+    Change,
     NotReplayedError,
     Race,
     Run,
     Schedule,
+    Step,
     name_other,
 )
 from .processes import read_seconds, wait_for_input
 
 SCHEDULES_MAX, SECONDS_MAX = 200, 300
 _TICK_SECONDS: Final = 1  # of the slowest clock that a row usually records
+_WRITING_METHODS: Final = ("POST", "PUT", "PATCH", "DELETE")
+_ENDING_VERBS: Final = ("COMMIT", "END", "ROLLBACK")  # of a transaction
 
-Play = Callable[[Schedule, int, list[Run]], Run]  # as `Stage.play`
+Play = Callable[[Schedule, int, list[Run]], Run]
+"""Runs a schedule, as `Stage.play` does. It also gets a repetition's number and the serial runs."""
 
 
-def find_race(play: Play, *, is_symmetric: bool) -> Race | None:
-    """If a function races against itself, the second worker need not be paused."""
-    search = Search(play)
-    _check_serial(search.serial)
+class Clock(NamedTuple):
+    read_seconds: Callable[[], float] = read_seconds
+    sleep: Callable[[float], object] = lambda seconds: wait_for_input([], seconds)
+
+
+_REAL_CLOCK: Final = Clock()
+
+
+def find_race(play: Play, *, is_symmetric: bool, clock: Clock = _REAL_CLOCK) -> Race | None:
+    """Return the first race between the two functions, or None if they have none."""
+    search = Search(play, clock)
+    # A test whose requests never reach their code must not pass.
+    if error := _find_useless_function(search.serial) or _find_lack_of_changes(search.serial):
+        raise error
+    # If a function races against itself, pausing the second worker would show nothing new.
     schedules = list_schedules(search.serial, NAMES[:1] if is_symmetric else NAMES)
     if race := next(search.find_races(schedules, SCHEDULES_MAX, SECONDS_MAX), None):
         return race
-    _check_writers(search.serial)
+    # This comes last, since a race would be real anyway.
+    if error := _find_idle_writer(search.serial):
+        raise error
     return None
 
 
 class Search:
-    """It begins by running both serial orders. `serial` grows by their repetitions."""
+    """Runs both serial orders at once, and schedules on request.
 
-    def __init__(self, play: Play) -> None:
-        self._play, self._start, self.n_tried = play, read_seconds(), 0
-        serial = [play(Schedule(name), 0, []) for name in NAMES]
-        if len({run.outcome.answers[run.schedule.first].has_request for run in serial}) > 1:
-            serial = [play(Schedule(name), 0, serial) for name in NAMES]  # see `_Scheduler.run`
-        self.serial, self._first_end, self._oracle = serial, read_seconds(), Oracle(serial)
+    `serial` has the run in which A begins, that in which B begins, and then their repetitions.
+    """
+
+    def __init__(self, play: Play, clock: Clock = _REAL_CLOCK) -> None:
+        self._play, self._clock = play, clock
+        self._start = clock.read_seconds()
+        self.n_tried = 0
+        self.serial = [play(Schedule(name), 0, []) for name in NAMES]
+        # These runs had to assume that both functions send a request, or that neither does (see
+        # `Scheduler._announce_changes`). If that was wrong, they are done again.
+        if len({_get_first_answer(run).has_request for run in self.serial}) > 1:
+            self.serial = [play(Schedule(name), 0, self.serial) for name in NAMES]
+        self._next_tick = clock.read_seconds() + _TICK_SECONDS
+        self._oracle = Oracle(self.serial)
 
     def find_races(self, schedules: list[Schedule], n_max: int, seconds: int) -> Iterator[Race]:
-        """Yield one for each wrong outcome. Raise NotReplayedError if there may be others."""
-        unrepeated, covered, proven = False, set[Schedule](), list[Run]()
+        """Yield a race for each wrong outcome. Raise NotReplayedError if there may be others.
+
+        It tries at most `n_max` schedules, and begins none after so many `seconds`.
+        """
+        covered: set[Schedule] = set()  # they would end as one that has been tried
+        proven: list[Run] = []
+        has_unrepeated = False
         for schedule in schedules:
             if schedule in covered:
                 continue
-            if self.n_tried == n_max or read_seconds() - self._start > seconds:
-                tried = f"only {self.n_tried} of {len(schedules)} schedules were tried"
-                tried += ", without a race" * (not proven)
-                raise NotReplayedError(
-                    f"{tried}; the limits are {n_max} schedules and {seconds} s",
-                    "use less data, or race the functions that the requests call",
-                )
+            is_late = self._clock.read_seconds() - self._start > seconds
+            if is_late or self.n_tried == n_max:
+                figures = self.n_tried, len(schedules), n_max, seconds
+                raise reasons.describe_limit(*figures, has_race=bool(proven))
             run = self._play(schedule, 0, self.serial)
             self.n_tried += 1
             covered.update(_list_equivalents(run))
-            if self._oracle.allows(run) or self._is_among(run, proven):
-                continue
-            if len(self.serial) == len(NAMES) and self._repeat_serial().allows(run):
+            if not self._is_suspect(run, proven):
                 continue
             again = self._play(schedule, 0, self.serial)
-            # With serial runs before and after, a clock that has ticked meanwhile shows in those.
-            wait_for_input([], self._first_end + _TICK_SECONDS - read_seconds())
-            if (oracle := self._repeat_serial()).allows(run):
+            self._repeat_serial_later()
+            # A clock that has ticked since the first serial runs explains it.
+            if self._oracle.allows(run):
                 continue
-            if oracle.allows(again):
-                unrepeated = True
-            else:
-                proven.append(run)
-                yield Race(oracle.mask_run(run), oracle.serial, {})
-        if unrepeated:
-            raise NotReplayedError(
-                "a schedule ended as no serial order does, but not when it was repeated",
-                "make the functions repeatable; threads or random choices may decide what they do",
-            )
+            # A race is reported only after it has been reproduced. But this is no pass either.
+            if self._oracle.allows(again):
+                has_unrepeated = True
+                continue
+            proven.append(run)
+            yield Race(self._oracle.mask_run(run), self._oracle.serial, attributes={})
+        if has_unrepeated:
+            raise reasons.describe_unrepeated()
 
-    def _is_among(self, run: Run, others: list[Run]) -> bool:
-        mask = self._oracle.mask
-        return any(is_equal(mask(run.outcome), mask(other.outcome)) for other in others)
+    def _is_suspect(self, run: Run, proven: list[Run]) -> bool:
+        """Return whether this run seems to show a race that has not been proven yet."""
+        if self._oracle.allows(run):
+            return False
+        # Many schedules end alike, and one proof of each wrong outcome is enough.
+        outcome = self._oracle.mask(run.outcome)
+        if any(is_equal(outcome, self._oracle.mask(known.outcome)) for known in proven):
+            return False
+        # Until the serial orders have run twice, a generated key or a random value looks wrong.
+        if len(self.serial) == len(NAMES):
+            self._repeat_serial()
+        return not self._oracle.allows(run)
 
-    def _repeat_serial(self) -> Oracle:
-        serial = self.serial
-        serial.extend([self._play(Schedule(name), len(serial) // 2, serial) for name in NAMES])
-        self._oracle = Oracle(serial)
-        if differing := self._oracle.find_disagreement():
-            raise NotReplayedError(
-                f"{differing} differ between two runs of the same serial order",
-                "make the functions repeatable, for example with a mock for their random choices",
-            )
-        return self._oracle
+    def _repeat_serial_later(self) -> None:
+        """Repeat them at a later second than their first runs, so that the masks hide the clock."""
+        self._clock.sleep(self._next_tick - self._clock.read_seconds())
+        self._repeat_serial()
+
+    def _repeat_serial(self) -> None:
+        """Run both orders again, with other keys and random numbers, to learn what varies."""
+        repetition = len(self.serial) // len(NAMES)
+        self.serial += [self._play(Schedule(name), repetition, self.serial) for name in NAMES]
+        self._oracle = Oracle(self.serial)
+        # If a serial order has no one outcome, nothing can be compared with it.
+        if disagreement := self._oracle.find_disagreement():
+            raise reasons.describe_disagreement(disagreement)
 
 
 def list_schedules(serial: list[Run], names: tuple[str, ...]) -> list[Schedule]:
-    """Pauses before a write come first, since the most is stale there."""
-    ranked = []
-    changed = {change.table for run in serial for change in run.outcome.changes}  # by triggers too
-    for name in names:
-        steps = next(run for run in serial if run.schedule.first == name).list_steps(name)
-        others = [step for run in serial for step in run.list_steps(name_other(name))]
-        written = changed.union(*(step.tables for step in others if step.action == WRITE))
-        has_met = False
-        for number, step in enumerate(steps):
-            is_apart = step.action == READ and step.tables and written.isdisjoint(step.tables)
-            commutes = step.action == NEUTRAL or is_apart
-            if has_met and not commutes:
-                rank = step.system == CACHE, step.action != WRITE
-                ranked.append((rank, Schedule(name, number)))
-            # Any read can fix the snapshot of its transaction.
-            has_met |= not commutes or (step.action == READ and step.is_in_transaction)
-    # With a pause before its first step, a function has only read the test's objects.
-    outdated = [name_other(run.schedule.first) for run in serial if run.has_outdated]
-    at_start = [Schedule(name, 0) for name in names if name in outdated]
-    return at_start + [schedule for _, schedule in sorted(ranked)]
+    """Return the schedules that pause one of these workers, those most likely to race first."""
+    # A function that uses the test's objects has read their rows before its first step. That is
+    # a stale read only if the other function changes one of those rows.
+    has_stale_objects = {name_other(run.schedule.first) for run in serial if run.has_outdated}
+    at_start = [Schedule(name, 0) for name in names if name in has_stale_objects]
+    later = {
+        Schedule(name, pause): step for name in names for pause, step in _list_pauses(serial, name)
+    }
+
+    def rank(schedule: Schedule) -> tuple[bool, bool]:
+        """Put the database before a cache, and in each the writes first: most is stale there."""
+        return later[schedule].system == CACHE, later[schedule].action != WRITE
+
+    return at_start + sorted(later, key=rank)
+
+
+def _list_pauses(serial: list[Run], name: str) -> Iterator[tuple[int, Step]]:
+    """Yield each step of this worker before which a pause can matter, with its number."""
+    other_steps = [step for run in serial for step in run.list_steps(name_other(name))]
+    written = {table for step in other_steps if step.action == WRITE for table in step.tables}
+    # A trigger changes tables that no statement names.
+    written |= {change.table for run in serial for change in run.outcome.changes}
+    # A pause before anything that the other can affect is just the serial order with it first.
+    has_begun = False
+    for number, step in enumerate(serial[NAMES.index(name)].list_steps(name)):
+        if not _commutes(step, written):
+            if has_begun:
+                yield number, step
+            has_begun = True
+        elif step.action == READ and step.is_in_transaction:
+            has_begun = True  # any read can fix the snapshot of its transaction
+
+
+def _commutes(step: Step, written: set[str]) -> bool:
+    """Return whether it is all the same if this step comes before or after the other worker's."""
+    if step.action == NEUTRAL:  # such as BEGIN, or a savepoint
+        return True
+    if step.action != READ:
+        return False
+    if not step.tables:  # it may read any, as through a view
+        return False
+    return written.isdisjoint(step.tables)
 
 
 def _list_equivalents(run: Run) -> Iterator[Schedule]:
-    """If the second has only read when it waits for a lock, it would do so at a later pause too.
+    """Yield the schedules with a later pause that would end as this run has.
 
-    That holds until the first commits or releases something.
+    Suppose that the second worker has only read, and then waits for a lock of the first. It would
+    read and wait just so at a later pause, as long as the first neither shows nor frees anything.
     """
     first, pause = run.schedule.first, run.schedule.pause or 0
-    others = (own for own in run.list_steps(name_other(first)) if own.action not in (READ, NEUTRAL))
-    if not (held_up := next(others, None)) or not held_up.was_blocked:
+    second_steps = run.list_steps(name_other(first))
+    blocked = next((step for step in second_steps if step.action not in (READ, NEUTRAL)), None)
+    if blocked is None or not blocked.was_blocked:
         return
     for number, step in enumerate(run.list_steps(first)[pause:], pause):
-        is_hidden = step.is_in_transaction and step.system == held_up.system and not step.error
-        if not is_hidden or step.verb in ("COMMIT", "END", "ROLLBACK") or "unlock" in step.text:
+        if not _is_hidden(step, blocked.system):
             return
         yield Schedule(first, number + 1)
 
 
-def _check_writers(serial: list[Run]) -> None:
-    """An invalid form answers 200 or 302. This comes last, since a race would be real anyway."""
+def _is_hidden(step: Step, system: str) -> bool:
+    """Return whether a worker that waits for a lock in this system cannot notice the step."""
+    if step.system != system:  # a cache or another database is outside the transaction
+        return False
+    if not step.is_in_transaction:  # it takes effect at once
+        return False
+    if step.error:  # it can abort the transaction
+        return False
+    if step.verb in _ENDING_VERBS:
+        return False
+    return "unlock" not in step.text  # as in `pg_advisory_unlock`
+
+
+def _find_useless_function(serial: list[Run]) -> NotReplayedError | None:
+    """Return why one of the functions does not reach the code that it is meant to test."""
+    # One function may crash when it comes first, if it needs the other's row. Both may not.
+    do_both_fail_first = all(_get_first_answer(run).is_failure for run in serial)
+    for name, run_as_first in zip(NAMES, serial):
+        answer = _get_first_answer(run_as_first)
+        if do_both_fail_first or _never_succeeds(name, serial):
+            return reasons.describe_failure(name, answer)
+        if not _list_statements(run_as_first.list_steps(name)):
+            return reasons.describe_no_query(name, answer)
+    return None
+
+
+def _never_succeeds(name: str, serial: list[Run]) -> bool:
+    """Return whether this function crashes or is refused in both serial orders."""
+    answers = [run.outcome.answers[name] for run in serial]
+    # A refusal that changes a row can race, as when a wrong password counts towards a lockout.
+    if _list_changes_alone(serial[NAMES.index(name)]):
+        return all(answer.is_failure for answer in answers)
+    return all(answer.is_failure or answer.is_refusal for answer in answers)
+
+
+def _find_lack_of_changes(serial: list[Run]) -> NotReplayedError | None:
+    """Return why there is nothing to race for, if no row changes in either serial order."""
+    if any(run.outcome.changes for run in serial):
+        return None
+    if any(map(_list_changes_alone, serial)):  # the second function may undo what the first did
+        return None
+    run = serial[0]
+    has_write = any(step.action == WRITE for step in _list_statements(run.steps))
+    return reasons.describe_no_change(run.outcome.answers, has_write=has_write)
+
+
+def _find_idle_writer(serial: list[Run]) -> NotReplayedError | None:
+    """Return why a request that should write does not. An invalid form answers 200 or 302."""
     for name, answer in serial[0].outcome.answers.items():
-        has_written = any(step.action == WRITE for run in serial for step in run.list_steps(name))
-        if answer.method in ("POST", "PUT", "PATCH", "DELETE") and not has_written:
-            raise NotReplayedError(
-                f"the {answer.method} of function {name} {answer.describe()}, but writes nothing",
-                "check its data; if it is meant only to read, return just its `status_code`",
-            )
+        has_write = any(step.action == WRITE for run in serial for step in run.list_steps(name))
+        if answer.method in _WRITING_METHODS and not has_write:
+            return reasons.describe_no_write(name, answer)
+    return None
 
 
-def _check_serial(serial: list[Run]) -> None:
-    """A test whose requests never reach their code must not pass."""
-    hint = "call it once in the test, and check its URL, its login and its data"
-    do_both_fail = all(run.outcome.answers[run.schedule.first].is_failure for run in serial)
-    for name, first in zip(NAMES, serial):
-        answers = [run.outcome.answers[name] for run in serial]
-        answer = first.outcome.answers[name]
-        steps = [step for step in first.list_steps(name) if step.system != CACHE]
-        has_written = first.alone and first.alone.changes
-        in_vain = (own.is_failure or (own.is_refusal and not has_written) for own in answers)
-        if do_both_fail or all(in_vain):
-            reason = f"function {name} {answer.describe()} even without a race"
-            raise NotReplayedError(reason, hint * (not answer.details), answer.details)
-        if not steps:
-            reason = f"function {name} {answer.describe()} without a query through an ORM"
-            raise NotReplayedError(reason, hint)
-    if not any(
-        outcome and outcome.changes for run in serial for outcome in (run.alone, run.outcome)
-    ):
-        if any(step.action == WRITE and step.system != CACHE for step in serial[0].steps):
-            hint = "let each function commit, and write values that the rows do not have yet"
-        ends = (f"{name} {own.describe()}" for name, own in serial[0].outcome.answers.items())
-        raise NotReplayedError(f"neither function changes a row ({', '.join(ends)})", hint)
+def _get_first_answer(run: Run) -> Answer:
+    return run.outcome.answers[run.schedule.first]
+
+
+def _list_changes_alone(run: Run) -> tuple[Change, ...]:
+    """Return what the first function of a serial run had changed when the second began."""
+    return run.alone.changes if run.alone else ()
+
+
+def _list_statements(steps: Iterable[Step]) -> list[Step]:
+    """Return the steps that go to a database, and not to a cache."""
+    return [step for step in steps if step.system != CACHE]

@@ -8,11 +8,12 @@ import sys
 from collections.abc import Iterable
 from contextvars import ContextVar
 from functools import lru_cache
-from typing import Final
+from typing import Final, NamedTuple
 
 from ..files import APPLICATION, USER, find_installed
 from ..places import rank_path, walk_frames
-from ..statements import read_statement
+from ..statements import drop_comments, read_statement
+from ..writes import is_write
 from .copies.base import Route
 from .copies.postgres_clients import read_state
 from .model import (
@@ -33,7 +34,8 @@ _LOCKING: Final = (
     r"(?i)\bFOR (?:NO KEY |KEY )?(?:UPDATE|SHARE)\b|\bpg_\w*advisory\w*"
     r"|^LOCK\b|^BEGIN (?:IMMEDIATE|EXCLUSIVE)"
 )
-_WRITING: Final = r"(?i)\b(?:INSERT INTO|DELETE FROM|MERGE INTO|SET|nextval|setval)\b"
+_QUERY_VERBS: Final = ("SELECT", "WITH", "VALUES", "PRAGMA")
+_SEQUENCE: Final = r"(?i)\b(?:nextval|setval)\b"
 _STATES: Final = {"40P01": DEADLOCK, "40001": NOT_SERIALIZABLE, "23505": DUPLICATE}
 _MESSAGES: Final = {"database is locked": BUSY, "UNIQUE constraint failed": DUPLICATE}  # SQLite's
 _PLUMBING: Final = ("django/db/", "sqlalchemy/", "asgiref/", "redis/", "django/core/cache/")
@@ -41,50 +43,70 @@ _DISPATCHERS: Final = ("django/core/handlers/", "flask/app.py")
 _OF_TESTS: Final = r"/(?:unittest/mock|conftest|tests?|test_\w+|\w+_test)\.py$"
 _WORKER_FILE: Final = __file__.replace("steps.py", "worker.py")
 
+_TEST_RANK, _LIBRARY_RANK = APPLICATION + 1, APPLICATION + 2
+
 waiting: Final[ContextVar[tuple[Frame, ...]]] = ContextVar("spanproof.waiting", default=())
 """The stack of a coroutine that has handed its query to this thread."""
 
 
+class Statement(NamedTuple):
+    """The fields of a `Step` that come from its SQL. No tables means that it may use any."""
+
+    action: str
+    verb: str
+    tables: tuple[str, ...]
+    text: str
+
+
 @lru_cache(1024)
-def read_sql(statement: str, route: Route) -> tuple[str, str, tuple[str, ...], str]:
-    """Return its action, its verb, its tables and its text. No tables means that it may use any.
+def read_sql(statement: str, route: Route) -> Statement:
+    """Describe a statement to the database of this route.
 
     A table counts wherever its name appears, so there can be too many, but never too few.
     """
-    verb, text, _ = read_statement(statement, "")
-    text = " ".join(re.sub(r"(?s)--[^\n]*|/\*.*?\*/", " ", text).split())
-    named = {table.rpartition(".")[2].lower(): table for table in sorted(route.tables)}
+    verb, masked, _literals = read_statement(statement, "")
+    text = drop_comments(masked)
+    action = _choose_action(verb, text)
     sources = re.findall(r'(?i)\b(?:FROM|INTO|UPDATE) (?:[\w"]+\.)?"?(\w+)', text)
-    words = [own.lower().strip('"') for own in sources + re.findall(r'"[^"]*"|\w+', statement)]
+    words = [word.lower().strip('"') for word in sources + re.findall(r'"[^"]*"|\w+', statement)]
+    has_routine = not {name.lower() for name in route.routines}.isdisjoint(words)
+    if action == READ and has_routine:  # a view or a function may read any table
+        return Statement(action, verb, (), text)
+    named = {table.rpartition(".")[2].lower(): table for table in sorted(route.tables)}
     tables = tuple(dict.fromkeys(named[word] for word in words if word in named))
-    is_query = verb in ("SELECT", "WITH", "VALUES", "PRAGMA") and not re.search(_WRITING, text)
+    return Statement(action, verb, tables, text)
+
+
+def _choose_action(verb: str, text: str) -> str:
     if verb in ("COMMIT", "END"):
-        action = COMMIT
-    elif not is_query and verb not in (*_NEUTRAL_VERBS, "LOCK"):
-        action = WRITE
-    elif re.search(_LOCKING, text):
-        action = LOCK
-    else:
-        action = READ if is_query else NEUTRAL
-    if action == READ and not {name.lower() for name in route.routines}.isdisjoint(words):
-        tables = ()
-    return action, verb, tables, text
+        return COMMIT
+    if is_write(text):
+        return WRITE
+    # A replay must try a pause before all that the other worker could notice. So it treats as a
+    # write what it does not know, such as DO, and also a query that moves a sequence.
+    if verb not in (*_QUERY_VERBS, *_NEUTRAL_VERBS, "LOCK"):
+        return WRITE
+    if verb in _QUERY_VERBS and re.search(_SEQUENCE, text):
+        return WRITE
+    if re.search(_LOCKING, text):
+        return LOCK
+    return READ if verb in _QUERY_VERBS else NEUTRAL
 
 
 def name_error(error: BaseException) -> str:
     """Return one of the model's names for a conflict, or else the name of its class."""
-    for own in (error, error.__cause__):
-        if (state := read_state(own)) in _STATES:
+    for candidate in (error, error.__cause__):
+        if (state := read_state(candidate)) in _STATES:
             return _STATES[state]
     known = (name for message, name in _MESSAGES.items() if message in str(error))
     return next(known, type(error).__name__)
 
 
 def read_stack() -> tuple[Frame, ...]:
-    """Innermost first, up to the function that is raced."""
+    """Return the caller's frames, innermost first, up to the function that is raced."""
     frames = (
-        (one.f_code.co_filename, one.f_lineno, one.f_code.co_name)
-        for one in walk_frames(sys._getframe(1))
+        (frame.f_code.co_filename, frame.f_lineno, frame.f_code.co_name)
+        for frame in walk_frames(sys._getframe(1))
     )
     return cut_stack(frames) + waiting.get()
 
@@ -100,36 +122,47 @@ def cut_stack(frames: Iterable[Frame]) -> tuple[Frame, ...]:
 
 @lru_cache(1024)
 def choose_place(stack: tuple[Frame, ...]) -> Frame:
-    """Prefer the user's code, then an installed application's, and the test's own line last."""
+    """Return the innermost frame of the best rank.
+
+    The order is the user's code, an installed application's, the test's own line, and a library.
+    """
     ranked: list[tuple[int, Frame]] = []
     for frame in stack:
-        rank, installed = rank_path(frame[0]), find_installed(frame[0])
-        if installed.startswith(_DISPATCHERS) and ranked:
+        path = frame[0]
+        if find_installed(path).startswith(_DISPATCHERS) and ranked:
             break  # beyond the view is only middleware
-        if rank <= APPLICATION:
-            if not _passes_on(frame):
-                is_test = rank == USER and frame == stack[-1]
-                ranked.append((APPLICATION + 1 if is_test else rank, frame))
-        elif installed and not installed.startswith((*_PLUMBING, "spanproof/")):
-            ranked.append((APPLICATION + 2, frame))  # such as a generic view
+        if _is_library(path) and rank_path(path) > APPLICATION:  # such as a generic view
+            ranked.append((_LIBRARY_RANK, frame))
+        elif rank_path(path) <= APPLICATION and not _passes_on(frame):
+            is_test = rank_path(path) == USER and frame == stack[-1]
+            ranked.append((_TEST_RANK if is_test else rank_path(path), frame))
     return min(ranked, key=lambda pair: pair[0], default=(0, ("", 0, "")))[1]
 
 
 @lru_cache(1024)
 def list_callers(stack: tuple[Frame, ...]) -> tuple[Frame, ...]:
-    """Outermost first, without the ORM and the standard library."""
+    """Return the frames within the view, outermost first, but none of the ORM or of Python."""
     callers = []
     for frame in stack:
-        if (installed := find_installed(frame[0])).startswith(_DISPATCHERS):
+        path = frame[0]
+        if find_installed(path).startswith(_DISPATCHERS):
             break
-        is_library = installed and not installed.startswith((*_PLUMBING, "spanproof/"))
-        if is_library or rank_path(frame[0]) <= APPLICATION:
+        if _is_library(path) or rank_path(path) <= APPLICATION:
             callers.append(frame)
     return tuple(reversed(callers))
 
 
+def _is_library(path: str) -> bool:
+    """Return whether it is an installed file, other than those that only carry a statement."""
+    installed = find_installed(path)
+    return bool(installed) and not installed.startswith((*_PLUMBING, "spanproof/"))
+
+
 def _passes_on(frame: Frame) -> bool:
-    """A model's own `save` writes for its callers, each of which needs a fix of its own."""
+    """Return whether this line only hands a call on to the superclass.
+
+    A model's own `save` writes for its callers, each of which needs a fix of its own.
+    """
     path, line, function = frame
     call = r"super\(.*\)\.\w+\(" + ("" if function in ("save", "delete") else r".*\*\*")
     return bool(re.search(call, linecache.getline(path, line)))
@@ -140,4 +173,5 @@ def is_mocked(stack: tuple[Frame, ...]) -> bool:
     """Whether code outside the tests has called a mock or a test's function."""
     paths = [path for path, _, _ in stack]
     first = next((n for n, path in enumerate(paths) if re.search(_OF_TESTS, path)), len(paths))
-    return any(rank_path(own) == USER and not re.search(_OF_TESTS, own) for own in paths[first:])
+    callers = (path for path in paths[first:] if not re.search(_OF_TESTS, path))
+    return any(rank_path(path) == USER for path in callers)

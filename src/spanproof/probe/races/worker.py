@@ -97,7 +97,7 @@ def work(name: str, function: Callable[[], object], channel: Channel, setting: S
         if full := describe_full_disk(gate.crash):
             raise full  # noqa: TRY301 - as any refusal
         if gate.crash and answer.is_failure:
-            answer = answer._replace(details=read_error(gate.crash).details)
+            answer = answer._replace(error=read_error(gate.crash).error)
         threads.finish(set(threading.enumerate()) - before)
         if not setting.is_warm:
             gate.send("loaded", list_loaded(last_module), gate.connections)
@@ -111,7 +111,9 @@ def work(name: str, function: Callable[[], object], channel: Channel, setting: S
 
 def describe_own_failure() -> NotReplayedError:
     """Call it while the error is being handled."""
-    failure = NotReplayedError("spanproof failed", "please report this", traceback.format_exc())
+    failure = NotReplayedError(
+        "spanproof failed", "please report this", traceback=traceback.format_exc()
+    )
     return describe_full_disk(sys.exc_info()[1]) or failure
 
 
@@ -125,7 +127,9 @@ def _enter_sandbox(channel: Channel, setting: Setting) -> None:
         send()
         raise NotReplayedError(
             f"this system cannot confine a replay ({error.strerror})",
-            "run the test on Linux 5.7 or later, where seccomp's user notifications are allowed",
+            test_hint=(
+                "run the test on Linux 5.7 or later, where seccomp's user notifications are allowed"
+            ),
         ) from None
     send([(_socket.SOL_SOCKET, _socket.SCM_RIGHTS, struct.pack("i", listener))])
     os.close(listener)

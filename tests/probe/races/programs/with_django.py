@@ -374,7 +374,7 @@ class Surroundings(Case):
         assert "the process of A ended (exit status 3)" in refusal(lambda: os._exit(3))
 
     def test_limits(self):
-        with mock.patch("spanproof.probe.races.scheduling.RUN_SECONDS_MAX", 2):
+        with mock.patch("spanproof.probe.races.monitoring.RUN_SECONDS_MAX", 2):
             assert "did not end within 2 s" in refusal(lambda: threading.Event().wait())
         with mock.patch("spanproof.probe.races.searching.SCHEDULES_MAX", 1):
             assert "schedules were tried, without a race" in refusal(

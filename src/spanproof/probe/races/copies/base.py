@@ -95,7 +95,7 @@ def check_size(name: str, n_rows: int = 0, n_bytes: int = 0) -> None:
         limit = f"{ROWS_MAX:,} rows" if n_rows > ROWS_MAX else f"{BYTES_MAX // 10**6} MB"
         raise NotReplayedError(
             f"the database {name} is too large to copy: it has more than {limit}",
-            "use a test database with only the rows that the requests need",
+            test_hint="use a test database with only the rows that the requests need",
         )
 
 

@@ -137,7 +137,7 @@ class Asyncpg(Client):
         work.close()
         raise NotReplayedError(
             "the test's uncommitted rows cannot be read through asyncpg on this event loop",
-            "commit them, or run the test on asyncio's own loop",
+            test_hint="commit them, or run the test on asyncio's own loop",
         )
 
     def _drive(self, work: Coroutine[Any, Any, str], loop: Any) -> str:

@@ -140,17 +140,21 @@ def read_schema(client: Client) -> tuple[list[str], str]:
     if found := client.fetch(_REACHING_OUT):
         raise NotReplayedError(
             f"the database has {found[0]}, through which a copy could reach other systems",
-            "leave that out of the test database",
+            test_hint="leave that out of the test database",
         )
     if found := client.fetch(_NOT_COVERED):
         return [], f"it has the {found[0]}"
     return [statement for query in _DEFINITIONS for statement in client.fetch(query)], ""
 
 
+class DumpError(ServerError):
+    """`pg_dump` is missing, or has failed."""
+
+
 def dump_schema(environment: dict[str, str], hidden: list[HiddenTable]) -> list[str]:
     """`environment` has libpq's variables, so that no password is in a command line."""
     if not (program := shutil.which("pg_dump")):
-        raise ServerError("pg_dump is not on the path")
+        raise DumpError("pg_dump is not on the path")
     left_out = "owner privileges comments tablespaces publications subscriptions security-labels"
     command = [program, "--schema-only", "--encoding=UTF8", "--lock-wait-timeout=1000"]
     command += [f"--no-{part}" for part in (*left_out.split(), "password")]
@@ -160,7 +164,7 @@ def dump_schema(environment: dict[str, str], hidden: list[HiddenTable]) -> list[
     )
     if result.returncode:
         is_locked = b"LOCK TABLE" in result.stderr  # it quotes the statement that has failed
-        raise ServerError(result.stderr.decode(errors="replace"), LOCKED * is_locked)
+        raise DumpError(result.stderr.decode(errors="replace"), LOCKED if is_locked else "")
     script = re.sub(r"(?m)^\\(un)?restrict \w+$", "", result.stdout.decode())  # commands of psql
     # The settings before the first entry would lift our limits, and an older server lacks some.
     _settings, *parts = re.split(_ENTRY, script)

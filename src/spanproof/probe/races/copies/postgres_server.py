@@ -20,7 +20,7 @@ from ..model import POSTGRESQL, NotReplayedError, Store
 from .base import Login
 from .postgres_clients import Client, ServerError, connect, quote, split_address
 from .postgres_locks import lock_tables, repeat_while_locked
-from .postgres_schema import RELATIONS, SCHEMAS, dump_schema, leave_out_keys
+from .postgres_schema import RELATIONS, SCHEMAS, DumpError, dump_schema, leave_out_keys
 from .postgres_snapshot import SETTINGS, Snapshot, begin_reading
 
 _PREFIX: Final = "spanproof_race_"
@@ -138,16 +138,19 @@ class Original:
             self._client.execute(*_SESSION_SETTINGS)
         self._drop_abandoned()
         readers: list[Callable[[], list[str]]] = [partial(self._dump_schema, snapshot)]
-        readers[:0] = [lambda: snapshot.schema] * (not snapshot.obstacle)
-        causes = [snapshot.obstacle]
+        if not snapshot.obstacle:
+            readers.insert(0, lambda: snapshot.schema)
+        errors: list[ServerError] = []
         for login in dict.fromkeys((self._create_role(), None)):
             for read in readers:
                 try:
                     return self._create(snapshot, leave_out_keys(read(), snapshot.hidden), login)
                 except ServerError as error:  # noqa: PERF203
-                    causes.append(str(error))
-        cause = ", and ".join(dict.fromkeys(filter(None, (causes[0] or causes[1], causes[-1]))))
-        hint = "install a pg_dump that is as new as the server" * ("pg_dump" in cause)
+                    errors.append(error)
+        causes = snapshot.obstacle or str(errors[0]), str(errors[-1])
+        cause = ", and ".join(dict.fromkeys(filter(None, causes)))
+        needs_dump = isinstance(errors[-1], DumpError)
+        hint = "install a pg_dump that is as new as the server" if needs_dump else ""
         reason = f"the schema of the database {self.name} cannot be copied: {cause}"
         raise NotReplayedError(reason, hint)
 
@@ -229,7 +232,7 @@ class Original:
         if client.fetch("SELECT current_database() v") != [name]:
             raise NotReplayedError(
                 "a connection to the copy leads to another database",
-                "connect to PostgreSQL itself in the tests, not through a pooler",
+                test_hint="connect to PostgreSQL itself in the tests, not through a pooler",
             )
         client.execute(*_SESSION_SETTINGS)
         for key, _, value in (setting.partition("=") for setting in facts["settings"]):

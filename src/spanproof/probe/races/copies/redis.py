@@ -84,7 +84,7 @@ def _dump(client: Any) -> Keys:
         raise NotReplayedError(
             f"Redis is too large to copy: the limits are {KEYS_MAX:,} keys and "
             f"{BYTES_MAX // 10**6} MB",
-            "give the tests a Redis of their own",
+            test_hint="give the tests a Redis of their own",
         )
     keys, batch = sorted(set(client.scan_iter(count=1000))), client.pipeline(transaction=False)
     for key in keys:

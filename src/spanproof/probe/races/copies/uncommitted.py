@@ -60,7 +60,7 @@ def _read_postgres(heap: Heap, name: str, writers: list[int]) -> Snapshot | None
     if len(own) > 1:
         raise NotReplayedError(
             f"{len(own)} connections have uncommitted writes in the database {name}",
-            "commit them, or make the test's rows through one connection",
+            test_hint="commit them, or make the test's rows through one connection",
         )
     return begin_reading(own[0], name)() if own else None
 

@@ -89,7 +89,7 @@ class _Mirror:
             self._gate.refuse(
                 f"changes {claimed}, which is too large to copy: the limits are "
                 f"{FILES_MAX:,} files and {BYTES_MAX // 10**6} MB",
-                "let the application write to an empty folder in this test",
+                test_hint="let the application write to an empty folder in this test",
             )
         if os.path.islink(path):
             os.symlink(os.readlink(path), self._root + path)

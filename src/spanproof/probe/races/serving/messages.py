@@ -11,7 +11,7 @@ import pickle
 from typing import Any, Final, NamedTuple
 
 from .. import model
-from ..model import Change, NotReplayedError, Race
+from ..model import Change, NotReplayedError, Race, Raised
 from ..processes import Channel
 
 PROCESS_NAME: Final = "spanproof-race"  # by which the supervisor of `dev` knows a parked fork
@@ -87,7 +87,7 @@ class Failure(NamedTuple):
     """A request that fails after a race, and after neither serial order."""
 
     request: Request
-    details: str
+    error: Raised | None
 
 
 class Result(NamedTuple):

@@ -28,8 +28,8 @@ from ..model import (
 )
 from ..processes import write_file
 from ..replaying import Isolation, add_setup, explain_failure, open_stage
-from ..scheduling import Stage
 from ..searching import Search, list_schedules
+from ..staging import Stage
 from .messages import DevChannel, Failure, Job, Request, Result
 from .priority import are_processors_claimed
 from .sending import prepare, send
@@ -41,6 +41,7 @@ SCHEDULES_MAX, SECONDS_MAX = 60, 120  # of one pair
 REPEATS_MAX: Final = 50  # of a request, in search of its limit
 _REPEATED_STEPS_MAX: Final = 400
 _PAGES_MAX: Final = 3
+_TOO_MANY_REQUESTS: Final = 429
 _NICENESS: Final = 10  # with more, a busy machine would starve a run until its time limit
 
 
@@ -109,16 +110,20 @@ def _choose_data(site: Site, job: Job) -> Snapshots | None:
 
 def _do_job(site: Site, stage: Stage, job: Job) -> Result:
     stage.stop_spares()
-    requests = dict(zip(NAMES, (job.first, job.second)))
-    stage.functions.update({name: site.prepare(send, own) for name, own in requests.items()})
+    for name, request in zip(NAMES, (job.first, job.second)):
+        stage.functions[name] = site.prepare(send, request)
     if job.is_alone or job.n_before:
         stage.copies.restore(0)
         answer = stage.go_on(site.prepare(_repeat, job.first, job.n_before or 1))
         if job.is_alone:
             return Result(changes=stage.copies.read_changes())
-        if answer.text != str(job.n_before):
+        if answer.n_sent != job.n_before:
             return Result(does_apply=False)
         stage.copies.keep()
+    return _race(site, stage, job)
+
+
+def _race(site: Site, stage: Stage, job: Job) -> Result:
     search = Search(stage.play)
     first, second = search.serial[:2]
     assert first.alone
@@ -126,15 +131,14 @@ def _do_job(site: Site, stage: Stage, job: Job) -> Result:
     result = Result(
         changes=first.alone.changes,
         changes_second=second.alone.changes,
-        has_guard=first.outcome.answers["A"][:2] != second.outcome.answers["A"][:2],
+        has_guard=first.outcome.answers["A"].visible != second.outcome.answers["A"].visible,
     )
+    is_symmetric = job.first == job.second
+    is_as_recorded = is_symmetric and not job.is_separate  # one request, on its own data
     if obstacle := _find_obstacle(job, first, second):
-        is_own_fault = job.first == job.second and not job.is_separate
-        return result._replace(does_apply=False, error=obstacle if is_own_fault else None)
-    names = NAMES[:1] if job.first == job.second else NAMES
-    schedules = [
-        one for one in list_schedules(search.serial, names) if _is_before_write(search, one)
-    ]
+        return result._replace(does_apply=False, error=obstacle if is_as_recorded else None)
+    schedules = list_schedules(search.serial, NAMES[:1] if is_symmetric else NAMES)
+    schedules = [schedule for schedule in schedules if _is_before_write(search, schedule)]
     races, error = [], None
     try:
         for race in search.find_races(schedules, SCHEDULES_MAX, SECONDS_MAX):
@@ -144,26 +148,32 @@ def _do_job(site: Site, stage: Stage, job: Job) -> Result:
     except NotReplayedError as raised:
         error = raised
     result = result._replace(races=tuple(races), n_schedules=search.n_tried, error=error)
-    if job.first == job.second and not (error or job.is_separate or result.has_guard):
+    if is_as_recorded and not error and not result.has_guard:
         result = result._replace(n_places=_count_places(site, stage, job.first, first))
     return result
 
 
 def _find_obstacle(job: Job, first: Run, second: Run) -> NotReplayedError | None:
     """Return why these two serial runs show nothing about the requests."""
-    answer, writers = first.outcome.answers["A"], []
-    for name, run in zip(NAMES, (first, second)):
-        steps = [step for step in run.list_steps(name) if step.system != CACHE]
-        writers += [name] * any(step.action == WRITE for step in steps)
-    is_turned_away = answer.is_refusal and answer.text != f"answers {job.status}"
-    if answer.is_failure or is_turned_away or "A" not in writers:
-        cause = "".join(f" ({line.partition(':')[0]})" for line in answer.details.splitlines()[-1:])
-        deed = answer.describe() + (cause or ", and writes nothing" * ("A" not in writers))
+    answer = first.outcome.answers["A"]
+    is_turned_away = answer.is_refusal and answer.status != job.status
+    if answer.is_failure or is_turned_away or not _does_write(first, "A"):
+        deed = answer.describe()
+        if answer.error:
+            deed += f" ({answer.error.name})"
+        elif not _does_write(first, "A"):
+            deed += ", and writes nothing"
         return NotReplayedError(f"on the copy, it {deed}")
-    has_changed = second.alone and second.alone.changes
-    if second.outcome.answers["B"].is_failure or "B" not in writers:
+    if second.outcome.answers["B"].is_failure or not _does_write(second, "B"):
         return NotReplayedError("on the copy, it does not always write")
-    return NotReplayedError("it changes nothing") if job.needs_change and not has_changed else None
+    if job.needs_change and not (second.alone and second.alone.changes):
+        return NotReplayedError("it changes nothing")
+    return None
+
+
+def _does_write(run: Run, name: str) -> bool:
+    """Return whether this worker writes to a database."""
+    return any(step.action == WRITE and step.system != CACHE for step in run.list_steps(name))
 
 
 def _is_before_write(search: Search, schedule: Schedule) -> bool:
@@ -178,8 +188,8 @@ def _count_places(site: Site, stage: Stage, request: Request, twice: Run) -> int
     assert twice.alone
     steps = [step for step in twice.list_steps("A") if step.system != CACHE]
     read = {table for step in steps if step.action != WRITE for table in step.tables}
-    firsts = {change[:2]: change for change in twice.alone.changes}
-    grown = {one.table for one in twice.outcome.changes if firsts.get(one[:2]) != one}
+    firsts = {change.row: change for change in twice.alone.changes}
+    grown = {change.table for change in twice.outcome.changes if firsts.get(change.row) != change}
     if read.isdisjoint(grown):  # no check of it can come to fail
         return 0
     n_max = max(3, min(REPEATS_MAX, _REPEATED_STEPS_MAX // len(steps)))
@@ -188,7 +198,7 @@ def _count_places(site: Site, stage: Stage, request: Request, twice: Run) -> int
         answer = stage.go_on(site.prepare(_repeat, request, n_max))
     except NotReplayedError:
         return 0
-    return int(answer.text) * answer.is_refusal
+    return answer.n_sent if answer.is_refusal else 0
 
 
 def _repeat(recording: Recording, request: Request, n_max: int) -> Answer:
@@ -197,15 +207,17 @@ def _repeat(recording: Recording, request: Request, n_max: int) -> Answer:
     A limit on the rate of requests is none on the data.
     """
     first = send(recording, request)
-    for n in range(1, n_max):
-        if (answer := send(recording, request))[:2] != first[:2]:
-            return Answer(str(n), is_refusal=not answer.is_failure and "429" not in answer.text)
-    return Answer(str(n_max))
+    for n_sent in range(1, n_max):
+        answer = send(recording, request)
+        if answer.visible != first.visible:
+            is_refusal = not answer.is_failure and answer.status != _TOO_MANY_REQUESTS
+            return Answer((), is_refusal=is_refusal, n_sent=n_sent)
+    return Answer((), n_sent=n_max)
 
 
 def _find_lasting_failure(site: Site, stage: Stage, job: Job, race: Race) -> Failure | None:
     """Try the pages that read the damaged tables, and then both requests once more."""
-    orders = [list_differences(race.run.outcome, own.outcome) for own in race.serial.values()]
+    orders = [list_differences(race.run.outcome, run.outcome) for run in race.serial.values()]
     if not all(orders):
         return None
     tables = {change.table for changes in orders for change in changes}
@@ -219,18 +231,18 @@ def _find_lasting_failure(site: Site, stage: Stage, job: Job, race: Race) -> Fai
     try:
         if not (answer := try_after(race.run.schedule, requests)).is_failure:
             return None
-        requests = requests[: int(answer.text)]
+        requests = requests[: answer.n_sent]
         if any(try_after(Schedule(name), requests).is_failure for name in NAMES):
             return None
     except NotReplayedError:  # a page may call another service; the race stands without it
         stage.copies.read_changes()
         return None
-    return Failure(requests[-1], answer.details)
+    return Failure(requests[-1], answer.error)
 
 
 def _send_until_failure(recording: Recording, requests: list[Request]) -> Answer:
-    """The text of a failure is the number of requests that were sent."""
-    for n, request in enumerate(requests, 1):
+    """Return the first failure, with the number of requests that were sent."""
+    for n_sent, request in enumerate(requests, 1):
         if (answer := send(recording, request)).is_failure:
-            return answer._replace(text=str(n))
-    return Answer("")
+            return answer._replace(n_sent=n_sent)
+    return Answer(())

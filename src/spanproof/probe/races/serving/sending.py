@@ -17,7 +17,7 @@ from urllib.parse import quote
 from ..answers import read_error, read_result
 from ..copies.folder import describe_full_disk
 from ..hooks.threads import finish_tasks
-from ..model import Answer
+from ..model import Answer, Ending
 from .bodies import is_header
 from .messages import ASGI, DJANGO_ASGI, DJANGO_WSGI, Request
 
@@ -67,7 +67,7 @@ def send(recording: Recording, request: Request) -> Answer:
     except BaseException as error:  # a server would answer for it
         if describe_full_disk(error):
             raise
-        return Answer("answers 500", is_failure=True, details=read_error(error).details)
+        return Answer((Ending.of_status(500),), is_failure=True, error=read_error(error).error)
     return read_result(reply, has_request=True)
 
 

@@ -13,14 +13,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
-from ... import otlp, spool
+from ... import otlp, spool, writes
 from ...connections import Database
 from ...guard import Call, Steps, attach, guarded
 from ...objects import is_a, peek, peek_item
 from ...origins import ORM
 from ...places import NOWHERE, describe_callers, walk_frames
 from ...spans import CLIENT, INTERNAL, SERVER, Span, current, recorded
-from ...statements import read_statement
+from ...statements import drop_comments, read_statement
 from ...system import Held, read_clock
 from ..model import NotReplayedError, Store
 from ..processes import read_seconds, wait_for_input
@@ -33,7 +33,6 @@ if TYPE_CHECKING:
 
 _STATUS: Final = "http.response.status_code"
 _SAFE: Final = ("GET", "HEAD", "OPTIONS")
-_WRITING: Final = ("INSERT", "UPDATE", "DELETE", "MERGE", "REPLACE", "CALL")
 _LOCKING: Final = r"(?i)\s*(?:LOCK\b|BEGIN\s+EXCLUSIVE)"  # after these, nobody else could read
 _TABLE: Final = r'(?i)\b(?:FROM|JOIN|INTO|UPDATE)\s+(?:[\w"]+\.)?"?(\w+)'
 _REPEATS_MAX: Final = 10  # in a row with nothing new; then a path counts as that of a GET
@@ -125,39 +124,53 @@ def watch(call: Call, app: Any, protocol: str, *, is_test: bool) -> Steps:
 
 @guarded
 def note_statement(database: Database, statement: str, owner: object) -> None:
+    """Note it for its request. Before a first write, have a fork parked and the data copied."""
     span = current.get()
     if not (spool.folder and span and (work := span.work)):
         return
-    verb, text, _ = read_statement(statement, database["db.system.name"])
-    is_write = verb in _WRITING or (
-        verb == "WITH" and bool(re.search(r"(?i)\b(?:INSERT INTO|DELETE FROM|SET)\b", text))
-    )
+    _verb, text, _literals = read_statement(statement, database["db.system.name"])
+    is_write = writes.is_write(drop_comments(text))
     if (recording := work.recording) not in _running:
         if is_write and recording is None and work.root.kind == SERVER:
             _report(work.root.name, "its server is not among those that can be replayed")
         return
     store = _note_database(recording, database, owner)
-    if len(own := recording.writes if is_write else recording.reads) < _STATEMENTS_MAX:
-        own[re.split(r"(?i)\s(?:WHERE|VALUES)\b", text)[0] if is_write else text] = None
+    _note_text(recording, text, is_write=is_write)
     if is_write and store is None:
-        system, orms = database["db.system.name"], "Django's ORM or SQLAlchemy"
-        how = (
-            f"to {system} with a driver that replays lack" if ORM in database else f"without {orms}"
-        )
-        recording.obstacle = f"it writes {how}"
-    if recording.obstacle or not (recording.writes or re.match(_LOCKING, statement)):
+        recording.obstacle = _describe_unknown_store(database)
+    if recording.obstacle:
         return
-    if (
-        not recording.fork
-        and is_write
-        and _is_new((text, describe_callers(NOWHERE) or work.root.name))
-    ):
+    if is_write and not recording.fork:
+        _park_if_new(recording, span, text, work.root.name)
+    if recording.fork and (recording.writes or re.match(_LOCKING, statement)):
+        _copy(recording, span, _list_stores(recording))
+
+
+def _list_stores(recording: Recording) -> list[Store]:
+    """Return those that it has used. Outside a test, add those that other requests have used."""
+    others = [] if recording.is_test else [*_stores.values()]
+    return [*filter(None, recording.stores.values()), *others]
+
+
+def _note_text(recording: Recording, text: str, *, is_write: bool) -> None:
+    """Of a write, only the part before its condition or its values is kept."""
+    texts = recording.writes if is_write else recording.reads
+    if len(texts) < _STATEMENTS_MAX:
+        texts[re.split(r"(?i)\s(?:WHERE|VALUES)\b", text)[0] if is_write else text] = None
+
+
+def _describe_unknown_store(database: Database) -> str:
+    if ORM in database:
+        return f"it writes to {database['db.system.name']} with a driver that replays lack"
+    return "it writes without Django's ORM or SQLAlchemy"
+
+
+def _park_if_new(recording: Recording, span: Span, write: str, route: str) -> None:
+    """Park a fork in the middle of a request, unless this write has been seen from these lines."""
+    if _is_new((write, describe_callers(NOWHERE) or route)):
         with _excuse_time(span), _forking:
             recording.is_under_way = True
             _park(recording)
-    if recording.fork:
-        others = [] if recording.is_test else [*_stores.values()]
-        _copy(recording, span, [*filter(None, recording.stores.values()), *others])
 
 
 @guarded
