@@ -8,7 +8,7 @@ import pytest
 from tests.support.assistant import encode, make_request
 
 import spanproof
-from spanproof.errors import CheckError, TraceError
+from spanproof.errors import CheckError, TraceError, UsageError
 from spanproof.guards import budget
 from spanproof.recording import Recording
 from spanproof.report.judging import run_checks
@@ -68,3 +68,11 @@ def test_why_mentions_a_check_that_was_stopped(monkeypatch):
 
     monkeypatch.setattr(spanproof.Check, "analyse", run_out_of_memory)
     assert list_notes() == ["the check pattern has no answer: out of memory"]
+
+
+def test_a_picture_is_refused_only_for_a_mistake_in_a_check(monkeypatch):
+    break_skew(monkeypatch, MemoryError())
+    assert spanproof.draw(SPANS)
+    break_skew(monkeypatch, CheckError("wrong"))
+    with pytest.raises(UsageError, match="wrong"):
+        spanproof.draw(SPANS)
