@@ -10,14 +10,20 @@ login. So a fix needs a sign of its own, and without one it stays unconfirmed.
 A case is a request that had the fault. Throughout, `old` is that case, `before` is its request,
 and `now` is the request that ran the newer code. `records.py` defines them; in short:
 
-    request.name    its method and its URL, with the parameters
-    request.calls   how often it made each `Call`: a statement without its values, from one function
-    request.rows    by model or table, the length of each list that it selected
-    case.loops      the repeated calls of an N+1, each with the line that made it
-    case.queries    likewise, the query that lacks an index, or is too large or badly shaped
-    case.lines      other lines that the finding names, such as that of the `for`
-    measure         the kind of a fault: "loops" is an N+1, "repeats" a duplicate query, "time" any
-                    slowness, "error" a crash, and `OF_GROWTH` has those of tables and of pools
+    request.name        its method and its URL, with the parameters
+    request.has_failed  whether it ended with an error, such as the status 500
+    request.calls       how often it made each `Call`: a statement, without its values, from one
+                        function. A call has `tables`, and a `relation` if it is an ORM's lazy load
+    request.rows        by model or table, the length of each list that it selected
+    case.loops          the repeated calls of an N+1, each with the line that made it
+    case.signature      the statements of those calls
+    case.n_distinct     how many different values those calls had, or 0 if that is not known
+    case.queries        the query whose index, shape or size is at fault, with its line
+    case.lines          other lines that the finding names, such as that of the `for`
+    case.cost_ns        the time that the fault cost its request
+    measure             the kind of a fault: "loops" is an N+1, "repeats" a duplicate query, "time"
+                        any slowness, and "error" a crash. `OF_GROWTH` has "index", "shape" and
+                        "size" for queries, and "stream", "pool" and "connection" for pools
 
 `remarks.py` puts the answers into words.
 """
@@ -225,7 +231,7 @@ def _is_cached(loop: Call, old: Case, n_left: int) -> bool:
     if loop.relation:
         return False  # the ORM loads it for each object, so fewer loads mean fewer objects
     repeated_values = old.n_distinct < old.request.calls[loop]
-    return repeated_values and n_left <= old.n_distinct  # that is 0 if the values are not known
+    return repeated_values and n_left <= old.n_distinct
 
 
 def _is_fixed_at_same_url(facts: _LoopFacts) -> bool:
