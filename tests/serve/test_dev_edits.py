@@ -1,4 +1,7 @@
-"""What `dev` makes of edits, of changed data and of mutes. Each request has a new process."""
+"""What `dev` makes of edits, of changed data and of mutes. Each request has a new process.
+
+These tests are of the way from the probe to the terminal. `edits/` has those of the decisions.
+"""
 
 import json
 import re
@@ -19,23 +22,14 @@ def dev(tmp_path):
         yield session
 
 
-@pytest.mark.parametrize("url", ["/board", "/names"])
-def test_fewer_rows_are_no_fix(dev, url):
-    assert dev.visit(url).startswith("200 26 queries N+1")
+def test_fewer_rows_are_no_fix(dev):
+    assert dev.visit("/board").startswith("200 26 queries N+1")
     for n_rows, remark in ((8, "still N+1"), (1, "list is shorter"), (0, "fix not confirmed")):
         dev.keep_tickets(n_rows)
         dev.edit(*UNRELATED)
-        assert remark in dev.visit(url)
+        assert remark in dev.visit("/board")
     assert [card["state"] for card in dev.list_cards()] == ["open"]
     assert "1 finding to fix: N+1\n" in dev.finish()
-
-
-def test_many_short_lists_do_not_close_a_finding(dev):
-    dev.visit("/tickets")
-    dev.send(*["/tickets?last=2"] * 12, "/missing")
-    dev.read_line("/missing")
-    assert "1 finding to fix" in dev.finish()
-    assert "fixed" not in dev.text
 
 
 def test_a_restart_is_no_edit_and_repeats_are_folded(dev):
@@ -58,12 +52,6 @@ def test_a_template_makes_it_worse_and_then_fixes_it(dev):
     assert [card["state"] for card in dev.list_cards()] == ["regressed"]
 
 
-def test_a_loop_of_plain_sql_is_fixed_by_one_statement(dev):
-    dev.visit("/names")
-    dev.edit("manage.py", ' WHERE id = %s", one).fetchone() for one in ids', '").fetchall()')
-    assert dev.visit("/names") == "200 2 queries fixed: 26 → 2 queries"
-
-
 def test_each_line_of_a_loop_has_its_count_and_one_less_is_better(dev):
     more = "[\n        Note.objects.filter(id=one[0]).count()\n        and cursor"
     dev.edit("manage.py", "[cursor", more)
@@ -73,24 +61,6 @@ def test_each_line_of_a_loop_has_its_count_and_one_less_is_better(dev):
     )
     dev.edit("manage.py", more, "[cursor")
     assert "better: 51 → 26 queries; one loop is left, at manage.py:" in dev.visit("/names")
-
-
-def test_a_batch_of_the_same_statement_is_a_fix(dev):
-    update = '"UPDATE author SET name = 1 WHERE id = %s"'
-    dev.edit("manage.py", '"SELECT name FROM author WHERE id = %s"', update)
-    dev.visit("/names")
-    dev.edit(
-        "manage.py", f"({update}, one).fetchone() for one in ids", f"many({update}, ids).rowcount"
-    )
-    assert "fixed: 26 → 2 queries" in dev.visit("/names")
-
-
-def test_another_branch_of_the_view_is_no_fix(dev):
-    brief = "if request.GET:\n        return JsonResponse({1: Author.objects.count()})"
-    dev.edit("manage.py", "return render(", f"{brief}\n    return render(")
-    dev.visit("/board")
-    dev.edit(*UNRELATED)
-    assert "not confirmed: repeat GET /board," in dev.visit("/board?brief=1")
 
 
 def test_a_finding_follows_its_line_when_other_edits_move_it(dev):
@@ -133,22 +103,6 @@ def test_a_crash_is_fixed_only_by_the_request_that_crashed(dev):
     dev.edit("manage.py", "}[name]", "}.get(name)")
     assert "not confirmed: repeat GET /export" in dev.visit("/export?format=csv")
     assert dev.visit("/export") == "200 0 queries fixed: status 500 → 200"
-
-
-def test_a_crash_before_a_loop_does_not_fix_it(dev):
-    dev.visit("/board")
-    dev.edit("manage.py", "objects.all()", "objects.every()")
-    assert "crash: AttributeError" in dev.visit("/board")
-    assert "2 findings to fix" in dev.finish()
-
-
-def test_one_edit_can_repair_a_crash_and_a_loop(dev):
-    dev.visit("/board")
-    dev.edit("templates/board.html", "{% endfor %}", "{{ ticket.queue }}{% endfor %}{% url 'x' %}")
-    assert dev.visit("/board").startswith("500 51 queries crash")
-    dev.edit("templates/board.html", "{{ ticket.queue }}{% endfor %}{% url 'x' %}", "{% endfor %}")
-    dev.edit(*JOIN)
-    assert dev.visit("/board") == "200 1 query fixed: 26 → 1 query and status 500 → 200"
 
 
 def test_a_slow_first_request_is_reported_only_if_the_second_is_slow_too(dev):
@@ -214,17 +168,3 @@ def test_without_request_lines_a_change_has_its_own_and_all_fit_the_terminal(tmp
     assert "/board 200" not in dev.text
     assert max(map(len, dev.text.splitlines())) <= 60
     assert b"\x1b[1;32mfixed" in dev.screen
-
-
-def test_other_values_do_not_fix_a_duplicate_query(dev):
-    def list_changes(ids):
-        dev.visit(f"/export?format=csv&ids={ids}")
-        return [card["change"] for card in dev.list_cards()]
-
-    reads = [f'\n    Author.objects.get(pk=request.GET["ids"][{n}])' for n in range(3)]
-    dev.edit("manage.py", "def export(request):", "def export(request):" + "".join(reads))
-    assert list_changes("111") == [""]
-    dev.edit(*UNRELATED)
-    assert list_changes("112") == ["unconfirmed"]
-    dev.edit("manage.py", "".join(reads), reads[0])
-    assert list_changes("111") == ["fixed"]
