@@ -18,16 +18,21 @@ _OF_EVERY_SAVE: Final = r"(?i)(?:^|_)(?:updated?|modified|changed|edited)(?:_|$)
 
 
 def list_update_fields(write: Step, changed: list[str], undone: str) -> list[str]:
-    """Return none if a list could lose a write, or would still overwrite the column `undone`.
+    """Return the fields that the save has to write, or none if no list is safe.
 
-    `changed` has the fields that the request has changed in the replay.
+    `changed` has the fields that the request has changed in the replay, and `undone` is the column
+    that the save overwrites.
     """
     assigned = _list_assigned(write)
+    if not assigned:
+        return []  # the fields are set elsewhere
     names = {*assigned, *(f"{field}_id" for field in assigned)}
-    is_complete = all(field in names or re.search(_OF_EVERY_SAVE, field) for field in changed)
-    if not (assigned and is_complete) or undone in names:
-        return []
-    return [*dict.fromkeys(changed + [own for own in assigned if f"{own}_id" not in changed])]
+    if not all(field in names or re.search(_OF_EVERY_SAVE, field) for field in changed):
+        return []  # a caller sets a field, and may set others on other data
+    if undone in names:
+        return []  # the list would still overwrite it
+    further = [field for field in assigned if f"{field}_id" not in changed]
+    return [*dict.fromkeys(changed + further)]
 
 
 def _list_assigned(write: Step) -> list[str]:
@@ -40,7 +45,7 @@ def _list_assigned(write: Step) -> list[str]:
         return []
     return [
         node.attr
-        for node in sorted(attributes, key=lambda own: own.lineno)
+        for node in sorted(attributes, key=lambda attribute: attribute.lineno)
         if isinstance(node.ctx, ast.Store)
         and node.lineno < write.line
         and ast.unparse(node.value) in saved

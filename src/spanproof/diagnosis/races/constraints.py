@@ -54,21 +54,27 @@ class Evidence(NamedTuple):
 
 
 def collect_evidence(race: Race, table: str, changed_elsewhere: AbstractSet[str]) -> Evidence:
-    """`changed_elsewhere` has what other requests change, each as "table.column"."""
+    """Return what the runs show of the table.
+
+    `changed_elsewhere` has what other requests change, each as "table.column".
+    """
     serial, _, raced = (
         [change for change in run.outcome.changes if change.table == table]
         for run in (*race.serial.values(), race.run)
     )
-    changed = {column for own in (*serial, *raced) if own.old for column in own.new}
-    changed |= {own.removeprefix(f"{table}.") for own in changed_elsewhere}
-    right = [*race.setup.rows.get(table, ()), *(own.new for own in serial if not own.old)]
-    return Evidence(right, [own.new for own in raced if not own.old], changed)
+    changed = {column for change in (*serial, *raced) if change.old for column in change.new}
+    changed |= {name.removeprefix(f"{table}.") for name in changed_elsewhere}
+    right = [*race.setup.rows.get(table, ()), *(change.new for change in serial if not change.old)]
+    return Evidence(right, [change.new for change in raced if not change.old], changed)
 
 
 def choose_constraint(
     keys: list[Key], constants: AbstractSet[str], seen: Evidence
 ) -> Constraint | None:
-    """`keys` are those of the check, which compares the columns in `constants` with constants."""
+    """Return the constraint that forbids just what the check does, or None in any doubt.
+
+    `keys` are those of the check, which compares the columns in `constants` with constants.
+    """
     if not keys or not _has_duplicates(seen.raced, keys):
         return None  # it would not stop this race
     condition = {column: seen.raced[0].get(column) or "" for column in sorted(constants)}
@@ -90,9 +96,12 @@ def _can_show(column: str, value: str) -> bool:
 
 
 def _has_duplicates(rows: Iterable[Row], keys: list[Key]) -> bool:
-    """NULL equals nothing. Case never counts, since the column's collation may ignore it."""
+    """Return whether two rows agree in all keys.
+
+    NULL equals nothing. Case never counts, since the column's collation may ignore it.
+    """
     values = ([row.get(key.column) for key in keys] for row in rows)
-    folded = [tuple(str(part).casefold() for part in own) for own in values if None not in own]
+    folded = [tuple(str(part).casefold() for part in row) for row in values if None not in row]
     return len(set(folded)) < len(folded)
 
 
@@ -110,7 +119,7 @@ def list_keys(read: Step, table: str) -> list[Key]:
     folded = rf"(?:upper|lower)\({column}\) {equals} \w*\(?{value}"
     folded += rf"|{column} {like} {value}(?: ESCAPE \S+)?"
     keys = []
-    for part in (own.strip("() ") for own in condition.split(" AND ")):
+    for part in (term.strip("() ") for term in condition.split(" AND ")):
         if exact := re.fullmatch(rf"{column} = {value}|{value} = {column}", part):
             keys.append(Key(exact[1] or exact[2]))
         elif loose := re.fullmatch(folded, part, re.IGNORECASE):
@@ -132,7 +141,7 @@ def find_constants(read: Step, fields: dict[str, str], added: Row) -> set[str]:
         if not column or column.endswith("_id"):
             continue
         if isinstance(value, ast.Constant):
-            texts = (str(own).lower() for own in (value.value, added.get(column)))
+            texts = (str(side).lower() for side in (value.value, added.get(column)))
             if len({_TRUTHS.get(text, text) for text in texts}) == 1:
                 constants.add(column)
         elif re.fullmatch(r"[A-Z][\w.]*|[\w.]+\.[A-Z][A-Z\d_]*(?:\.\w+)?", ast.unparse(value)):
@@ -143,7 +152,8 @@ def find_constants(read: Step, fields: dict[str, str], added: Row) -> set[str]:
 def _list_comparisons(read: Step) -> Iterator[tuple[str, ast.expr]]:
     """Yield each field that its function names in a query, with the value."""
     nodes = read_function(read.path, read.line)
-    ends = (own.end_lineno or 0 for own in nodes if isinstance(own, ast.Call) and _spans(own, read))
+    calls = (node for node in nodes if isinstance(node, ast.Call))
+    ends = (call.end_lineno or 0 for call in calls if _spans(call, read))
     last_line = max(ends, default=read.line)
     for node in nodes:
         match node:

@@ -9,7 +9,7 @@ from enum import Enum, IntEnum, auto
 from itertools import groupby, zip_longest
 from typing import Final, NamedTuple
 
-from spanproof.diagnosis.races.kinds import Cause, Kind
+from spanproof.diagnosis.races.kinds import LOADED, Cause, Kind
 from spanproof.findings.credentials import HIDDEN
 from spanproof.findings.printable import printable
 from spanproof.probe.races import model
@@ -188,7 +188,8 @@ def _name_step(step: Step, cause: Cause) -> str:
 def _name_action(step: Step) -> str:
     if step.system == model.CACHE:
         return f"cache {step.verb}"
-    what = " ".join((step.verb, *step.tables[:1]))
+    verb = "has the test's object of" if step.verb == LOADED else step.verb
+    what = " ".join((verb, *step.tables[:1]))
     if step.action != model.LOCK:
         return what
     return f"{what} with a lock" if step.tables else step.text.partition("(")[0]

@@ -97,12 +97,16 @@ def _list_notes(cause: Cause) -> list[str]:
 
 
 def _find_names(cause: Cause, race: Race) -> Names:
-    """Those of its table. Interleaved writes have none, so one that they use stands in."""
+    """Return the code's names for the table. Interleaved writes have none, so any stands in."""
     used = (step.tables for step in (cause.write, *race.run.steps) if step.system != CACHE)
     table = cause.table or next((tables[0] for tables in used if tables), "")
-    own = {key[1]: name.split(".") for key, name in race.attributes.items() if key[0] == table}
-    model = next((model for model, _ in own.values()), "Model")
-    return Names(table, model, {column: field for column, (_, field) in own.items()})
+    attributes = {
+        column: attribute.split(".")
+        for (its_table, column), attribute in race.attributes.items()
+        if its_table == table
+    }
+    model = next((model for model, _ in attributes.values()), "Model")
+    return Names(table, model, {column: field for column, (_, field) in attributes.items()})
 
 
 def _choose_fix(cause: Cause, race: Race, changed_elsewhere: AbstractSet[str]) -> list[str]:
@@ -149,7 +153,10 @@ def _advise_on_check(write: Step) -> str:
 
 
 def _advise_on_counter(cause: Cause, names: Names) -> str:
-    """Before Django 6.0, an F() stays in the object's field, and each save() adds again."""
+    """Return how to let the database add.
+
+    Before Django 6.0, an F() stays in the object's field, and each save() adds again.
+    """
     column = cause.columns[0]
     field = names.fields.get(column, column)
     if cause.write.orm != DJANGO:
@@ -211,7 +218,10 @@ def _advise_on_insert(
 
 
 def _advise_on_duplicate(write: Step, names: Names) -> str:
-    """Outside a transaction of SQLite's driver, a savepoint commits, and no rollback undoes it."""
+    """Return how to insert a row that may exist already.
+
+    Outside a transaction of SQLite's driver, a savepoint commits, and no rollback undoes it.
+    """
     if write.orm == SQLALCHEMY and write.system == SQLITE and not write.has_begun:
         return _INSERT_OR_NOTHING.format(names.model)
     return _INSERT_ONCE[write.orm]
@@ -225,7 +235,7 @@ def _name_constraint(constraint: Constraint, cause: Cause, names: Names) -> str:
     if not condition:
         return f"a unique constraint on {target}"
     if is_django:
-        parts = (f'{names.fields.get(own, own)}="{condition[own]}"' for own in condition)
+        parts = (f'{names.fields.get(name, name)}="{value}"' for name, value in condition.items())
         return f"a partial unique constraint on {target}, with condition=Q({', '.join(parts)})"
     sql = " AND ".join(f"{column} = '{value}'" for column, value in condition.items())
     return (

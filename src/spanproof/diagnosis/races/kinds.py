@@ -41,6 +41,7 @@ from spanproof.probe.races import model
 from spanproof.probe.races.comparing import list_differences, list_leftovers
 from spanproof.probe.races.model import Ending, Outcome, Race, Raised, Run, Step, Value, name_other
 
+LOADED: Final = "LOADED"  # the verb of the read that stands for an object of the test
 _AGGREGATE: Final = r"(?i)\b(?:count|sum|max|min)\(|\bDESC\b.*\bLIMIT\b"
 _RETURNS_FALSE: Final = (Ending(model.RESULT, "False"),)  # so a plain function declines
 
@@ -107,7 +108,7 @@ def add_loading(race: Race) -> Race:
         system=sample.system,
         orm=sample.orm,
         action=model.READ,
-        verb="has the test's object of",
+        verb=LOADED,
         tables=tuple(dict.fromkeys(cell.table for cell in changed)),
         text="",
         path="",

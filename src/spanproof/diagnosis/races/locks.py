@@ -113,7 +113,10 @@ def _word_for_postgresql(
 
 
 def _word_for_sqlite(lock: Lock, write: Step, names: Names) -> str:
-    """A write takes the lock even if it changes no row. After a read, it would not wait for it."""
+    """Return how to lock the whole database.
+
+    A write takes the lock even if it changes no row. After a read, it would not wait for it.
+    """
     together = "put the read and the write into one transaction.atomic()"
     column, field = next(iter(names.fields.items()), ("rowid", "id"))
     if lock is Lock.TRANSACTION_MODE:

@@ -21,18 +21,20 @@ from spanproof.probe.races.model import NAMES, Outcome, Race, name_other
 
 _SUMMARIES: Final = {
     Kind.DEADLOCK: "A and B each wait for a lock that the other holds",
-    Kind.UNHANDLED_CONFLICT: "{one} fails because {other} writes at the same time",
-    Kind.FULL_ROW_SAVE: "{one} writes old values back to {table}, and undoes a change of {other}",
-    Kind.LOST_UPDATE: "{one} overwrites the change that {other} made to {table}.{column}",
+    Kind.UNHANDLED_CONFLICT: "{actor} fails because {other} writes at the same time",
+    Kind.FULL_ROW_SAVE: (
+        "{actor} writes old values back to {table}, and undoes a change of {other}"
+    ),
+    Kind.LOST_UPDATE: "{actor} overwrites the change that {other} made to {table}.{column}",
     Kind.CHECK_THEN_UPDATE: "A and B both pass a check of {table} that should stop one of them",
     Kind.CHECK_THEN_INSERT: "A and B both find no row in {table}, and both add one",
     Kind.WRITE_SKEW: "A and B both decide by the rows of {table}, and miss each other's write",
-    Kind.STALE_READ: "{one} reads {table}, and {other} changes it before {one} is done",
-    Kind.PARTIAL_WRITE: "{one} is refused because of {other}, but has already changed {table}",
-    Kind.SKIPPED_WORK: "{one} does nothing while {other} runs, but answers as usual",
-    Kind.MIXED_WRITES: "{other} runs while {one} has made only a part of its changes",
+    Kind.STALE_READ: "{actor} reads {table}, and {other} changes it before {actor} is done",
+    Kind.PARTIAL_WRITE: "{actor} is refused because of {other}, but has already changed {table}",
+    Kind.SKIPPED_WORK: "{actor} does nothing while {other} runs, but answers as usual",
+    Kind.MIXED_WRITES: "{other} runs while {actor} has made only a part of its changes",
 }
-_CAUGHT: Final = "{other} adds the row to {table} first, but {one} goes on as if it had added it"
+_CAUGHT: Final = "{other} adds the row to {table} first, but {actor} goes on as if it had added it"
 _STEPS_MAX: Final = 24
 _FACTS_MAX: Final = 10
 
@@ -62,7 +64,7 @@ def describe_race(race: Race) -> str:
 def summarise_cause(cause: Cause) -> str:
     is_cached = cause.read and cause.read.system == model.CACHE
     return (_CAUGHT if cause.is_caught else _SUMMARIES[cause.kind]).format(
-        one=cause.write.worker,
+        actor=cause.write.worker,
         other=name_other(cause.write.worker),
         table="a key of the cache" if is_cached else cause.table,
         column="".join(cause.columns[:1]),
@@ -89,7 +91,7 @@ def _list_steps(race: Race, cause: Cause) -> list[str]:
 
 
 def _read_source(path: str, number: int) -> str:
-    """A query that ends in a line such as `).first()` is shown from its start."""
+    """Return that line. A query that ends in one such as `).first()` is shown from its start."""
     lines = [line.strip() for line in linecache.getlines(path)[:number]]
     if lines and lines[-1].startswith((")", ".", "]")):
         with suppress(SyntaxError, ValueError):
