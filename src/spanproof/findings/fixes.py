@@ -9,6 +9,7 @@ from typing import Final, Literal, NamedTuple
 from spanproof.findings.spans import SourceLine
 
 LINE_MAX: Final = 1000  # characters of a line of a diff
+_FIX_AT: Final = "fix at "  # stored cards have it too
 
 
 class Call(NamedTuple):
@@ -64,7 +65,16 @@ class Fix(NamedTuple):
     diff: str = ""
 
     def __str__(self) -> str:
-        return f"fix at {self.place}, {self.summary}"
+        return f"{_FIX_AT}{self.place}, {self.summary}"
+
+
+def parse_fix(stored: str) -> Fix | None:
+    """Return the place and the summary of a fix from `str(fix)`, or None if there is no fix.
+
+    That form is all that a stored card has, and releases have written it, so it must not change.
+    """
+    found = re.fullmatch(r"(.+?):([0-9]{1,9}), (.*)", stored.removeprefix(_FIX_AT))
+    return Fix(SourceLine(found[1], int(found[2])), found[3], 0) if found else None
 
 
 def list_changes(diff: str) -> Iterator[str]:

@@ -24,6 +24,7 @@ from spanproof.report.paragraphs import MESSAGE_MAX, Line
 from spanproof.report.text import list_body
 from spanproof.serve.dev.terminal import restore_finding, summarise_card
 from spanproof.serve.edits.remarks import name_kind_briefly
+from spanproof.serve.faults.listing import TerminalCard
 from spanproof.serve.faults.reading import StoredFaults
 
 _SHOWN_MAX: Final = 10  # findings of one code that have their lines and their edit
@@ -63,30 +64,60 @@ def list_lines(
 
 def _follow_edits(
     report: Report, faults: StoredFaults | None, *, is_edited: bool
-) -> tuple[Report, list[Card]]:
+) -> tuple[Report, list[TerminalCard]]:
     """Return the report of the newest code, and the cards of the findings that it leaves out."""
-    settled: dict[str, Card] = {}
+    settled: dict[str, TerminalCard] = {}
     shown: set[str] = set()
     successors: dict[int, list[NamedFinding]] = {}  # by the id of a finding
     for fault in report.faults:
         cards = _find_cards(faults, fault.example)
         settled |= {card.id: card for card in cards if _is_settled(card)}
         active = [card for card in cards if card.id not in settled]
-        # Without an edit the report is current, and it knows all windows.
-        is_newer = is_edited or any(c.change or c.harm != fault.example.harm.label for c in active)
-        if cards and (not active or (is_newer and fault.example.about.measure)):
-            successors |= {id(one): [] for one in (*fault.own, *fault.explained * (not active))}
+        if cards and _is_outdated(fault, active, is_edited=is_edited):
+            replaced = fault.own if active else [*fault.own, *fault.explained]
+            successors |= {id(finding): [] for finding in replaced}
             successors[id(fault.example)] = [
                 replace(restore_finding(card, fault.example), key=card.id)
                 for card in active
                 if card.id not in shown
             ]
             shown.update(card.id for card in active)
-        for effect in fault.explained * is_edited:  # it may have outlived its cause
-            for card in _find_cards(faults, effect):
-                if not (active or _is_settled(card) or card.id in shown):
-                    shown.add(card.id)
-                    successors[id(effect)] = [replace(restore_finding(card), key=card.id)]
+        if is_edited and not active:  # an effect may have outlived its cause
+            successors |= _restore_effects(faults, fault, shown)
+    cards = [card for card in settled.values() if _is_worth_a_line(card)]
+    cards.sort(key=lambda card: card.state == "muted")
+    return _replace_findings(report, successors), cards
+
+
+def _is_outdated(fault: Fault, active: list[TerminalCard], *, is_edited: bool) -> bool:
+    """Whether the cards of a fault, of which these are active, know more than the report."""
+    if not active:
+        return True
+    # Without an edit the report is current, and it knows all windows.
+    harm = fault.example.harm.label
+    is_newer = is_edited or any(card.change or card.harm != harm for card in active)
+    return is_newer and bool(fault.example.about.measure)
+
+
+def _restore_effects(
+    faults: StoredFaults | None, cause: Fault, shown: set[str]
+) -> dict[int, list[NamedFinding]]:
+    """Return the successors of the effects that are still active, and add them to `shown`."""
+    successors = {}
+    for effect in cause.explained:
+        for card in _find_cards(faults, effect):
+            if not _is_settled(card) and card.id not in shown:
+                shown.add(card.id)
+                successors[id(effect)] = [replace(restore_finding(card), key=card.id)]
+    return successors
+
+
+def _is_worth_a_line(settled: Card) -> bool:
+    return settled.change != "replaced" and settled.harm != Harm.MINOR.label
+
+
+def _replace_findings(report: Report, successors: dict[int, list[NamedFinding]]) -> Report:
+    """Return the report with these successors in place of the findings with those ids."""
     findings: list[NamedFinding] = []
     counts = Counter(report.counts)
     explained = {code: Counter(causes) for code, causes in report.explained.items()}
@@ -96,18 +127,16 @@ def _follow_edits(
         counts[one.code] += len(own) - 1
         if one.explained_by and one.code in explained:
             explained[one.code][one.explained_by] -= id(one) in successors
-    current = replace(
+    return replace(
         report,
         findings=tuple(findings),
         counts=+counts,
         explained={code: +causes for code, causes in explained.items()},
         hides_minor=not report.gate.counts_minor,
     )
-    cards = [c for c in settled.values() if c.change != "replaced" and c.harm != Harm.MINOR.label]
-    return current, sorted(cards, key=lambda card: card.state == "muted")
 
 
-def _find_cards(faults: StoredFaults | None, finding: NamedFinding) -> list[Card]:
+def _find_cards(faults: StoredFaults | None, finding: NamedFinding) -> list[TerminalCard]:
     with suppress(UsageError):  # they cannot be read, so nothing is left out
         return faults.find_cards(finding) if faults else []
     return []
@@ -122,7 +151,7 @@ def _list_serious(report: Report) -> list[Fault]:
     return [f for f in report.faults if f.example.harm is not Harm.MINOR or not report.hides_minor]
 
 
-def _write_head(current: Report, settled: list[Card], n_requests: int) -> Line:
+def _write_head(current: Report, settled: list[TerminalCard], n_requests: int) -> Line:
     verdict = current.verdict.word, VERDICT_STYLE[current.verdict]
     kinds = Counter(name_kind_briefly(fault.example) for fault in _list_serious(current))
     states = Counter("fixed" if card.state == "not_seen" else card.state for card in settled)

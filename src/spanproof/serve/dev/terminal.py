@@ -13,13 +13,14 @@ from typing import Final
 from spanproof.findings import Harm, Severity
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.faults import NamedFinding
-from spanproof.findings.fixes import Fix
+from spanproof.findings.fixes import parse_fix
 from spanproof.findings.frames import parse_place
 from spanproof.findings.harm import Impact
 from spanproof.findings.spans import SourceLine
 from spanproof.page.documents.findings import Card
 from spanproof.report.paragraphs import Line, Part, write_finding
 from spanproof.serve.faults.findings import StoredFinding
+from spanproof.serve.faults.listing import TerminalCard
 from spanproof.serve.faults.states import WORDS
 from spanproof.serve.judge.messages import Served
 from spanproof.topics.registry import BUILT_IN
@@ -38,6 +39,7 @@ _SEE_THE_PAGE: Final = (
 _SEND_AGAIN: Final = (
     "to confirm the fix of a race, let the server reload and send its request again"
 )
+_STATE_WORDS: Final = {"not_seen": "not seen lately", "regressed": "back", "open": "open again"}
 _STYLES: Final = {
     "fixed": "bold green",
     "better": "bold green",
@@ -55,7 +57,7 @@ class Terminal:
     def __init__(
         self,
         write: Callable[[Iterable[Line]], None],
-        find_card: Callable[[str], Card | None],
+        find_card: Callable[[str], TerminalCard | None],
         *,
         lists_requests: bool,
     ) -> None:
@@ -188,36 +190,43 @@ def _describe_request(served: Served) -> Line:
     return Line(0, *parts, (served.remark, tone), hanging=4)
 
 
-def summarise_card(card: Card, *, is_of_edit: bool = True) -> Line:
-    """One line: what became of a finding, which it is, and why."""
-    word, _colon, reason = card.state_reason.removesuffix(".").partition(": ")
-    is_decided = card.state in ("muted", "resolved") and card.change != "ignored"
-    if is_decided or not (card.change and is_of_edit) or word.lower() != WORDS[card.change]:
-        names = {"not_seen": "not seen lately", "regressed": "back", "open": "open again"}
-        word, reason = names.get(card.state, card.state), card.title
-        reason += f"; {plural(card.clean_requests, 'request')} without it" * (
-            card.state == "not_seen"
-        )
-    elif card.operation not in reason and card.change != "fixed":
-        reason = f"{card.title}; {reason}"
-    places = [
-        *filter(None, (parse_place(card.fix.removeprefix("fix at ").partition(", where ")[0]),))
-    ]
-    if BUILT_IN.about(card.code).measure == "replay":  # its first frame is the read
-        own = (one.place for one in card.frames if card.location.endswith(str(one.place)))
-        places += filter(None, [next(own, None) or parse_place(card.location)])
-    places += (frame.place for frame in card.frames)
-    place = f" at {places[0]}" if places and card.change != "ignored" else ""
-    head = word.lower(), _STYLES.get(word.lower(), "bold")
+def summarise_card(card: TerminalCard, *, is_of_edit: bool = True) -> Line:
+    """Return one line that says what became of a finding, which it is, and why."""
+    is_decided_by_user = card.state in ("muted", "resolved") and card.change != "ignored"
+    if is_of_edit and card.change_text is not None and not is_decided_by_user:
+        head = WORDS[card.change], _STYLES.get(card.change, "bold")
+        reason = card.change_text
+        names_operation = card.operation in reason  # the user's name for a route or a task
+        if not names_operation and card.change != "fixed":
+            reason = f"{card.title}; {reason}"
+    else:
+        style = _STYLES["back"] if card.state == "regressed" else "bold"
+        head = _STATE_WORDS.get(card.state, card.state), style
+        reason = card.title
+        if card.state == "not_seen":
+            reason += f"; {plural(card.clean_requests, 'request')} without it"
+    line = _choose_place(card)
+    place = f" at {line}" if line and card.change != "ignored" else ""
     kind = card.flag if card.flag == "crash" else BUILT_IN.about(card.code).noun or card.flag
     plain = head, f": {kind}{place}: {reason}", (f" [{card.code}]", "dim")
     return Line(0, head, f": {card.code}{place}: {reason}", hanging=2, for_terminal=plain)
 
 
+def _choose_place(card: Card) -> SourceLine | None:
+    """Return the line by which a reader recognises the finding."""
+    if fix := parse_fix(card.fix):
+        return fix.place
+    places = [frame.place for frame in card.frames]
+    if BUILT_IN.about(card.code).measure == "replay":  # its first frame is the read
+        at_location = (place for place in places if card.location.endswith(str(place)))
+        if write := next(at_location, None) or parse_place(card.location):
+            return write
+    return places[0] if places else None
+
+
 def restore_finding(card: Card, finding: NamedFinding | None = None) -> NamedFinding:
     """Return the finding, or a new one, with all that the card says of it."""
-    place, where, summary = card.fix.removeprefix("fix at ").partition(", where ")
-    fix = Fix(parse_place(place) or SourceLine(place, 0), f"where {summary}", 0, diff=card.diff)
+    fix = parse_fix(card.fix)
     finding = finding or NamedFinding(
         code=card.code,
         severity=Severity[card.severity.upper()],
@@ -232,7 +241,7 @@ def restore_finding(card: Card, finding: NamedFinding | None = None) -> NamedFin
         message=card.message,
         details=tuple(card.details),
         advice=card.advice,
-        fix=fix if where else None,
+        fix=fix._replace(diff=card.diff) if fix else None,
         source=parse_place(card.location),
         excerpts=tuple(card.frames),
         impact=Impact(Harm[card.harm.upper()], is_later=finding.impact.is_later),

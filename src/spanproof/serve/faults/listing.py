@@ -10,7 +10,7 @@ from typing import Final
 
 import msgspec
 import numpy as np
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from spanproof.arrays import Numbers
 from spanproof.findings import Harm
@@ -26,7 +26,7 @@ from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.faults.moving import move_lines
 from spanproof.serve.faults.occurrences import FOLDED, NO_CASES, NO_EVIDENCE
 from spanproof.serve.faults.outcome import ACTIVE, Listing
-from spanproof.serve.faults.states import find_state
+from spanproof.serve.faults.states import Assessment, assess_state
 from spanproof.serve.faults.tables import StoredFault
 from spanproof.topics.registry import BUILT_IN
 
@@ -35,6 +35,15 @@ CARD_BYTES_MAX: Final = 1 << 20  # of all cards, but for the last
 LISTED_MAX: Final = 100_000  # cases whose traces one search gets
 _TIME_MAX: Final = 2**63 - 1
 _Period = tuple[int, int]
+
+
+class TerminalCard(Card, frozen=True):
+    """A card with what only the terminal of `dev` needs. It is neither stored nor sent.
+
+    `change_text` says what shows its `change`. It is None unless that alone explains its state.
+    """
+
+    change_text: str | None = None
 
 
 class Snapshot:
@@ -61,8 +70,11 @@ class Snapshot:
         finding = fault.describe(self.overview, self._decisions.find(fault))
         return finding if self.shows_source else replace(finding, diff="")
 
+    def assess_state(self, fault: StoredFault) -> Assessment:
+        return assess_state(fault.summary, fault.watch, self._decisions.find(fault))
+
     def find_state(self, fault: StoredFault) -> str:
-        return find_state(fault.summary, fault.watch, self._decisions.find(fault)).state
+        return self.assess_state(fault).state
 
     def is_marked(self, fault: StoredFault) -> bool:
         """Whether its cases are marked in traces and on the graph."""
@@ -121,13 +133,16 @@ def list_cards(snapshot: Snapshot, *, is_dev: bool = False) -> Listing:
     )
 
 
-def find_cards(ids: Iterable[str], snapshot: Snapshot) -> list[Card]:
+def find_cards(ids: Iterable[str], snapshot: Snapshot) -> list[TerminalCard]:
     """As the page of `dev` has them."""
     cards = []
     for fault in snapshot.list_faults(ids):
         if row := _read_card(fault, snapshot):
             card = _update_card(tables.decode_card(row[0]), fault, snapshot, is_refuted=row[1])
-            cards.append(replace(card, harm=name_harm(fault.rank_locally(snapshot.overview).harm)))
+            card = replace(card, harm=name_harm(fault.rank_locally(snapshot.overview).harm))
+            assessment = snapshot.assess_state(fault)
+            text = assessment.change_text if assessment.is_due_to_change else None
+            cards.append(TerminalCard(**asdict(card), change_text=text))
     return cards
 
 

@@ -20,13 +20,13 @@ from spanproof.findings import Severity
 from spanproof.findings.faults import NamedFinding, name_flag
 from spanproof.findings.printable import printable
 from spanproof.formats.store.directory import read_marks
-from spanproof.page.documents.findings import Card, Findings, Location, Mark, name_level
+from spanproof.page.documents.findings import Findings, Location, Mark, name_level
 from spanproof.serve.faults import listing, tables
 from spanproof.serve.faults.cases import CASE, CaseIndex, are_among, parse_ids, spell_ids
 from spanproof.serve.faults.decisions import Decisions
 from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.faults.identities import Identities
-from spanproof.serve.faults.listing import Snapshot
+from spanproof.serve.faults.listing import Snapshot, TerminalCard
 from spanproof.serve.faults.outcome import Listing, describe_outcome
 from spanproof.serve.faults.tables import StoredFault
 from spanproof.serve.status import Status
@@ -79,13 +79,14 @@ class StoredFaults:
 
         return self._read(find, None)
 
-    def find_card(self, finding_id: str) -> Card | None:
-        return next(iter(self._read(partial(listing.find_cards, [finding_id]), list[Card]())), None)
+    def find_card(self, finding_id: str) -> TerminalCard | None:
+        cards = self._read(partial(listing.find_cards, [finding_id]), list[TerminalCard]())
+        return cards[0] if cards else None
 
-    def find_cards(self, finding: NamedFinding) -> list[Card]:
+    def find_cards(self, finding: NamedFinding) -> list[TerminalCard]:
         """Those of a finding that `check` has made of the same spans."""
 
-        def find(snapshot: Snapshot) -> list[Card]:
+        def find(snapshot: Snapshot) -> list[TerminalCard]:
             return listing.find_cards(Identities(snapshot.database).find_faults(finding), snapshot)
 
         return self._read(find, [])

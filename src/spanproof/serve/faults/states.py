@@ -33,6 +33,10 @@ _STATES: Final[dict[Change, State]] = {
 }
 _NAMED_MAX: Final = 3
 _NO_REQUESTS: Final = "No request is known that could show whether it is fixed."
+_CAME_BACK: Final = {
+    "resolved": "It came back after it was resolved.",
+    "not_seen": "It came back after it was not seen.",
+}
 
 
 def count_needed(n_affected: int, n_requests: int) -> int:
@@ -85,6 +89,11 @@ class Watch(msgspec.Struct, frozen=True):
     def is_clean(self) -> bool:
         return bool(self.exposures) and all(one.n_clean >= one.n_needed for one in self.exposures)
 
+    @property
+    def furthest_behind(self) -> Exposure | None:
+        """The exposure that has the smallest share of the clean requests that it needs."""
+        return min(self.exposures, key=lambda each: each.n_clean / each.n_needed, default=None)
+
 
 class Decision(msgspec.Struct, frozen=True, omit_defaults=True):
     """`position` is the end of the store when it was made. `entries` are what it covers.
@@ -119,47 +128,99 @@ class FaultState(NamedTuple):
     change: Change = ""
 
 
+class Assessment(NamedTuple):
+    """The state of a fault and what led to it, before it is put into words.
+
+    change_text   what shows the `change`, if there is one
+    awaits_edit   only an edit and a request after it can end the fault
+    has_spread    it was muted, but has a case that the decision does not cover
+    was           the state from which it has come back by itself, or None
+    """
+
+    state: State
+    change: Change = ""
+    change_text: str = ""
+    awaits_edit: bool = False
+    has_spread: bool = False
+    was: Literal["resolved", "not_seen"] | None = None
+
+    @property
+    def is_due_to_change(self) -> bool:
+        """Whether the change is all that there is to say about the state."""
+        return bool(self.change) and not self.has_spread and self.was is None
+
+
 def find_state(summary: Summary, watch: Watch, decision: Decision | None) -> FaultState:
-    last, exposures = summary.last.position, watch.exposures
-    behind = min(exposures, key=lambda one: one.n_clean / one.n_needed, default=None)
+    """Return the state of a fault with its reason in words."""
+    assessment = assess_state(summary, watch, decision)
+    is_clean, behind = _is_clean(summary, watch), watch.furthest_behind
     n_clean, n_needed = (behind.n_clean, behind.n_needed) if behind else (0, 0)
-    is_clean = watch.is_clean and last <= watch.clean_at
-    reason = _NO_REQUESTS
-    if behind and is_clean:
-        others = f", nor at {plural(len(exposures) - 1, 'other endpoint')}" * (len(exposures) > 1)
-        reason = f"Not seen in the last {n_clean:,} requests to {behind.name_requests()}{others}."
-    elif behind:
+    if behind and not is_clean:
         n_clean = min(n_clean, n_needed - 1)  # the last waits for a check of its whole window
-        reason = (
-            f"No fix is confirmed yet. That takes {n_needed:,} requests to "
-            f"{behind.name_requests()} without it; so far: {n_clean:,}."
-        )
-    state: State = "not_seen" if is_clean else "open"
-    change, text, lacks_rows = join_routes(watch.routes, last)
-    if change in _STATES and not (is_clean and change == "back"):
-        state = _STATES[change]
-    elif is_clean and not lacks_rows:
-        is_awaited = change == "unconfirmed" and any(
-            s.is_intermittent for s in watch.routes.values()
-        )
-        change, text = (
-            "fixed" if is_awaited else "",
-            f"the last {n_clean:,} requests did not have it",
-        )
-    elif watch.routes:
-        state = "open"
+    if assessment.change:
+        reason = f"{WORDS[assessment.change].capitalize()}: {assessment.change_text}."
+    elif assessment.awaits_edit:
         reason = f"Not fixed yet. Edit the code, and request {next(reversed(watch.routes))} again."
-    if change:
-        reason = f"{WORDS[change].capitalize()}: {text}."
+    else:
+        reason = _describe_requests(watch, n_clean, is_clean=is_clean)
+    if assessment.has_spread:
+        reason = f"It was muted, but now occurs in another place too. {reason}"
+    if assessment.was:
+        reason = f"{_CAME_BACK[assessment.was]} {reason}"
+    return FaultState(assessment.state, reason, n_clean, n_needed, assessment.change)
+
+
+def assess_state(summary: Summary, watch: Watch, decision: Decision | None) -> Assessment:
+    """Decide the state of a fault. A user's decision goes before what the requests show."""
+    found, last_case = _assess_requests(summary, watch), summary.last.position
     if decision and decision.state == "muted":
         if decision.covers(summary):
-            state = "muted"
-        else:
-            reason = f"It was muted, but now occurs in another place too. {reason}"
-    elif decision and last < decision.position:
-        state = "resolved"
-    if state == "open" and decision and decision.state == "resolved":
-        state, reason = "regressed", f"It came back after it was resolved. {reason}"
-    elif state == "open" and 0 <= watch.clean_at < last and not change:
-        state, reason = "regressed", f"It came back after it was not seen. {reason}"
-    return FaultState(state, reason, n_clean, n_needed, change)
+            return found._replace(state="muted")
+        found = found._replace(has_spread=True)
+    elif decision and last_case < decision.position:
+        return found._replace(state="resolved")
+    if found.state != "open":
+        return found
+    if decision and decision.state == "resolved":
+        return found._replace(state="regressed", was="resolved")
+    has_case_since_clean = 0 <= watch.clean_at < last_case
+    if has_case_since_clean and not found.change:
+        return found._replace(state="regressed", was="not_seen")
+    return found
+
+
+def _assess_requests(summary: Summary, watch: Watch) -> Assessment:
+    """Decide the state from the requests alone: those after an edit, and else the clean ones."""
+    is_clean = _is_clean(summary, watch)
+    change, text, lacks_rows = join_routes(watch.routes, summary.last.position)
+    has_gone_again = is_clean and change == "back"
+    if change in _STATES and not has_gone_again:
+        return Assessment(_STATES[change], change, text)
+    if not is_clean or lacks_rows:  # a request without rows could not have shown the fault
+        return Assessment("open", change, text, awaits_edit=bool(watch.routes))
+    # One request could not confirm the fix of a fault that comes and goes, but so many can.
+    is_intermittent = any(route.is_intermittent for route in watch.routes.values())
+    if change == "unconfirmed" and is_intermittent and (behind := watch.furthest_behind):
+        text = f"the last {behind.n_clean:,} requests did not have it"
+        return Assessment("not_seen", "fixed", text)
+    return Assessment("not_seen")
+
+
+def _is_clean(summary: Summary, watch: Watch) -> bool:
+    """Whether enough requests were without the fault, and no case has come since."""
+    return watch.is_clean and summary.last.position <= watch.clean_at
+
+
+def _describe_requests(watch: Watch, n_clean: int, *, is_clean: bool) -> str:
+    """Say how many requests were without the fault, and how many it takes."""
+    behind = watch.furthest_behind
+    if behind is None:
+        return _NO_REQUESTS
+    if not is_clean:
+        return (
+            f"No fix is confirmed yet. That takes {behind.n_needed:,} requests to "
+            f"{behind.name_requests()} without it; so far: {n_clean:,}."
+        )
+    n_others = len(watch.exposures) - 1
+    others = f", nor at {plural(n_others, 'other endpoint')}" if n_others else ""
+    return f"Not seen in the last {n_clean:,} requests to {behind.name_requests()}{others}."
