@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import warnings
-from typing import Final
 
 from spanproof.errors import CheckError, TraceError, UsageError, locate
 from spanproof.findings import Judgement
@@ -12,9 +11,6 @@ from spanproof.kernels import KernelsError
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, limit_time
 from spanproof.rules.check import Check
-
-MISTAKE: Final = "stopped by a mistake in the check"
-"""How the reason begins if a user's check went wrong. A server stores only the reason."""
 
 
 def concerns(check: Check, recording: Recording) -> bool:
@@ -50,7 +46,8 @@ def judge_or_give_up(
 
 def _give_up(check: str, error: Exception) -> Judgement:
     if isinstance(error, CheckError):
-        return Judgement(check=check, lacking=f"{MISTAKE}: {error}", stopped_by="mistake")
+        lacking = f"stopped by a mistake in the check: {error}"
+        return Judgement(check=check, lacking=lacking, stopped_by="mistake")
     if isinstance(error, TraceError):  # it came to an end: the input has no answer
         return Judgement(check=check, lacking=_describe_bad_input(error))
     if isinstance(error, MemoryError):

@@ -24,6 +24,7 @@ _COARSE_SPANS_MIN: Final = 20  # fewer do not show whether times were rounded to
 class Answer(NamedTuple):
     """`unknown` has the checks that gave no answer, each with the reason.
 
+    Those of them that were stopped by a mistake in a user's check are also in `mistakes`.
     A comment in the source hides the findings that are `accepted`.
     """
 
@@ -31,6 +32,7 @@ class Answer(NamedTuple):
     unknown: list[tuple[str, str]]
     faults: Sequence[Fault] = ()
     accepted: Sequence[NamedFinding] = ()
+    mistakes: Sequence[tuple[str, str]] = ()
 
 
 def is_of_histories(name: str, check: Check) -> bool:
@@ -86,6 +88,9 @@ def run_checks(
         for one in each.properties or [each]
         if one.lacking
     )
+    mistakes = [
+        (each.check, each.lacking) for each in judged.judgements if each.stopped_by == "mistake"
+    ]
     findings = [finding for finding in report.findings if finding.about.live != "expected"]
     faults: dict[str, Fault] = {}
     for origin in (finding for finding in findings if finding.fix):
@@ -95,7 +100,7 @@ def run_checks(
         stored.own.extend(fault.own)
         stored.own.sort(key=lambda finding: finding.fix is None)
         stored.explained.extend(fault.explained)
-    return Answer(findings, unknown, list(faults.values()), report.accepted)
+    return Answer(findings, unknown, list(faults.values()), report.accepted, mistakes)
 
 
 def _may_be_rounded(spans: Table) -> bool:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import sqlite3
 from collections.abc import Callable
 from functools import cache, partial
-from itertools import chain
 from pathlib import Path
 from typing import Final
 
@@ -14,7 +13,6 @@ import msgspec
 from spanproof.errors import SpanproofError, locate
 from spanproof.formats.store.directory import Listing
 from spanproof.formats.store.reader import StoreReader
-from spanproof.report.failures import MISTAKE
 from spanproof.serve.edits.remarks import describe_visit
 from spanproof.serve.faults.database import Database, locate_unreadable, remove_database
 from spanproof.serve.faults.tables import is_damage
@@ -270,10 +268,10 @@ class Judge:
             self._send(NewFinding(finding))
         for finding in news.changed:
             self._send(NewState(finding))
-        for gap in chain(*self._state.open_unchecked.values()):
-            if gap.reason.startswith(MISTAKE) and gap.check not in self._broken_checks:
-                self._broken_checks.add(gap.check)  # once, since it may fail in every window
-                self._send(Notice(f"{gap.check}: {gap.reason}"))
+        for check, reason in self._state.list_mistakes():
+            if check not in self._broken_checks:
+                self._broken_checks.add(check)  # once, since it may fail in every window
+                self._send(Notice(f"{check}: {reason}"))
 
     def _count_checked(self) -> int:
         window = self._state.window

@@ -60,6 +60,7 @@ class _History(msgspec.Struct):
     unknown: list[tuple[str, str]] = []
     collected: Collected = Collected({}, {})
     requests: WindowRequests | None = None
+    mistakes: Sequence[tuple[str, str]] = ()
 
 
 class Inspection:
@@ -87,7 +88,7 @@ class Inspection:
         )
         own = parse_ids(scope.arrivals)
         database.occurrences.replace(window.number, TRACES, collected.occurrences, own)
-        self._note_unknown(TRACES, answer.unknown)
+        self._note_unknown(TRACES, answer)
         if window.lacks_points and "metric" in checks:
             state.open_unchecked[TRACES].append(Unchecked("metric", _TOO_MANY_SERIES, 0))
         if n_doubted:
@@ -179,7 +180,7 @@ class Inspection:
             was_checked = self._test_checked(history.checks, {*dict(history.unknown)})
             collected = history.collected._replace(occurrences=occurrences)
             self._database.watch(history.requests, collected, was_checked, window.number)
-        self._note_unknown(HISTORIES, history.unknown)
+        self._note_unknown(HISTORIES, history)
         window.n_in_histories = len(entries)
 
     def _test_checked(
@@ -255,7 +256,8 @@ class Inspection:
         collected = collect_occurrences(
             scope, recording, answer.findings, answer.faults, identify_fault
         )
-        return _History(checks, answer.unknown, collected, _list_requests(recording, traces))
+        requests = _list_requests(recording, traces)
+        return _History(checks, answer.unknown, collected, requests, answer.mistakes)
 
     def _open(self, entries: Sequence[Entry], missing: Missing | None = None) -> Recording:
         tables = fetch_tables(self._reader, entries)
@@ -276,9 +278,10 @@ class Inspection:
         since = min(arrival, finding.spans[0].start_ns or 0)
         return since <= self._state.evicted_until + self._options.quiet * 1e9
 
-    def _note_unknown(self, part: str, unknown: list[tuple[str, str]]) -> None:
+    def _note_unknown(self, part: str, answer: Answer | _History) -> None:
         n_spans = count_spans(self._state.window.entries)
-        self._state.open_unchecked[part] = [Unchecked(*one, n_spans) for one in unknown]
+        self._state.open_unchecked[part] = [Unchecked(*gap, n_spans) for gap in answer.unknown]
+        self._state.open_mistakes[part] = list(answer.mistakes)
 
 
 def _list_requests(recording: Recording, entries: Sequence[Entry]) -> WindowRequests | None:

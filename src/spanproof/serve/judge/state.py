@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from itertools import chain
 from typing import Final
 
@@ -17,6 +17,7 @@ _HISTORY_SPANS_MAX: Final = 100_000  # at once
 _HISTORY_SPANS_A_SECOND: Final = 2_000  # their checks are ten times slower than the others
 _REASONS_MAX: Final = 100
 _REASON_MAX: Final = 300
+_RELEASED_MISTAKE: Final = "stopped by a mistake in the check"  # as releases stored it
 
 
 class Incident(msgspec.Struct):
@@ -56,6 +57,7 @@ class State(msgspec.Struct):
     evicted_until    the arrival of the newest evicted record, or 0
     unchecked        in closed windows
     open_unchecked   in the open window, by the part of its checks
+    open_mistakes    of those, the check and the reason if a mistake in a user's check stopped it
     large_traces     the ids of the last traces that grew too large to be checked
     history_credit   how many spans the checks of histories may still be given, and since when
     hidden_end       the position before which a user has hidden all; `deleted_end` likewise
@@ -77,6 +79,7 @@ class State(msgspec.Struct):
     hidden_end: int = 0
     deleted_end: int = 0
     incidents: list[Incident] = []
+    open_mistakes: dict[str, list[tuple[str, str]]] = {}
 
     def add_unchecked(self, check: str, reason: str, spans: int) -> None:
         if spans > 0:
@@ -86,11 +89,24 @@ class State(msgspec.Struct):
         """Those of all windows."""
         return _add_up(chain(self.unchecked, *self.open_unchecked.values()))
 
+    def list_mistakes(self) -> Iterator[tuple[str, str]]:
+        """Yield each check that a mistake has stopped in the open window, with the reason."""
+        for part, gaps in self.open_unchecked.items():
+            if part in self.open_mistakes:
+                yield from self.open_mistakes[part]
+            else:
+                yield from _migrate_mistakes(gaps)
+
     def count_history_credit(self, arrival: int) -> int:
         """The credit grows with arrival time, so that it is the same when the log is read again."""
         credit, since = self.history_credit
         earned = max(arrival - since, 0) * _HISTORY_SPANS_A_SECOND // 10**9
         return min(credit + earned, _HISTORY_SPANS_MAX)
+
+
+def _migrate_mistakes(gaps: list[Unchecked]) -> list[tuple[str, str]]:
+    """Recognise the mistakes in the state of a release that stored only their reasons."""
+    return [(gap.check, gap.reason) for gap in gaps if gap.reason.startswith(_RELEASED_MISTAKE)]
 
 
 def _add_up(rows: Iterable[Unchecked]) -> list[Unchecked]:
