@@ -88,6 +88,7 @@ print([database.execute("SELECT ?", [n]).fetchone() for n in (2, 3)])
     assert probe.run(write(tmp_path, "main.py", source)) == (0, "[(2,), (3,)]\n", "")
     failure = "the hook for sqlite3 failed and was switched off (KeyError at main.py:4)"
     assert probe.read_unseen() == [failure]
+    assert probe.read_notices()[-1]["isHookOff"]
     assert len(probe.read_spans(CLIENT)) == 1
 
 

@@ -67,6 +67,12 @@ def test_what_is_not_seen_is_said_once_and_can_be_taken_back(followed):
     assert (followed.spool.list_losses(), followed.spool.languages) == (["no mongo"], {"Node"})
 
 
+def test_only_a_hook_that_is_off_blames_the_version_of_its_library(followed):
+    followed.write({"unseen": "it broke", "isHookOff": True}, {"unseen": "the hook for it is slow"})
+    followed.spool.read(0)
+    assert ["too old or too new" in warning for warning in followed.warnings] == [True, False]
+
+
 def test_a_line_that_was_cut_is_a_loss(followed):
     followed.file.write_bytes(b'\xff\n{"resourceSpans": [1]}\n{"resourceSpans": [')
     followed.spool.read(math.inf)

@@ -69,11 +69,12 @@ def _write(lines: str, path: str) -> str:
     return ""
 
 
-def notify(kind: str, text: str, library: str = "") -> None:
+def notify(kind: str, text: str, library: str = "", *, is_hook_off: bool = False) -> None:
     """Write a notice once. `kind` is "started", "unseen", "seen" or "remark"."""
     if (kind, text, library) not in notices:
         notices.add((kind, text, library))
-        append(f'{{"{kind}":{quote(text)},"library":{quote(library)}}}\n')
+        flag = ',"isHookOff":true' if is_hook_off else ""
+        append(f'{{"{kind}":{quote(text)},"library":{quote(library)}{flag}}}\n')
 
 
 def report_failure(hook: str, error: Exception) -> None:
@@ -85,4 +86,4 @@ def report_failure(hook: str, error: Exception) -> None:
         entry = entry.tb_next
     name = entry.tb_frame.f_code.co_filename.rpartition(os.sep)[2] if entry else ""
     cause = type(error).__name__ + (f" at {name}:{entry.tb_lineno}" if entry else "")
-    notify("unseen", f"the hook for {hook} failed and was switched off ({cause})")
+    notify("unseen", f"the hook for {hook} failed and was switched off ({cause})", is_hook_off=True)

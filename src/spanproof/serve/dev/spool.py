@@ -12,6 +12,7 @@ Each process appends whole lines to a file `PID-RUN.jsonl`, which it opens anew 
     {"started": LANGUAGE}                   a probe has started
     {"reloads": true}                       this process loads edited code without a restart
     {"unseen": SENTENCE, "library": NAME}   something is not traced; the library is optional
+    {"unseen": SENTENCE, "isHookOff": true} likewise, because a hook has failed
     {"seen": BY, "library": NAME}           that library is traced after all
     {"remark": SENTENCE}                    worth a warning, but no reason for an unknown verdict
     {"unwritten": N, "cause": TEXT}         so many earlier writes have failed
@@ -63,6 +64,7 @@ class _Line(msgspec.Struct, rename="camel"):
     started: str = ""
     reloads: bool = False
     unseen: str = ""
+    is_hook_off: bool = False
     seen: str = ""
     remark: str = ""
     library: str = ""
@@ -193,42 +195,13 @@ class Spool:
         gone = set(filter(_has_ended, self._requests.list_writers()))
         last_seen_ns, self._last_read_ns = self._last_read_ns, time.time_ns()
         for writer, line in self._list_lines(now):
-            if self._code:
-                self._code.note_process(writer, reloads=line.reloads)
-            if line.open or (line.request and line.span == line.request):
-                is_test = any(TEST[0].encode() in bytes(part) for part in line.resource_spans)
-                if is_test or line.request:  # an open span may be a query
-                    self._pace.note_root(now, is_test=is_test)
-            if not line.request:
-                line.resource_spans = [
-                    self._requests.attach_catalog(writer, part) for part in line.resource_spans
-                ]
-            if line.rows:
-                self._requests.add_row_counts(line.request, line.rows)
-            elif line.model and self._catalogs:
-                self._catalogs.note_model(line.table, line.model)
-            elif line.request:
-                keys = writer, line.request, line.span, line.state
-                yield from (("traces", p) for p in self._requests.add(*keys, *line.resource_spans))
-            elif line.unwritten:
-                self._unwritten[line.cause] += line.unwritten
-            elif line.started:
-                self.languages.add(line.started)
+            self._note_activity(writer, line, now)
+            self._note_notice(line)
+            if line.started:
                 # A reloader may replace its program by `exec`, which keeps the process id.
                 others = self._requests.list_writers() - {writer}
-                gone |= {one for one in others if _read_pid(one) == _read_pid(writer)}
-            elif line.seen:
-                self._seen |= {line.library} - {""}
-            elif line.remark and line.remark not in self._remarks:
-                self._remarks.add(line.remark)
-                self._warn(line.remark)
-            elif line.unseen:
-                self._note_loss(line.unseen, line.library)
-            elif not line.open:
-                yield from (("traces", part) for part in line.resource_spans)
-                yield from (("logs", part) for part in line.resource_logs)
-            elif line.open not in self._closed:
-                self._open[line.open] = now, line.resource_spans
+                gone |= {other for other in others if _read_pid(other) == _read_pid(writer)}
+            yield from self._take_telemetry(writer, line, now)
         for writer in sorted(self._requests.list_writers() if now == math.inf else gone):
             yield from (("traces", part) for part in self._requests.close(writer, last_seen_ns))
         for root in [root for root, (since, _) in self._open.items() if now >= since + _OPEN_S]:
@@ -236,6 +209,50 @@ class Spool:
             self._closed[root] = None
             if len(self._closed) > _CLOSED_MAX:
                 del self._closed[next(iter(self._closed))]
+
+    def _note_activity(self, writer: str, line: _Line, now: float) -> None:
+        """Note that a process runs, and whether a request or a test does."""
+        if self._code:
+            self._code.note_process(writer, reloads=line.reloads)
+        if line.open or (line.request and line.span == line.request):
+            is_test = any(TEST[0].encode() in bytes(part) for part in line.resource_spans)
+            if is_test or line.request:  # an open span may be a query
+                self._pace.note_root(now, is_test=is_test)
+
+    def _note_notice(self, line: _Line) -> None:
+        """Note what a probe says about itself, if the line has that."""
+        if line.unwritten:
+            self._unwritten[line.cause] += line.unwritten
+        elif line.started:
+            self.languages.add(line.started)
+        elif line.seen:
+            self._seen |= {line.library} - {""}
+        elif line.remark and line.remark not in self._remarks:
+            self._remarks.add(line.remark)
+            self._warn(line.remark)
+        elif line.unseen:
+            self._note_loss(line.unseen, line.library, is_hook_off=line.is_hook_off)
+
+    def _take_telemetry(
+        self, writer: str, line: _Line, now: float
+    ) -> Iterator[tuple[str, msgspec.Raw]]:
+        """Yield the spans and logs that this line completes, and keep what may still grow."""
+        if not line.request:
+            line.resource_spans = [
+                self._requests.attach_catalog(writer, part) for part in line.resource_spans
+            ]
+        if line.rows:
+            self._requests.add_row_counts(line.request, line.rows)
+        elif line.model and self._catalogs:
+            self._catalogs.note_model(line.table, line.model)
+        elif line.request:
+            keys = writer, line.request, line.span, line.state
+            yield from (("traces", p) for p in self._requests.add(*keys, *line.resource_spans))
+        elif not line.open:
+            yield from (("traces", part) for part in line.resource_spans)
+            yield from (("logs", part) for part in line.resource_logs)
+        elif line.open not in self._closed:
+            self._open[line.open] = now, line.resource_spans
 
     def _list_lines(self, now: float) -> Iterator[tuple[str, _Line]]:
         """Each with its writer, `PID-RUN`."""
@@ -254,11 +271,11 @@ class Spool:
                 file.path.unlink()
                 self._taken.remove(file)
 
-    def _note_loss(self, sentence: str, library: str = "") -> None:
+    def _note_loss(self, sentence: str, library: str = "", *, is_hook_off: bool = False) -> None:
         if sentence not in self._unseen and len(self._unseen) < _NOTICES_MAX:
             self._unseen[sentence] = library
             if library not in self._seen:
-                self._warn(sentence + _TOO_OLD * sentence.startswith("the hook for"))
+                self._warn(sentence + _TOO_OLD if is_hook_off else sentence)
 
 
 def _read_pid(writer: str) -> str:
