@@ -6,7 +6,6 @@ know together is joined here, from the evidence of listed findings.
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
@@ -213,7 +212,9 @@ def _steps(findings: list[Finding], places: dict[str, list[int]]) -> Iterator[Jo
         step = findings[at].evidence.get("step")
         if step is None or step["size_ns"][1] is None or step["size_ns"][1] > 0:
             continue
-        least, clock = step["size_ns"][0], re.sub(r" in run \d+$", "", step["clock"])
+        from spanproof.order.runs import drop_run  # only checks of clocks need that module
+
+        least, clock = step["size_ns"][0], drop_run(step["clock"])
         spans = (
             (one, findings[one].evidence) for one in places.get("structure.end_before_start", ())
         )

@@ -9,6 +9,7 @@ clock before clocks are compared. Source: docs/verdicts.md.
 
 from __future__ import annotations
 
+import re
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -26,6 +27,7 @@ UNCONFIRMED: Final = (
     "it does not continue the previous run, which is correct only if it began empty "
     "(--trust fresh-start; --distrust fresh-start if the state should have been kept)"
 )
+_IN_RUN: Final = " in run "  # between the name of a clock and the number of a run
 
 
 class Runs(NamedTuple):
@@ -39,8 +41,13 @@ class Runs(NamedTuple):
         """A domain for each clock in each run, since clocks may be set between runs."""
         keys, of = np.unique(clocks.of.astype(np.int64) * self.n + self.of, return_inverse=True)
         old, run = np.divmod(keys, self.n)
-        names = [f"{clocks.names[c]} in run {r + 1}" for c, r in zip(old, run, strict=True)]
+        names = [f"{clocks.names[c]}{_IN_RUN}{r + 1}" for c, r in zip(old, run, strict=True)]
         return Clocks(of.astype(np.int32), names, clocks.assumed[old], clocks.device[old])
+
+
+def drop_run(clock: str) -> str:
+    """Return the name that a clock had before `Runs.split` gave it the number of a run."""
+    return re.sub(rf"{_IN_RUN}\d+$", "", clock)
 
 
 def find_runs(identity: Identity, records: Records) -> Runs:

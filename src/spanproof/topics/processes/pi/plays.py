@@ -19,6 +19,7 @@ class _Event(NamedTuple):
     kind: str  # of a commitment, or ":="
     names: Names = ()
     bound: Names = ()
+    is_late: bool = False  # an input whose values are chosen afterwards
 
 
 def run(process: PiProcess, trace: Sequence[str]) -> tuple[Step, ...]:
@@ -30,7 +31,7 @@ def run(process: PiProcess, trace: Sequence[str]) -> tuple[Step, ...]:
         if done == len(events):
             return steps
         # A late input gets its values before anything else happens.
-        waits = events[done].kind == ":=" and any("late " in e.text for e in events)
+        waits = events[done].kind == ":=" and any(event.is_late for event in events)
         options = [(done + 1, events[done])] + [(done, _Event(TAU, TAU))] * (not waits)
         for reached, event in options:
             for step, target in _steps(ensemble, event, free):
@@ -52,7 +53,9 @@ def _events(trace: Sequence[str], constants: Sequence[str]) -> tuple[list[_Event
                 free.append(name)
         kind = {")": "in", ">": "out"}.get(text[-1], ":=" if words else TAU)
         names = tuple(number[name] for _, name in words)
-        events.append(_Event(text, kind, names, tuple(number[x] for binder, x in words if binder)))
+        bound = tuple(number[name] for binder, name in words if binder)
+        is_late = any(binder.strip() == "late" for binder, _ in words)
+        events.append(_Event(text, kind, names, bound, is_late))
     return events, free
 
 
