@@ -238,6 +238,12 @@ def test_there_is_no_diff_if_rows_that_are_loaded_early_could_go_stale(queries, 
     assert ("the request writes meanwhile" not in finding.advice) == is_safe
 
 
+def test_a_write_in_the_loop_of_any_request_prevents_the_diff():
+    writing = [select(), *AUTHORS, update("log"), *AUTHORS]
+    assert find_loop([select(), *AUTHORS * 3], writing).fix.edit is None
+    assert find_loop(writing, [select(), *AUTHORS * 3]).fix.edit is None
+
+
 def test_there_is_no_diff_if_a_commit_has_expired_the_objects():
     finding = read([AUTHOR], [EXPIRED], origin=IN_SQLALCHEMY)
     assert finding.fix.edit is None
@@ -402,3 +408,16 @@ def test_a_query_that_is_begun_outside_a_request_cannot_name_a_backref(origin):
 )
 def test_only_a_relationship_of_sqlalchemy_can_be_a_backref(origin, step):
     assert "backref" not in read([replace(step, declaration="")], origin=origin).advice
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        pytest.param(load(AUTHOR) | {"spanproof.orm.origin": "{"}, id="damaged origin"),
+        pytest.param(load(AUTHOR) | {"spanproof.orm.load": "{"}, id="damaged load"),
+        pytest.param(load(AUTHOR, origin=make_origin(make_site(path=""))), id="a library's query"),
+    ],
+)
+def test_without_a_line_to_edit_the_finding_is_at_the_line_that_loads(query):
+    finding = find_loop([query] * 12)
+    assert (finding.fix, finding.source.line) == (None, 20)

@@ -274,5 +274,6 @@ def test_the_finding_shows_the_model_and_why_the_present_index_does_not_serve():
 def test_of_several_queries_on_a_column_the_most_demanding_chooses_the_index(
     demanding, fields, key
 ):
-    [finding] = find(make_table(**fields), "WHERE slug = ?", demanding, "WHERE slug IN (?, ?)")
-    assert key in finding.evidence["sql"]
+    for clauses in (("WHERE slug = ?", demanding), (demanding, "WHERE slug = ?")):
+        [finding] = find(make_table(**fields), *clauses)
+        assert key in finding.evidence["sql"]

@@ -29,7 +29,7 @@ def where(clause, *indexes, **options):
         ("slug = ?", "slug title", ""),
         ("slug = ?", "title slug", "slug"),
         ("status = ? AND made > ?", "status made", ""),
-        ("status IN (?, ?) AND made > ?", "status made", ""),
+        ("status IN (?, ?) AND slug = ?", "status slug", ""),
         ("featured AND made > ?", "featured made", ""),
         ("status > ? AND made > ?", "status made", "made"),
         ("lower(slug) = ?", "lower(slug)", ""),
@@ -167,6 +167,7 @@ JOINED = "SELECT * FROM person JOIN post ON post.person_id = person.id"
     [
         ("SELECT * FROM post WHERE slug = ? OR title = ?", "slug title"),
         ("SELECT * FROM post WHERE id = ? OR title = ?", "title"),
+        ("SELECT * FROM post WHERE id = ? OR (made > ? AND slug = ?)", "slug"),
         ("SELECT * FROM post WHERE id = ? OR id > ?", ""),
         ("SELECT * FROM post WHERE slug = ? OR title IS NULL", ""),
         (f"{JOINED} WHERE post.slug = ? OR person.title = ?", ""),
@@ -195,6 +196,10 @@ LATEST = "(SELECT id FROM person LIMIT 5) latest"
 def test_a_join_from_a_served_table_needs_an_index_too(statement, needs):
     assert list_needs(statement) == needs
     assert list_needs(statement, index("person_id")) == ""
+
+
+def test_tables_that_no_join_leads_to_need_no_index():
+    assert list_needs(f"{JOINED} CROSS JOIN person b WHERE b.id = ?") == ""
 
 
 def test_the_index_of_a_join_may_have_the_collation_of_either_column():

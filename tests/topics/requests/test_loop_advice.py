@@ -1,7 +1,9 @@
 """Advice for a loop whose objects have no known origin. Its statement and its ORM choose it."""
 
 import pytest
-from tests.support.lazy_loads import find_loop, send
+from tests.support.field_worlds import CLIENT, INTERNAL, SERVER, host
+from tests.support.lazy_loads import TAGS, find_loop, find_loops_in, load, send
+from tests.support.request_worlds import Script, asks
 
 pytestmark = pytest.mark.every_case
 
@@ -37,7 +39,7 @@ def test_an_orm_of_python_is_told_its_own_call_for_all_items(orm, statement, wor
 
 
 def test_eager_loading_is_suggested_only_if_no_probe_has_seen_that_there_is_no_orm():
-    assert "select_related (Django)" in advise(send(LOOKUP, orm=""))
+    assert "select_related (Django)" in advise(send(SELECT, orm=""))
     seen = {"spanproof.db.connection": 1, "spanproof.loop.line": "app/views.py:19"}
     assert advise(send(LOOKUP, orm="") | seen) == GENERAL
 
@@ -92,8 +94,23 @@ def test_a_resolver_of_graphql_has_no_loop_and_needs_a_data_loader(orm, statemen
     assert finding.advice.endswith(words)
 
 
-def test_calls_that_are_no_queries_are_joined_or_made_at_the_same_time():
-    assert advise({"rpc.method": "Stock/Get"}).endswith("or make the calls at the same time")
+@pytest.mark.parametrize(
+    ("kind", "attributes", "step", "ending"),
+    [
+        pytest.param(CLIENT, asks("api/users/{}"), 10, "at the same time", id="in turn"),
+        pytest.param(CLIENT, asks("api/users/{}"), 0, "that accepts a list", id="at once"),
+        pytest.param(INTERNAL, {}, 10, "if it waits, trace what it calls", id="no call"),
+        pytest.param(CLIENT, {"db.system": "mysql"}, 10, "which statements repeat", id="no text"),
+    ],
+)
+def test_without_a_statement_the_advice_fits_what_the_spans_show(kind, attributes, step, ending):
+    world, web = Script(), host("web")
+    entry = world.add(web, "GET /", SERVER, 0, 240)
+    for nth in range(24):
+        values = {key: str(value).format(nth) for key, value in attributes.items()}
+        world.add(web, "loadUser", kind, nth * step, 10, entry, values)
+    [finding] = find_loops_in(world)
+    assert finding.advice.endswith(ending)
 
 
 @pytest.mark.parametrize(
@@ -127,6 +144,8 @@ def test_a_loop_that_reads_and_writes_is_told_about_both():
 
 def test_advice_for_a_write_replaces_the_vague_one_for_a_read():
     assert advise(send(SELECT), send(SELECT), send(INSERT)) == advise(send(INSERT))
+    same = send(SELECT) | {"spanproof.query.values_hash": "1"}
+    assert advise(same, same, send(INSERT)).startswith("run it once")
 
 
 def load_copy(relation, fix, statement="", orm="django", declaration="attribute"):
@@ -142,6 +161,12 @@ def test_a_lazy_load_without_an_origin_is_told_how_to_load_that_relation():
     assert advise(author, author, tags) == (
         "Book.author, Book.tags are loaded lazily: add one().two() to the query for Book"
     )
+
+
+def test_no_eager_load_is_advised_where_the_origin_shows_that_it_may_not_help():
+    locking = load(TAGS, methods="select_for_update") | {"spanproof.orm.fix": "one()"}
+    assert advise(locking).startswith("no eager load is sure to help")
+    assert advise(locking | {"db.query.text": COUNT}).startswith("count for all items")
 
 
 def test_a_count_of_a_relation_needs_no_rows():

@@ -1,5 +1,7 @@
 """Which calls are a series, with a case on each side of what the page of the N+1 rule promises."""
 
+from dataclasses import replace
+
 import pytest
 from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL, PRODUCER, SERVER, host
 from tests.support.request_worlds import Script, asks, recording_of, thresholds
@@ -79,6 +81,14 @@ def test_it_takes_ten_calls_or_five_that_fill_50_ms_and_a_fifth(n, length, rest,
 )
 def test_calls_at_once_need_a_number_that_depends_on_their_kind(attributes, n, limits, is_found):
     assert has_loop(at_once(attributes, n), **limits) == is_found
+
+
+@pytest.mark.parametrize("rounds", [True, False])
+def test_fast_calls_only_seem_to_overlap_if_their_starts_are_rounded_down_as_in_node(rounds):
+    world, on = repeat(RPC, length=2, step=1), replace(WEB, rounds=rounds)
+    for span in world.spans:
+        span.on = on
+    assert has_loop(world) == rounds
 
 
 def test_slow_calls_count_only_as_far_as_they_run_one_after_another():
@@ -226,6 +236,17 @@ def test_a_series_fails_no_baseline_of_a_revision_that_could_not_find_it(world, 
     assert list_revisions(world) == [revision]
 
 
+@pytest.mark.parametrize(("n_prepared", "revision"), [(1, 4), (12, 2)])
+def test_older_revisions_saw_a_statement_only_as_often_as_it_was_prepared(n_prepared, revision):
+    world, mysql = Script(), {"db.system": "mysql"}
+    entry = world.add(WEB, "GET /", SERVER, 0, 24)
+    for nth in range(12):
+        if nth < n_prepared:
+            prepared = world.add(WEB, "PDO::prepare", CLIENT, 2 * nth, 1, entry, mysql | LOOKUP)
+        world.add(WEB, "PDOStatement::execute", CLIENT, 2 * nth + 1, 1, entry, mysql, link=prepared)
+    assert list_revisions(world) == [revision]
+
+
 def work(attributes=None, n=12, **options):
     """Return a request that spends its time in `n` INTERNAL spans."""
     usual = {"length": 10, "name": "loadUser", "kind": INTERNAL}
@@ -315,6 +336,21 @@ def test_a_span_with_a_call_below_it_is_left_to_that_call(kind, attributes, is_f
 def test_five_vague_calls_count_if_their_callee_has_one_route(name, callee, is_found):
     world = add_below(work(n=5, name=name, kind=CLIENT), callee, SERVER, on=API)
     assert has_loop(world) == is_found
+
+
+@pytest.mark.parametrize(("parent", "is_found"), [("loadBatch {}", False), ("loadUser {}", True)])
+def test_the_name_of_a_parent_that_repeats_too_can_show_a_batch(parent, is_found):
+    world = work()
+    for nth, span in enumerate(world.spans[1:]):
+        span.name = parent.format(chr(97 + nth))
+        world.add(WEB, "decode", INTERNAL, nth * 10, 10, span)
+    assert has_loop(world) == is_found
+
+
+def test_the_name_of_the_one_parent_of_all_shows_no_batch():
+    world = work()
+    world.spans[0].name = "GET /page"
+    assert has_loop(world)
 
 
 def test_five_spans_without_a_kind_count_if_they_have_a_name_and_a_callee():
