@@ -153,6 +153,13 @@ def test_a_version_that_becomes_certain_is_no_second_edit(edited):
     assert edited["authors"].outcome.change == "worse"
 
 
+def test_a_doubt_ends_if_the_same_code_keeps_having_the_fault(edited):
+    assert edited.send({}, status=302) == {"authors": "unconfirmed"}
+    edited.send(LOOPING, "authors")
+    edited.send(LOOPING, "authors")
+    assert edited["authors"].outcome.change != "unconfirmed"
+
+
 def test_a_loop_over_a_short_list_is_unchanged_and_a_long_list_adds_no_news(edited):
     assert edited.send({BOOKS: 1, AUTHOR: 2}, rows=2) == {"authors": "same"}
     assert edited["authors"].outcome.lacks_rows

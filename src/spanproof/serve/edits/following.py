@@ -142,7 +142,7 @@ class Follower:
                 state = replace(state, outcome=outcome, position=position)
                 visit.outcomes[name] = outcome
         elif state.outcome.change == "unconfirmed" or state.outcome.lacks_rows:
-            state = replace(state, outcome=Outcome())  # this case ends the doubt
+            state = replace(state, outcome=Outcome())  # it is known to have the fault
         self._store(name, request, _add_case(state, visit.cases[name]))
 
     def _judge_recurrence(self, name: str, state: RouteState, visit: Visit) -> Outcome:
