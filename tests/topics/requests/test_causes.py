@@ -370,3 +370,127 @@ def test_an_aborted_query_is_known_as_the_effect_of_a_deadlock():
     world = Errors()
     world.call("deadlock detected").attributes = {"db.query.text": "UPDATE a SET n = ?"}
     assert name_deadlocks("web") in world.finding.operations
+
+
+def test_a_callees_error_in_a_call_that_was_given_up_is_part_of_the_timeout():
+    world = Errors()
+    for error in (None, None, "broken pipe"):
+        world.answer(world.call("timeout"), 300, error)
+    assert world.count_errors() == [2]
+    assert len(world.finding.series) == 2
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "is_same"),
+    [
+        (("10.0.0.5:80", REFUSED), ("10.0.0.6:80", "ECONNREFUSED"), True),
+        (("10.0.0.5:80", "bad item"), ("10.0.0.6:80", "bad item"), True),
+        (("10.0.0.5:80", "bad item"), ("10.0.0.5:80", "no stock"), False),
+        (("cart", REFUSED), ("stock", REFUSED), False),
+    ],
+)
+def test_a_baseline_knows_an_error_again_at_another_address(first, second, is_same):
+    identities = set()
+    for callee, message in (first, second):
+        world = Errors()
+        world.call(message, callee)
+        identities.add(world.finding.identity)
+    assert (len(identities) == 1) == is_same
+
+
+@pytest.mark.parametrize(
+    ("hosts", "callee"), [(["cart-service"], "cart-service"), ([], "a.CartService")]
+)
+def test_a_callee_is_spelt_as_its_host_if_a_call_names_that(hosts, callee):
+    world = Errors()
+    world.call(REFUSED).attributes = {"rpc.service": "a.CartService", "rpc.method": "Get"}
+    for name in hosts:
+        world.call(REFUSED, name)
+    assert world.finding.evidence["callee"] == callee
+
+
+@pytest.mark.parametrize(("status", "rare_below"), [(None, 2), (500, 0)])
+def test_a_single_failed_call_is_excused_only_outside_any_request(status, rare_below):
+    world = Errors()
+    call = world.call("bad item")
+    if not status:
+        world.spans, call.parent = [call], None
+    assert world.finding.impact.rare_below == rare_below
+
+
+def test_an_error_whose_request_is_missing_is_never_rare():
+    world = Errors()
+    step = world.add(WEB, "render", INTERNAL, 1000, 500, world.serve())
+    world.spans = [step, world.call("bad item", request=step)]
+    finding = world.finding
+    assert (finding.impact.harm, finding.impact.rare_below) == (Harm.HYGIENE, 0)
+
+
+@pytest.mark.parametrize(
+    ("n", "n_healthy", "message", "harm", "revision"),
+    [
+        (10, 0, "bad template", Harm.HYGIENE, 2),
+        (9, 0, "bad template", Harm.MINOR, 1),
+        (10, 2, "bad template", Harm.HYGIENE, 2),
+        (10, 3, "bad template", Harm.MINOR, 1),
+        (10, 0, "not found", Harm.MINOR, 1),
+        (10, 0, "cancelled", Harm.MINOR, 1),
+        (10, 0, "cancelled by a timeout", Harm.HYGIENE, 2),
+    ],
+)
+def test_an_error_that_nearly_every_request_hides_is_not_minor(
+    n, n_healthy, message, harm, revision
+):
+    world = Errors()
+    for nth in range(n + n_healthy):
+        request = world.serve(status=200)
+        if not 0 < nth <= n_healthy:
+            world.add(WEB, "render", INTERNAL, world.now, 5, request, error=message)
+    impact = world.finding.impact
+    assert (impact.harm, impact.revision) == (harm, revision)
+
+
+@pytest.mark.parametrize(
+    ("lengths", "library", "is_found"),
+    [
+        ([100] * 10, "opentelemetry.instrumentation.httpx", True),
+        ([100] * 9, "opentelemetry.instrumentation.httpx", False),
+        ([100] * 10 + [300] * 3, "opentelemetry.instrumentation.httpx", False),
+        ([100] * 10, "records no status", False),
+    ],
+)
+def test_ten_calls_that_end_without_a_status_after_one_time_are_timeouts(
+    lengths, library, is_found
+):
+    world = Errors()
+    for length in lengths:
+        call = world.call(None, status=200)
+        call.library, call.end = library, call.start + length * 10**6
+    findings = world.list_findings()
+    assert [finding.impact.revision for finding in findings] == ([2] if is_found else [])
+    assert all(name_timeout("web", "GET", "cart") in each.operations for each in findings)
+
+
+@pytest.mark.parametrize(
+    ("message", "n", "advice"),
+    [
+        ("bad item", 2, ""),
+        ("bad item", 3, "read the logs of cart at that time; pause between the attempts"),
+        (REFUSED, 3, "check that cart runs, and read its logs; pause between the attempts"),
+    ],
+)
+def test_hasty_retries_add_to_the_advice(message, n, advice):
+    world = Errors()
+    request = world.serve()
+    for nth in range(n):
+        world.add(
+            WEB, "GET", CLIENT, world.now + 5 * nth, 5, request, asks("cart/a", None), error=message
+        )
+    assert world.finding.advice.partition(", and longer")[0] == advice
+
+
+def test_a_failure_counts_for_the_request_that_entered_the_system():
+    world = Errors()
+    world.fail("no price", route="/items", on=CART, parent=world.call(""))
+    impact = world.finding.impact
+    assert [(route, n) for (_receiver, route), n in impact.entered] == [("GET /a", 1)]

@@ -232,7 +232,7 @@ def test_a_span_that_another_service_answers_is_no_internal_work():
 @pytest.mark.parametrize(
     ("make_call", "name"),
     [
-        (lambda n: query(), "SELECT a FROM authors WHERE id = ?"),
+        (lambda _n: query(), "SELECT a FROM authors WHERE id = ?"),
         (lambda n: asks(f"api/authors/{n}"), "GET api/authors/{id}"),
         (lambda n: asks(f"api/authors?isbn={n}"), "GET api/authors?isbn"),
         (lambda n: query(f"GET author:{n}") | {"db.system.name": "redis"}, "GET author:?"),
