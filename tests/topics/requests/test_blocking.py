@@ -178,3 +178,17 @@ def test_a_blocked_loop_in_node_has_the_advice_for_node():
     for span in scene.spans:
         span.on = NODE
     assert "a worker thread" in scene.find().advice
+
+
+@pytest.mark.parametrize(
+    ("n_others", "resumes_ms", "is_found"), [(1, 2, True), (3, 2, False), (3, 200, True)]
+)
+def test_rare_holds_must_account_for_most_stalls_that_hold_up_requests(
+    n_others, resumes_ms, is_found
+):
+    scene = hold_queries(n_quick=40)
+    for start in range(200_000, 200_000 + 3000 * n_others, 3000):
+        for path, later_ms in (("/a", 0), ("/b", resumes_ms)):
+            request = scene.serve(start, 700 + later_ms, path)
+            scene.query(request, start, 700 + later_ms, "SELECT 1")
+    assert scene.is_found() == is_found

@@ -258,3 +258,16 @@ def test_a_credential_is_named_by_its_place_with_the_way_to_stop_recording_it(
     assert finding.message == f"1 span of web holds a credential: {ending}"
     assert finding.advice.startswith(advice)
     assert finding.impact.harm is harm
+
+
+def test_a_call_that_holds_two_requests_is_no_twin_of_the_first():
+    scene = call_twice()
+    for outer in scene.spans[1::3]:
+        scene.get(outer, 109, 1, "api/next")
+    assert not scene.is_found()
+
+
+def test_leaks_below_several_spans_name_one_as_an_example():
+    scene = leak([7, 20])
+    scene.serve(107, 3, "/b", on=PYTHON, parent=scene.serve(100, 5, on=PYTHON))
+    assert scene.find().message.startswith("3 requests join the trace of a span like web · GET /a")

@@ -371,3 +371,45 @@ def use_tool(arguments="aaaaa", results="rrrrr", step_ms=10, failures="-----"):
 def test_five_equal_calls_of_a_tool_in_turn_are_a_loop(options, ending):
     findings = use_tool(**options).find_all()
     assert [finding.message.endswith(ending) for finding in findings] == ([True] if ending else [])
+
+
+@pytest.mark.parametrize(("on", "is_found"), [(API, True), (WEB, False)])
+def test_a_proxy_without_a_client_span_gives_up_on_another_process(on, is_found):
+    scene = Scene("pattern.abandoned_work")
+    scene.serve(1, 400, "/b", on=on, parent=scene.serve(0, 200, status=504))
+    assert scene.is_found() == is_found
+
+
+@pytest.mark.parametrize(
+    ("library", "words"), [("undici", "one Agent"), ("", "connections alive;")]
+)
+def test_the_advice_for_new_connections_is_that_of_the_library(library, words):
+    scene = connect()
+    for span in scene.spans:
+        span.library = library
+    assert words in scene.find().advice
+
+
+def test_a_pause_after_a_failed_call_is_backoff_even_if_a_span_wraps_that_call():
+    scene = Scene("pattern.gap")
+    request = scene.serve(0, 1000)
+    scene.query(scene.add(WEB, "load", INTERNAL, 0, 10, request), 0, 10, FIRST, error="refused")
+    scene.query(request, 600, 10, SECOND)
+    assert not scene.is_found()
+
+
+def test_three_layers_that_each_retry_once_are_one_storm_of_all_their_attempts():
+    scene = Scene("pattern.retry_storm")
+
+    def try_twice(parent, start, length, names):
+        for begins in (start, start + length):
+            attempt = scene.get(parent, begins, length - 20, f"{names[0]}/x", status=503)
+            if names[1:]:
+                on = API if parent.on is WEB else WEB
+                callee = scene.serve(
+                    begins, length - 21, f"/{names[0]}", on=on, parent=attempt, status=503
+                )
+                try_twice(callee, begins, length // 3, names[1:])
+
+    try_twice(scene.serve(0, 2000), 0, 900, "abc")
+    assert scene.find().evidence["attempts"] == 8

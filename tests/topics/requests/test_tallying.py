@@ -265,3 +265,13 @@ def test_the_loads_of_one_origin_add_up_over_requests_and_parts():
         (usage,) = each.usages.values()
         assert {demand.path[0].name for demand in usage.demands} == {"author", "editor"}
     assert read_facts(serve([load("books")] * 12))["has_origin"]
+
+
+def test_the_example_shows_its_request_above_its_calls():
+    (total,) = list_totals(serve([query()] * 10))
+    assert [*total.worst.rows][:3] == [0, 1, 2]
+
+
+def test_a_call_is_no_internal_work_even_without_a_callee():
+    world = serve([{"server.address": "api"}] * 12, length=9)
+    assert not any("is_internal" in total.worst.facts for total in list_totals(world))

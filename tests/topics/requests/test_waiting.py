@@ -343,3 +343,31 @@ def test_a_stopped_consumer_is_one_finding_for_all_its_queues():
     assert finding.headline == "a stopped processing mail"
     assert finding.details[0].startswith("It had processed 5, and web goes on sending")
     assert finding.details[1] == "It also stopped processing sms."
+
+
+def test_the_queries_below_a_queue_give_the_size_that_its_uneven_times_do_not():
+    def measure(*, has_queries):
+        scene = Scene("pattern.queue")
+        for asked, granted, released in list_turns(60, 5, LENGTHS, 2):
+            span = scene.add(WEB, "load", INTERNAL, asked, released - asked)
+            if has_queries:
+                scene.query(span, granted, released - granted - 1, "SELECT a FROM t")
+                scene.add(WEB, "log", INTERNAL, asked, 1, span)
+        return scene.find().evidence["servers"]
+
+    assert (measure(has_queries=False), measure(has_queries=True)) == (None, 5)
+
+
+@pytest.mark.parametrize(("system", "is_found"), [("rq", False), ("kafka", True)])
+def test_jobs_that_are_enqueued_at_once_are_a_batch_but_messages_are_not(system, is_found):
+    scene = fall_behind(pace_ms=1)
+    for span in scene.spans:
+        span.attributes["messaging.system"] = system
+    assert scene.is_found() == is_found
+
+
+def test_each_queue_of_a_consumer_has_its_own_backlog():
+    mail, sms = fall_behind(), fall_behind()
+    for span in sms.spans:
+        span.attributes["messaging.destination.name"] = "sms"
+    assert mail.find().identity != sms.find().identity

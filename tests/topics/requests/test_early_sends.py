@@ -1,0 +1,95 @@
+"""What counts as sent before a commit, and what the finding says about it."""
+
+import pytest
+from tests.support.field_worlds import CLIENT, CONSUMER, PRODUCER
+from tests.support.rule_scenes import API, WEB, Scene, at_line
+
+from spanproof import Harm
+
+pytestmark = pytest.mark.every_case
+
+WRITE = "UPDATE shop_categories SET name = ?"
+
+
+def play(steps, about=None, system="celery"):
+    """`W` writes, `send` is a message, and `>` marks a command of Redis. Each takes 90 ms."""
+    scene = Scene("pattern.sent_before_commit")
+    request = scene.serve(0, 2000)
+    for nth, step in enumerate(steps.split(", ")):
+        if step == "send":
+            scene.add(WEB, "send", PRODUCER, 100 * nth, 90, request, {"messaging.system": system})
+        elif step.startswith(">"):
+            scene.query(request, 100 * nth, 90, step[1:], {"db.system.name": "redis"})
+        else:
+            scene.query(request, 100 * nth, 90, WRITE if step == "W" else step, about)
+    return scene
+
+
+@pytest.mark.parametrize(
+    ("steps", "sent"),
+    [
+        ("BEGIN, W, send, COMMIT", "task"),
+        ("BEGIN, W, COMMIT, send, BEGIN, COMMIT", None),
+        ("BEGIN, send, W, COMMIT", None),
+        ("W, send, COMMIT", None),
+        ("BEGIN, BEGIN, W, send, COMMIT", None),
+        ("BEGIN, W, >PUBLISH news ?, COMMIT", "message"),
+        ("BEGIN, W, >DEL menu, COMMIT", "cache_delete"),
+        ("BEGIN, W, >DEL menu, COMMIT, >DEL menu", None),
+        ("BEGIN, W, >DEL menu, COMMIT, >SET menu ?", None),
+        (">INCR menu, BEGIN, W, >DEL menu, COMMIT", None),
+        ("BEGIN, W, >SET category:? ?, COMMIT", "cache_store"),
+        ("BEGIN, W, >SET weather ?, COMMIT", None),
+        ("BEGIN, W, >GET category:?, >SET category:? ?, COMMIT", None),
+    ],
+)
+def test_what_leaves_between_a_write_and_its_commit_counts_unless_it_is_corrected(steps, sent):
+    assert [each.evidence["sent"] for each in play(steps).find_all()] == ([sent] if sent else [])
+
+
+@pytest.mark.parametrize(
+    ("on", "kind", "length", "statement", "is_found"),
+    [
+        (WEB, CONSUMER, 80, None, False),
+        (WEB, CONSUMER, 500, None, True),
+        (API, CONSUMER, 80, None, True),
+        (WEB, CLIENT, 80, "INSERT INTO job VALUES (?)", False),
+        (WEB, CLIENT, 80, "EXEC", True),
+    ],
+)
+def test_a_task_that_runs_in_its_send_or_is_queued_in_a_table_does_not_leave(
+    on, kind, length, statement, is_found
+):
+    scene = play("BEGIN, W, send, COMMIT")
+    about = {"db.query.text": statement} if statement else {}
+    scene.add(on, "inner", kind, 201, length, scene.spans[3], about)
+    assert scene.is_found() == is_found
+
+
+def test_a_send_that_fails_sends_nothing():
+    scene = play("BEGIN, W, send, COMMIT")
+    scene.spans[3].error = "refused"
+    assert not scene.is_found()
+
+
+def test_the_finding_shows_the_send_and_then_the_write():
+    scene = play("BEGIN, W, send, COMMIT", at_line(3))
+    scene.spans[3].attributes |= at_line(4)
+    finding = scene.find()
+    assert finding.details[0] == f"Not yet committed: {WRITE} at views.py:3"
+    assert [frame.line for frame in finding.frames] == [4, 3]
+
+
+@pytest.mark.parametrize(("system", "has_delay"), [("celery", True), ("kafka", False)])
+def test_only_celery_has_delay_on_commit(system, has_delay):
+    finding = play("BEGIN, W, send, COMMIT", {"spanproof.orm.name": "django"}, system).find()
+    assert "transaction.on_commit" in finding.advice
+    assert ("delay_on_commit" in finding.advice) == has_delay
+
+
+def test_a_deletion_that_is_known_only_by_its_operation_is_minor():
+    scene = play("BEGIN, W, >DEL menu, COMMIT")
+    scene.spans[3].attributes = {"db.system.name": "redis", "db.operation.name": "DEL"}
+    finding = scene.find()
+    assert finding.impact.harm is Harm.MINOR
+    assert finding.details[-1].startswith("The key is not recorded")
