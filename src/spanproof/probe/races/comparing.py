@@ -98,10 +98,10 @@ class Oracle:
         """Return it with only the masked values that it sets in `new`, or None if none is left."""
         values: Row = {}
         for column, value in _list_set_values(change):
-            mask = self._masks.get(column, str)  # what no serial run sets is compared exactly
-            if mask is None:  # the serial runs do not even agree on whether it is set
-                continue
-            values[column.name] = None if value is None else mask(value)
+            if column not in self._masks:  # no serial run sets it, so it is compared exactly
+                values[column.name] = value
+            elif mask := self._masks[column]:  # without one, they disagree on whether it is set
+                values[column.name] = None if value is None else mask(value)  # NULL stays
         if not change.old:  # the key of a new row depends on who comes first
             return change._replace(key=(), new=values)
         if _is_update(change) and not values:

@@ -8,6 +8,9 @@ states, which its `Handle` knows:
     running        it has been released, and has not come back yet; it may be blocked by the other
     ended          it has an `answer`
 
+`release` lets it pass the gate, and adds its step to the log. SQLite does not block, but sleeps and
+tries again. The sandbox holds such a sleep until we `wake` the worker, which has no other effect.
+
 The first worker runs up to its pause. From then on they take turns, the second one first. A turn
 lasts until the worker ends or has to wait for the other, which it can do in three ways:
 
@@ -86,7 +89,8 @@ class Scheduler:
     def _announce_changes(self, alone: Outcome) -> None:
         """Have the second worker bring the test's objects up to date with the first one's changes.
 
-        In production it would load its own. It also has to know whether it will send a request.
+        In production it would load its own. `news` reaches it when it is first released. If it will
+        send a request, it updates them only when that begins, so that its URL stays the same.
         """
         first, second = self._workers
         if self._serial:
@@ -149,14 +153,17 @@ class Scheduler:
                 worker.wake()
                 self._monitor.serve(worker, _LONG_TICK_SECONDS)
             elif self._is_blocked(worker):
-                for number in worker.running:
-                    step = self._steps[number]
-                    self._steps[number] = step._replace(has_waited=True, was_blocked=True)
+                self._mark_as_blocked(worker)
                 return False
         # The locks of a process that has ended last until the database server notices.
         while worker.answer and self._copies.is_connected(worker.process):
             self._monitor.serve(worker, _TICK_SECONDS / 3)
         return True
+
+    def _mark_as_blocked(self, worker: Handle) -> None:
+        """Note in the log that its running steps have waited in the database."""
+        for number in worker.running:
+            self._steps[number] = self._steps[number]._replace(has_waited=True, was_blocked=True)
 
     def _is_blocked(self, worker: Handle) -> bool:
         """Watch a running worker for one tick. Return whether it is known to wait for the other."""
@@ -179,16 +186,17 @@ class Scheduler:
         return bool(worker.running) and self._steps[max(worker.running)].orm != ""
 
     def _wait_for_either(self) -> None:
-        """Wait until one of two blocked workers can go on, as after a deadlock has been broken.
-
-        The second is always asked first, so who goes on does not depend on whose reply is sooner.
-        """
+        """Wait until one of two blocked workers can go on, as after a deadlock has been broken."""
         first, second = self._workers
-        self._monitor.serve(first, _TICK_SECONDS)
-        second.wake()
-        while not (self._wait_until_stopped(second) or self._wait_until_stopped(first)):
-            first.wake()
+        self._monitor.serve(first, _TICK_SECONDS)  # give the database time, and check the limits
+        while True:
+            # The second is always asked first, so that it does not matter whose reply is sooner.
             second.wake()
+            if self._wait_until_stopped(second):
+                return
+            if self._wait_until_stopped(first):
+                return
+            first.wake()  # it has had one try in its turn, and now gets the next
 
     def _find_rival(self, worker: Handle) -> Handle | None:
         """Return the other worker if it has begun and not ended, since only then it holds locks."""

@@ -3,6 +3,9 @@
 Sound, as far as the masks of `masking` go: each schedule really ran. Complete for one pause,
 since a pause before a step that commutes with all of the other worker's equals a pause after it.
 
+A `Schedule` names the worker that begins, and the number of steps after which it pauses. The action
+of a step is READ, LOCK, WRITE, COMMIT, or NEUTRAL for a BEGIN or a savepoint.
+
 A search has three ends: a `Race`, no race, or `NotReplayedError` if there is no verdict. That error
 has one of the kinds in `reasons`. `find_race` is the whole search of a test. `dev` drives a
 `Search` itself, since it wants every race of a pair.
@@ -86,7 +89,8 @@ class Search:
     def find_races(self, schedules: list[Schedule], n_max: int, seconds: int) -> Iterator[Race]:
         """Yield a race for each wrong outcome. Raise NotReplayedError if there may be others.
 
-        It tries at most `n_max` schedules, and begins none after so many `seconds`.
+        It tries at most `n_max` schedules, and begins none after so many `seconds`. Each repetition
+        of the serial orders gives a new oracle that masks more, so a run is judged again after it.
         """
         covered: set[Schedule] = set()  # they would end as one that has been tried
         proven: list[Run] = []
@@ -169,14 +173,14 @@ def _list_pauses(serial: list[Run], name: str) -> Iterator[tuple[int, Step]]:
     # A trigger changes tables that no statement names.
     written |= {change.table for run in serial for change in run.outcome.changes}
     # A pause before anything that the other can affect is just the serial order with it first.
-    has_begun = False
+    is_exposed = False
     for number, step in enumerate(serial[NAMES.index(name)].list_steps(name)):
         if not _commutes(step, written):
-            if has_begun:
+            if is_exposed:
                 yield number, step
-            has_begun = True
+            is_exposed = True
         elif step.action == READ and step.is_in_transaction:
-            has_begun = True  # any read can fix the snapshot of its transaction
+            is_exposed = True  # any read can fix the snapshot of its transaction
 
 
 def _commutes(step: Step, written: set[str]) -> bool:
@@ -193,18 +197,23 @@ def _commutes(step: Step, written: set[str]) -> bool:
 def _list_equivalents(run: Run) -> Iterator[Schedule]:
     """Yield the schedules with a later pause that would end as this run has.
 
-    Suppose that the second worker has only read, and then waits for a lock of the first. It would
-    read and wait just so at a later pause, as long as the first neither shows nor frees anything.
+        A:  0 lock row    (pause)    1 update    2 update    3 commit
+        B:                read, and wait for the lock
+
+    B sees nothing of steps 1 and 2 before the commit. With a pause before step 2 or 3, it would
+    read and wait just so. A pause after the commit is another matter.
     """
     first, pause = run.schedule.first, run.schedule.pause or 0
     second_steps = run.list_steps(name_other(first))
-    blocked = next((step for step in second_steps if step.action not in (READ, NEUTRAL)), None)
-    if blocked is None or not blocked.was_blocked:
+    acting = [step for step in second_steps if step.action not in (READ, NEUTRAL)]
+    if not acting:  # the second worker has never waited
+        return
+    if not acting[0].was_blocked:  # it has changed something during the pause
         return
     for number, step in enumerate(run.list_steps(first)[pause:], pause):
-        if not _is_hidden(step, blocked.system):
+        if not _is_hidden(step, acting[0].system):
             return
-        yield Schedule(first, number + 1)
+        yield Schedule(first, pause=number + 1)  # just after this step
 
 
 def _is_hidden(step: Step, system: str) -> bool:

@@ -210,20 +210,35 @@ def _doubt_loop(
 
 def _is_fixed_despite_calls(loop: Call, old: Case, facts: _LoopFacts) -> bool:
     """Return whether the calls that are left are no loop, as when a login makes the same query."""
-    is_single = facts.n_left == 1
     is_cached = _is_cached(loop, old, facts.n_left)
-    if facts.list_now is _ListNow.KEPT:  # so the data does not explain why there are fewer calls
-        if facts.is_replaced or is_cached:
-            return True
-        return is_single and facts.is_rewritten
-    if facts.list_now is _ListNow.UNKNOWN:  # it may be shorter, so each sign needs a second one
-        if is_cached and facts.is_edited:
-            return True
-        if is_single and facts.is_replaced:
-            return True
-        # A call without a table, such as one by HTTP, has no replacement that could be recognised.
-        return is_single and facts.is_rewritten and not loop.tables
+    if facts.list_now is _ListNow.KEPT:
+        return _is_fixed_with_same_list(facts, is_cached=is_cached)
+    if facts.list_now is _ListNow.UNKNOWN:
+        return _is_fixed_with_unknown_list(loop, facts, is_cached=is_cached)
     return False  # a shorter, empty or absent list explains why there are fewer calls
+
+
+def _is_fixed_with_same_list(facts: _LoopFacts, *, is_cached: bool) -> bool:
+    """Return whether the code explains why there are fewer calls. The data do not."""
+    if facts.is_replaced:
+        return True  # a new query loads the loop's rows
+    if is_cached:
+        return True  # each value is loaded only once
+    # A single call for a whole list is no loop, if the line of the loop has changed too.
+    return facts.n_left == 1 and facts.is_rewritten
+
+
+def _is_fixed_with_unknown_list(loop: Call, facts: _LoopFacts, *, is_cached: bool) -> bool:
+    """Return whether the code explains why there are fewer calls, if the list may be shorter."""
+    if is_cached and facts.is_edited:
+        return True  # without an edit, a shorter list would look like a cache
+    if facts.n_left > 1:
+        return False  # several calls may be the same loop, over a shorter list
+    if facts.is_replaced:
+        return True  # a list of one item would not bring a new query
+    # A call without a table, such as one by HTTP, has no replacement that could be recognised.
+    # For it, a change to its line has to do.
+    return not loop.tables and facts.is_rewritten
 
 
 def _is_cached(loop: Call, old: Case, n_left: int) -> bool:
@@ -286,8 +301,9 @@ def _is_moved(loop: Call, new_call: Call, n_calls: int, list_now: _ListNow) -> b
         return False
     if new_call.relation:
         return True  # it is a lazy load, which runs for each row
-    # If the list is as long as before, a loop over it would have been reported as an N+1.
-    return n_calls > 1 and list_now is not _ListNow.KEPT
+    if list_now is _ListNow.KEPT:
+        return False  # a loop over the whole list would have been reported as an N+1
+    return n_calls > 1  # a single call is the loop's replacement, and several are a short loop
 
 
 def is_alike(call: Call, other: Call) -> bool:
@@ -381,8 +397,9 @@ def _judge_growth(measure: Measure, old: Case, now: Request, project: Path) -> S
     """
     is_rewritten = _is_any_rewritten([*old.queries.values(), *old.lines], project)
     if _sends_again(old.queries, now):
-        # A smaller LIMIT is the same statement. Otherwise only the data can have changed.
-        return Sign.ABSENT if measure == "size" and is_rewritten else Doubt.FEWER_ROWS
+        if measure == "size" and is_rewritten:
+            return Sign.ABSENT  # with a smaller LIMIT, it is still the same statement
+        return Doubt.FEWER_ROWS  # the query is the same, so only a smaller table hides the fault
     if is_rewritten or _still_reads_tables(old, now):
         return Sign.ABSENT
     return Doubt.MAY_HAVE_SKIPPED
@@ -409,8 +426,8 @@ def _judge_cost(measure: Measure, old: Case, now: Request) -> Sign | Doubt:
         return Doubt.FEWER_ROWS
     if measure == "repeats":
         # On other data, the same queries may just have different values.
-        is_none_rarer = _count_statements(before) <= _count_statements(now)
-        return Doubt.NO_QUERY_LESS if before.calls and is_none_rarer else Sign.FEWER_QUERIES
+        saved_calls = _count_statements(before) - _count_statements(now)
+        return Doubt.NO_QUERY_LESS if before.calls and not saved_calls else Sign.FEWER_QUERIES
     if measure == "time":
         # The request must have gained at least half of the time that the fault cost.
         saved_ns = before.duration_ns - now.duration_ns

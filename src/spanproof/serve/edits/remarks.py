@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.faults import NamedFinding, name_flag
 from spanproof.findings.printable import printable
+from spanproof.findings.spans import SourceLine
 from spanproof.findings.verdicts import Code, Measure
 from spanproof.page.documents.findings import Change
 from spanproof.report.source_lines import name_source
@@ -208,7 +209,7 @@ def _has_new_loop(visit: Visit, earlier: Request) -> bool:
 
 
 def _would_mislead(visit: Visit, change: Change) -> bool:
-    """Return whether the findings are unchanged, but the request's number of queries is not."""
+    """Return whether the line would say "unchanged" beside a number of queries that has changed."""
     if change != "same" or not visit.findings:
         return False
     return visit.earlier is not None and visit.earlier.n_queries != visit.request.n_queries
@@ -273,23 +274,29 @@ def _name_findings(visit: Visit, separator: str, *, names_fix: bool) -> str:
 
 
 def _name_line(finding: NamedFinding, route: str) -> str:
-    """Return `file:line` of the finding in this route.
+    """Return `file:line` of the finding in this route, relative to the project if possible."""
+    line = _choose_line(finding, route)
+    # `name_source` shortens only the finding's own line. Another loses the same folder.
+    own_line, short_own_line = str(finding.source), name_source(finding)
+    if line == finding.source:
+        return short_own_line
+    return str(line).removeprefix(own_line.removesuffix(short_own_line))
 
-    A finding can have a series for each route. Routes that lack the same index, for example, each
-    have a line of their own.
+
+def _choose_line(finding: NamedFinding, route: str) -> SourceLine | None:
+    """Return the line at which this route has the finding.
+
+    A finding that joins several routes keeps the finding of each in `series`. Routes that lack the
+    same index, for example, each send the query from a line of their own.
     """
-    shown = name_source(finding)  # relative to the project, if the file could be read
-    route_lines = [
-        series.source
-        for series in finding.series
-        if route.endswith(series.clues.get("operation", ""))
+    lines = [
+        of_route.source
+        for of_route in finding.series
+        if route.endswith(of_route.clues.get("operation", ""))  # `route` begins with its service
     ]
-    if not route_lines or finding.source in route_lines:
-        return shown
-    if route_lines[0] is None:
-        return shown  # this route's line is not known
-    project_folder = str(finding.source).removesuffix(shown)
-    return str(route_lines[0]).removeprefix(project_folder)
+    if not lines or finding.source in lines:
+        return finding.source
+    return lines[0] or finding.source  # this route's line may not be known
 
 
 def name_kind_briefly(finding: NamedFinding) -> str:

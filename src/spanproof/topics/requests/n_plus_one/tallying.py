@@ -8,6 +8,10 @@
       books       ━━              drafts ━━            two origins
       author         ━  ━  ━  ━             ━  ━  ━    one series, in two shares
 
+A *total* adds up the shares of all requests that have the same service, key, route and origin. Its
+name in the tally is made of those, without the origin if that is unknown. A large input is checked
+in *parts*, each of which has whole traces.
+
 Arrays have one of four indices, which their comments name. A *row* is a span of the part. A
 *series* or a *share* is the number of its group in a `Groups`. A *place* is an index into
 `Groups.rows`, which lists the calls of all groups, each group in the order of their starts.
@@ -59,7 +63,7 @@ class Version(NamedTuple):
 class Loops(NamedTuple):
     """The loops of a part of the input, as plain data that adds up over parts."""
 
-    series: Tally  # the `part` of each total's example names its origin, or is ""
+    series: Tally  # the origin of a total is in `Example.part`
     usages: dict[Version, Usage]  # what is loaded for the objects of each origin
     uses: frozenset[Use]  # the routes that run each line
 
@@ -242,20 +246,26 @@ def _find_partners(
 ) -> dict[tuple[str, ...], set[str]]:
     """Return, by the name of a total, the keys of those that take turns with it in one loop.
 
-    Partners become one finding. Shares with an origin have none, since their origin joins them.
+    A loop that loads the author and the cover of each book has two series, which overlap in time.
+    Such partners become one finding. Shares with an origin need none, since that joins them.
     """
     partners: dict[tuple[str, ...], set[str]] = defaultdict(set)
-    lacks_origin = np.array([not origin for origin in shares.origin])
-    candidates = rows_where(lacks_origin)  # shares
-    later, earlier = _pair_overlapping(requests, shares.calls.keep(lacks_origin))
-    later, earlier = candidates[later], candidates[earlier]
+    later, earlier = _pair_shares_without_origin(requests, shares)
     # Many requests repeat each pair, and spelling is slow: one example of each is enough.
     pairs = Groups.by(np.arange(later.size), total_of_share[later], total_of_share[earlier]).first
     for share, partner in zip(later[pairs].tolist(), earlier[pairs].tolist(), strict=True):
         service = requests.service.at(shares.request[share])
-        name = service, shares.spell_key(share), shares.route.at(share)
+        name = service, shares.spell_key(share), shares.route.at(share)  # it has no origin
         partners[name].add(shares.spell_key(partner))
     return partners
+
+
+def _pair_shares_without_origin(requests: Requests, shares: _Shares) -> tuple[Int32, Int32]:
+    """Return the pairs of such shares that overlap: the later of each, and the earlier of each."""
+    lacks_origin = np.array([not origin for origin in shares.origin])  # by share
+    later, earlier = _pair_overlapping(requests, shares.calls.keep(lacks_origin))
+    share_of_kept = rows_where(lacks_origin)  # `keep` has numbered them anew
+    return share_of_kept[later], share_of_kept[earlier]
 
 
 def _pair_overlapping(requests: Requests, calls: Groups) -> tuple[Int32, Int32]:
@@ -277,15 +287,50 @@ def _pair_overlapping(requests: Requests, calls: Groups) -> tuple[Int32, Int32]:
 
 def _describe_share(requests: Requests, shares: _Shares, share: int) -> Example:
     """Return a share as the example of its total. Only the worst case of each is described."""
-    calls, route = shares.calls.members(share), shares.route.at(share)
-    request, lines = Operation(requests, shares.request[share]), _choose_lines(requests, calls)
+    calls, request = shares.calls.members(share), Operation(requests, shares.request[share])
+    lines = _choose_lines(requests, calls)
     call = lines[0].first_call
+    top, subject = _name_as_released(requests, int(shares.first_of_series[share]), request.row)
+    return Example(
+        key=(request.service, shares.spell_key(share)),
+        rows=[top, *calls[:ROWS_MAX]],  # the spans that the finding shows
+        culprit=1,  # an index into those: the first call is to blame
+        facts=_collect_facts(requests, shares, share, lines),
+        subject=subject,
+        route=shares.route.at(share),
+        source=call.source,
+        operations=frozenset({call.in_route}),  # by which other rules can name it as their cause
+        part=shares.origin[share],  # totals that differ only in this stay apart
+        n_by_line=tuple((first_call.source, n) for first_call, n in lines if first_call.source),
+    )
+
+
+def _name_as_released(requests: Requests, first: int, request: int) -> tuple[int, tuple[str, ...]]:
+    """Return the row of the span to show above the calls, and the names in the fingerprint.
+
+    A fingerprint is the hash by which older baselines know a finding, so its names must stay as the
+    releases chose them (calls/released.py). They had no shares: `first` is the row of the first
+    call of the whole series. They may also have taken another span for its `request`.
+    """
+    entry = released.find_entry(requests, first)
+    names = *released.name_span(requests, entry), *released.name_call(requests, first)
+    is_in_request = requests.entry[entry] == request
+    return entry if is_in_request else request, names
+
+
+def _collect_facts(
+    requests: Requests, shares: _Shares, share: int, lines: list[_Line]
+) -> dict[str, Any]:
+    """Return the evidence of a share, from which its message and its advice are worded."""
+    calls, request = shares.calls.members(share), Operation(requests, shares.request[share])
+    call = lines[0].first_call
+    # `basis` says what the key is made of, such as a statement or a URL. NONE is a name like `GET`.
     basis, text = Basis(shares.keys.basis[share]), shares.keys.text.at(share)
     facts = {
         "service": request.service,
-        "operation": route,
+        "operation": shares.route.at(share),
         "call": _name_call(call, basis, text),
-        "shape": max(basis, Basis.NAME).name.lower(),  # a name that says nothing is still a name
+        "shape": "name" if basis is Basis.NONE else basis.name.lower(),
         "calls": int(calls.size),
         "worst_cost_ns": int(shares.cost_ns[share]),
         "request_ns": int(requests.duration[request.row]),
@@ -297,25 +342,7 @@ def _describe_share(requests: Requests, shares: _Shares, share: int) -> Example:
         **_describe_repeats(requests, calls, basis),
         "other_sources": [str(line.first_call.source) for line in lines[1:]],
     }
-    facts.update((name, value) for name, value in if_known.items() if value)
-    # Fingerprints know nothing of shares, so each share has that of its whole series.
-    first = int(shares.first_of_series[share])
-    entry = released.find_entry(requests, first)
-    subject = *released.name_span(requests, entry), *released.name_call(requests, first)
-    # The span that the fingerprint names is shown above the calls, if it is of their request.
-    top = entry if requests.entry[entry] == request.row else request.row
-    return Example(
-        key=(request.service, shares.spell_key(share)),
-        rows=[top, *calls[:ROWS_MAX]],
-        facts=facts,
-        subject=subject,
-        route=route,
-        source=call.source,
-        culprit=1,
-        operations=frozenset({call.in_route}),
-        part=shares.origin[share],
-        n_by_line=tuple((first_call.source, n) for first_call, n in lines if first_call.source),
-    )
+    return facts | {name: value for name, value in if_known.items() if value}
 
 
 def _choose_lines(requests: Requests, calls: Int32) -> list[_Line]:
@@ -365,7 +392,7 @@ def _read_code(requests: Requests, row: int) -> dict[str, Any]:
         "fix": fix,
         "declaration": attributes.declaration.at(row),
     }
-    # Only a probe names the connection. It would also have named an ORM, so then there is none.
+    # Only a probe names the connection. If it names no ORM, then the call has used none.
     is_probed = attributes.identify_connections(np.array([row]))[0] >= 0
     if is_probed and not loop:  # the advice for Node.js needs these, and its probe names no loop
         facts["has_no_orm"] = not orm

@@ -6,6 +6,7 @@
     cluster   the causes of one finding, with their echoes
     harm      FAILURE if a request fails; else HYGIENE for an error that is handled, or MINOR for
               one that is expected (outcomes.py). The worse a `Harm` is, the lower its value
+    receiver  the service that received a request, the kind of that span, and whether it is a root
     echo      a cause that only repeats the failed calls of another one
     account   what the spans show of a typical failed call (calls/accounts.py)
 
@@ -54,7 +55,7 @@ _STATUS_ONLY: Final = re.compile(
 )
 
 Cause = list[Origin]  # in the order in which they began
-_Requests = Counter[tuple[Receiver, str]]  # by receiver and route
+_Requests = Counter[tuple[Receiver, str]]  # numbers of requests, by receiver and route
 
 
 class Cluster(NamedTuple):
@@ -97,15 +98,15 @@ def find_clusters(origins: Iterable[Origin]) -> list[Cluster]:
     """Return a cluster for each finding: first that whose causes have most errors, then by time."""
     groups = sorted(_join_operations(_group_causes(origins)), key=_count_errors, reverse=True)
     clusters: list[Cluster] = []
-    calls_by_sign: dict[Hashable, Cluster] = {}
+    by_sign: dict[Hashable, Cluster] = {}  # those of failed calls
     for causes in groups:
         signs = _list_signs(causes)
         cluster = Cluster(causes, [])
         if _find_first_failure(causes).callee:
             # Failed calls are never an echo, but the groups after them may be theirs.
             for sign in signs:
-                calls_by_sign.setdefault(sign, cluster)
-        elif repeated := [calls_by_sign[sign] for sign in signs if sign in calls_by_sign]:
+                by_sign.setdefault(sign, cluster)
+        elif repeated := [by_sign[sign] for sign in signs if sign in by_sign]:
             repeated[0].echoes.extend(causes)
             continue
         clusters.append(cluster)
@@ -222,7 +223,13 @@ def assess(origins: list[Origin], limits: Thresholds) -> Assessment:
 
 
 def measure_impact(origins: list[Origin], limits: Thresholds) -> Impact:
-    """Return the harm of the worst of these errors, and the requests that suffer that harm."""
+    """Return the harm of the worst of these errors, and the requests that suffer that harm.
+
+    They are counted in two places. Suppose that a gateway calls a shop, which handles the error:
+
+        requests   has the shop's request: those that the error fails, or that handle it
+        entered    has the gateway's request: those by which the former entered the system
+    """
     worst = _find_worst(origins).worst
     requests = _count_requests((origin.requests for origin in origins), worst.harm)
     entered = _count_requests((origin.entered for origin in origins), worst.harm)
@@ -322,7 +329,7 @@ def find_late_callee(account: Account | None) -> str:
 def _choose_blamed(callee: str, account: Account | None) -> str:
     """Return the callee at fault. In a timeout, the account may know it better than the error."""
     late_callee = find_late_callee(account)
-    has_own_span = account is not None and account.call.callee_ns >= 0
+    has_own_span = account is not None and account.call.callee_ns >= 0  # −1 without one
     if late_callee and has_own_span:
         return late_callee  # the service that did the work, whichever name the call used
     return callee or late_callee  # a span that times out around a call names no callee itself
