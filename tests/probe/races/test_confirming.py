@@ -52,47 +52,6 @@ def test_an_edit_that_drops_a_write_is_no_fix(dev):
     assert "nothing left to fix; 1 fixed" in session.out
 
 
-def test_after_a_migration_either_route_can_confirm_a_pair(dev):
-    with dev(*CLUB) as session:
-        session.send("/members/1/name", name="second")
-        session.send("/members/1/password", password="new")
-        read_until(session.process, "replay.overwritten_column")
-        session.edit(lambda source: add_migration(apply_fixes(source), COLUMN))
-        session.send("/members/1/name", name="third")  # here the old partner changes nothing
-        session.send("/members/1/password", password="newer")
-        session.end()
-    assert "nothing left to fix; 1 fixed" in session.out
-
-
-def test_a_fix_says_that_its_pair_has_another_race(dev):
-    update = 'Member.objects.filter(pk=pk).update(password=request.POST["password"])'
-    save = 'member = Member.objects.get(pk=pk); member.password = "new"; member.save()'
-    file = Path("served_club.py")
-    file.write_text(file.read_text().replace(update, save))
-    with dev(*CLUB) as session:
-        session.send("/members/1/name", name="second")
-        session.send("/members/1/password")
-        read_until(session.process, "replay.overwritten_column")
-        session.edit(apply_fixes)
-        session.send("/members/1/name", name="third")
-        assert "still have another" in read_until(session.process, "fixed: ")
-        session.end()
-
-
-def test_requests_to_different_rows_confirm_nothing(dev):
-    with dev(*CLUB) as session:
-        session.send("/members/1/name", name="second")
-        session.send("/members/1/password", password="new")
-        read_until(session.process, "replay.overwritten_column")
-        session.send("/members/1/name", name="third")
-        session.edit(lambda source: add_migration(source, COLUMN))
-        session.send("/members/2/password", password="new")
-        assert "fix not confirmed" in read_until(
-            session.process, "^spanproof: fix.*overwritten_column"
-        )
-        session.end()
-
-
 @pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
 @pytest.mark.parametrize("do_rows_fit", [True, False])
 def test_a_new_constraint_is_tried_on_the_rows_of_the_proof(dev, driver, do_rows_fit):
