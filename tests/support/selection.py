@@ -27,6 +27,7 @@ OUTSIDE_THE_PACKAGE = {
     r"examples/shop/": "tests/whole/test_shop.py",
     r"examples/": "tests/whole/test_docs.py",
     r"tests/transcripts/": TRANSCRIPTS,
+    r"\.ci/(readability|dense-code)": "tests/whole/test_readability.py",
     r"pyproject\.toml$|run$|\.ci/|tests/conftest\.py$": "tests/whole/test_tooling.py",
 }
 
