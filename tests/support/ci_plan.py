@@ -50,7 +50,8 @@ TESTED_ELSEWHERE = {
     r"cli/(interpreters|program|record)|topics/threads/": "runtime",
     r"cli/mcp": "mcp",
     r"diagnosis/\w+\.py|findings/|vocabulary/": "report",
-    r"(diagnosis|testing)/races": "probe/races",
+    r"(diagnosis|testing)/races|topics/replays": "probe/races",
+    r"diagnosis/|findings/|probe/races/|report/|serve/": "whole/test_rewording.py",
     r"execution/": "topics/threads",
     r"formats/store/": "serve",
     r"history/": "topics/stores",
@@ -59,7 +60,9 @@ TESTED_ELSEWHERE = {
     r"page/(?!static/)": "report serve browser",
     r"page/static/|serve/views/": "report browser",
     r"probe/|runtime/": "testing",
+    r"probe/writes": "calls topics/requests",
     r"protocols/|simulation/": "protocols simulation experiments",
+    r"report/diffs/|topics/requests/n_plus_one/": "probe/test_fixes.py",  # it applies the advice
     r"report/why/": "diagnosis",
     r"runtime/": "topics/threads",
 }

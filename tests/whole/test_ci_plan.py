@@ -74,6 +74,19 @@ def test_a_change_selects_its_folders_and_stages(name, folders, stages):
     assert (selected, plan.stages) == (folders.split(), [*ci_plan.USUAL_STAGES, *stages.split()])
 
 
+@pytest.mark.parametrize(
+    ("name", "tests"),
+    [
+        ("topics/requests/n_plus_one/rewrites.py", "tests/probe/test_fixes.py"),
+        ("topics/requests/n_plus_one/advice.py", "tests/probe/test_fixes.py"),
+        ("report/diffs/imports.py", "tests/probe/test_fixes.py"),
+        ("topics/replays/judge.py", "tests/probe/races"),
+    ],
+)
+def test_a_change_to_advice_or_to_replays_selects_the_tests_that_apply_them(name, tests):
+    assert tests in ci_plan.make_plan([f"src/spanproof/{name}"]).thorough
+
+
 def test_tests_that_import_a_module_or_read_a_file_are_selected_wherever_they_are():
     limits = "src/spanproof/topics/requests/n_plus_one/limits.py"
     assert "tests/testing/test_policy.py" in ci_plan.make_plan([limits]).thorough
