@@ -129,7 +129,7 @@ class Scheduler:
             return True
         if not n_steps:  # each turn allows one more try, or two that poll would never go on
             return False
-        # A loop that polls for a lock shows by sending one step more often than in a serial run.
+        # A loop that polls for a lock shows once it has sent one step more often than is usual.
         return self._n_sent[_identify(step)] > self._n_usual[_identify(step)]
 
     def _take_locks(self, worker: Handle) -> bool:
@@ -190,13 +190,11 @@ class Scheduler:
         first, second = self._workers
         self._monitor.serve(first, _TICK_SECONDS)  # give the database time, and check the limits
         while True:
-            # The second is always asked first, so that it does not matter whose reply is sooner.
-            second.wake()
-            if self._wait_until_stopped(second):
-                return
-            if self._wait_until_stopped(first):
-                return
-            first.wake()  # it has had one try in its turn, and now gets the next
+            # The order is fixed, so that it does not matter whose reply comes sooner.
+            for worker in (second, first):
+                worker.wake()
+                if self._wait_until_stopped(worker):
+                    return
 
     def _find_rival(self, worker: Handle) -> Handle | None:
         """Return the other worker if it has begun and not ended, since only then it holds locks."""

@@ -69,7 +69,7 @@ def find_race(play: Play, *, is_symmetric: bool, clock: Clock = _REAL_CLOCK) -> 
 
 
 class Search:
-    """Runs both serial orders at once, and schedules on request.
+    """Runs both serial orders when it is made, and then the schedules that it is given.
 
     `serial` has the run in which A begins, that in which B begins, and then their repetitions.
     """
@@ -122,7 +122,10 @@ class Search:
             raise reasons.describe_unrepeated()
 
     def _is_suspect(self, run: Run, proven: list[Run]) -> bool:
-        """Return whether this run seems to show a race that has not been proven yet."""
+        """Return whether this run seems to show a race that has not been proven yet.
+
+        The first time that one does, the serial orders are repeated before it is judged.
+        """
         if self._oracle.allows(run):
             return False
         # Many schedules end alike, and one proof of each wrong outcome is enough.
@@ -167,20 +170,31 @@ def list_schedules(serial: list[Run], names: tuple[str, ...]) -> list[Schedule]:
 
 
 def _list_pauses(serial: list[Run], name: str) -> Iterator[tuple[int, Step]]:
-    """Yield each step of this worker before which a pause can matter, with its number."""
-    other_steps = [step for run in serial for step in run.list_steps(name_other(name))]
-    written = {table for step in other_steps if step.action == WRITE for table in step.tables}
-    # A trigger changes tables that no statement names.
-    written |= {change.table for run in serial for change in run.outcome.changes}
-    # A pause before anything that the other can affect is just the serial order with it first.
-    is_exposed = False
-    for number, step in enumerate(serial[NAMES.index(name)].list_steps(name)):
-        if not _commutes(step, written):
-            if is_exposed:
-                yield number, step
-            is_exposed = True
-        elif step.action == READ and step.is_in_transaction:
-            is_exposed = True  # any read can fix the snapshot of its transaction
+    """Yield each step of this worker before which a pause can matter, with its number.
+
+    Two things must hold. The step does not commute with the other worker's, or a pause after it
+    would do as well. And an earlier step depends on the other worker too, or the run would just be
+    the serial order in which the other comes first.
+    """
+    written = _list_written_tables(serial, name_other(name))
+    steps = serial[NAMES.index(name)].list_steps(name)
+    has_earlier_dependency = False
+    for number, step in enumerate(steps):
+        is_dependent = not _commutes(step, written)
+        if is_dependent and has_earlier_dependency:
+            yield number, step
+        # Any read can fix the snapshot of its transaction, and so what later reads see.
+        may_fix_snapshot = step.action == READ and step.is_in_transaction
+        if is_dependent or may_fix_snapshot:
+            has_earlier_dependency = True
+
+
+def _list_written_tables(serial: list[Run], name: str) -> set[str]:
+    """Return the tables that this worker may write."""
+    steps = [step for run in serial for step in run.list_steps(name)]
+    named = {table for step in steps if step.action == WRITE for table in step.tables}
+    # A trigger changes tables that no statement names, and we do not know whose trigger it was.
+    return named | {change.table for run in serial for change in run.outcome.changes}
 
 
 def _commutes(step: Step, written: set[str]) -> bool:
@@ -204,14 +218,14 @@ def _list_equivalents(run: Run) -> Iterator[Schedule]:
     read and wait just so. A pause after the commit is another matter.
     """
     first, pause = run.schedule.first, run.schedule.pause or 0
-    second_steps = run.list_steps(name_other(first))
-    acting = [step for step in second_steps if step.action not in (READ, NEUTRAL)]
-    if not acting:  # the second worker has never waited
+    steps = run.list_steps(name_other(first))  # of the second worker
+    lock_or_write = next((step for step in steps if step.action not in (READ, NEUTRAL)), None)
+    if lock_or_write is None:  # the second worker only reads, and so never waits
         return
-    if not acting[0].was_blocked:  # it has changed something during the pause
+    if not lock_or_write.was_blocked:  # it has changed something during the pause
         return
     for number, step in enumerate(run.list_steps(first)[pause:], pause):
-        if not _is_hidden(step, acting[0].system):
+        if not _is_hidden(step, lock_or_write.system):
             return
         yield Schedule(first, pause=number + 1)  # just after this step
 

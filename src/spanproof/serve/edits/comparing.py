@@ -315,7 +315,8 @@ def is_alike(call: Call, other: Call) -> bool:
 def _compare_list(before: Request, now: Request, n_calls: int) -> _ListNow:
     """Return what has become of the list that drove a loop of so many calls.
 
-    If several models had a list of that length, the worst answer among those selected now counts.
+    The spans do not say which list that was, so it is guessed from its length. If several models
+    had that length, one empty list makes it EMPTY, and else one shorter list makes it SHORTER.
     """
     length = _guess_list_length(before, n_calls)
     if length is None:
@@ -331,11 +332,18 @@ def _compare_list(before: Request, now: Request, n_calls: int) -> _ListNow:
 
 
 def _guess_list_length(request: Request, n_calls: int) -> int | None:
-    """Return the length of the list that most likely drove a loop: the nearest that fits."""
-    fitting = [n for lengths in request.rows.values() for n in lengths if _can_drive(n, n_calls)]
-    if not fitting:  # it may have gone through several lists of a model; the longest stands for all
-        fitting = [max(lengths) for lengths in request.rows.values() if sum(lengths) >= n_calls]
-    return min(fitting, key=lambda n_rows: abs(n_rows - n_calls), default=None)
+    """Return the length of the list that most likely drove a loop, or None if no list fits."""
+
+    def choose_nearest(lengths: list[int]) -> int | None:
+        return min(lengths, key=lambda n_rows: abs(n_rows - n_calls), default=None)
+
+    by_model = request.rows.values()
+    if fitting := [n for lengths in by_model for n in lengths if _can_drive(n, n_calls)]:
+        return choose_nearest(fitting)
+    # A nested loop goes through several lists of one model, as 12 calls do through 7 and 5 books.
+    # Later requests are compared by their longest list, so that one stands for them all.
+    together_long_enough = [lengths for lengths in by_model if sum(lengths) >= n_calls]
+    return choose_nearest([max(lengths) for lengths in together_long_enough])
 
 
 def _can_drive(n_rows: int, n_calls: int) -> bool:

@@ -173,7 +173,7 @@ def _decide_change(visit: Visit) -> _Decision:
         if has_more_queries and _has_new_loop(visit, earlier):
             return _Decision("worse", earlier)
         if has_more_queries and change == "back":
-            return _Decision("back", earlier)
+            return _Decision("back", earlier)  # the same change, but now the line shows the counts
         if has_fewer_queries and change == "fixed":
             return _Decision("better", earlier)  # it is only better while another loop is left
     if change == "unconfirmed" and visit.request.has_failed:
@@ -276,11 +276,12 @@ def _name_findings(visit: Visit, separator: str, *, names_fix: bool) -> str:
 def _name_line(finding: NamedFinding, route: str) -> str:
     """Return `file:line` of the finding in this route, relative to the project if possible."""
     line = _choose_line(finding, route)
-    # `name_source` shortens only the finding's own line. Another loses the same folder.
-    own_line, short_own_line = str(finding.source), name_source(finding)
     if line == finding.source:
-        return short_own_line
-    return str(line).removeprefix(own_line.removesuffix(short_own_line))
+        return name_source(finding)
+    # `name_source` shortens only the finding's own line: "/shop/views.py:7" becomes "views.py:7".
+    # What it has cut off, here "/shop/", is the project's folder.
+    project_folder = str(finding.source).removesuffix(name_source(finding))
+    return str(line).removeprefix(project_folder)
 
 
 def _choose_line(finding: NamedFinding, route: str) -> SourceLine | None:

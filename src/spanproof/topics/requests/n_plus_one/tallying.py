@@ -14,7 +14,8 @@ in *parts*, each of which has whole traces.
 
 Arrays have one of four indices, which their comments name. A *row* is a span of the part. A
 *series* or a *share* is the number of its group in a `Groups`. A *place* is an index into
-`Groups.rows`, which lists the calls of all groups, each group in the order of their starts.
+`Groups.rows`, which lists the calls of all groups, each group in the order of their starts. By
+place, `Groups.number` is the group of a call, and `Groups.position` is 0 for its first call.
 
 `tally_loops` is the entry. `_tally_shares` has the steps, and `_describe_share` the facts.
 """
@@ -76,6 +77,7 @@ class _Shares(NamedTuple):
     """Columns by share."""
 
     calls: Groups
+    series: Int32  # of which it is a share
     first_of_series: Int32  # the row of the first call of its whole series
     request: Int32  # the row of the span that received its request
     route: Texts
@@ -131,12 +133,40 @@ def _tally_shares(
     if not len(series):
         return {}
     requests = part.requests
+    shares = _find_shares(part, series, keys, origin_by_row)
+    calls, total_of_share = shares.calls, _number_totals(requests, shares)
+    # The first version of this rule that finds each series. An older baseline excuses the others.
+    revision_of_series = find_revisions(requests, series, keys, part.thresholds)
+    totals = tally(  # each column is by share
+        requests,
+        spans=shares.request,  # by these, a total counts the requests that it affects
+        keys=(total_of_share,),  # shares that are equal in this are added up
+        describe=partial(_describe_share, requests, shares),
+        marked=(calls.first, shares.request),  # the spans that the page marks for each case
+        sizes=(calls.sizes, shares.cost_ns),  # the worst case has most calls, and then most cost
+        n_spans=calls.sizes,
+        cost_ns=shares.cost_ns,
+        revisions=revision_of_series[shares.series],
+        located=_find_busiest_lines(requests, calls),  # each share's cost goes to that call's line
+    )
+    partners = _find_partners(requests, shares, total_of_share)
+    return {
+        name: total._replace(partners=frozenset(partners[name])) for name, total in totals.items()
+    }
+
+
+def _find_shares(
+    part: Recording, series: Groups, keys: Keys, origin_by_row: dict[int, str]
+) -> _Shares:
+    """Split the series by origin, and return what is known of each share."""
+    requests = part.requests
     # Tests may ask that two rows be a loop. Each of their origins then needs no more than that.
     n_min = 2 if part.thresholds[IN_TESTS] == 2 else _SHARE_MIN
     calls, series_of_share, origins = _split_series(series, origin_by_row, n_min)
     request = requests.entry[calls.first]
-    shares = _Shares(
+    return _Shares(
         calls=calls,
+        series=series_of_share,
         first_of_series=series.first[series_of_share],
         request=request,
         route=name_requests(requests, request),
@@ -146,23 +176,6 @@ def _tally_shares(
         cost_ns=_measure_costs(requests, calls),
         is_at_once=_are_at_once(requests, calls),
     )
-    total_of_share = _number_totals(requests, shares)
-    totals = tally(
-        requests,
-        request,
-        (total_of_share,),
-        partial(_describe_share, requests, shares),
-        marked=(calls.first, request),
-        sizes=(calls.sizes, shares.cost_ns),  # the worst case has most calls, and then most cost
-        n_spans=calls.sizes,
-        cost_ns=shares.cost_ns,
-        revisions=find_revisions(requests, series, keys, part.thresholds)[series_of_share],
-        located=_find_busiest_lines(requests, calls),  # each share's cost goes to that line
-    )
-    partners = _find_partners(requests, shares, total_of_share)
-    return {
-        name: total._replace(partners=frozenset(partners[name])) for name, total in totals.items()
-    }
 
 
 def _split_series(
@@ -236,9 +249,13 @@ def _find_busiest_lines(requests: Requests, calls: Groups) -> Int32:
     file = requests.attributes.source_file.codes[calls.rows]  # by place, as all below; or −1
     if file.max() < 0:  # no call names its line, as is usual without the probe
         return calls.first
+    # Calls of one share from one line get the same number.
     line = number_keys(calls.number, file, requests.attributes.source_line[calls.rows])
-    n_at_line = np.where(file >= 0, np.bincount(line)[line], 0)
-    return calls.rows[find_worst(calls.places, (n_at_line, -calls.position))]
+    n_calls_from_line = np.bincount(line)[line]
+    n_calls_from_line[file < 0] = 0  # calls without a line lose against any other
+    # By share, the place whose line has most calls; of equal ones, the earliest in the share.
+    best_place = find_worst(calls.places, ranks=(n_calls_from_line, -calls.position))
+    return calls.rows[best_place]
 
 
 def _find_partners(
@@ -269,20 +286,25 @@ def _pair_shares_without_origin(requests: Requests, shares: _Shares) -> tuple[In
 
 
 def _pair_overlapping(requests: Requests, calls: Groups) -> tuple[Int32, Int32]:
-    """Return the groups that begin during an earlier one of their request, and those earlier ones.
+    """Return each share that begins during an earlier one of its request, and that earlier one.
 
-    A group lasts from the start of its first call to the start of its last. Of several earlier
-    ones, that which lasts longest is taken: it overlaps the others too, so all are connected.
+        P  ━━━━━━━━━━━━        Q begins during P. R begins during both, and is paired with
+        Q     ━━━━━            P, which ends last. That is enough to connect all three.
+        R        ━━━━━━━━      The result is [Q, R], [P, P].
+
+    A share lasts from the start of its first call to the start of its last.
     """
-    start, end = requests.start[calls.first], requests.start[calls.last]  # by group
+    start, end = requests.start[calls.first], requests.start[calls.last]  # by share
+    # Here the shares are the members of groups, one group for each request, sorted by start.
     by_request = Groups.by(np.arange(len(calls)), requests.entry[calls.first])
     by_request = Timeline(start, end, requests.tiebreak[calls.first]).by_start(by_request)
-    later = by_request.rows  # groups, by request and then by start; the rest is aligned with it
-    last_to_end = by_request.find_leaders(end[later])  # among this group and those before it
-    earlier = np.roll(last_to_end, 1)
-    has_earlier = by_request.position > 0
-    overlaps = has_earlier & (start[later] < end[earlier])
-    return later[overlaps], earlier[overlaps]
+    # The arrays below are aligned with this one. Their values for the drawing are at the right.
+    share = by_request.rows  # P Q R
+    last_to_end = by_request.find_leaders(end[share])  # P P R: of it and those before it
+    earlier = np.roll(last_to_end, 1)  # - P P: of those before it alone
+    is_first_of_request = by_request.position == 0  # it has nothing before it
+    overlaps = ~is_first_of_request & (start[share] < end[earlier])
+    return share[overlaps], earlier[overlaps]
 
 
 def _describe_share(requests: Requests, shares: _Shares, share: int) -> Example:

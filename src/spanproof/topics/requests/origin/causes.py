@@ -6,6 +6,7 @@
     cluster   the causes of one finding, with their echoes
     harm      FAILURE if a request fails; else HYGIENE for an error that is handled, or MINOR for
               one that is expected (outcomes.py). The worse a `Harm` is, the lower its value
+    worst     of an origin, its earliest error with the worst harm; of origins, the one that has it
     receiver  the service that received a request, the kind of that span, and whether it is a root
     echo      a cause that only repeats the failed calls of another one
     account   what the spans show of a typical failed call (calls/accounts.py)
@@ -171,12 +172,12 @@ def _list_signs(causes: list[Cause]) -> list[Hashable]:
     One equal sign is enough. Each has the harm, so that no harm hides in a finding of another.
     """
     origins, failure = [*chain(*causes)], _find_first_failure(causes)
-    harm = _find_worst(origins).worst.harm
+    harm = _find_worst_harm(origins)
     signs: list[Hashable] = []
     # A span beside the call passes its message on. A mere status could come from anywhere.
     if not is_status_only(failure.message):
         signs.append((harm, failure.service, without_particulars(failure.message)))
-    # The callee fails in a call that was given up. Both errors then have that call as account.
+    # A caller gives up a call, and the callee fails because of that. Both are in that one call.
     account = _find_account(origins)
     if account and account.call.gave_up:
         called_operation = account.call.path[-1]
@@ -195,6 +196,10 @@ def _count_errors(causes: list[Cause]) -> int:
 def _find_worst(origins: list[Origin]) -> Origin:
     """Return the origin of the earliest error among those with the worst harm."""
     return min(origins, key=lambda origin: origin.worst)
+
+
+def _find_worst_harm(origins: list[Origin]) -> Harm:
+    return _find_worst(origins).worst.harm
 
 
 def _find_account(origins: list[Origin]) -> Account | None:
@@ -223,26 +228,27 @@ def assess(origins: list[Origin], limits: Thresholds) -> Assessment:
 
 
 def measure_impact(origins: list[Origin], limits: Thresholds) -> Impact:
-    """Return the harm of the worst of these errors, and the requests that suffer that harm.
-
-    They are counted in two places. Suppose that a gateway calls a shop, which handles the error:
-
-        requests   has the shop's request: those that the error fails, or that handle it
-        entered    has the gateway's request: those by which the former entered the system
-    """
-    worst = _find_worst(origins).worst
-    requests = _count_requests((origin.requests for origin in origins), worst.harm)
-    entered = _count_requests((origin.entered for origin in origins), worst.harm)
-    if worst.harm is Harm.FAILURE:
-        # If requests fail where they entered the system, just those are the ones that users lost.
-        entered = _keep_roots(requests) or entered
+    """Return the harm of the worst of these errors, and the requests that suffer that harm."""
+    harm = _find_worst_harm(origins)
+    harmed_requests = _count_requests((origin.requests for origin in origins), harm)
     return Impact(
-        worst.harm,
-        requests=tuple(sorted(requests.items())),
-        entered=tuple(sorted(entered.items())),
+        harm,
+        requests=tuple(sorted(harmed_requests.items())),
+        entered=tuple(sorted(_count_user_requests(origins, harm, harmed_requests).items())),
         rare_below=_find_rare_limit(origins, limits),
-        revision=_find_revision(origins, worst.harm),
+        revision=_find_revision(origins, harm),
     )
+
+
+def _count_user_requests(origins: list[Origin], harm: Harm, harmed: _Requests) -> _Requests:
+    """Return the users' requests that lead to the `harmed` ones, for the rate in the report.
+
+    If a user calls a gateway, and that calls a shop which handles the error, then the shop's
+    request is harmed, and the gateway's is the user's.
+    """
+    if harm is Harm.FAILURE and (lost := _keep_roots(harmed)):
+        return lost  # users' own requests fail, so those count, and not the ones that survive
+    return _count_requests((origin.entered for origin in origins), harm)
 
 
 def _count_requests(by_origin: Iterable[RequestsByHarm], harm: Harm) -> _Requests:
