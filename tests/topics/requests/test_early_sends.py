@@ -93,3 +93,11 @@ def test_a_deletion_that_is_known_only_by_its_operation_is_minor():
     finding = scene.find()
     assert finding.impact.harm is Harm.MINOR
     assert finding.details[-1].startswith("The key is not recorded")
+
+
+def test_the_call_that_carries_a_send_is_part_of_its_finding():
+    scene = play("BEGIN, W, send, COMMIT")
+    alone = scene.find().operations
+    scene.get(scene.spans[3], 201, 80, "broker/publish")
+    (added,) = scene.find().operations - alone
+    assert "broker" in " ".join(added)

@@ -271,3 +271,17 @@ def test_leaks_below_several_spans_name_one_as_an_example():
     scene = leak([7, 20])
     scene.serve(107, 3, "/b", on=PYTHON, parent=scene.serve(100, 5, on=PYTHON))
     assert scene.find().message.startswith("3 requests join the trace of a span like web · GET /a")
+
+
+def test_each_header_with_a_credential_is_a_finding_of_its_own():
+    scene, value = Scene("convention.credentials"), "Bearer 0a1b2c3d4e5f6a7b"
+    for header in ("authorization", "x-api-key"):
+        scene.add(WEB, "call", CLIENT, 0, 5, None, {f"http.request.header.{header}": value})
+    assert len({finding.identity for finding in scene.find_all()}) == 2
+
+
+def test_a_message_id_means_nothing_without_its_queue():
+    scene, about = Scene("propagation.lost"), {"messaging.message.id": "1"}
+    scene.add(WEB, "send", PRODUCER, 0, 1, None, about)
+    scene.add(API, "process", CONSUMER, 5, 3, None, about)
+    assert not scene.is_found()

@@ -413,3 +413,27 @@ def test_three_layers_that_each_retry_once_are_one_storm_of_all_their_attempts()
 
     try_twice(scene.serve(0, 2000), 0, 900, "abc")
     assert scene.find().evidence["attempts"] == 8
+
+
+def test_a_callee_that_gets_several_requests_for_each_attempt_shows_a_hidden_layer_of_retries():
+    scene = Scene("pattern.retry_storm")
+    request = scene.serve(0, 3000)
+    for start in (0, 1000):
+        call = scene.get(request, start, 900, status=503)
+        for nth in range(3):
+            scene.serve(start + 1 + 100 * nth, 5, "/b", on=API, parent=call, status=503)
+    assert scene.find().advice.startswith("the client library or a proxy retries as well")
+
+
+def test_rpcs_are_no_serial_reads_since_their_spans_do_not_show_that_they_only_read():
+    scene = read_in_turn()
+    for call, method in zip(scene.spans[1:], ("GetNews", "GetWeather", "ListStocks"), strict=True):
+        call.name, call.attributes = method, {"rpc.service": "Portal", "rpc.method": method}
+    assert not scene.is_found()
+
+
+def test_only_http_calls_are_expected_to_reuse_a_connection():
+    scene = connect()
+    for call in scene.spans[1::3]:
+        call.attributes = {"db.system.name": "redis", "server.address": "api", "server.port": 80}
+    assert not scene.is_found()

@@ -145,3 +145,18 @@ def test_the_brief_of_a_timeout_is_its_limit():
     scene = Scene(CODE)
     scene.get(scene.serve(0, 200), 1, 100, status=None, error="timeout")
     assert scene.find().brief == "web hits a timeout after 100 ms in GET api/b"
+
+
+@pytest.mark.parametrize(("status", "harm"), [(5, Harm.MINOR), (13, Harm.HYGIENE)])
+def test_an_rpc_is_refused_by_its_status(status, harm):
+    scene, about = Scene(CODE), {"rpc.method": "shop.Cart/Get", "rpc.grpc.status_code": status}
+    scene.add(WEB, "Get", CLIENT, 1, 5, scene.serve(0, 99), about, error="")
+    assert scene.find().impact.harm is harm
+
+
+def test_a_request_whose_caller_is_missing_has_still_handled_its_error():
+    scene = Scene(CODE)
+    request = scene.serve(0, 99, parent=scene.serve(0, 200, on=API))
+    scene.get(request, 1, 5, status=503)
+    del scene.spans[0]
+    assert scene.find().details[-1] == "No request fails because of it."
