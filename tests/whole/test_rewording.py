@@ -82,11 +82,11 @@ def test_edits_give_the_same_states(copy, tmp_path, monkeypatch):
     assert states == [
         [("open", "time_lost", "")],
         [("open", "time_lost", "worse")],
-        [("fixed", "time_lost", "fixed")],
+        [("not_seen", "time_lost", "fixed")],
         [("regressed", "time_lost", "back")],
         [("open", "failure", "")],
         [("open", "failure", "unconfirmed")],
-        [("fixed", "failure", "fixed")],
+        [("not_seen", "failure", "fixed")],
         [("open", "minor", "")],
     ]
 

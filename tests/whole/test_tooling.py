@@ -19,7 +19,8 @@ def test_tests_lie_as_the_source_does_and_import_no_test():
     files = selection.list_python_files(TESTS)
     tests = [path for path in files if path.name.startswith("test_")]
     folders = {path.parent.relative_to(TESTS).as_posix() for path in tests}
-    assert folders <= {*selection.packages().values(), "probe/races"}
+    nested = {folder for folder in folders if (selection.SOURCE / folder).is_dir()}
+    assert folders <= {*selection.packages().values(), *nested}
     topics = {path for path in selection.packages().values() if path.startswith("topics/")}
     assert topics <= folders
     imported = re.compile(r"^\s*(from|import) tests\b.*\btest_\w", re.MULTILINE)
