@@ -95,6 +95,7 @@ def drop_ids(text):
         {"logs": True, "query": "failed level>=warn", "whole": True},
     ],
 )
+@pytest.mark.thorough
 def test_a_search_of_files_agrees_with_that_of_the_server(arguments, shop):
     tools, paths = shop
     theirs = tools.ask("search", **arguments)
