@@ -119,6 +119,11 @@ def add_loading(race: Race) -> Race:
     return race._replace(run=run._replace(steps=(loading, *run.steps)))
 
 
+def has_same_rows(outcome: Outcome, other: Outcome) -> bool:
+    """Return whether they agree in rows and effects, whatever their answers."""
+    return outcome.effects == other.effects and not list_differences(outcome, other)
+
+
 def list_cells(outcome: Outcome | None) -> dict[Cell, Value]:
     """Return the new values in updated rows."""
     updates = [change for change in outcome.changes if change.old] if outcome else []

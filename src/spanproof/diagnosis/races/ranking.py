@@ -12,9 +12,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from spanproof.diagnosis.races.kinds import Cause, Kind, list_cells
+from spanproof.diagnosis.races.kinds import Cause, Kind, has_same_rows, list_cells
 from spanproof.findings import replays
-from spanproof.probe.races.comparing import list_differences
 from spanproof.probe.races.masking import TIME
 from spanproof.probe.races.model import NAMES, Change, Outcome, Race, Run, name_other
 
@@ -60,11 +59,6 @@ def has_right_rows(race: Race) -> bool:
             assert run.alone
             right.append(run.alone)
     return any(has_same_rows(raced, outcome) for outcome in right)
-
-
-def has_same_rows(outcome: Outcome, other: Outcome) -> bool:
-    """Return whether they agree in rows and effects, whatever their answers."""
-    return outcome.effects == other.effects and not list_differences(outcome, other)
 
 
 def list_crashes(race: Race) -> list[str]:

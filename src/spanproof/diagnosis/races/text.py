@@ -11,8 +11,7 @@ from typing import Final
 
 from spanproof.diagnosis.races.facts import choose_steps, list_facts
 from spanproof.diagnosis.races.fixes import advise
-from spanproof.diagnosis.races.kinds import Cause, Kind, add_loading, find_cause
-from spanproof.diagnosis.races.ranking import has_same_rows
+from spanproof.diagnosis.races.kinds import Cause, Kind, add_loading, find_cause, has_same_rows
 from spanproof.findings.printable import printable
 from spanproof.probe.files import find_installed
 from spanproof.probe.races import model
