@@ -283,7 +283,8 @@ from spanproof.probe.races import searching
 def stop(serial):
     os.write(os.open("stopped", os.O_WRONLY), b"%d" % os.getpid())
     own.is_stuck = True
-searching._check_serial = stop
+assert searching._find_useless_function
+searching._find_useless_function = stop
 signal.signal(signal.SIGINT, signal.default_int_handler)
 own.assert_no_race(lambda: threading.Event().wait() if hasattr(own, "is_stuck") else own.count_badly())
 """
