@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import tomllib
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -9,6 +10,7 @@ from pathlib import Path
 from typing import Any, Final
 
 RELEASE: Final = "v0.159.0"
+_VERSION: Final = re.compile(r"v?0\.([1-9][0-9]{0,3})(?:\.[0-9]+(?:[-+][\w.+-]+)?)?")
 ROLES: Final = ("receiver", "processor", "exporter", "connector", "extension")
 SIGNALS: Final = ("traces", "metrics", "logs", "profiles")
 OTLP: Final = ("otlp", "otlp_grpc", "otlp_http", "load_balancing")  # can join two Collectors
@@ -87,6 +89,12 @@ TYPES: Final = {  # by role, under both names
     role: {name: row for row in ROWS if row.role == role for name in (row.type, row.was) if name}
     for role in ROLES
 }
+
+
+def parse_release(text: str) -> int | None:
+    """159 for v0.159.0, 0.159.0, 0.159 or 0.159.0-dev; None if it names no such release."""
+    found = _VERSION.fullmatch(text.strip())
+    return int(found[1]) if found else None
 
 
 def facts_of(role: str, identifier: str) -> Facts | None:

@@ -179,6 +179,7 @@ class Configuration:
     deployment: Deployment = field(default_factory=Deployment)
     neighbours: tuple[Configuration, ...] = ()  # the other configurations in its file
     services: tuple[Service, ...] = ()  # all Kubernetes Services in its file
+    release: int | None = None  # 159 if v0.159.0 was selected; an image's tag selects nothing
 
     @property
     def may_not_start(self) -> bool:

@@ -20,7 +20,11 @@ from spanproof.topics.processes.lts.sources import ModelError
 
 
 def load(
-    path: str, more: Sequence[str] = (), variables: Mapping[str, str] | None = None
+    path: str,
+    more: Sequence[str] = (),
+    variables: Mapping[str, str] | None = None,
+    *,
+    release: int | None = None,
 ) -> Configuration:
     """The configuration in FILE[:NAME], with `more` files merged over it. Raises TraceError."""
     found = [unwrapped(path), *(unwrapped(file, partial=True) for file in more)]
@@ -36,6 +40,7 @@ def load(
         configuration(Node(root.value, found[0].root.place), notes),
         deployment=max(stated, key=lambda one: one.most or 0, default=found[0].deployment),
         neighbours=tuple(neighbours),
+        release=release,
         services=tuple(service for one in found for service in one.services),
     )
 
