@@ -165,6 +165,9 @@ FILES = {
     "be32": lambda: be32(messages() * 2),
     "varint": lambda: b"".join(varint(len(message)) + message for message in messages()),
     "zstd-each": lambda: be32(map(zstd, messages()[2:] * 3)),
+    "zstd-each-json": lambda: be32(map(zstd, map(document, [LOGS, *REQUESTS]))),
+    "be32-json": lambda: be32(map(document, [REQUESTS[0], LOGS, *REQUESTS[1:]])),
+    "be32-zipkin": lambda: be32(document(ZIPKIN[i : i + 3]) for i in range(0, 24, 3)),
     "one-message": lambda: b"".join(messages()[:3] + messages()[4:]) * 2,
     "jaeger": lambda: document({"data": TRACES, "total": 0, "errors": [{"msg": "slow"}]}),
     "jaeger-lines": lambda: lines(TRACES),
@@ -209,7 +212,10 @@ def test_pieces_are_the_whole(name, write):
 
 @pytest.mark.parametrize(
     ("name", "pack"),
-    [("otlp-document", gzip.compress), ("varint", zstd), ("clickhouse-csv", gzip.compress)],
+    [
+        *(("otlp-document", gzip.compress), ("varint", zstd), ("clickhouse-csv", gzip.compress)),
+        *(("be32-json", zstd), ("be32-json", bytes), ("zstd-each-json", gzip.compress)),
+    ],
 )
 def test_compressed_files_are_streamed(name, pack, write):
     path = write(pack(FILES[name]()))
@@ -252,6 +258,10 @@ DAMAGE = [
     ("one-message", replace_last(b"\x03c42", b"\x7fc42")),
     ("one-message", replace_last(b"c42", b"c\xff2")),
     ("zstd-each", replace_last(b"\x28\xb5\x2f\xfd", b"\x28\xb5\x2f\xfc")),
+    ("zstd-each-json", cut),
+    ("zstd-each-json", replace_last(b"\x28\xb5\x2f\xfd", b"\x28\xb5\x2f\xfc")),
+    ("be32-json", cut),
+    ("be32-json", replace_last(b'"c40"', b" c40 ")),
     ("jaeger", cut),
     ("jaeger", replace_last(b"1000000000000015", b"true")),
     ("jaeger-lines", replace_last(b"1000000000000015", b"true")),
@@ -366,8 +376,9 @@ def test_a_first_compressed_frame_may_be_longer_than_the_head(write, monkeypatch
     assert read_in_pieces(path, PIECE, LIMIT) == read_whole(path)
 
 
-def test_a_small_file_of_compressed_frames_is_read_in_pieces(write):
-    content = be32([zstd(messages()[1])] * 8)
+@pytest.mark.parametrize("is_json", [False, True])
+def test_a_small_file_of_compressed_frames_is_read_in_pieces(is_json, write):
+    content = be32([zstd(document(REQUESTS[1]) if is_json else messages()[1])] * 8)
     pieces, _files = read_feed(make_feed(write(content), 2 * len(content)))
     assert max(len(piece.table) for piece in pieces) <= sum(len(p.table) for p in pieces) / 2
 
@@ -404,6 +415,12 @@ def test_only_an_explicit_limit_applies(write, monkeypatch):
 def test_a_bomb_is_refused(write, monkeypatch):
     monkeypatch.setattr("spanproof.formats.source._RATIO_FROM", 1)
     path = write(gzip.compress(lines(REQUESTS[:1]) * 2 + b"\n" * 2**21))
+    assert "unpacks to over" in read_in_pieces(path, 2**20, 2**19)["error"]
+
+
+def test_a_bomb_within_a_message_of_json_is_refused(write, monkeypatch):
+    monkeypatch.setattr("spanproof.formats.source._RATIO_FROM", 1)
+    path = write(be32([zstd(document(REQUESTS[0]))] * 2 + [zstd(b"{}" + b" " * 2**22)]))
     assert "unpacks to over" in read_in_pieces(path, 2**20, 2**19)["error"]
 
 

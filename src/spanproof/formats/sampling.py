@@ -11,7 +11,7 @@ import numpy as np
 from spanproof.errors import TraceError
 from spanproof.formats.otlp import frames
 from spanproof.formats.recognition import may_be_text
-from spanproof.formats.source import source_of
+from spanproof.formats.source import compression_of, source_of
 from spanproof.formats.storage import open_binary
 
 # Bytes of table for each unpacked byte. The examples give 0.3 to 0.6, and 1.1.
@@ -30,6 +30,9 @@ def estimate_expansion(path: str) -> float:
 
                 unpacked = sum(group.unpacked_bytes for group in measure(file))
                 return unpacked / file.seek(0, SEEK_END)
+    is_within_frame = int.from_bytes(head[:4]) + 4 > len(head)
+    if is_within_frame and compression_of(head[4:8]) == "zstd":  # no frame of the sample is whole
+        head = head[4:]
     data = np.frombuffer(head, np.uint8)
     with suppress(TraceError):
         data = source_of(path, head, keep_going=True).data

@@ -1,7 +1,7 @@
 """A path → its unpacked bytes, within limits.
 
-Decides how much may unpack and what a compressed file that breaks off is. Refuses to know
-what the bytes mean.
+Decides how much may unpack and what a compressed file that breaks off is. JSON messages behind
+their lengths unpack to lines. Refuses to know what the bytes mean.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ import numpy as np
 
 from spanproof.arrays import Bytes
 from spanproof.errors import LimitError, TraceError, UsageError, exceeded_size
+from spanproof.formats import framed_json
 from spanproof.guards.reading import BYTES_MAX, read_remote_file, too_large
 
 if TYPE_CHECKING:
@@ -137,16 +138,26 @@ def source_of(
 def _unpacked(path: str, stored: Bytes, max_bytes: int | None, *, keep_going: bool) -> Source:
     source = Source(path=path, data=stored, compression="", stored_bytes=stored.size)
     source.compression = compression_of(stored[:4].tobytes())
-    if source.compression == "gzip":
-        raw = stored.data
-        pieces = partial(gunzip, lambda at, n: bytes(raw[at : at + n]), stored.size, source.notes)
-    elif source.compression == "zstd":
-        pieces = partial(unzstd, stored)
-    else:
-        return source
+    allowed, explicit = allowance(stored.size, max_bytes), max_bytes is not None
     broken = source.left_out if keep_going else None
-    source.data = _kept(pieces, allowance(stored.size, max_bytes), max_bytes is not None, broken)
+    if source.compression == "gzip":
+        pieces = partial(gunzip, _make_reader(stored), stored.size, source.notes)
+        source.data = _kept(pieces, allowed, explicit, broken)
+    elif source.compression == "zstd":
+        source.data = _kept(partial(unzstd, stored), allowed, explicit, broken)
+    read = _make_reader(source.data)
+    if (compression := framed_json.recognise_compression(read)) is not None:
+        source.compression = source.compression or compression
+        pieces = partial(framed_json.unpack_lines, read, broken)
+        source.data = _kept(pieces, allowed, explicit, broken)
+        # Measuring a long text meets its broken messages a second time.
+        source.left_out = list({error.args: error for error in source.left_out}.values())
     return source
+
+
+def _make_reader(data: Bytes) -> framed_json.Read:
+    view = data.data
+    return lambda at, n: bytes(view[at : at + n])
 
 
 def compression_of(head: bytes) -> str:

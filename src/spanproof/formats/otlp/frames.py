@@ -2,8 +2,9 @@
 
 Two framings occur: a varint length before each message, and the Collector's file exporter's
 four bytes, big-endian; in the latter each message may be zstd-compressed by itself.
-Decided by content: a framing fits if its first message is cut out by it exactly. A stream
-that breaks off later is still that stream, broken.
+Decided by content: a framing fits if its first message is cut out by it exactly, or has
+zstd's mark. A stream that breaks off later is still that stream, broken. Frames of JSON do not come
+here: `framed_json.py` has made lines of them.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ import numpy as np
 
 from spanproof.arrays import Bytes
 from spanproof.errors import LimitError, TraceError, exceeded_size
+from spanproof.formats.framed_json import cut_off
 from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.source import allowance, unzstd
 
@@ -84,7 +86,7 @@ def recognise(data: Bytes) -> str | None:
     n = data.size
     if n > 4:
         size = int.from_bytes(data[:4].tobytes())
-        if 4 < size <= n - 4 and data[4:8].tobytes() == _ZSTD:
+        if size > 4 and data[4:8].tobytes() == _ZSTD:
             return BE32_ZSTD
         if 0 < size <= n - 4 and is_message(data, 4, 4 + size):
             return BE32
@@ -124,12 +126,6 @@ def cut_whole_frames(data: Bytes, framing: str) -> Wire:
     starts, ends = np.empty((2, find_frames(data, framing == VARINT, none, none)), np.int64)
     find_frames(data, framing == VARINT, starts, ends)
     return Wire(data=data, starts=starts, ends=ends)
-
-
-def cut_off(at: int) -> TraceError:
-    """The error for a frame that begins there, and ends beyond the file."""
-    hint = "--keep-going checks the messages before it"
-    return TraceError("the stream is cut off within a message", f"byte {at}", hint)
 
 
 def unpacks_too_far(allowed: int, at: int) -> LimitError:

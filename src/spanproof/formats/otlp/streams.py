@@ -15,6 +15,7 @@ import numpy as np
 
 from spanproof.arrays import Int64
 from spanproof.errors import TraceError
+from spanproof.formats.framed_json import cut_off
 from spanproof.formats.how import How
 from spanproof.formats.otlp import frames, protobuf_reader
 from spanproof.formats.otlp.columns import Columns
@@ -54,8 +55,8 @@ def read_stream(path: str, how: How) -> Stream | None:
     source = Source(path=path, data=_NO_BYTES, compression="", stored_bytes=windows.size)
     if windows.offset < windows.size:
         if not how.keep_going:
-            raise frames.cut_off(windows.offset)
-        source.left_out.append(frames.cut_off(windows.offset))
+            raise cut_off(windows.offset)
+        source.left_out.append(cut_off(windows.offset))
     return Stream(source, framing, windows.join_wires(), traces)
 
 

@@ -9,16 +9,18 @@ from os import SEEK_END
 from pathlib import Path
 from shutil import copyfileobj
 from tempfile import SpooledTemporaryFile
-from typing import IO, BinaryIO, Final, NamedTuple
+from typing import IO, Final, NamedTuple
 
 from spanproof.errors import LimitError, TraceError
-from spanproof.formats import source
+from spanproof.formats import framed_json, source
 from spanproof.formats.how import How
 from spanproof.formats.storage import open_binary
 
 END: Final = 2**62  # an offset beyond every file
 _LIMIT_MIN: Final = 4 * 2**20
 _SEARCHED_MAX: Final = 2**20  # bytes at a time
+
+_Chunks = Iterator[tuple[bytes, int]]  # unpacked bytes, and the offset reached in the packed ones
 
 
 class Room(NamedTuple):
@@ -46,6 +48,8 @@ class Room(NamedTuple):
 
 class Content:
     """An uncompressed file. `notes` and `left_out` are those of unpacking."""
+
+    is_seekable = True  # whether reading can begin anywhere
 
     def __init__(self, file: IO[bytes], stored_bytes: int, compression: str = "") -> None:
         self.file, self.stored_bytes, self.compression = file, stored_bytes, compression
@@ -92,18 +96,18 @@ class Content:
 
 
 class _Unpacked(Content):
-    """A compressed file. What is unpacked and not yet released waits in a temporary file."""
+    """A packed file. What is unpacked and not yet released waits in a temporary file."""
 
-    def __init__(self, file: BinaryIO, size: int, compression: str, how: How, room: Room) -> None:
-        super().__init__(room.open_temporary(), size, compression)
-        self._room, self._how = room, how
+    is_seekable = False
+
+    def __init__(
+        self, packed: Content, chunks: _Chunks, compression: str, how: How, room: Room
+    ) -> None:
+        super().__init__(room.open_temporary(), packed.stored_bytes, compression)
+        self.notes, self.left_out = packed.notes, packed.left_out
+        self._chunks, self._room, self._how = chunks, room, how
         self._begin = self._end = 0
-        self._allowed = how.max_bytes or source.allowance(size, None, most=END)
-        self._chunks = (
-            source.gunzip(Content(file, size).read, size, self.notes)
-            if compression == "gzip"
-            else source.unzstd_file(file, size)
-        )
+        self._allowed = how.max_bytes or source.allowance(self.stored_bytes, None, most=END)
 
     def read(self, at: int, size: int) -> bytes:
         assert at >= self._begin, "it was released"
@@ -147,6 +151,20 @@ class _Unpacked(Content):
             self._begin = at
 
 
+def _decompress(packed: Content, compression: str) -> _Chunks:
+    if compression == "gzip":
+        return source.gunzip(packed.read, packed.stored_bytes, packed.notes)
+    packed.file.seek(0)
+    return source.unzstd_file(packed.file, packed.stored_bytes)
+
+
+def _unframe(packed: Content, how: How) -> _Chunks:
+    left_out = packed.left_out if how.keep_going else None
+    for chunk, at in framed_json.unpack_lines(packed.read, left_out):
+        packed.release(at)
+        yield chunk, at
+
+
 @contextmanager
 def open_content(path: str, how: How, room: Room) -> Iterator[Content]:
     """Raises UsageError if the file cannot be opened, and LimitError beyond `how.max_bytes`."""
@@ -156,7 +174,9 @@ def open_content(path: str, how: How, room: Room) -> Iterator[Content]:
         if how.max_bytes and size > how.max_bytes:
             raise source.over_limit(f"a file of {size:,} bytes", how.max_bytes)
         if compression := source.compression_of(content.read(0, 4)):
-            file.seek(0)
-            content = _Unpacked(file, size, compression, how, room)
+            content = _Unpacked(content, _decompress(content, compression), compression, how, room)
+            stack.callback(content.close)
+        if (framed := framed_json.recognise_compression(content.read)) is not None:
+            content = _Unpacked(content, _unframe(content, how), compression or framed, how, room)
             stack.callback(content.close)
         yield content

@@ -12,13 +12,14 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.errors import TraceError
+from spanproof.formats.framed_json import cut_off
 from spanproof.formats.how import How
 from spanproof.formats.otlp import frames
 from spanproof.formats.otlp.signals import apart
 from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.pieces.content import END, Content, Room
 from spanproof.formats.pieces.piece import Piece, Segment
-from spanproof.formats.source import allowance, compression_of, unzstd
+from spanproof.formats.source import allowance, unzstd
 from spanproof.vocabulary.protobuf import varint
 
 _ITEM_TAGS: Final = (0x0A, 0x12, 0x12)  # of the resources, scopes and records within a request
@@ -36,13 +37,10 @@ class _Unit(NamedTuple):
 
 
 def guess_framing(head: bytes) -> str:
-    """The framing of a stream whose first message is longer than `head`; else ""."""
+    """The framing of uncompressed messages, if the first is longer than `head`; else ""."""
     size, begin = _varint(head, 0)
-    if int.from_bytes(head[:4]) + 4 > len(head) and head[0] < 0x80:
-        if head[4:5] == b"\n":
-            return frames.BE32
-        if compression_of(head[4:8]) == "zstd":
-            return frames.BE32_ZSTD
+    if int.from_bytes(head[:4]) + 4 > len(head) and head[0] < 0x80 and head[4:5] == b"\n":
+        return frames.BE32
     is_varint = begin > 0 and head[begin : begin + 1] == b"\n" and begin + size > len(head)
     return frames.VARINT if is_varint else ""
 
@@ -118,9 +116,9 @@ def _whole_frames(content: Content, framing: str, at: int, end: int, how: How) -
         if unit.tag >= 0:
             yield unit
         elif how.keep_going:
-            content.left_out.append(frames.cut_off(unit.begin))
+            content.left_out.append(cut_off(unit.begin))
         else:
-            raise frames.cut_off(unit.begin)
+            raise cut_off(unit.begin)
 
 
 def _batch(units: Iterator[_Unit], room: Room) -> Iterator[list[_Unit]]:

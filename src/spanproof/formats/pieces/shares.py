@@ -91,7 +91,7 @@ def plan_shares(path: str, how: How, room: Room) -> list[Share]:
     """The shares of a file, in order. One that cannot be read is left whole to its task."""
     try:
         with open_content(path, how, room) as content:
-            name = "" if content.compression else recognise_head(content, how)
+            name = recognise_head(content, how) if content.is_seekable else ""
             cuts = _find_cuts(content, name, how, room)
     except SpanproofError:
         return [Share()]
