@@ -90,16 +90,18 @@ def begins(lines: list[bytes], at: int) -> bool:
     return bool(_BEGINS.search(lines[at]) and at + 1 < len(lines) and _SECOND.search(lines[at + 1]))
 
 
-def block(lines: list[bytes], first: int) -> Block:
-    """What `begins` there. Linear in the lines up to the next one."""
+def block(lines: list[bytes], first: int, message_end: int | None) -> Block:
+    """What `begins` there. Linear in the lines up to the next one.
+
+    A log with `encoding: json` shows where each of its messages ends, and no request goes beyond.
+    """
     bare = without(_SECOND.split(lines[first + 1], 1)[0])
     reader, (part, number) = _Reader(first), _BEGINS.findall(lines[first])[0]
     if part != b"ResourceSpans":
         reader.begin(part.decode(), int(number), first)
-    for at in range(first + 1, len(lines)):
-        if not reader.take(bare(lines[at]).decode(errors="replace"), at):
-            break
-    reader.finish()
+    own = range(first + 1, message_end or len(lines))
+    took_all = all(reader.take(bare(lines[at]).decode(errors="replace"), at) for at in own)
+    reader.finish(is_marked=took_all and message_end is not None)
     torn = []
     for at, span, labels in reader.spans:
         if missing := next((label for label in _REQUIRED if label not in labels), ""):
@@ -144,7 +146,7 @@ class _Reader:
             self._settle()
             return False
         elif _NEXT.search(line) and not text.startswith("-> "):
-            if text.startswith("ResourceSpans"):  # of the same message of the log
+            if self._is_same_message(text):
                 self._settle()
             return False
         elif not self._take_own(line, text, at):
@@ -152,6 +154,14 @@ class _Reader:
             return True
         self.end = at + 1
         return True
+
+    def _is_same_message(self, heading: str) -> bool:
+        """Whether the heading follows the waiting lines within one message of the log.
+
+        With `use_internal_logger: false`, only a summary stands before a message's first heading.
+        """
+        follows_summary = heading == "ResourceSpans #0" and any(map(_LOGGED.search, self._waiting))
+        return heading.startswith("ResourceSpans") and not follows_summary
 
     def _take_own(self, line: str, text: str, at: int) -> bool:
         """Whether the line is a heading, an attribute or a field."""
@@ -221,16 +231,21 @@ class _Reader:
             self.spans[-1][1].setdefault(f"{part[4:].lower()}s", []).append(self._owner)
         self._next[part] = number + 1
 
-    def finish(self) -> None:
-        """End without a mark: of the waiting lines, only the rest of a value is the request's."""
+    def finish(self, *, is_marked: bool) -> None:
+        """Without a mark of its end, the request keeps no waiting lines but the rest of a value."""
+        if not is_marked:
+            del self._waiting[self._count_value_lines() :]
+        self._settle()
+
+    def _count_value_lines(self) -> int:
+        """How many of the waiting lines belong to the attribute at hand."""
         n_own, is_closed = 0, self._value.rstrip().endswith(")")
         for n, line in enumerate(self._waiting if self._value else (), 1):
             if is_closed and _LOGGED.search(line):
                 break
             is_closed = line.rstrip().endswith(")")
             n_own = n if is_closed else n_own
-        del self._waiting[n_own:]
-        self._settle()
+        return n_own
 
     def _settle(self) -> None:
         """Give the waiting lines to the text before them; the request goes on after them."""

@@ -37,7 +37,7 @@ _OPENING: Final = re.compile(
 )
 _OF_A_TRACE: Final = re.compile(
     rb'"(?:resource|scopeSpans|span_?I[dD]"|span_id"|SpanID"|traceI[dD]"|startTimeUnixNano)'
-    rb'|"(?:SpanName|parentObservationId)"'
+    rb'|"(?:SpanName|parentObservationId)"|"msg":"ResourceSpans #'
     rb"|(?m:^)\{\s*+(?:resource|traceId): "
 )
 _TAIL: Final = re.compile(
@@ -186,6 +186,7 @@ class _Sieve:
 
     def __init__(self, stream: Stream, sifted: Sifted) -> None:
         self._lines, self._numbers, self._sifted = stream.lines, stream.numbers, sifted
+        self._find_message_end = stream.find_message_end
         self._read_until = 0  # by a value that broke
 
     def run(self) -> None:
@@ -201,7 +202,7 @@ class _Sieve:
                 at = self._values(at)
 
     def _debug(self, at: int) -> int:
-        block = collector.block(self._lines, at)
+        block = collector.block(self._lines, at, self._find_message_end(at))
         self._sifted.pieces.append(Piece(collector.FORMAT, block.json, self._numbers[at]))
         for line, found in block.torn:
             self._break(line, found)

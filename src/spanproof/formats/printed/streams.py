@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import re
+from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -30,6 +31,7 @@ _OF_SPANS: Final = re.compile(  # such a line is no record, though it may have a
     rb'(?=.*?"start_time"\s*+:)(?=.*?"end_time"\s*+:).*?"span_id"\s*+:|' + EMPTY_PARTIAL
 )
 _PREFIX_MAX: Final = 400
+_LOGGER: Final = re.compile(rb'[^{}"]{1,%d}+' % _PREFIX_MAX)
 _BYTES: Final = "surrogateescape"
 _NO_BYTE: Final = re.compile(r"[\ud800-\udc7f\udd00-\udfff]")  # surrogates that it cannot encode
 
@@ -64,7 +66,7 @@ class Stream:
     def end(self, number: int) -> None:
         text = b"".join(self._begun)
         self._begun.clear()
-        if (record := _record(text)) and (
+        if (record := _record(text) or _prefixed_record(text)) and (
             said := record.msg or record.message or record.text_payload
         ):
             text = said.encode(errors=_BYTES)
@@ -72,6 +74,14 @@ class Stream:
         lines = [line.rstrip(b"\r") for line in COLOUR.sub(b"", text).split(b"\n")]
         self.lines += lines
         self.numbers += [number] * len(lines)
+
+    def find_message_end(self, at: int) -> int | None:
+        """The index after the record's message that has this line, if it ends with a line feed.
+
+        Any other may be a part of a longer text, as where each line has a record of its own.
+        """
+        end = bisect_right(self.numbers, self.numbers[at], at)
+        return None if self.lines[end - 1] else end
 
 
 def streams_of(text: bytes, notes: Counter[str]) -> list[Stream]:
@@ -109,6 +119,15 @@ def _record(line: bytes) -> _Record | None:
         return None
     except (msgspec.DecodeError, UnicodeDecodeError):
         return _invalid_record(line)
+
+
+def _prefixed_record(line: bytes) -> _Record | None:
+    """The Collector's record of spans behind a logger's prefix, as in the system's journal.
+
+    Other JSON at the end of a line stays as it is: it may be the value of a span's attribute.
+    """
+    prefix = _LOGGER.match(line) if b'"msg":"ResourceSpans #' in line else None
+    return _record(line[prefix.end() :]) if prefix else None
 
 
 def _invalid_record(line: bytes) -> _Record | None:
