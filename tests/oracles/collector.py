@@ -118,3 +118,27 @@ def ok(*events):
 
 def add(events, *more):
     return tuple(sorted((*events, *more)))
+
+
+def hangs(config):
+    """Each component that holds data, with each exporter for which it can wait for ever."""
+    pipelines = config["service"]["pipelines"].values()
+
+    def walk(pipeline, holders):
+        held = {"batch", "tail_sampling"}.intersection(pipeline["processors"])
+        for name in pipeline["exporters"]:
+            before = holders | held | ({name} if name.startswith("spanmetrics") else set())
+            if name in config["connectors"]:
+                fed = (one for one in pipelines if name in one["receivers"])
+                yield from (pair for one in fed for pair in walk(one, before))
+            elif waits_for_ever(config["exporters"][name]):
+                yield from ((holder, name) for holder in before)
+
+    firsts = (one for one in pipelines if one["receivers"][0] in config["receivers"])
+    return {pair for one in firsts for pair in walk(one, set())}
+
+
+def waits_for_ever(exporter):
+    queue = exporter["sending_queue"]
+    waits = queue.get("block_on_overflow") or queue.get("wait_for_result") or "enabled" in queue
+    return waits and exporter["retry_on_failure"] == {"max_elapsed_time": 0}

@@ -20,9 +20,9 @@ BODIES = {
     "otlp": {"protocols": {"grpc": None}},
     "filelog": {"include": ["a"], "storage": "file_storage"},
     "memory_limiter": {"check_interval": "1s", "limit_mib": 99},
-    "queuebatch/refuses": {"block_on_overflow": False},
-    "queuebatch/waits": {"wait_for_result": True},
-    "queuebatch/stored": STORED,
+    "queue_batch/refuses": {"block_on_overflow": False},
+    "queue_batch/waits": {"wait_for_result": True},
+    "queue_batch/stored": STORED,
     "batch/cut": {"send_batch_size": 100, "send_batch_max_size": 200},
 }
 CONNECTORS = {"forward": "", "spanmetrics": "metrics", "servicegraph": "metrics", "datadog": ""}
@@ -87,9 +87,9 @@ KINDS = [
     ("batch servicegraph", SAFE, "servicegraph"),
     ("batch groupbytrace", SAFE, "groupbytrace"),
     ("datadog", SAFE, ""),
-    ("batch queuebatch", SAFE, "batch queuebatch"),
-    ("batch queuebatch/refuses", SAFE, "queuebatch/refuses"),
-    ("batch queuebatch/waits", SAFE, "batch"),
+    ("batch queue_batch", SAFE, "batch queue_batch"),
+    ("batch queue_batch/refuses", SAFE, "queue_batch/refuses"),
+    ("batch queue_batch/waits", SAFE, "batch"),
     ("batch", balancer(INNER), "batch"),
     ("batch", balancer(INNER, timeout="5s"), ""),
     ("batch", balancer(INNER, sending_queue={"enabled": True}), ""),
@@ -112,16 +112,30 @@ def test_the_report_explains_the_hang_and_fails_only_when_asked(ask, queue, more
     config = chain("batch", otlp(queue))
     plain = ask(config, *more, form="text")
     asked = ask(config, "--shutdown", *more, form="text")
-    assert re.match("passed: .*notes on a shutdown during an outage and duplicates", plain)
+    assert re.match("passed: .*notes on a shutdown during an outage, duplicates", plain)
     assert re.match("failed: .*hangs, and loses the data in batch", asked)
     for text in (plain, asked):
         assert "batch waits for the full queue of otlp" in text
+        assert "run: 2 × ack.otlp, sigterm, stopped.otlp, no exit" in text
         assert "no deadlock" not in text
         assert "can hang" in text.splitlines()[-1]
 
 
+@pytest.mark.parametrize(("first", "holders"), [("otlp/first", ["batch"]), ("debug", [])])
+def test_a_second_level_hangs_only_if_the_first_can_fail(ask, first, holders):
+    unqueued = {"endpoint": "a", "sending_queue": {"enabled": False}}
+    config = chain("batch", SAFE | {first: None if first == "debug" else unqueued})
+    levels = {"traces/1": first, "traces/2": "otlp"}
+    settings = {"priority_levels": [[one] for one in levels], "sending_queue": {"enabled": False}}
+    config["connectors"]["failover"] = settings
+    config["service"]["pipelines"]["traces"]["exporters"] = ["failover"]
+    for name, exporter in levels.items():
+        config["service"]["pipelines"][name] = {"receivers": ["failover"], "exporters": [exporter]}
+    assert stuck(ask(config)) == holders
+
+
 def test_a_holder_with_storage_hangs_without_a_loss(ask):
-    got = ask(chain("queuebatch/stored", SAFE), "--shutdown")
+    got = ask(chain("queue_batch/stored", SAFE), "--shutdown")
     assert (got["verdict"], got["deadlock_free"]) == ("holds", False)
 
 
@@ -193,7 +207,7 @@ SOURCES = [("otlp", "traces"), ("filelog", "logs"), ("statsd", "metrics")]
 
 
 @pytest.mark.parametrize("queue", QUEUES)
-@pytest.mark.parametrize("stages", ["batch", "batch forward queuebatch"])
+@pytest.mark.parametrize("stages", ["batch", "batch forward queue_batch"])
 @pytest.mark.parametrize("source", SOURCES)
 def test_the_advice_gives_a_file_that_passes(ask, source, stages, queue):
     config = repaired(ask, chain(stages, otlp(queue, {}), *source))

@@ -53,10 +53,20 @@ def applied(text, exporter, hint):
 
 # cause, component, words, the last events of the run, a file with the note, and a twin without it
 CASES = [
-    ("shutdown", "batch", "the shutdown waits for batch", "",
+    ("shutdown", "batch", "the shutdown waits for batch", "ack.otlp sigterm stopped.otlp",
      config(processors="batch: "), config(processors="batch: ", exporter="otlp: {endpoint: a}")),
-    ("deadline", "batch", "duplicates", "",
+    ("deadline", "batch", "duplicates", "refuse.otlp.deadline out.otlp",
      config(processors="batch: "), tail(processors="batch: ")),
+    ("deadline", "otlp/a", "otlp/b gets a duplicate", "refuse.otlp.deadline out.otlp/b",
+     config(exporter=f"otlp/a: {{{SAFE}}}, otlp/b: {{endpoint: a}}"),
+     config(exporter=f"otlp/a: {{{SAFE}}}")),
+    ("deadline", "otlp", "that the backend has stored", "out.otlp refuse.otlp.deadline",
+     config(), config(exporter="otlp: {endpoint: a}")),
+    ("disk_full", "otlp", "disk is full", "ack.otlp lost.otlp.disk_full",
+     config(exporter="otlp: {endpoint: a, sending_queue::storage: file_storage}", more=STORAGE),
+     config(exporter="otlp: {endpoint: a}")),
+    ("partial", "otlp", "partial success", "lost.otlp.partial ack.otlp",
+     config(), config(exporter="zipkin: {endpoint: a}")),
     ("late", "tail_sampling", "decision_wait (7s)", "lost.tail_sampling.late ack.otlp",
      sampler("latency"), sampler("probabilistic")),
     ("restart", "filelog", "start_at", "lost.filelog.restart",
@@ -140,7 +150,7 @@ def test_every_cause_has_a_case():
 
 def test_a_pass_names_its_notes_in_the_first_line(ask):
     first = ask(sampler("latency"), form="text").splitlines()[0]
-    causes = "a shutdown during an outage and late spans"
+    causes = "a shutdown during an outage, duplicates, late spans and partial success"
     assert re.fullmatch(f"passed: neither .*; but see the notes on {causes}", first)
 
 

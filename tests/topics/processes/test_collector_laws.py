@@ -13,12 +13,16 @@ from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.bisimulation import comparison as bisimulation
 from spanproof.topics.processes.collector.analysis import analyse
 from spanproof.topics.processes.collector.comparison import compare
+from spanproof.topics.processes.collector.fates import Fates
+from spanproof.topics.processes.collector.hazards.hangs import find_stuck
 from spanproof.topics.processes.collector.mistakes import mistakes
 from spanproof.topics.processes.collector.model import Model, two_tiers
 from spanproof.topics.processes.collector.nodes import Place, documents
 from spanproof.topics.processes.collector.process import Collector, buffers
 from spanproof.topics.processes.collector.reading import configuration
+from spanproof.topics.processes.collector.shutdown import Shutdown
 from spanproof.topics.processes.collector.stalls import part, stalled_by
+from spanproof.topics.processes.lts.bounds import DEFAULT
 from spanproof.topics.processes.lts.process import explore
 
 PROCESSORS = ["batch", "memory_limiter", "filter", "probabilistic_sampler", "tail_sampling", "span"]
@@ -165,6 +169,53 @@ def test_a_search_of_all_states_finds_the_same_stalls_and_no_deadlock(config):
     stalls = {one.name for state in explore(process)[1] for one in stalled_by(process, state)}
     assert stalls == set(found.stalls)
     assert (found.census.deadlocks, bool(found.census.stalls)) == (0, bool(stalls))
+
+
+def often_waiting(config):
+    """With endless retries, since few drawn files could hang otherwise."""
+    for name in ("otlp/a", "otlp/b"):
+        config["exporters"][name]["retry_on_failure"] = {"max_elapsed_time": 0}
+    return config
+
+
+@settings(max_examples=120)
+@given(configurations(size=4).map(often_waiting))
+def test_the_explored_hangs_are_the_twins(config):
+    stuck = find_stuck(Model(read(config), every_fault=True), DEFAULT)
+    found = {(one.holder.name, to.name) for one in stuck for to in one.exporters}
+    known = twin.hangs(config)  # it also follows a level of a failover that no error leads to
+    assert found <= known if "failover" in str(config["connectors"]) else found == known
+    assert all(one.hangs and "sigterm" in one.run.trace for one in stuck)
+
+
+@settings(max_examples=20)
+@given(configurations(size=1, receivers=["otlp", "filelog"]).map(often_waiting))
+def test_a_search_of_all_states_of_a_shutdown_finds_the_same_hangs(config):
+    model = Model(read(config), every_fault=True)
+    collector = Collector("all", list(model.inlets.values()), 1)
+    assume(len(collector.threads) <= 3)
+    shutdown = Shutdown(collector, frozenset(model.config.used("exporter").values()))
+    lts, states = explore(shutdown)
+    earlier = {i: [] for i in range(len(states))}
+    for i in earlier:
+        for _, target in lts.moves(i):
+            earlier[target].append(i)
+    can_exit = [i for i, state in enumerate(states) if shutdown.has_exited(state)]
+    for i in can_exit:
+        can_exit += earlier.pop(i, [])
+    assert bool(earlier) == bool(find_stuck(model, DEFAULT))
+
+
+@settings(max_examples=40)
+@given(configurations())
+def test_the_further_faults_change_no_fate_unless_they_occur(config):
+    def fates(**how):
+        inlets = Model(read(config), **how).inlets
+        kinds = ("outage", "rejection", "overflow", "memory", "selection", "eviction")
+        sets = Fates(inlets.values(), DEFAULT, lambda fault: fault.kind in kinds)
+        return {at: sets.of(thread) for at, thread in inlets.items()}
+
+    assert fates(every_fault=True) == fates()
 
 
 @settings(max_examples=15)

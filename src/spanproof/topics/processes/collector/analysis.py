@@ -18,7 +18,8 @@ from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.collector import advice
 from spanproof.topics.processes.collector.configuration import Component
 from spanproof.topics.processes.collector.fates import Fates, Listing
-from spanproof.topics.processes.collector.hazards.hangs import Stuck, find_stuck, notes_on
+from spanproof.topics.processes.collector.hazards.excluded import trace_excluded_faults
+from spanproof.topics.processes.collector.hazards.hangs import Stuck, find_stuck, note_on
 from spanproof.topics.processes.collector.hazards.tracing import Traced, trace_hazards
 from spanproof.topics.processes.collector.model import Gateway, Inlet, Model
 from spanproof.topics.processes.collector.process import CAPACITY, Collector
@@ -87,7 +88,7 @@ class Analysis:
 
     @property
     def lost_while_stuck(self) -> list[Stuck]:
-        """The proven losses at a shutdown that the process does not show, if they are asked for."""
+        """The proven losses at a shutdown that no fate shows, if they are asked for."""
         return [one for one in self.stuck if self.model.shutdown and one.proven and one.loses]
 
     @property
@@ -118,7 +119,7 @@ class Analysis:
     def deadlock_free(self) -> bool:
         """Follows from the absence of cycles (see `stalls`), which a census checks.
 
-        A shutdown, if it is asked about, can close a cycle: see hazards/hangs.py.
+        A shutdown, if it is asked about, can close a cycle: see shutdown.py.
         """
         hangs = self.model.shutdown and any(one.proven and one.hangs for one in self.stuck)
         return not (hangs or (self.census and self.census.deadlocks))
@@ -145,9 +146,8 @@ def analyse(
     _add_waits(analysis, bounds)
     with within_bounds(analysis.lacking):
         analysis.hazards = trace_hazards(model, sites, bounds)
-    analysis.stuck = find_stuck(model)
-    notes = (note for one in analysis.stuck for note in notes_on(one, sites))
-    analysis.hazards[:0] = [Traced(note, None) for note in notes]
+    with within_bounds(analysis.lacking):
+        _add_excluded_faults(analysis, sites, bounds)
     if model.gateway:
         analysis.losses_apart = _losses_apart(model, model.gateway, bounds)
     if fates:
@@ -217,6 +217,19 @@ def _shows(trace: tuple[str, ...], event: Event) -> bool:
         answers = (label for label in trace if label.startswith(("refuse.", "retry.")))
         return deliveries > 0 and any(not label.endswith(".permanent") for label in answers)
     return deliveries > 1 if event.kind == "twice" else str(event) in trace
+
+
+def _add_excluded_faults(
+    analysis: Analysis, sites: Mapping[Component, Site], bounds: Bounds
+) -> None:
+    """Notes on what the findings assume away. Each tier is stopped alone, with its clients."""
+    model, traced = analysis.model, list[Traced]()
+    linked = [one for one in model.components if model.target_of(one)]
+    for config in (model.config, *([model.gateway.model.config] if model.gateway else [])):
+        tier = Model(config, every_fault=True)
+        analysis.stuck += find_stuck(tier, bounds)
+        traced += trace_excluded_faults(tier, sites, linked, bounds)
+    analysis.hazards[:0] = [*(note_on(one, sites) for one in analysis.stuck), *traced]
 
 
 def _add_waits(analysis: Analysis, bounds: Bounds) -> None:

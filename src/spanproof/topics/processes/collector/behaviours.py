@@ -5,6 +5,9 @@ Calls and returns are hidden. Time, size, content and memory pressure are intern
 made from a unit count as that unit. A fan-out calls all its consumers in order and returns the
 first error (core `internal/fanoutconsumer`). docs/reference/collector-model.md describes the
 behaviours, and catalogue.toml names the source for each type.
+
+Each step that needs a fault names it. The findings and fates assume patient clients, whole answers
+and room on disk; the steps without those assumptions exist only with `every_fault`.
 """
 
 from __future__ import annotations
@@ -13,6 +16,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
+from spanproof.topics.processes.collector.catalogue import OTLP
 from spanproof.topics.processes.collector.configuration import Component, Queue
 from spanproof.topics.processes.collector.hazards.hazard import Hazard
 from spanproof.topics.processes.collector.terms import (
@@ -21,14 +25,18 @@ from spanproof.topics.processes.collector.terms import (
     PERMANENT,
     Action,
     Bind,
+    Branch,
     Choice,
     Event,
+    Fault,
+    FaultKind,
     Loop,
     Offer,
     Result,
     Return,
     Term,
     Thread,
+    ThreadKind,
     do,
     fan_out,
     on_error,
@@ -37,12 +45,14 @@ from spanproof.topics.processes.lts.labels import TAU
 from spanproof.topics.processes.lts.runs import Party, Step
 
 _TRANSIENT: Final = Result("transient")
-_DROPPING: Final = {
-    "filtered": "matches a condition",
-    "sampled": "is not sampled",
-    "evicted": "is evicted by newer traces",
-    "unrouted": "matches no route",
+_DROPPING: Final[dict[str, tuple[str, FaultKind]]] = {
+    "filtered": ("matches a condition", "selection"),
+    "sampled": ("is not sampled", "selection"),
+    "evicted": ("is evicted by newer traces", "eviction"),
+    "unrouted": ("matches no route", "selection"),
 }
+# Neither their callers nor their Shutdown wait for an export (contrib, with default settings).
+DETACHED: Final = ("groupbytrace", "service_graph")
 
 
 class Callee(NamedTuple):
@@ -65,6 +75,7 @@ class Instance:
     component: Component
     scope: str
     hazards: Sequence[Hazard] = ()
+    every_fault: bool = False
 
     def __str__(self) -> str:
         return f"{self.component} ({self.scope})"
@@ -72,39 +83,23 @@ class Instance:
     def calls(self, callees: Sequence[Callee]) -> Term:
         return fan_out([self._call(*callee) for callee in callees])
 
-    def receives(self, onward: Term, *, shutdown: bool) -> Term:
-        receiver = self.component
-        if receiver.behaviour == "push":
-            start = _hidden(f"send {self.scope}", "client", str(self))
-            acknowledges = self._shows("ack", to="client")
-            return do(start, on_error(self._risks(onward), self._refuses, acknowledges))
-        done = self._shows("ack")
-        if receiver.rereads:
-            restart = self._does("restart and read from the beginning"), self._shows("dup")
-            done = Bind(done, lambda _: Choice((self._does("keep running"), DONE), restart))
-        work = on_error(onward, self._keeps, done)
-        if receiver.holds:
-            work = Choice((self._does("pass"), work), self._crash())
-        if shutdown and receiver.skips_downtime:
-            skipped = self._does("restart at the end"), self._shows("lost", Result("shutdown"))
-            work = Choice((self._does("keep running"), work), skipped)
-        return do(self._does(f"read {self.scope}"), self._risks(work))
+    def receives(self, onward: Term, *, shutdown: bool) -> Thread:
+        if self.component.behaviour == "push":
+            return self._thread(self._answers(onward), "client")
+        return self._thread(self._reads(onward, shutdown=shutdown), "source")
 
     def processes(self, onward: Term) -> Term:
         passes = self._does("pass"), onward
         match self.component.behaviour:
             case "limit":
-                return Choice(
-                    passes, (self._does("memory is above the limit"), self._fails("limiter"))
-                )
+                above = self._meets("memory", "memory is above the limit")
+                return Choice(passes, (above, self._fails("limiter")))
             case "filter":
                 return Choice(passes, self._drops("filtered"))
             case "sample":
                 return Choice(passes, self._drops("sampled"))
             case "hold" | "aggregate":
-                drops = map(self._drops, self.component.drops)
-                work = Choice((self._does("flush"), self._unheard(onward)), self._crash(), *drops)
-                return Offer(Thread(str(self), work), self._does("hold in memory"), None)
+                return self._holds(onward)
         return onward
 
     def routes(self, rows: Sequence[Term], *, total: bool) -> Term:
@@ -122,7 +117,7 @@ class Instance:
             out = self._shows("out")
             holds = self.component.holds
             return Choice((self._does("flush"), out), self._crash()) if holds else out
-        attempt, retry = self._attempt(gateway), self._does("back off and retry")
+        attempt = self._attempt(gateway)
 
         def unless_transient(then: Term) -> Term:
             return Bind(attempt, lambda result: then if result == _TRANSIENT else Return(result))
@@ -130,9 +125,9 @@ class Instance:
         if self.component.retry == "off":
             return unless_transient(self._fails("not_retried"))
         if self.component.retry == "endless":
-            return Loop(unless_transient(do(retry, Return(AGAIN))))
+            return Loop(unless_transient(self._retries(Return(AGAIN))))
         give_up = do(self._does("max_elapsed_time expires"), self._fails("retry_exhausted"))
-        return unless_transient(do(retry, unless_transient(give_up)))
+        return unless_transient(self._retries(unless_transient(give_up)))
 
     def limits_size(self, call: Term) -> Term:
         """A call to a queue that rejects a request larger than itself, although it blocks."""
@@ -143,9 +138,68 @@ class Instance:
         """`send` with the component's hazards, behind its queues if it has any."""
         one, send = self.component, self._risks(send)
         if one.nested and one.queue:
-            send = self._queue(one.queue, send, shutdown=shutdown)
+            send = self._queue(self._as_seen_from_top(one.queue), send, shutdown=shutdown)
         send, outer = self._splits(send), one.front if one.nested else one.queue
         return self._queue(outer, send, shutdown=shutdown) if outer else send
+
+    def _answers(self, onward: Term) -> Term:
+        start = _hidden(f"send {self.scope}", "client", str(self))
+        acknowledges = self._shows("ack", to="client")
+        work = self._risks(onward)
+        if self.every_fault:  # the work may be done although the client never hears of it
+            work = on_error(work, Return, Choice((self._does("answer"), DONE), *self._escapes()))
+        return do(start, on_error(work, self._refuses, acknowledges))
+
+    def _reads(self, onward: Term, *, shutdown: bool) -> Term:
+        receiver, done = self.component, self._shows("ack")
+        if receiver.rereads:
+            restart = self._meets("crash", "restart and read from the beginning")
+            again = Choice((self._does("keep running"), DONE), (restart, self._shows("dup")))
+            done = Bind(done, lambda _: again)
+        work = on_error(onward, self._keeps, done)
+        if receiver.holds:
+            work = Choice((self._does("pass"), work), self._crash())
+        if shutdown and receiver.skips_downtime:
+            restart = self._meets("shutdown", "restart at the end")
+            skipped = restart, self._shows("lost", Result("shutdown"))
+            work = Choice((self._does("keep running"), work), skipped)
+        return do(self._does(f"read {self.scope}"), self._risks(work))
+
+    def _holds(self, onward: Term) -> Term:
+        """Unlike a queue, `batch` takes a call whose client has gone (core, batch_processor.go)."""
+        drops = map(self._drops, self.component.drops)
+        work = Choice((self._does("flush"), self._unheard(onward)), self._crash(), *drops)
+        taken = self._does("hold in memory")
+        if self.every_fault and self.component.facts.type in DETACHED:
+            return Offer(self._thread(work, "detached"), taken, self._drops("evicted"))
+        offer = Offer(self._thread(work, "memory"), taken, None)
+        if not (self.every_fault and offer.waits_for and self.component.behaviour == "hold"):
+            return offer
+        too_late = self._meets("deadline", "the client gave up while it waited for room")
+        returns = Choice((self._does("return"), DONE), (too_late, self._fails("deadline")))
+        return Bind(offer, lambda _: returns)
+
+    def _retries(self, again: Term) -> Term:
+        """Stopping an exporter ends its retries (core, exporterhelper's base_exporter.go)."""
+        retry = self._does("back off and retry"), again
+        if not self.every_fault:
+            return Choice(retry)
+        return Choice(retry, (self._meets("stop", "stop retrying"), self._fails("shutdown")))
+
+    def _escapes(self) -> list[Branch]:
+        """What ends a wait that respects its caller's deadline."""
+        if not self.every_fault:
+            return []
+        return [
+            (self._meets("deadline", "the client gives up"), self._fails("deadline")),
+            (self._meets("crash", "crash during the call"), self._fails("crash")),
+        ]
+
+    def _as_seen_from_top(self, queue: Queue) -> Queue:
+        """A load balancer's timeout ends the wait for a backend's queue, unless it is retried."""
+        levels = self.component.levels
+        gives_up = levels and levels.can_fail and levels.retry != "endless"
+        return queue._replace(blocks=False) if self.every_fault and gives_up else queue
 
     def _risks(self, work: Term) -> Term:
         """`work`, unless a hazard makes the component discard the unit or fail."""
@@ -188,33 +242,76 @@ class Instance:
         return kept if retry == "endless" else self._shows("lost", error)
 
     def _queue(self, queue: Queue, send: Term, *, shutdown: bool) -> Term:
-        enqueue, dequeue = self._does("enqueue"), self._does("dequeue")
-        full = None if queue.blocks else (self._does("queue is full"), self._fails("queue_full"))
+        enqueue = self._does("enqueue")
+        overflow = self._meets("overflow", "queue is full"), self._fails("queue_full")
         if queue.waits:  # other callers may have filled it
-            return Choice((enqueue, send), full) if full else do(enqueue, send)
+            return do(enqueue, send) if queue.blocks else Choice((enqueue, send), overflow)
         if queue.storage:
-            restart = self._does("crash, restart and send again"), self._shows("dup")
-            work = do(dequeue, self._unheard(send, Choice((self._does("delete"), DONE), restart)))
+            consumer = self._thread(self._consumes_from_disk(send), "stored")
         else:
-            branches = [(dequeue, self._unheard(send)), self._crash()]
-            if shutdown and send.backends:
-                lost = self._shows("lost", Result("shutdown"))
-                branches.append((self._does("shut down while the backend is down"), lost))
-            work = Choice(*branches)
-        return Offer(Thread(str(self), work), enqueue, full)
+            consumer = self._thread(self._consumes(send, shutdown=shutdown), "memory")
+        offer = Offer(consumer, enqueue, None if queue.blocks else overflow, self._escapes())
+        if not (queue.storage and self.every_fault):
+            return offer
+        no_space = self._meets("disk", "the disk is full"), self._fails("disk_full")
+        return Choice((self._does("the disk has room"), offer), no_space)
+
+    def _consumes(self, send: Term, *, shutdown: bool) -> Term:
+        branches = [(self._does("dequeue"), self._unheard(send)), self._crash()]
+        if shutdown and send.backends:
+            stops = self._meets("shutdown", "shut down while the backend is down")
+            branches.append((stops, self._shows("lost", Result("shutdown"))))
+        return Choice(*branches)
+
+    def _consumes_from_disk(self, send: Term) -> Term:
+        """A unit is deleted only after it was sent (core, exporterhelper's persistent_queue.go)."""
+        dequeue, delete = self._does("dequeue"), (self._does("delete"), DONE)
+        restart = self._meets("crash", "crash, restart and send again")
+        if not self.every_fault:
+            return do(dequeue, self._unheard(send, Choice(delete, (restart, self._shows("dup")))))
+
+        def settles(result: Result) -> Term:
+            if result.cause == "shutdown":
+                return do(self._does("keep on disk"))
+            if result.cause == "crash":
+                return do(restart, Return(AGAIN))
+            return self._unheard(Return(result), Choice(delete, (restart, Return(AGAIN))))
+
+        # To take a unit out, the queue writes to the disk; if that fails, it skips the unit.
+        unwritable = self._meets("disk", "the disk is too full to dequeue")
+        skipped = unwritable, self._shows("lost", Result("disk_full"))
+        return Loop(Choice((dequeue, Bind(send, settles)), skipped))
 
     def _attempt(self, gateway: Sequence[Callee] | None) -> Term:
         me, peer = str(self), f"{'backend' if gateway is None else 'link'} of {self.component.name}"
+
+        def answer(kind: FaultKind, what: str) -> Action:
+            return _hidden(what, peer, me)._replace(fault=Fault(kind, self.component))
+
         answers = [
-            (_hidden("permanent error", peer, me), self._fails("permanent")),
-            (_hidden("unavailable", peer, me), Return(_TRANSIENT)),
+            (answer("rejection", "permanent error"), self._fails("permanent")),
+            (answer("outage", "unavailable"), Return(_TRANSIENT)),
         ]
         if gateway is None:
             answers.insert(0, (_hidden("accepted", peer, me), self._shows("out")))
         elif gateway:
             passed = on_error(self.calls(gateway), lambda _: Return(_TRANSIENT))
             answers.insert(0, (_hidden("connected", peer, me), passed))
+        if self.every_fault and gateway is None:
+            answers += self._abandons(answer("late", "accepted after the timeout"))
+            if self.component.facts.type in OTLP:
+                discards = self._shows("lost", Result("partial"))
+                answers.append((answer("partial", "partial success"), discards))
         return do(_hidden("export", me, peer), Choice(*answers, backend=self.component))
+
+    def _abandons(self, late: Action) -> list[Branch]:
+        """An export is abandoned, before or after the backend has stored the unit."""
+        stored = self._shows("out")
+        branches = [(late, Bind(stored, lambda _: Return(_TRANSIENT)))]
+        for action, fails in self._escapes():
+            kept = self._does("the backend has stored it"), on_error(stored, Return, fails)
+            branches.append((action, Choice((self._does("the backend has nothing"), fails), kept)))
+        return branches
 
     def _call(self, callee: Instance, term: Term) -> Term:
         name, signal = callee.component.name, callee.scope.partition("/")[0]
@@ -228,17 +325,24 @@ class Instance:
         """Work whose caller has gone: an error is only logged."""
         return on_error(work, lambda error: self._shows("lost", error), then)
 
-    def _crash(self) -> tuple[Action, Term]:
-        return self._does("crash"), self._shows("lost", Result("crash"))
+    def _crash(self) -> Branch:
+        return self._meets("crash", "crash"), self._shows("lost", Result("crash"))
 
-    def _drops(self, cause: str) -> tuple[Action, Term]:
-        return self._does(f"the data {_DROPPING[cause]}"), self._shows("drop", Result(cause))
+    def _drops(self, cause: str) -> Branch:
+        what, kind = _DROPPING[cause]
+        return self._meets(kind, f"the data {what}"), self._shows("drop", Result(cause))
+
+    def _thread(self, work: Term, kind: ThreadKind) -> Thread:
+        return Thread(str(self), work, self.component, kind)
 
     def _fails(self, cause: str) -> Term:
         return Return(Result(cause, frozenset({self.component})))
 
     def _does(self, what: str) -> Action:
         return _hidden(what, str(self))
+
+    def _meets(self, kind: FaultKind, what: str) -> Action:
+        return self._does(what)._replace(fault=Fault(kind, self.component))
 
     def _shows(self, kind: str, why: Result | None = None, to: str = "") -> Term:
         event = Event(kind, self.component, *(why or ()))

@@ -20,9 +20,11 @@ from spanproof.topics.processes.collector.ways import (
     Both,
     Either,
     Later,
+    Possible,
     Single,
     Way,
     Ways,
+    any_fault,
     parts_of,
     scheduled,
 )
@@ -42,8 +44,10 @@ class Listing(NamedTuple):
 class Fates:
     """The fate sets of some inlets, of one configuration or two. Methods raise BoundError."""
 
-    def __init__(self, inlets: Iterable[Thread], bounds: Bounds) -> None:
-        self._ways, self._families = Ways(), Families(bounds)
+    def __init__(
+        self, inlets: Iterable[Thread], bounds: Bounds, possible: Possible = any_fault
+    ) -> None:
+        self._ways, self._families = Ways(possible), Families(bounds)
         self._known: dict[Way, int] = {}
         self._shapes: dict[Way, int] = {}
         self._shape_numbers: dict[Hashable, int] = {(): 0}

@@ -21,7 +21,7 @@ from spanproof.topics.processes.collector.configuration import (
 )
 from spanproof.topics.processes.collector.folding import fold
 from spanproof.topics.processes.collector.hazards.hazard import Hazard
-from spanproof.topics.processes.collector.terms import Term, Thread, fan_out
+from spanproof.topics.processes.collector.terms import Term, fan_out
 from spanproof.topics.processes.lts.bounds import BoundError
 
 _STEPS_MAX: Final = 100_000  # of one unit; connectors that split and join double them each time
@@ -46,7 +46,8 @@ class Model:
     """A thread for each inlet. Linear in the configuration: pipelines are shared, not copied.
 
     A `cautious` one leaves out all that rests on an assumption: unknown pipelines swallow data.
-    With `hazards`, data also has a size, a time and parts.
+    With `hazards`, data also has a size, a time and parts. With `every_fault`, clients have a
+    deadline, backends can answer late or take only a part, disks fill, and components are stopped.
     """
 
     def __init__(
@@ -57,9 +58,10 @@ class Model:
         shutdown: bool = False,
         cautious: bool = False,
         hazards: Mapping[Component, Sequence[Hazard]] | None = None,
+        every_fault: bool = False,
     ) -> None:
         self.config, self.gateway, self.shutdown = config, gateway, shutdown
-        self._cautious, self._hazards = cautious, hazards or {}
+        self._cautious, self._hazards, self._every_fault = cautious, hazards or {}, every_fault
         self._assumes = bool(config.unknown_pipelines)
         self.notes: list[Note] = [*config.notes, *(gateway.model.notes if gateway else ())]
         self._heads: dict[str, list[Callee]] = {}  # whom the callers of each pipeline call
@@ -76,7 +78,7 @@ class Model:
                 onward = self._enters(instance, fed)
                 self.receivers[Inlet(receiver.name, signal)] = Callee(instance, onward)
         self.inlets = {
-            inlet: Thread(str(instance), instance.receives(onward, shutdown=shutdown))
+            inlet: instance.receives(onward, shutdown=shutdown)
             for inlet, (instance, onward) in self.receivers.items()
         }
         if any(thread.work.length > _STEPS_MAX for thread in self.inlets.values()):
@@ -134,7 +136,7 @@ class Model:
         return bool(behind) or any(p.id in config.unknown_pipelines for p in reached)
 
     def _instance(self, component: Component, scope: str) -> Instance:
-        return Instance(component, scope, self._hazards.get(component, ()))
+        return Instance(component, scope, self._hazards.get(component, ()), self._every_fault)
 
     def _pipeline(self, pipeline: Pipeline) -> list[Callee]:
         if self._cautious and pipeline.id in self.config.unknown_pipelines:

@@ -30,9 +30,9 @@ class Assumption(NamedTuple):
     help: str = ""
 
 
-def listed(things: Iterable[object]) -> str:
+def listed(things: Iterable[object], most: int = _NAMED_MAX) -> str:
     """ "a, b and c", without repeats, and cut short."""
     names = list(dict.fromkeys(map(str, things)))
-    if len(names) > _NAMED_MAX:
-        names[_NAMED_MAX - 1 :] = [f"{len(names) - _NAMED_MAX + 1} more"]
+    if len(names) > most:
+        names[most - 1 :] = [f"{len(names) - most + 1} more"]
     return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))

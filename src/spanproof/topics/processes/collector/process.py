@@ -14,6 +14,7 @@ from spanproof.topics.processes.collector.folding import fold
 from spanproof.topics.processes.collector.terms import (
     AGAIN,
     DONE,
+    Action,
     Bind,
     Choice,
     Loop,
@@ -75,19 +76,23 @@ class Collector(Process[State]):
 
     def steps_of(self, state: State, i: int) -> list[tuple[Step, State]]:
         """The steps of thread i, the one on which all goes well first."""
+        return [(action.step, target) for action, target in self.actions_of(state, i)]
+
+    def actions_of(self, state: State, i: int) -> list[tuple[Action, State]]:
+        """The same, with the fault that each step needs."""
         if not state[i].held:
             return []
         top = state[i].stack[-1]
         if isinstance(top, Choice):
-            return [(action.step, self._after(state, i, term)) for action, term in top.branches]
+            return [(action, self._after(state, i, term)) for action, term in top.branches]
         assert isinstance(top, Offer)
-        j, steps = self.number[top.buffer], []
+        j, moves = self.number[top.buffer], []
         if room := state[j].held != self.capacity:
             filled = (*state[:j], Slot(state[j].held + 1, state[j].stack), *state[j + 1 :])
-            steps.append((top.taken.step, self._after(filled, i, DONE)))
-        if top.full and not (room and self.capacity):
-            steps.append((top.full[0].step, self._after(state, i, top.full[1])))
-        return steps
+            moves.append((top.taken, self._after(filled, i, DONE)))
+        if not (room and self.capacity):
+            moves += [(action, self._after(state, i, term)) for action, term in top.without_room]
+        return moves
 
     def busy(self, state: State) -> list[int]:
         """The threads that hold a unit; a client between two calls holds none."""

@@ -48,7 +48,7 @@ def wait_for(process: Collector, exporter: Component, bounds: Bounds) -> Wait | 
     stack, due = [process.initial], 0
     while stack:
         state = stack.pop()
-        i = _chain(process, state, 0, exporter)[-1]
+        i = follow_waits(process, state, 0, exporter)[-1]
         if awaited(state[i]) is exporter:
             script = []
             while parent := parents[state]:
@@ -70,14 +70,16 @@ def wait_for(process: Collector, exporter: Component, bounds: Bounds) -> Wait | 
 def _at_rest(process: Collector, script: Script, exporter: Component) -> Wait:
     """Lets the other threads run until they wait too, and checks where the whole run ends."""
     state = process.replay(script)
-    chain = _chain(process, state, 0, exporter)
-    if stall := chain == _chain(process, state, 0):
+    chain = follow_waits(process, state, 0, exporter)
+    if stall := chain == follow_waits(process, state, 0):
         script = [*script, *process.drained(state, backends=False)]
         assert exporter in stalled_by(process, process.replay(script))
     return Wait(script, tuple(process.threads[i].name for i in chain), stall)
 
 
-def _chain(process: Collector, state: State, i: int, to: Component | None = None) -> list[int]:
+def follow_waits(
+    process: Collector, state: State, i: int, to: Component | None = None
+) -> list[int]:
     """Thread i, the full buffer that blocks it, and so on; on the way `to`, any full buffer."""
     chain = [i]
     while isinstance(offer := state[chain[-1]].stack[-1], Offer):
@@ -90,7 +92,7 @@ def _chain(process: Collector, state: State, i: int, to: Component | None = None
 
 def stalled_by(process: Collector, state: State) -> set[Component]:
     """The exporters that hold up a client, if no busy thread can move without a backend."""
-    ends = {i: awaited(state[_chain(process, state, i)[-1]]) for i in process.busy(state)}
+    ends = {i: awaited(state[follow_waits(process, state, i)[-1]]) for i in process.busy(state)}
     if not all(ends.values()):
         return set()
     return {end for i, end in ends.items() if i < process.n_inlets and end and end.holds_caller}

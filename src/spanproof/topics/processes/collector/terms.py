@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from spanproof.topics.processes.collector.configuration import Component
 from spanproof.topics.processes.lts.runs import Step
@@ -40,15 +40,43 @@ class Event(NamedTuple):
         return ".".join(filter(None, (self.kind, self.component.name, self.cause)))
 
 
+FaultKind = Literal[
+    "outage",  # a backend does not answer, or asks for a retry
+    "rejection",  # it answers with a permanent error
+    "partial",  # it discards a part of a request, and reports success
+    "late",  # it stores a request, but answers after the exporter's timeout
+    "deadline",  # a client stops waiting; only the thread of a client's own call can meet this
+    "overflow",  # a queue has no room
+    "disk",  # the disk of a stored queue is full
+    "memory",  # memory use is above a limiter's limit
+    "selection",  # a filter, sampler or route does not select the data
+    "eviction",  # newer data takes its place
+    "crash",
+    "shutdown",  # a restart, as one unit sees it
+    "stop",  # the shutdown has reached this component; only shutdown.py can tell when
+]
+
+
+class Fault(NamedTuple):
+    """What must happen at a component for a step to be possible."""
+
+    kind: FaultKind
+    component: Component
+
+
 class Action(NamedTuple):
-    """A step, and its event if it is visible."""
+    """A step, its event if it is visible, and its fault if it needs one."""
 
     step: Step
     event: Event | None = None
+    fault: Fault | None = None
 
 
 class Term:
-    """Knows its `results`, the `backends` it can reach, and its longest run with no repetition."""
+    """Knows its `results`, the `backends` it can reach, and its longest run with no repetition.
+
+    `waits_for` are the backends that can hold up the thread which runs it.
+    """
 
     def __init__(self, parts: Sequence[Term], results: Iterable[Result], length: int) -> None:
         blamed: dict[str, Components] = {}
@@ -57,6 +85,10 @@ class Term:
         self.parts, self.length = parts, length
         self.results = [Result(*item) for item in blamed.items()]
         self.backends: Components = frozenset().union(*(part.backends for part in parts))
+        self.waits_for: Components = frozenset().union(*(part.waits_for for part in parts))
+
+
+Branch = tuple[Action, Term]
 
 
 class Return(Term):
@@ -71,12 +103,13 @@ class Choice(Term):
     With `backend`, the choice is that exporter's backend's: the thread waits for it.
     """
 
-    def __init__(self, *branches: tuple[Action, Term], backend: Component | None = None) -> None:
+    def __init__(self, *branches: Branch, backend: Component | None = None) -> None:
         parts = [term for _, term in branches]
         super().__init__(parts, _results(parts), 1 + max(part.length for part in parts))
         self.branches, self.backend = branches, backend
         if backend:
             self.backends |= {backend}
+            self.waits_for |= {backend}
 
 
 class Bind(Term):
@@ -97,21 +130,40 @@ class Loop(Term):
         self.body = body
 
 
+ThreadKind = Literal[
+    "client",  # a call to a receiver, whose client has a deadline
+    "source",  # a receiver that fetches data itself
+    "memory",  # a buffer that passes on all that it holds before it stops
+    "stored",  # a queue on disk, which finishes only the unit at hand
+    "detached",  # a buffer for which neither its callers nor a shutdown wait
+]
+
+
 @dataclass(frozen=True, eq=False)
 class Thread:
     """Does `work` for one unit after another: a receiver's client, or a buffer's consumer."""
 
     name: str
     work: Term
+    component: Component
+    kind: ThreadKind
 
 
 class Offer(Term):
-    """Puts the unit into a thread's buffer and returns ok. If that is full: `full`, or waits."""
+    """Puts the unit into a thread's buffer and returns ok. If that is full: `full`, or waits.
 
-    def __init__(self, buffer: Thread, taken: Action, full: tuple[Action, Term] | None) -> None:
-        refusal = [full[1]] if full else []
-        super().__init__([buffer.work, *refusal], [OK, *_results(refusal)], 1 + buffer.work.length)
+    One of the `escapes` can end the wait.
+    """
+
+    def __init__(
+        self, buffer: Thread, taken: Action, full: Branch | None, escapes: Sequence[Branch] = ()
+    ) -> None:
+        self.without_room = [full] if full else escapes
+        others = [term for _, term in self.without_room]
+        super().__init__([buffer.work, *others], [OK, *_results(others)], 1 + buffer.work.length)
         self.buffer, self.taken, self.full = buffer, taken, full
+        if full:
+            self.waits_for = frozenset()
 
 
 def _results(terms: Iterable[Term]) -> list[Result]:

@@ -34,6 +34,7 @@ _HEADINGS: Final = {  # what is particular to a file comes before what most file
     "retried": "kept by the receiver for a retry",
     "caller_waits": "callers wait, shown with buffers of capacity {capacity}",
 }
+_MISSING: Final = {"stall": ("a call with no answer",), "hang": ("no exit",)}  # by kind of run
 
 
 def of_mistakes(
@@ -123,28 +124,37 @@ def _unknown_pipelines(model: Model) -> Iterator[str]:
 
 
 def _headline(analysis: Analysis) -> str:
-    review, topic = analysis.review, "with replicas, routing or request context"
-    if review.problems:
-        found = review.proven or review.problems
-        problems = plural(len(found), "problem" if review.proven else "possible problem")
-        loses = analysis.losses or analysis.lost_while_stuck
-        if loses and not review.proven:
-            return f"{_losses(analysis)}; {problems} {topic}"
-        more = loses or analysis.model.unknown_pipelines
-        return f"{problems} {topic}" + (f"; {_losses(analysis)}" if more else "")
-    headline = _losses(analysis)
-    if review.assumptions and analysis.verdict is Verdict.HOLDS:
-        headline += f", under {plural(len(review.assumptions), 'assumption')} (see below)"
-    own = [hazard for hazard, _ in analysis.hazards if not hazard.common]
-    if analysis.lost_while_stuck:  # the headline has it already
-        own = [hazard for hazard in own if hazard.cause != "shutdown"]
-    if own:
-        word = "but" if analysis.verdict is Verdict.HOLDS else "also"
-        headline += f"; {word} see the notes on {listed(CAUSES[one.cause] for one in own)}"
+    if analysis.review.problems:
+        return _headline_of_problems(analysis)
+    headline, passes = _losses(analysis), analysis.verdict is Verdict.HOLDS
+    if (assumptions := analysis.review.assumptions) and passes:
+        headline += f", under {plural(len(assumptions), 'assumption')} (see below)"
+    if topics := _list_topics_of_notes(analysis):
+        headline += f"; {'but' if passes else 'also'} see the notes on {topics}"
     scrapers = listed(one.name for one in analysis.model.components if one.behaviour == "scrape")
-    if scrapers and analysis.verdict is Verdict.HOLDS:
+    if scrapers and passes:
         headline += f"; what is collected by {scrapers} was not checked"
     return headline
+
+
+def _headline_of_problems(analysis: Analysis) -> str:
+    review, topic = analysis.review, "with replicas, routing or request context"
+    found = review.proven or review.problems
+    problems = plural(len(found), "problem" if review.proven else "possible problem")
+    loses = analysis.losses or analysis.lost_while_stuck
+    if loses and not review.proven:
+        return f"{_losses(analysis)}; {problems} {topic}"
+    more = loses or analysis.model.unknown_pipelines
+    return f"{problems} {topic}" + (f"; {_losses(analysis)}" if more else "")
+
+
+def _list_topics_of_notes(analysis: Analysis) -> str:
+    """What is particular to the file comes first."""
+    hazards = sorted((hazard for hazard, _ in analysis.hazards), key=lambda one: one.common)
+    causes = [one.cause for one in hazards if one.is_in_headline]
+    if analysis.lost_while_stuck:  # the headline has it already
+        causes = [cause for cause in causes if cause != "shutdown"]
+    return listed((CAUSES[cause] for cause in causes), len(CAUSES))
 
 
 def _problems(problems: Sequence[Problem], path: str) -> list[str]:
@@ -225,8 +235,8 @@ def _finding(finding: Finding, path: str, *, runs: bool) -> Iterator[str]:
     doubt = "" if finding.basis == "proven" else " (not proven)"
     yield f"{_where(finding.component.place, path)}: {finding.message}{doubt}"
     if run := finding.run:
-        unanswered = ["a call with no answer"] if run.title.startswith("stall.") else []
-        yield f"  run: {_counted([*run.trace, *unanswered], ', ')}"
+        missing = _MISSING.get(run.title.partition(".")[0], ())
+        yield f"  run: {_counted([*run.trace, *missing], ', ')}"
         if runs:
             yield from _steps(run)
         if run.fault != finding.message:

@@ -6,9 +6,9 @@ expression is as large as the term, and each question is one pass over it.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 from spanproof.topics.processes.collector.folding import fold
 from spanproof.topics.processes.collector.process import Script
@@ -18,6 +18,7 @@ from spanproof.topics.processes.collector.terms import (
     Action,
     Bind,
     Choice,
+    Fault,
     Loop,
     Offer,
     Return,
@@ -61,45 +62,84 @@ def parts_of(way: Way) -> tuple[Way, ...]:
     return way.parts
 
 
-class Ways:
-    """The expressions of threads; what their terms share, they share."""
+Possible = Callable[[Fault], bool]
 
-    def __init__(self) -> None:
-        self._known: dict[Term, dict[str, Way]] = {}
+
+def any_fault(_fault: Fault) -> bool:
+    return True
+
+
+class _Work(NamedTuple):
+    """A term, and whether a client waits for its result."""
+
+    term: Term
+    has_client: bool
+
+    def parts(self) -> list[_Work]:
+        parts = [_Work(part, self.has_client) for part in self.term.parts]
+        if isinstance(self.term, Offer):  # no client waits for the buffer's own work
+            parts[0] = _Work(self.term.buffer.work, has_client=False)
+        return parts
+
+
+class Ways:
+    """The expressions of threads, with only the `possible` faults; they share what terms share."""
+
+    def __init__(self, possible: Possible = any_fault) -> None:
+        self._possible = possible
+        self._known: dict[_Work, dict[str, Way]] = {}
 
     def of(self, thread: Thread) -> Way:
-        return fold(thread.work, lambda term: term.parts, self._by_result, self._known)[OK.cause]
+        work = _Work(thread.work, thread.kind == "client")
+        return fold(work, _Work.parts, self._by_result, self._known)[OK.cause]
 
-    def _by_result(self, term: Term) -> dict[str, Way]:
+    def _by_result(self, work: _Work) -> dict[str, Way]:
         found: dict[str, list[Way]] = {}
-        for cause, way in self._endings(term):
+        for cause, way in self._endings(work):
             found.setdefault(cause, []).append(way)
         return {cause: Either(tuple(w)) if w[1:] else w[0] for cause, w in found.items()}
 
-    def _endings(self, term: Term) -> Iterator[tuple[str, Way]]:
+    def _endings(self, work: _Work) -> Iterator[tuple[str, Way]]:
+        term, has_client = work
         match term:
             case Return():
                 yield term.cause, NOTHING
             case Choice():
                 for i, (action, rest) in enumerate(term.branches):
-                    yield from self._behind(Single((), action, i > 0), rest)
+                    yield from self._taking(Single((), action, i > 0), _Work(rest, has_client))
             case Bind():
-                for cause, way in self._known[term.first].items():
-                    yield from self._behind(way, term.cases[cause])
+                for cause, way in self._known[_Work(term.first, has_client)].items():
+                    yield from self._behind(way, _Work(term.cases[cause], has_client))
             case Loop():
-                # A failed round shows no event, unless a next tier took part of the unit. Then two
-                # rounds show every event and every pair of events that more rounds would.
-                again = Either((NOTHING, self._known[term.body][AGAIN.cause]))
-                endings = self._behind(Both((again, again)), term.body)
-                yield from (ending for ending in endings if ending[0] != AGAIN.cause)
+                yield from self._rounds(_Work(term.body, has_client))
             case Offer():
-                work = Later((self.of(term.buffer),), term.buffer)
-                yield OK.cause, Both((Single((), term.taken, False), work))
-                if term.full:
-                    yield from self._behind(Single((), term.full[0], True), term.full[1])
+                later = Later((self.of(term.buffer),), term.buffer)
+                yield OK.cause, Both((Single((), term.taken, False), later))
+                for action, rest in term.without_room:
+                    yield from self._taking(Single((), action, True), _Work(rest, has_client))
 
-    def _behind(self, first: Way, term: Term) -> Iterator[tuple[str, Way]]:
-        for cause, way in self._known[term].items():
+    def _rounds(self, body: _Work) -> Iterator[tuple[str, Way]]:
+        """Two failed rounds show every event, and every pair of events, that more rounds would."""
+        failed = self._known[body].get(AGAIN.cause)
+        again = Either((NOTHING, failed)) if failed else NOTHING
+        endings = self._behind(Both((again, again)), body)
+        return (ending for ending in endings if ending[0] != AGAIN.cause)
+
+    def _taking(self, step: Single, rest: _Work) -> Iterator[tuple[str, Way]]:
+        if self._allows(step.action.fault, has_client=rest.has_client):
+            yield from self._behind(step, rest)
+
+    def _allows(self, fault: Fault | None, *, has_client: bool) -> bool:
+        if fault is None:
+            return True
+        if fault.kind == "stop":  # all that could call the component have stopped before it
+            return False
+        if fault.kind == "deadline" and not has_client:
+            return False
+        return self._possible(fault)
+
+    def _behind(self, first: Way, work: _Work) -> Iterator[tuple[str, Way]]:
+        for cause, way in self._known[work].items():
             yield cause, first if way is NOTHING else Both((first, way))
 
 
@@ -117,3 +157,14 @@ def scheduled(inlet: Thread, way: Way) -> Script:
                 case _:
                     stack += reversed(part.parts)
     return script
+
+
+def faults_of(way: Way) -> list[Fault]:
+    """Those that a way without choices needs."""
+    faults, stack = [], [way]
+    while stack:
+        part = stack.pop()
+        if isinstance(part, Single) and part.action.fault:
+            faults.append(part.action.fault)
+        stack += reversed(part.parts)
+    return faults

@@ -17,9 +17,11 @@ from spanproof.topics.processes.collector.ways import (
     Both,
     Either,
     Later,
+    Possible,
     Single,
     Way,
     Ways,
+    any_fault,
     parts_of,
 )
 from spanproof.topics.processes.lts.bounds import Bounds
@@ -40,9 +42,9 @@ _IDLE: Final = Witness(0, NOTHING)
 
 
 class Witnesses:
-    def __init__(self, bounds: Bounds) -> None:
+    def __init__(self, bounds: Bounds, possible: Possible = any_fault) -> None:
         self._bounds = replace(bounds, states=None)  # this is no search: memory bounds it
-        self._ways = Ways()
+        self._ways = Ways(possible)
         self._known: dict[Way, _Table] = {}
         self._n_entries = 0
 

@@ -1,26 +1,28 @@
-"""A shutdown during an outage, where a component that holds data waits for an exporter.
+"""The components that cannot pass their data on at a shutdown during an outage, and their notes.
 
-The Collector stops each component before those that it calls (core, service/internal/graph), and a
-component that holds data stops only when it has passed that on. If the exporter makes it wait, and
-retries for ever, only the exporter's own stop would end the wait (core,
-exporter/exporterhelper/internal/base_exporter.go). So the process runs until the backend is back,
-or until it is killed. The process model has no order of shutdown, so this is decided here.
+shutdown.py has the process. This asks it about each buffer and each backend that can hold it up.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from spanproof.topics.processes.collector import advice, flows
-from spanproof.topics.processes.collector.configuration import Component
+from spanproof.topics.processes.collector.behaviours import DETACHED
+from spanproof.topics.processes.collector.configuration import Component, Configuration
 from spanproof.topics.processes.collector.hazards.hazard import Hazard
+from spanproof.topics.processes.collector.hazards.tracing import Traced
 from spanproof.topics.processes.collector.model import Model
 from spanproof.topics.processes.collector.problems import listed
-from spanproof.topics.processes.collector.queueing import Site, holds_data, refuses_when_full
+from spanproof.topics.processes.collector.process import Collector, buffers
+from spanproof.topics.processes.collector.queueing import Site, refuses_when_full
+from spanproof.topics.processes.collector.shutdown import Ending, stop_during_outage
+from spanproof.topics.processes.collector.terms import Thread
+from spanproof.topics.processes.lts.bounds import Bounds
+from spanproof.topics.processes.lts.runs import Run
 
-# Neither their callers nor their Shutdown wait for an export (contrib, with default settings).
-_DETACHED: Final = ("groupbytrace", "service_graph")
+_CAPACITY: Final = 1  # larger buffers only take longer to fill
 
 
 class Stuck(NamedTuple):
@@ -29,83 +31,109 @@ class Stuck(NamedTuple):
     holder: Component
     exporters: tuple[Component, ...]
     proven: bool  # whether a way to one of them rests on no assumption
-    has_clients: bool  # whether clients wait for it in turn
-
-    @property
-    def hangs(self) -> bool:
-        return self.holder.facts.type not in _DETACHED
+    hangs: bool  # whether the shutdown waits for it
+    run: Run
 
     @property
     def loses(self) -> bool:
         return not (self.holder.queue and self.holder.queue.storage)
 
 
-def find_stuck(model: Model) -> list[Stuck]:
-    """Those of both tiers; each is stopped alone."""
-    config = model.config
-    exporters: dict[Component, set[Component]] = {}
-    proven: set[Component] = set()
-    with_clients: set[Component] = set()
-    for stage in flows.stages(config):
-        if not _holds_caller_for_ever(stage.component):
+class _Case(NamedTuple):
+    """One backend for which a buffer still waits when a run ends."""
+
+    buffer: Thread
+    exporter: Component
+    ending: Ending
+
+
+def find_stuck(tier: Model, bounds: Bounds) -> list[Stuck]:
+    """Those of one Collector with `every_fault`. Raises BoundError."""
+    cases: dict[Component, list[_Case]] = {}
+    for case in _explore(tier, bounds):
+        cases.setdefault(case.buffer.component, []).append(case)
+    found = []
+    for holder, own in sorted(cases.items()):
+        exporters = tuple(sorted({case.exporter for case in own}))
+        proven = any(_is_proven(tier.config, holder, exporter) for exporter in exporters)
+        first = min(own, key=lambda case: case.exporter)
+        hangs = not first.ending.exits and first.buffer.kind != "detached"
+        found.append(Stuck(holder, exporters, proven, hangs, _describe_run(first, hangs=hangs)))
+    return found
+
+
+def _explore(tier: Model, bounds: Bounds) -> Iterator[_Case]:
+    settled = set[tuple[Thread, Component]]()
+    for inlet in tier.inlets.values():
+        if not (questions := _list_questions(inlet)):
             continue
+        collector = Collector(inlet.name, [inlet], _CAPACITY)
+        for holder, exporter in questions:
+            if (holder, exporter) in settled:
+                continue
+            settled.add((holder, exporter))
+            ending = stop_during_outage(collector, holder, exporter, bounds)
+            for buffer in filter(_is_holder, ending.waiting if ending else ()):
+                assert ending
+                settled.add((buffer, exporter))
+                yield _Case(buffer, exporter, ending)
+
+
+def _list_questions(inlet: Thread) -> list[tuple[Thread, Component]]:
+    """Each buffer behind the inlet, with each backend that can make it wait at all."""
+    holders = filter(_is_holder, buffers([inlet]))
+    return [(one, to) for one in holders for to in sorted(one.work.waits_for) if to.known]
+
+
+def _is_holder(buffer: Thread) -> bool:
+    """An exporter's own queue is none: the findings say what it loses at a shutdown."""
+    return buffer.component.role != "exporter"
+
+
+def _is_proven(config: Configuration, holder: Component, exporter: Component) -> bool:
+    for stage in flows.uses(config, exporter):
         waiting = flows.upstream(config, stage, _spares_its_callers)
-        if not flows.origins(flows.upstream(config, stage)):  # no data comes this way
-            continue
-        holders = [one for one in waiting if holds_data(one, stage.pipeline.signal)]
-        for holder in holders:
-            exporters.setdefault(holder, set()).add(stage.component)
-        if not any(one.assumed for one in (stage.component, *waiting)):
-            proven.update(holders)
-        if any(one.behaviour == "push" for one in waiting):
-            with_clients.update(holders)
-    found = [
-        Stuck(holder, tuple(sorted(awaited)), holder in proven, holder in with_clients)
-        for holder, awaited in sorted(exporters.items())
-    ]
-    return found + (find_stuck(model.gateway.model) if model.gateway else [])
-
-
-def _holds_caller_for_ever(exporter: Component) -> bool:
-    if not (exporter.known and exporter.holds_caller):
-        return False
-    if exporter.retry != "endless":  # the wait ends with the retries, and that loss is a finding
-        return False
-    if (
-        levels := exporter.levels
-    ):  # an error of a backend's exporter ends it, unless that is retried
-        return not levels.can_fail or levels.retry == "endless"
-    return True
+        if holder in waiting and not any(one.assumed for one in (exporter, *waiting)):
+            return True
+    return False
 
 
 def _spares_its_callers(one: Component) -> bool:
-    return refuses_when_full(one.queue) or one.facts.type in _DETACHED
+    return refuses_when_full(one.queue) or one.facts.type in DETACHED
 
 
-def notes_on(stuck: Stuck, sites: Mapping[Component, Site]) -> Iterator[Hazard]:
+def _describe_run(case: _Case, *, hangs: bool) -> Run:
+    waiting = [thread.name for thread in case.ending.waiting[case.buffer]]
+    chain = " → ".join((*waiting, f"backend of {case.exporter.name}"))
+    name, steps = case.buffer.component.name, case.ending.steps
+    if hangs:
+        return Run(f"hang.{name}", steps, f"hang: shutdown → {chain}")
+    return Run(f"shutdown.{name}", steps, f"stopped while waiting: {chain}")
+
+
+def note_on(stuck: Stuck, sites: Mapping[Component, Site]) -> Traced:
     holder, name = stuck.holder, stuck.holder.name
-    awaited = listed(map(_awaited, stuck.exporters))
+    awaited = _list_awaited(stuck.exporters)
     if stuck.hangs:
         what = (
             f"makes a shutdown hang during an outage: the shutdown waits for {name}, {name} waits "
             f"for {awaited}, and the retries end only when the exporter stops"
         )
-        what += f"; a kill then loses what {name} holds" * stuck.loses
+        if stuck.loses:
+            what += f"; a kill then loses what {name} holds"
     else:
         what = f"loses data at a shutdown during an outage, because it still waits for {awaited}"
-    what += "" if stuck.proven else " (not proven)"
+    if not stuck.proven:
+        what += " (not proven)"
     hint = advice.ending_waits(stuck.exporters, sites, about=holder)
-    yield Hazard(holder, "shutdown", "other", what, hint)
-    if holder.batch and stuck.has_clients:  # it ignores their deadline (core, batch_processor.go)
-        what = (
-            "makes clients wait past their deadline during an outage, and still takes each request "
-            "that they give up and repeat, so the backend gets duplicates"
-        )
-        yield Hazard(holder, "deadline", "other", what, "follow the help on its shutdown")
+    return Traced(Hazard(holder, "shutdown", "other", what, hint), stuck.run)
 
 
-def _awaited(exporter: Component) -> str:
-    queue = exporter.front or exporter.queue
-    if queue and not queue.waits:
-        return f"the full queue of {exporter.name}"
-    return f"the backend of {exporter.name}"
+def _list_awaited(exporters: Sequence[Component]) -> str:
+    def describe(exporter: Component) -> str:
+        queue = exporter.front or exporter.queue
+        if queue and not queue.waits:
+            return f"the full queue of {exporter.name}"
+        return f"the backend of {exporter.name}"
+
+    return listed(map(describe, exporters))

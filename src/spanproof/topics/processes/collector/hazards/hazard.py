@@ -16,6 +16,8 @@ CAUSES: Final = {  # with their words in the first line of a report
     "shutdown": "a shutdown during an outage",
     "deadline": "duplicates",
     "part": "duplicates",
+    "disk_full": "a full disk",
+    "partial": "partial success",
     "late": "late spans",
     "expired": "series that expire",
     "oversized": "size limits",
@@ -47,6 +49,11 @@ class Hazard(NamedTuple):
     @property
     def message(self) -> str:
         return f"{self.component} {self.what}"
+
+    @property
+    def is_in_headline(self) -> bool:
+        """A pass must not hide that a backend can discard data, although most files allow it."""
+        return not self.common or self.cause == "partial"
 
     @property
     def duplicates(self) -> bool:
