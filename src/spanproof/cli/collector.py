@@ -67,6 +67,12 @@ def parser() -> argparse.ArgumentParser:
         **repeated,
     )
     add("--env", metavar="NAME=VALUE", type=_variable, help="the value of ${env:NAME}", **repeated)
+    add(
+        "--release",
+        type=_release,
+        metavar="VERSION",
+        help="the Collector's release, as in v0.159.0 (default: the image's tag, or else v0.165.0)",
+    )
     add = parser.add_argument_group("questions").add_argument
     add("--shutdown", action="store_true", help="include losses at a graceful restart")
     add("--fates", action="store_true", help="list the fates for each receiver and signal")
@@ -139,9 +145,9 @@ def _reply(args: argparse.Namespace) -> _Reply:
     from spanproof.topics.processes.collector.review import despite_mistakes
     from spanproof.topics.processes.lts.bounds import BoundError
 
-    config = load(args.path, args.merge, dict(args.env))
+    config = load(args.path, args.merge, dict(args.env), release=args.release)
     other, gateway = (
-        None if path is None else load(path, (), dict(args.env))
+        None if path is None else load(path, (), dict(args.env), release=args.release)
         for path in (args.against, args.gateway)
     )
     read = [one for one in (config, other, gateway) if one]
@@ -183,6 +189,14 @@ def _answer(
     )
     runs = [finding.run for finding in found.findings if finding.run]
     return _Reply(documents.of_analysis(found), text.of_analysis(found, runs=args.runs), runs)
+
+
+def _release(text: str) -> int:
+    from spanproof.topics.processes.collector.catalogue import parse_release
+
+    if (release := parse_release(text)) is None:
+        raise argparse.ArgumentTypeError(f"{text!r} is not a release like v0.159.0")
+    return release
 
 
 def _variable(text: str) -> tuple[str, str]:

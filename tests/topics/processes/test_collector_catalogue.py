@@ -192,12 +192,12 @@ def test_a_request_can_be_larger_than_a_blocking_queue(ask, batch, queue, verdic
     assert ask(config(processors=batch, exporter=exporter))["verdict"] == verdict
 
 
-def test_queuebatch_acknowledges_first_unless_it_waits(ask):
-    assert ask(config(processors="queuebatch: "))["lost"] == [
-        "queuebatch.crash",
-        "queuebatch.permanent",
+def test_queue_batch_acknowledges_first_unless_it_waits(ask):
+    assert ask(config(processors="queue_batch: "))["lost"] == [
+        "queue_batch.crash",
+        "queue_batch.permanent",
     ]
-    assert ask(config(processors="queuebatch: {wait_for_result: true}"))["lost"] == []
+    assert ask(config(processors="queue_batch: {wait_for_result: true}"))["lost"] == []
 
 
 @pytest.mark.parametrize(

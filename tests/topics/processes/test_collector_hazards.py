@@ -241,10 +241,11 @@ def test_the_limit_of_a_gateway_is_read(ask, tmp_path):
 def test_endless_retries_do_not_pass_where_the_exporter_ends_them(ask):
     assert ask(config(exporter=f"opensearch: {{{ENDLESS}}}"))["verdict"] == "unknown"
     assert not ask(config(exporter="opensearch: {retry_on_failure::enabled: false}"))["safe"]
-    assert ask(config(exporter=REMOTE_WRITE, signal="metrics"))["verdict"] == "unknown"
+    older = ("--release", "v0.163.0")
+    assert ask(config(exporter=REMOTE_WRITE, signal="metrics"), *older)["verdict"] == "unknown"
     text = config(exporter="prometheusremotewrite: ", signal="metrics")
-    (loss,) = (one for one in ask(text)["findings"] if one["cause"] == "retry_exhausted")
-    assert ask(applied(text, "prometheusremotewrite", loss["help"]))["verdict"] == "holds"
+    (loss,) = (one for one in ask(text, *older)["findings"] if one["cause"] == "retry_exhausted")
+    assert ask(applied(text, "prometheusremotewrite", loss["help"]), *older)["verdict"] == "holds"
 
 
 def test_errors_are_named_or_assumed(ask):
@@ -263,5 +264,5 @@ def test_odd_limits_are_not_printed_as_numbers(ask, value):
     text = ask(
         config(receiver, "batch: {send_batch_max_size: 9000}", f"{kafka}, {otlp}"), form="text"
     )
-    assert "max_message_bytes" in text
+    assert ("negative batch.max_size" if value == "-1" else "max_message_bytes") in text
     assert not re.search(r"\b(nan|inf)\b", text)

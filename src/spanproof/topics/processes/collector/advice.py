@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
-from spanproof.topics.processes.collector import queueing
+from spanproof.topics.processes.collector import limits, queueing
+from spanproof.topics.processes.collector.catalogue import GROUPS, SINCE
 from spanproof.topics.processes.collector.configuration import Component
 from spanproof.topics.processes.collector.problems import listed
 from spanproof.topics.processes.collector.queueing import Site
+from spanproof.topics.processes.collector.releases import is_before, needing, version
 from spanproof.topics.processes.collector.terms import Event
 
 _NAMED_MAX: Final = 3
@@ -112,7 +114,8 @@ def preventing(
             hints.append("a request that the backend never accepts is then retried for ever")
     if any(one.levels and setting.startswith(_ENDLESS) for one, setting in settings.items()):
         hints.append("while one backend fails, the others then get duplicates")
-    return "; ".join(hints + _prices(exposed))
+    changes_queues = cause in ("queue_full", "too_large")
+    return "; ".join(_upgrade(known if changes_queues else exposed) + hints + _prices(exposed))
 
 
 def ending_waits(
@@ -121,7 +124,16 @@ def ending_waits(
     """How the components that hold data no longer wait for these exporters."""
     exposed = {one: sites[one] for one in exporters}
     settings = {one: _sparing_holders(one, site) for one, site in exposed.items()}
-    return "; ".join(_edits(settings, exposed, about) + _prices(exposed))
+    return "; ".join(_upgrade(exposed) + _edits(settings, exposed, about) + _prices(exposed))
+
+
+def _upgrade(components: Iterable[Component]) -> list[str]:
+    """The first step if their release lacks keys of a queue that the advice can name."""
+    since = GROUPS["BATCH"]["sizer"].since  # stored queues count bytes since the same release
+    standard = (one for one in components if _has_sending_queue(one))
+    if any(is_before(one.release, since) for one in standard):
+        return [f"upgrade the Collector, whose queue lacks some settings before {version(since)}"]
+    return []
 
 
 def _would_hold_caller(one: Component, cause: str) -> bool:
@@ -171,11 +183,14 @@ def _edits(
     edits = [f"set {setting}{_on(group, about)}" for setting, group in groups.items()]
     if not (batchers := sorted({one for site in exposed.values() for one in site.batchers})):
         return edits
+    release = batchers[0].release
     removal = f"remove {', '.join(one.name for one in batchers)} from the pipelines"
     if any(map(queueing.is_standard, exposed)):
-        removal += ", and let sending_queue.batch do its work (since v0.138.0)"
+        needs = needing(SINCE["batch_has_defaults"], release)
+        removal += f", and let sending_queue.batch do its work{needs}"
     if any(one.body.at("metadata_keys").entries for one in batchers):
-        edits.append("move metadata_keys to sending_queue.batch.partition")
+        needs = needing(GROUPS["BATCH"]["partition"].since, release)
+        edits.append(f"move metadata_keys to sending_queue.batch.partition{needs}")
     return [removal, *edits]
 
 
@@ -205,8 +220,9 @@ def skipping(receiver: Component) -> str:
 
 
 def resuming(receiver: Component) -> str:
-    tails = receiver.behaviour == "tail"
-    return _STORAGE + (", and start_at: beginning" if tails else " (since v0.151.0)")
+    if receiver.behaviour == "tail":
+        return f"{_STORAGE}, and start_at: beginning"
+    return _STORAGE + needing(SINCE["watches_resume"], receiver.release)
 
 
 def waiting_for_each_backend(balancer: Component, site: Site) -> str:
@@ -269,16 +285,27 @@ def _setting(one: Component, cause: str) -> str:
         setting = facts.retry_key + (
             ".max_elapsed_time: 0" if on else ": {enabled: true, max_elapsed_time: 0}"
         )
-        if facts.type == "prometheus_remote_write":  # its timeout covers all retries
+        times_all_retries = is_before(one.release, SINCE["remote_write_times_each_attempt"])
+        if facts.type == "prometheus_remote_write" and times_all_retries:
             setting += " and timeout: 0"
     elif facts.queue_key == "remote_write_queue":  # it can neither block nor use storage
         setting = "remote_write_queue.enabled: false"
     else:
         setting = f"{facts.queue_key}.{_SETTINGS[cause]}".lstrip(".")
         if cause == "too_large":  # its present size counts something else
-            size = f"{facts.queue_key}.queue_size".lstrip(".")
-            setting += f" and {size}: {queueing.QUEUE_REQUESTS}"
+            setting += _counting_requests(one)
     return setting + (" and protocol.otlp.sending_queue.enabled: false" if one.nested else "")
+
+
+def _counting_requests(one: Component) -> str:
+    """What else a queue needs if it counts requests from now on."""
+    key = one.facts.queue_key
+    settings = [f"queue_size: {queueing.QUEUE_REQUESTS}"]
+    written = one.body.at(key) if key else one.body
+    batch = written.at("batch")
+    if batch.value is not None and not batch.at("sizer").value:  # it cannot inherit that sizer
+        settings.append(f"batch.sizer: {limits.batch_sizer(written)}")
+    return "".join(f" and {key}.{setting}" if key else f" and {setting}" for setting in settings)
 
 
 def waiting(exporter: Component) -> str:
@@ -300,8 +327,8 @@ def _on(components: Iterable[Component], about: Component) -> str:
         near = one.place.path == about.place.path
         return f"{one.name} (line {one.place.line})" if near else f"{one.name} ({one.place})"
 
-    names = [placed(one) for one in components if one is not about]
-    return f" on {', '.join(names)}" if names else ""
+    named = list(components)
+    return "" if named == [about] else f" on {', '.join(map(placed, named))}"
 
 
 def _of_others(event: Event) -> str:

@@ -9,7 +9,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-RELEASE: Final = "v0.159.0"
+from spanproof.topics.processes.collector.releases import NEWEST, Lifetime
+
+Keys = Mapping[str, Lifetime]
+
+LISTED: Final = 158  # the release of otelcol-contrib whose types and keys the catalogue began with
 _VERSION: Final = re.compile(r"v?0\.([1-9][0-9]{0,3})(?:\.[0-9]+(?:[-+][\w.+-]+)?)?")
 ROLES: Final = ("receiver", "processor", "exporter", "connector", "extension")
 SIGNALS: Final = ("traces", "metrics", "logs", "profiles")
@@ -33,9 +37,11 @@ class Facts:
     role: str
     type: str
     was: str = ""  # the old name, which still works
-    last: str = ""  # of a removed one: the last release that has it
+    since: int = 0  # the first release that has the name `type`, if that is known
+    until: int | None = None  # of a removed one: the last release that has it
     successor: str = ""
     source: str = ""
+    checked: int = LISTED  # the last release whose own list of keys was compared with `keys`
     signals: Sequence[str] = ()  # of a connector: pairs, as traces>metrics
     behaviour: str = ""  # see behaviours.py; "" if it is not modelled
     holds: bool = False  # keeps data in memory, although it has no queue
@@ -54,7 +60,7 @@ class Facts:
     protocol: str = ""  # "grpc" or "http", if its backend can be a Collector's server
     unmodelled: Sequence[str] = ()  # keys that can change a fate
     doubt: str = ""  # why a pass is never certain
-    keys: Mapping[str, Sequence[str]] = field(default_factory=dict)  # all of them, by path
+    keys: Mapping[str, Keys] = field(default_factory=dict)  # all of them, by path
     needs: Sequence[str] = ()  # each entry lists paths, one of which must be set
     listens: Mapping[str, str] = field(default_factory=dict)  # path of a server: default endpoint
     reads: str = ""  # of a receiver: the whole "cluster" or its own "node"
@@ -65,26 +71,54 @@ class Facts:
     headers: Sequence[str] = ()  # paths that name request headers which it reads
     basis: str = ""  # the source of the last six
 
+    def lifetime(self, name: str) -> Lifetime:
+        """The releases that know it by this one of its names."""
+        return Lifetime(0 if name == self.was else self.since, self.until, self.successor)
 
-def _rows(table: dict[str, Any]) -> Iterator[Facts]:
-    def words(text: str) -> list[str]:
-        return [key for word in text.split() for key in table["groups"].get(word, word).split()]
 
+def _dated(table: Mapping[str, Any]) -> Keys:
+    return {key: Lifetime(**row) for key, row in table.items()}
+
+
+def _keys(text: str, *, checked: bool) -> Keys:
+    """A component that was not `checked` may still accept a key that its group has lost."""
+    keys = {}
+    for word in text.split():
+        for key, lifetime in GROUPS.get(word, {word: Lifetime()}).items():
+            keys[key] = lifetime._replace(certain=checked or lifetime.until is None)
+    return keys
+
+
+def _row(role: str, name: str, row: dict[str, Any]) -> Facts:
+    texts = row.pop("inner", {}) | ({"": row["keys"]} if "keys" in row else {})
+    is_checked = row.get("checked") == NEWEST
+    row["keys"] = {path: _keys(text, checked=is_checked) for path, text in texts.items()}
+    if dated := row.pop("dated", None):
+        row["keys"][""] |= _dated(dated)
+    row["permanent"] = _TABLE["errors"].get(errors := row.get("permanent", ""), errors)
+    row["signals"] = row.get("signals", "").split()
+    return Facts(role, name, **row)
+
+
+def _rows() -> Iterator[Facts]:
     for role in ROLES:
-        for name, row in table[role].items():
-            keys = row.pop("inner", {}) | ({"": row["keys"]} if "keys" in row else {})
-            row["keys"] = {path: words(text) for path, text in keys.items()}
-            row["permanent"] = table["errors"].get(errors := row.get("permanent", ""), errors)
-            row["signals"] = row.get("signals", "").split()
-            yield Facts(role, name, **row)
-        for names, signals in table["listed"].get(role, {}).items():
-            name, _, was = names.partition(" ")
-            yield Facts(role, name, was, signals=signals.split())
-    for behaviour, names in table["extensions"].items():
+        yield from (_row(role, name, row) for name, row in _TABLE[role].items())
+        for names, signals in _TABLE["listed"].get(role, {}).items():
+            name, was, since = [*names.split(), "", ""][:3]
+            yield Facts(role, name, was, int(since or 0), signals=signals.split())
+    for behaviour, names in _TABLE["extensions"].items():
         yield from (Facts("extension", name, behaviour=behaviour) for name in names.split())
 
 
-ROWS: Final = list(_rows(tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8"))))
+_TABLE: Final = tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8"))
+GROUPS: Final[Mapping[str, Keys]] = {
+    name: {**dict.fromkeys(text.split(), Lifetime()), **_dated(_TABLE["dated"].get(name, {}))}
+    for name, text in _TABLE["groups"].items()
+}
+SINCE: Final[Mapping[str, int]] = _TABLE["behaviours"]
+IGNORES_ERRORS_SINCE: Final[Mapping[str, int]] = _TABLE["ignores_errors"]
+DROPS_RECORD_ALONE_SINCE: Final[Mapping[str, int]] = _TABLE["drops_record_alone"]
+ROWS: Final = list(_rows())
 TYPES: Final = {  # by role, under both names
     role: {name: row for row in ROWS if row.role == role for name in (row.type, row.was) if name}
     for role in ROLES

@@ -10,7 +10,8 @@ import math
 from dataclasses import replace
 from typing import Final
 
-from spanproof.topics.processes.collector.catalogue import DEFAULTS, Facts, facts_of
+from spanproof.topics.processes.collector import limits
+from spanproof.topics.processes.collector.catalogue import DEFAULTS, GROUPS, SINCE, Facts, facts_of
 from spanproof.topics.processes.collector.configuration import (
     Batch,
     Component,
@@ -20,23 +21,14 @@ from spanproof.topics.processes.collector.configuration import (
     Retry,
 )
 from spanproof.topics.processes.collector.nodes import Node
+from spanproof.topics.processes.collector.releases import NEWEST, Lifetime, version
 from spanproof.topics.processes.collector.settings import Settings, once
 
-_QUEUE: Final = (
-    "enabled", "num_consumers", "wait_for_result", "block_on_overflow", "sizer", "queue_size",
-    "batch", "storage",
-)  # fmt: skip
-_BATCH: Final = ("enabled", "flush_timeout", "min_size", "max_size", "sizer", "partition")
-_RETRY: Final = (
-    "enabled", "initial_interval", "max_interval", "max_elapsed_time", "multiplier",
-    "randomization_factor",
-)  # fmt: skip
+_EXPORTER_QUEUE: Final = {"enabled": Lifetime(), **GROUPS["QUEUE"]}
 _ROUTE: Final = ("context", "statement", "condition", "action", "pipelines")
 _SIZERS: Final = ("requests", "items", "bytes")
 _PERSISTENCE: Final[tuple[Retry, ...]] = ("off", "finite", "endless")
-_BATCH_SIZE: Final = 8192
-_INTERVAL_MAX_S: Final = 30
-_STANDARD: Final = Facts("exporter", "", queue="on", retry="on")
+_STANDARD: Final = Facts("exporter", "", checked=NEWEST, queue="on", retry="on")  # as otlp_grpc
 
 
 def component(role: str, name: str, body: Node, settings: Settings) -> Component:
@@ -50,6 +42,7 @@ def component(role: str, name: str, body: Node, settings: Settings) -> Component
         elif role == "receiver" and body.fields.keys() & {"collection_interval", "scrapers"}:
             facts = replace(facts, behaviour="scrape")
     plain = Component(role, name, facts, body, known, holds=facts.holds, drops=facts.drops)
+    plain = replace(plain, release=settings.release.stated)
     if listed and not known:
         settings.note(body, f"the behaviour of {plain} is not modelled", guess=True)
     if facts.doubt:
@@ -73,6 +66,7 @@ class _Reader:
             ("processor", "tail_sampling"): self._tail_sampling,
             ("exporter", "file"): self._file,
             ("exporter", "load_balancing"): self._balancer,
+            ("exporter", "prometheus_remote_write"): self._remote_write,
             ("connector", "routing"): self._routing,
             ("connector", "failover"): self._failover,
         }
@@ -100,11 +94,8 @@ class _Reader:
         )
 
     def _batch(self) -> Component:
-        usual = self._settings.number(self._body, "send_batch_size", _BATCH_SIZE)
+        usual = self._settings.number(self._body, "send_batch_size", limits.BATCH_ITEMS)
         most = self._settings.number(self._body, "send_batch_max_size", 0)
-        if 0 < most < usual:
-            message = f"send_batch_max_size of {self._plain} is below its send_batch_size"
-            self._refuse(self._body, message, f"raise it to {usual:.0f}, or lower send_batch_size")
         return replace(self._plain, batch=Batch(usual, most or math.inf))
 
     def _tail_sampling(self) -> Component:
@@ -113,6 +104,15 @@ class _Reader:
 
     def _file(self) -> Component:
         return replace(self._plain, holds=not self._body.at("rotation").value)
+
+    def _remote_write(self) -> Component:
+        queue, retry = self._queue(self._body, self._facts), self._retry(self._body, self._facts)
+        timeout = self._body.at("timeout")
+        if retry == "endless" and self._plain.release is None and not timeout.is_zero:
+            since = version(SINCE["remote_write_times_each_attempt"])
+            message = f"before {since}, the timeout of {self._plain} covers all its retries"
+            self._settings.note(timeout, message, "on those releases, set timeout: 0")
+        return replace(self._plain, queue=queue, retry=retry)
 
     def _balancer(self) -> Component:
         """Its own queue and retries stand before those of an OTLP exporter for each backend."""
@@ -142,7 +142,9 @@ class _Reader:
     def _routing(self) -> Component:
         rows = self._body.at("table").items("table")
         for row in rows:
-            self._settings.check_keys(row, f"a route of {self._plain}", _ROUTE)
+            self._settings.check_keys(
+                row, f"a route of {self._plain}", _ROUTE, checked=self._facts.checked
+            )
             if not row.at("pipelines").value:
                 self._refuse(row, f"a route of {self._plain} has no pipelines", "list one")
             if self._settings.text(row, "action") == "copy":
@@ -176,9 +178,9 @@ class _Reader:
             (parent.at(key), f"{self._plain}: {key}") if key else (parent, str(self._plain))
         )
         if key not in facts.keys or not key:
-            settings.check_keys(node, what, _QUEUE)
-            settings.check_keys(node.at("batch"), f"{what}.batch", _BATCH)
-        if not settings.flag(node, "enabled", default=facts.queue == "on" or key in parent.fields):
+            self._check_queue_keys(node, facts, what)
+        by_default = facts.queue == "on" or key in parent.fields
+        if key and not settings.flag(node, "enabled", default=by_default):
             return None
         storage = settings.text(node, "storage")
         older = settings.flag(node, "blocking", default=facts.blocks)
@@ -191,18 +193,27 @@ class _Reader:
             self._refuse(node, f"{what} has both wait_for_result and storage", "remove one")
         return self._sized(queue, node, facts, what)
 
+    def _check_queue_keys(self, node: Node, facts: Facts, what: str) -> None:
+        """A processor that is a queue cannot turn it off."""
+        parts = (
+            (node, what, _EXPORTER_QUEUE if facts.queue_key else GROUPS["QUEUE"]),
+            (node.at("batch"), f"{what}.batch", GROUPS["BATCH"]),
+            (node.at("batch", "partition"), f"{what}.batch.partition", GROUPS["PARTITION"]),
+        )
+        for part, name, keys in parts:
+            self._settings.check_keys(part, name, keys, checked=facts.checked)
+
     def _sized(self, queue: Queue, node: Node, facts: Facts, what: str) -> Queue:
-        settings, size = self._settings, node.at("queue_size")
+        settings = self._settings
         sizer = settings.text(node, "sizer") or facts.sizer
         if sizer not in _SIZERS:
             hint = settings.suggest(sizer, _SIZERS, f"choose one of {', '.join(_SIZERS)}")
             self._refuse(node.at("sizer"), f"{what} has no sizer {sizer}", hint)
-        if (room := settings.number(node, "queue_size", facts.queue_size)) <= 0:
-            self._refuse(size, f"{what} has no capacity", "set a positive queue_size")
-        batch = node.at("batch")
-        alike = (batch.at("sizer").value or sizer) == sizer != "requests"
-        if alike and settings.number(batch, "min_size", 0) > room:
-            self._refuse(batch, f"{what} is smaller than its batch", "raise queue_size")
+        room = settings.number(node, "queue_size", facts.queue_size)
+        if sizer != "requests" and limits.batch_sizer(node) == sizer:
+            settings.number(node.at("batch"), "min_size", 0)  # doubts one that is no number
+        faults = limits.of_queue(node, facts, self._plain.release)
+        limits.report(faults, self._plain.name, what, settings)
         return queue._replace(sizer=sizer, size=room)
 
     def _retry(self, parent: Node, facts: Facts) -> Retry:
@@ -212,18 +223,18 @@ class _Reader:
         what = f"{self._plain}: {facts.retry_key}"
         if facts.retry == "limited":
             return "finite" if settings.flag(node, "enabled", default=True) else "off"
-        settings.check_keys(node, what, _RETRY)
-        if not settings.flag(node, "enabled", default=facts.retry == "on"):
+        settings.check_keys(node, what, GROUPS["RETRY"], checked=facts.checked)
+        enabled = settings.flag(node, "enabled", default=facts.retry == "on")
+        if facts.role == "exporter" and self._plain.known:
+            faults = limits.of_retries(node, facts, enabled=enabled)
+            limits.report(faults, self._plain.name, what, settings)
+        if not enabled:
             return "off"
-        if not (limit := settings.seconds(node, "max_elapsed_time", facts.retry_for)):
+        if not settings.seconds(node, "max_elapsed_time", facts.retry_for):
             return "endless"
-        resolved = not any(value.unresolved for value in node.fields.values())
-        if facts.role == "exporter" and self._plain.known and resolved:
-            longest = settings.seconds(node, "max_interval", facts.retry_for and _INTERVAL_MAX_S)
-            if limit < max(longest, settings.seconds(node, "initial_interval", 0)):
-                message = f"{what} ends after {limit:g}s, which is less than one interval"
-                hint = "raise max_elapsed_time; a number without a unit counts nanoseconds"
-                self._refuse(node.at("max_elapsed_time"), message, hint)
+        for key in ("max_interval", "initial_interval"):
+            if facts.role == "exporter" and self._plain.known and not node.at(key).unresolved:
+                settings.seconds(node, key, 0)  # refuses one that is no duration
         return "finite"
 
     def _refuse(self, node: Node, message: str, hint: str) -> None:

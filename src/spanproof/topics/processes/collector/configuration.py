@@ -91,6 +91,7 @@ class Component:
     keeps_rejected: bool = False  # whether a receiver's source keeps data after a permanent error
     routes: tuple[tuple[Reference, ...], ...] = ()  # rows of routing, levels of failover
     default_route: tuple[Reference, ...] = ()
+    release: int | None = None  # the selected one, or else that of its image
 
     @property
     def place(self) -> Place:

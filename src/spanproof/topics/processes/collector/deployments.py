@@ -46,7 +46,7 @@ class Deployment:
     scales: bool = False  # whether an autoscaler decides
     place: Place | None = None  # of the setting that decides `most`
     allocator: bool = False  # whether the operator's target allocator is enabled
-    release: int | None = None  # 159 for the image of v0.159.0
+    release: int | None = None  # 159 for the image of v0.159.0, unless another was selected
     services: tuple[Service, ...] = ()  # those that lead to its pods
 
     @property

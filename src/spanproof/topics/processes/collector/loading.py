@@ -7,12 +7,14 @@ from contextlib import suppress
 from dataclasses import replace
 
 from spanproof.findings.printable import printable
-from spanproof.topics.processes.collector.configuration import Configuration
+from spanproof.topics.processes.collector.configuration import Configuration, Note
+from spanproof.topics.processes.collector.deployments import Deployment
 from spanproof.topics.processes.collector.mistakes import mistakes
 from spanproof.topics.processes.collector.model import Model
 from spanproof.topics.processes.collector.nodes import Node, merged, resolved
 from spanproof.topics.processes.collector.process import CAPACITY, Collector
 from spanproof.topics.processes.collector.reading import configuration
+from spanproof.topics.processes.collector.releases import Release
 from spanproof.topics.processes.collector.wrappers import unwrapped
 from spanproof.topics.processes.lts.bounds import DEFAULT, BoundError, Bounds
 from spanproof.topics.processes.lts.process import AnyProcess
@@ -26,23 +28,33 @@ def load(
     *,
     release: int | None = None,
 ) -> Configuration:
-    """The configuration in FILE[:NAME], with `more` files merged over it. Raises TraceError."""
+    """The configuration in FILE[:NAME], with `more` files merged over it. Raises TraceError.
+
+    `release` is 159 for v0.159.0. It takes the place of the image's tag.
+    """
     found = [unwrapped(path), *(unwrapped(file, partial=True) for file in more)]
     root = merged([resolved(one.root, variables or {}) for one in found])
     notes = [note for one in found for note in one.notes]
     neighbours = []
     for one in found[0].neighbours:
         with suppress(ModelError):  # it is then no known sender, which the report says
-            read = configuration(resolved(one.root, variables or {}), one.notes)
-            neighbours.append(replace(read, deployment=one.deployment))
+            other = resolved(one.root, variables or {})
+            neighbours.append(_deployed(other, one.notes, one.deployment, None))
     stated = [one.deployment for one in found if one.deployment.most is not None]
+    deployment = max(stated, key=lambda one: one.most or 0, default=found[0].deployment)
     return replace(
-        configuration(Node(root.value, found[0].root.place), notes),
-        deployment=max(stated, key=lambda one: one.most or 0, default=found[0].deployment),
+        _deployed(Node(root.value, found[0].root.place), notes, deployment, release),
         neighbours=tuple(neighbours),
-        release=release,
         services=tuple(service for one in found for service in one.services),
     )
+
+
+def _deployed(
+    root: Node, notes: Sequence[Note], deployment: Deployment, selected: int | None
+) -> Configuration:
+    release = Release(selected, tagged=deployment.release)
+    config = configuration(root, notes, release)
+    return replace(config, deployment=replace(deployment, release=release.stated))
 
 
 def process(path: str, bounds: Bounds = DEFAULT, *, capacity: int | None = CAPACITY) -> AnyProcess:

@@ -25,7 +25,7 @@ _LISTED_MAX: Final = 20
 _CANDIDATES_MAX: Final = 200  # for "did you mean"
 _SURPLUS: Final = (  # no addition mends these
     "duplicate-processor", "ambiguous-id", "cycle", "unsupported-signal", "unknown-key",
-    "invalid-id", "variable",
+    "invalid-id", "variable", "unknown-type",
 )  # fmt: skip
 
 

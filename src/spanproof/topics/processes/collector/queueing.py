@@ -11,7 +11,7 @@ import math
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
-from spanproof.topics.processes.collector import flows
+from spanproof.topics.processes.collector import flows, limits
 from spanproof.topics.processes.collector.configuration import Component, Queue
 from spanproof.topics.processes.collector.hazards import sizes
 from spanproof.topics.processes.collector.model import Model
@@ -109,14 +109,19 @@ def stored_queue(exporter: Component, site: Site) -> list[str]:
     sizer, size = ("requests", QUEUE_REQUESTS) if site.should_block else ("bytes", _QUEUE_BYTES)
     if resized := not (queue and queue.sizer in (sizer, "bytes")):
         settings += [f"sizer: {sizer}", f"queue_size: {size}"]
-    written = exporter.body.at("sending_queue")
+    return settings + _batching(exporter, site, resized=resized)
+
+
+def _batching(exporter: Component, site: Site, *, resized: bool) -> list[str]:
+    """A batch that replaces the batchers, or what keeps the meaning of its present one."""
+    queue, written = exporter.queue, exporter.body.at("sending_queue")
     if "batch" not in written.fields:
         room = queue.size if queue and queue.sizer == "bytes" else _QUEUE_BYTES
-        settings += [f"batch: {braced(_batch(site, room))}"] * bool(site.batchers)
-    elif resized and not written.at("batch", "sizer").value:
+        return [f"batch: {braced(_batch(site, room))}"] if site.batchers else []
+    if resized and not written.at("batch", "sizer").value:
         # Otherwise its sizes would count bytes from now on (core, queuebatch/config.go).
-        settings.append(f"batch: {{sizer: {written.at('sizer').word or 'items'}}}")
-    return settings
+        return [f"batch: {{sizer: {limits.batch_sizer(written)}}}"]
+    return []
 
 
 def _batch(site: Site, queue_bytes: float) -> list[str]:

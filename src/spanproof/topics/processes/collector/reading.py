@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from spanproof.errors import suggestion
-from spanproof.topics.processes.collector import validation
+from spanproof.topics.processes.collector import limits, validation
 from spanproof.topics.processes.collector.catalogue import SIGNALS
 from spanproof.topics.processes.collector.components import component
 from spanproof.topics.processes.collector.configuration import (
@@ -19,15 +19,19 @@ from spanproof.topics.processes.collector.configuration import (
     Reference,
 )
 from spanproof.topics.processes.collector.nodes import Node
+from spanproof.topics.processes.collector.releases import UNSTATED, Release
 from spanproof.topics.processes.collector.settings import Settings, once
 
 _LISTS: Final = SECTIONS[:3]
 
 
-def configuration(root: Node, notes: Sequence[Note] = ()) -> Configuration:
+def configuration(
+    root: Node, notes: Sequence[Note] = (), release: Release = UNSTATED
+) -> Configuration:
     """Raises ModelError where a value that matters has the wrong shape."""
-    settings = Settings(notes)
+    settings = Settings(notes, release)
     root.mapping("the configuration")
+    validation.check_release(root, settings)
     validation.check_variables(root, settings)
     validation.check_outline(root, settings)
     bodies = {section[:-1]: root.at(section).mapping(section) for section in SECTIONS}
@@ -43,6 +47,7 @@ def configuration(root: Node, notes: Sequence[Note] = ()) -> Configuration:
     for role, named in bodies.items():
         for name, body in named.items():
             validation.check_component(role, name, body, settings, used=(role, name) in used)
+            limits.check_component(role, name, body, settings)
             if (role, name) in used:
                 components[role, name] = component(role, name, body, settings)
             elif role != "extension":  # its settings can stop the Collector, but change no fate
@@ -60,6 +65,7 @@ def configuration(root: Node, notes: Sequence[Note] = ()) -> Configuration:
         notes=tuple(dict.fromkeys(settings.notes)),
         refused=tuple(dict.fromkeys(settings.mistakes)),
         extensions=bodies["extension"],
+        release=release.selected,
     )
 
 

@@ -1,21 +1,23 @@
 """Reads single settings, and keeps what has to be said about them: notes and mistakes.
 
 The Collector refuses unknown keys and wrong types (confmap/internal/decoder.go). A key that the
-catalogue lacks may belong to another release, so only a misspelt or misplaced one is a mistake.
+catalogue lacks may belong to another release, so only a misspelt or misplaced one is a mistake,
+and one that a selected release is known to refuse.
 """
 
 from __future__ import annotations
 
 import math
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from difflib import get_close_matches
 from typing import Final
 
-from spanproof.topics.processes.collector.catalogue import RELEASE
+from spanproof.topics.processes.collector.catalogue import Keys
 from spanproof.topics.processes.collector.configuration import Mistake, Note, Reference
 from spanproof.topics.processes.collector.nodes import Node
+from spanproof.topics.processes.collector.releases import NEWEST, Lifetime, Release, version
 
 _REFERENCES_MAX: Final = 5000
 _NAME_MAX: Final = 1100  # the Collector allows 63 characters for a type and 1,024 for a name
@@ -26,19 +28,14 @@ _NUMBER: Final = r"(?:\d++\.?\d*+|\.\d++)"
 _PART: Final = re.compile(rf"({_NUMBER})([nuµμm]?s|m|h)")
 _DURATION: Final = re.compile(rf"\+?(?:({_NUMBER})|(?>(?:{_PART.pattern})+))")  # Go's
 _SECONDS: Final = {"ns": 1e-9, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
-_REMOVED: Final = {  # the end of a path: since when the key is refused, and what to write
-    "sending_queue.blocking": ("since v0.129.0", "block_on_overflow"),
-    "telemetry.metrics.address": ("since v0.128.0", "readers"),
-    ".database_name_attribute": ("any more", "database_name_attributes"),
-    ".subscription_id": ("any more", "subscription_ids"),
-}
 _GIVE: Final = "give a variable with --env NAME=VALUE, or settings with --merge FILE"
 
 
 class Settings:
     """Methods raise ModelError where a value that matters has the wrong shape."""
 
-    def __init__(self, notes: Sequence[Note] = ()) -> None:
+    def __init__(self, notes: Sequence[Note], release: Release) -> None:
+        self.release = release
         self.notes = list(notes)
         self.mistakes: list[Mistake] = []
         self.n_assumptions = 0  # grows whenever a fate rests on something that was not read
@@ -54,19 +51,18 @@ class Settings:
         if text.lower() not in ("", "true", "false"):
             raise node.at(key).place.error(f"{key} must be true or false, not {text}")
         if text and node.at(key).quoted:
-            message = f"{key} is a string, but {RELEASE} accepts only a boolean"
+            message = f"{key} is a string, but {version(NEWEST)} accepts only a boolean"
             self.doubt_start(node.at(key), message, "remove the quotes")
         return text.lower() == "true" if text else default
 
     def seconds(self, node: Node, key: str, default: float) -> float:
         if not (text := self.text(node, key)):
             return default
-        if not (found := _DURATION.fullmatch(text)):
+        if math.isnan(found := _in_seconds(text)):
             raise node.at(key).place.error(
                 f"{key}: {text} is not a duration", "write it like 300s or 1h30m"
             )
-        parts = [(found[1], "ns")] if found[1] else _PART.findall(text)
-        return sum(float(number) * _SECONDS.get(unit, 1e-6) for number, unit in parts)
+        return found
 
     def number(self, node: Node, key: str, default: float) -> float:
         """NaN if it is not known, so that no comparison with it holds."""
@@ -88,23 +84,59 @@ class Settings:
         return found
 
     def check_keys(
-        self, node: Node, what: str, known: Sequence[str], *, closed: bool = False
+        self,
+        node: Node,
+        what: str,
+        known: Keys | Sequence[str],
+        *,
+        closed: bool = False,
+        checked: int = NEWEST,
     ) -> None:
-        """Names the other keys. No release has more than these if the list is `closed`."""
+        """Names the keys that the release lacks. `known` has all those of the release `checked`.
+
+        No release has more than these if the list is `closed`.
+        """
+        keys = known if isinstance(known, Mapping) else dict.fromkeys(known, Lifetime())
+        release = self.release.validating
+        current = [key for key, lifetime in keys.items() if lifetime.includes(release)]
         for key, value in ({} if node.unresolved else node.mapping(what)).items():
-            if key in known:
+            if key in keys:
+                self.check_lifetime("unknown-key", key, value, f"{key} of {what}", keys[key])
                 continue
             message = f"{what} has no key {key}"
-            if gone := next((v for k, v in _REMOVED.items() if f"{what}.{key}".endswith(k)), None):
-                self.doubt_start(value, f"{message} {gone[0]}", f"use {gone[1]}")
-            elif meant := self.misspelt(key, known):
+            if meant := self.misspelt(key, current):
                 self.refuse("unknown-key", key, value, message, f"did you mean {meant}?")
-            elif closed:
-                hint = f"check the indentation; its keys are {', '.join(known)}"
-                self.refuse("unknown-key", key, value, message, self.suggest(key, known, hint))
+            elif closed or self.release.selected == checked == NEWEST:
+                hint = f"check the indentation; its keys are {', '.join(current) or 'none'}"
+                self.refuse("unknown-key", key, value, message, self.suggest(key, current, hint))
             else:
                 hint = "check the indentation, or run otelcol validate with your release"
-                self.doubt_start(value, f"{message} in {RELEASE}", self.suggest(key, known, hint))
+                message = f"{message} in {version(checked)}"
+                self.doubt_start(value, message, self.suggest(key, current, hint))
+
+    def check_lifetime(
+        self, kind: str, name: str, node: Node, what: str, lifetime: Lifetime, older: str = ""
+    ) -> None:
+        """Names a type or key that only other releases accept. Earlier ones call it `older`."""
+        release = self.release.validating
+        if lifetime.includes(release):
+            return
+        if lifetime.until is not None and release > lifetime.until:
+            works = version(lifetime.until)
+            message = f"{what} was removed after {works}"
+            hint = f"use {lifetime.successor}" if lifetime.successor else "remove it"
+        else:
+            works = version(lifetime.since)
+            message = f"{what} needs {works}, and {version(release)} does not have it"
+            hint = f"use {older}, or upgrade" if older else "remove it, or upgrade"
+        if not self.release.selected:
+            self.doubt_start(
+                node, message, f"{hint}; or select your release, as in --release {works}"
+            )
+        elif lifetime.certain:
+            self.refuse(kind, name, node, message, hint)
+        else:
+            self.doubt_start(node, message, hint)
 
     def misspelt(self, key: str, known: Sequence[str]) -> str:
         """The known key that this one is a slip for, if any."""
@@ -147,6 +179,18 @@ class Settings:
             self.assume(node, f"assumed the Collector's default for {node.value}", _GIVE)
         elif node.defaulted:
             self.note(node, f"used the default in {node.defaulted}")
+
+
+def duration(node: Node, default: float) -> float:
+    """In seconds; NaN if it is not known, so that no comparison with it holds."""
+    return default if node.value is None else _in_seconds(node.word)
+
+
+def _in_seconds(text: str) -> float:
+    if not (found := _DURATION.fullmatch(text)):
+        return math.nan
+    parts = [(found[1], "ns")] if found[1] else _PART.findall(text)
+    return sum(float(number) * _SECONDS.get(unit, 1e-6) for number, unit in parts)
 
 
 def once(references: tuple[Reference, ...]) -> tuple[Reference, ...]:

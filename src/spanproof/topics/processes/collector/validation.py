@@ -10,9 +10,18 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from spanproof.topics.processes.collector.catalogue import RELEASE, ROLES, TYPES, Facts, facts_of
+from spanproof.topics.processes.collector.catalogue import (
+    GROUPS,
+    LISTED,
+    ROLES,
+    TYPES,
+    Facts,
+    Keys,
+    facts_of,
+)
 from spanproof.topics.processes.collector.configuration import SECTIONS
 from spanproof.topics.processes.collector.nodes import Node
+from spanproof.topics.processes.collector.releases import NEWEST, OLDEST, version
 from spanproof.topics.processes.collector.settings import Settings
 
 _SERVICE: Final = ("extensions", "pipelines", "telemetry")
@@ -21,6 +30,18 @@ _HELPERS: Final = ("sending_queue", "retry_on_failure")
 _IDENTIFIER: Final = re.compile(r"\s*[a-zA-Z]\w{0,62}\s*(?:/\s*\S+\s*)?", re.ASCII)
 _REFERENCE: Final = re.compile(r"\$\$|\$\{(\w+)(:[^${}]*)?\}")
 _PROVIDERS: Final = ("env", "file", "yaml")
+
+
+def check_release(root: Node, settings: Settings) -> None:
+    """Says what the catalogue cannot know of a selected release."""
+    release = settings.release.selected or NEWEST
+    hint = "run otelcol validate with your release"
+    if release > NEWEST:
+        message = f"spanproof knows releases up to {version(NEWEST)}, and assumes that "
+        settings.note(root, f"{message}{version(release)} behaves like it", hint)
+    elif release < OLDEST:
+        message = f"spanproof knows only some changes before {version(OLDEST)}, so "
+        settings.note(root, f"{message}{version(release)} can have other keys and defaults", hint)
 
 
 def check_outline(root: Node, settings: Settings) -> None:
@@ -35,7 +56,7 @@ def check_outline(root: Node, settings: Settings) -> None:
     telemetry = root.at("service", "telemetry")
     settings.check_keys(telemetry, "service.telemetry", _TELEMETRY)
     metrics = telemetry.at("metrics")
-    settings.check_keys(metrics, "service.telemetry.metrics", ("level", "readers", "views"))
+    settings.check_keys(metrics, "service.telemetry.metrics", GROUPS["OWN_METRICS"])
 
 
 def check_variables(node: Node, settings: Settings) -> None:
@@ -51,7 +72,7 @@ def check_variables(node: Node, settings: Settings) -> None:
 def _check_reference(found: re.Match[str], node: Node, settings: Settings) -> None:
     name, rest = found[1] or "", found[2] or ""
     if name[:1].isdigit():  # the operator rewrites these for its target allocator
-        message = f"{found[0]} is read as a variable, and {RELEASE} refuses its name"
+        message = f"{found[0]} is read as a variable, and {version(NEWEST)} refuses its name"
         settings.doubt_start(node, message, f"escape it as ${found[0]}")
     elif rest and name not in _PROVIDERS and (rest.startswith(":-") or name.isupper()):
         message = f"in {found[0]}, the Collector reads {name} as a URI scheme"
@@ -63,7 +84,7 @@ def check_component(role: str, name: str, body: Node, settings: Settings, *, use
     what = f"{role} {name}"
     if not _IDENTIFIER.fullmatch(name):
         hint = "write TYPE or TYPE/NAME, with letters, digits and underscores in the type"
-        hint = settings.suggest(name, _current(role), hint)
+        hint = settings.suggest(name, _current(role, settings), hint)
         settings.refuse("invalid-id", name, body, f"{name} is not a valid name", hint)
     if body.unresolved:
         message = f"the settings of {what} are in {body.value}, which was not read"
@@ -71,12 +92,11 @@ def check_component(role: str, name: str, body: Node, settings: Settings, *, use
     else:
         body.mapping(what)
     if not (facts := facts_of(role, name)):
-        message = f"{what} is unknown: otelcol-contrib {RELEASE} has no such type"
+        message = f"{what} is unknown: otelcol-contrib {version(LISTED)} has no such type"
         settings.doubt_start(body, message, _other_type(role, name.partition("/")[0], settings))
         return
-    if facts.last:
-        hint = f"use {facts.successor}" if facts.successor else "remove it"
-        settings.doubt_start(body, f"{what} was removed after {facts.last}", hint)
+    lifetime = facts.lifetime(name.partition("/")[0].strip())
+    settings.check_lifetime("unknown-type", name, body, what, lifetime, _older_name(facts))
     _check_keys(facts, what, body, settings)
     for need in facts.needs:
         if not any(_is_set(body, path) for path in need.split()):
@@ -90,11 +110,23 @@ def check_component(role: str, name: str, body: Node, settings: Settings, *, use
 def _other_type(role: str, kind: str, settings: Settings) -> str:
     if others := [other for other in ROLES if kind in TYPES[other]]:
         return f"{kind} belongs under {' or '.join(f'{other}s' for other in others)}"
-    return settings.suggest(kind, _current(role), "check that your distribution has it")
+    return settings.suggest(kind, _current(role, settings), "check that your distribution has it")
 
 
-def _current(role: str) -> list[str]:
-    return [facts.type for facts in TYPES[role].values() if not facts.last]
+def _current(role: str, settings: Settings) -> list[str]:
+    """The newest name that the release has for each type."""
+    release = settings.release.validating
+    return [
+        facts.was if facts.was and release < facts.since else facts.type
+        for name, facts in TYPES[role].items()
+        if facts.lifetime(name).includes(release)
+    ]
+
+
+def _older_name(facts: Facts) -> str:
+    """What releases before `since` call it."""
+    rows = TYPES[facts.role].values()
+    return facts.was or next((row.type for row in rows if row.successor == facts.type), "")
 
 
 def _check_keys(facts: Facts, what: str, body: Node, settings: Settings) -> None:
@@ -112,7 +144,22 @@ def _check_keys(facts: Facts, what: str, body: Node, settings: Settings) -> None
     for path, known in facts.keys.items():
         node = body.at(*path.split(".")) if path else Node(rest, body.place)
         where = f"{what}: {path}" if path else what
-        settings.check_keys(node, where, known, closed=path == "protocols")
+        settings.check_keys(node, where, known, closed=path == "protocols", checked=facts.checked)
+        _check_keepalive(node, where, known, settings)
+
+
+def _check_keepalive(node: Node, where: str, known: Keys, settings: Settings) -> None:
+    """The releases that have both forms refuse a mixture (core's changelog of v0.160.0)."""
+    release = settings.release.validating
+    written = {
+        key: known[key]
+        for key, value in node.fields.items()
+        if key in known and known[key].includes(release) and value.value is not None
+    }
+    for key, lifetime in written.items():
+        if "keepalive" in written and lifetime.successor.startswith("keepalive."):
+            message, hint = f"{where} has both keepalive and {key}", f"use {lifetime.successor}"
+            settings.refuse("invalid-setting", key, node.at(key), message, hint)
 
 
 def _is_set(body: Node, path: str) -> bool:

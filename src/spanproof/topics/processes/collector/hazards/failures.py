@@ -10,19 +10,20 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from spanproof.topics.processes.collector import advice
+from spanproof.topics.processes.collector.catalogue import IGNORES_ERRORS_SINCE, SINCE
 from spanproof.topics.processes.collector.configuration import Component
 from spanproof.topics.processes.collector.hazards.hazard import Hazard
 from spanproof.topics.processes.collector.problems import listed
 from spanproof.topics.processes.collector.queueing import Site
+from spanproof.topics.processes.collector.releases import is_before, version
 
-_IGNORES_SINCE: Final = {"transform": 153, "filter": 153, "routing": 157}  # error_mode's default
 _MAKE_DELTAS: Final = ("statsd", "count", "sum", "cumulative_to_delta")
 _RETRY_ON_429: Final = "exporter.prometheusremotewritexporter.RetryOn429"  # spelt so in the source
 
 
 def of_statements(one: Component, release: int | None) -> Iterator[Hazard]:
     """One record on which an OTTL statement or condition fails can take all others with it."""
-    if not (since := _IGNORES_SINCE.get(one.facts.type)):
+    if not (since := IGNORES_ERRORS_SINCE.get(one.facts.type)):
         return
     signals = one.body.fields.values()
     if one.facts.type == "filter" and all(
@@ -34,7 +35,7 @@ def of_statements(one: Component, release: int | None) -> Iterator[Hazard]:
     if any(group.at("error_mode").word == "propagate" for group in groups):
         mode = "propagate"
     if mode == "propagate" or (not mode and (release or 0) < since):
-        default = "" if mode else f", the default before v0.{since}.0"
+        default = "" if mode else f", the default before {version(since)}"
         what = (
             "rejects a whole request if a statement or condition fails on one record "
             f"(error_mode: propagate{default})"
@@ -89,6 +90,7 @@ def _unretried(one: Component, site: Site) -> Iterator[Hazard]:
     """Errors that pass with time, but that the exporter's retries do not cover."""
     throttled = "does not retry when the backend limits its rate (HTTP 429)"
     statuses = one.body.at("retry", "retry_on_status")
+    timed_apart = SINCE["remote_write_times_each_attempt"]
     match one.facts.type:
         case "prometheus_remote_write":
             hint = f"start the Collector with --feature-gates={_RETRY_ON_429}"
@@ -97,10 +99,10 @@ def _unretried(one: Component, site: Site) -> Iterator[Hazard]:
                 what = "makes every error permanent, so no sender retries an outage"
                 hint = advice.preventing("not_retried", [one], {one: site}, about=one)
                 yield Hazard(one, "outage", "fail", what, hint)
-            elif not (timeout := one.body.at("timeout")).is_zero:
+            elif is_before(one.release, timed_apart) and not one.body.at("timeout").is_zero:
                 what = (
-                    f"gives up after timeout ({timeout.word or '5s'}), which covers all its "
-                    "retries, whatever max_elapsed_time says"
+                    f"gives up after timeout ({one.body.at('timeout').word or '5s'}), which covers "
+                    f"all its retries before {version(timed_apart)}, whatever max_elapsed_time says"
                 )
                 hint = "set timeout: 0; a request that gets no answer then waits without a limit"
                 yield Hazard(one, "outage", "fail", what, hint)

@@ -7,19 +7,20 @@ exporter/exporterhelper/internal/queuebatch. In contrib: pkg/stanza and each exp
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from spanproof.topics.processes.collector.catalogue import SIGNALS
+from spanproof.topics.processes.collector.catalogue import DROPS_RECORD_ALONE_SINCE, SIGNALS, SINCE
 from spanproof.topics.processes.collector.configuration import Component
 from spanproof.topics.processes.collector.hazards.hazard import Hazard
+from spanproof.topics.processes.collector.limits import BATCH_ITEMS, batch_sizer
 from spanproof.topics.processes.collector.nodes import Node
+from spanproof.topics.processes.collector.releases import NEWEST, is_before, needing, version
 
 _MIB: Final = 1 << 20
 _KAFKA_BYTES: Final = 1_000_000
 _HEADROOM: Final = 0.75  # of a limit; a batch is measured as protobuf, without any framing
 _JSON_SHARE: Final = 0.25  # the same for JSON, whose size the Collector does not measure
-_MIN_SIZE: Final = 8192  # the default of sending_queue.batch, which max_size must not be below
 _RECORD_BYTES: Final = 512  # a batch that leaves less for each item is likely to be too large
 _ENCODINGS: Final = (("encoding",), *((signal, "encoding") for signal in SIGNALS))
 
@@ -72,7 +73,10 @@ def of_receiver(one: Component) -> Iterator[Hazard]:
 
 
 def of_exporter(
-    one: Component, earlier: Sequence[Component], target: Component | None
+    one: Component,
+    earlier: Sequence[Component],
+    target: Component | None,
+    signals: Collection[str] = (),
 ) -> Iterator[Hazard]:
     """`earlier` is what its data has passed, nearest first; `target` is the gateway's receiver."""
     if one.facts.type == "splunk_hec":  # it splits requests itself
@@ -81,29 +85,49 @@ def of_exporter(
         yield Hazard(one, "oversized", "fail", f"cannot send an event above {keys}", hint)
     if not (limit := _limit(one, target)):
         return
-    as_json = _sends_json(one)
-    if (most := _batch_bytes(one.body)) and not (as_json or most > limit.size):
+    if (most := _batch_bytes(one.body)) and not (_sends_json(one) or most > limit.size):
         batch = _Limit(most, "sending_queue.batch.max_size", "", shown=True)
-        what = f"cannot split a record above {batch}, and drops it (in v0.159.0, with others)"
+        what = f"cannot split a record above {batch}, and drops it{_others_dropped(one, signals)}"
         hint = "shorten values with truncate_all in a transform processor"
         yield Hazard(one, "oversized", "fail", what, hint)
         return
     why, particular = _growth(one, earlier, limit)
-    if not (why or limit.shown):
-        return
-    room = _room(one, limit)
-    hint = f"raise {limit.setting}"
-    if one.queue and not 0 < most <= room:  # without a queue, the advice would turn one on
-        key = f"{'protocol.otlp.' * one.nested}sending_queue.batch"
+    if why or limit.shown:
+        what = f"cannot deliver a request above {limit}, and no retry helps" + (why and f"; {why}")
+        common = not (particular or limit.shown)
+        yield Hazard(one, "oversized", "fail", what, _staying_below(one, limit), common)
+
+
+def _others_dropped(exporter: Component, signals: Collection[str]) -> str:
+    """The end of a sentence: whether a record that is too large takes others with it."""
+    since = [DROPS_RECORD_ALONE_SINCE.get(signal) for signal in signals]
+    if None in since:
+        return f" (for metrics with the rest of its batch, also in {version(NEWEST)})"
+    if is_before(exporter.release, last := max(filter(None, since), default=0)):
+        return f" with the rest of its batch (before {version(last)})"
+    return ""
+
+
+def _staying_below(exporter: Component, limit: _Limit) -> str:
+    room, raising = _room(exporter, limit), f"raise {limit.setting}"
+    is_cut = 0 < _batch_bytes(exporter.body) <= room
+    if exporter.queue and not is_cut:  # without a queue, the advice would turn one on
+        key = "protocol.otlp.sending_queue.batch" if exporter.nested else "sending_queue.batch"
         size = "BYTES" if math.isnan(room) else int(room)
-        least = "min_size: 0, " if room < _MIN_SIZE else ""
-        hint = f"set {key}: {{sizer: bytes, {least}max_size: {size}}} (since v0.138.0), or {hint}"
-    elif one.holds_caller:  # a batch processor before it could hang: see hangs.py
-        hint += ", or send fewer items at once"
-    else:
-        hint += ", or send fewer items at once (send_batch_max_size in a batch processor)"
-    what = f"cannot deliver a request above {limit}, and no retry helps" + (why and f"; {why}")
-    yield Hazard(one, "oversized", "fail", what, hint, common=not (particular or limit.shown))
+        least = "min_size: 0, " if _needs_lower_minimum(exporter, room) else ""
+        needs = needing(SINCE["batch_has_defaults"], exporter.release)
+        return f"set {key}: {{sizer: bytes, {least}max_size: {size}}}{needs}, or {raising}"
+    if exporter.holds_caller:  # a batch processor before it could hang: see hangs.py
+        return f"{raising}, or send fewer items at once"
+    return f"{raising}, or send fewer items at once (send_batch_max_size in a batch processor)"
+
+
+def _needs_lower_minimum(exporter: Component, room: float) -> bool:
+    """Whether the Collector would refuse the batch's min_size once that counts bytes."""
+    assert exporter.queue
+    path = ("protocol", "otlp", "sending_queue") if exporter.nested else ("sending_queue",)
+    least = exporter.body.at(*path, "batch", "min_size").number(BATCH_ITEMS)
+    return least > room or (exporter.queue.sizer == "bytes" and least > exporter.queue.size)
 
 
 def batch_room(exporter: Component, target: Component | None) -> int:
@@ -169,8 +193,7 @@ def _batch_bytes(exporter: Node) -> float:
     """The size to which the exporter cuts its requests; 0 if it does not count bytes."""
     inner = exporter.at("protocol", "otlp", "sending_queue")  # of a load balancer
     queue = inner if "batch" in inner.fields else exporter.at("sending_queue")
-    sizer = queue.at("batch", "sizer").word or queue.at("sizer").word
-    cuts = sizer == "bytes" and queue.at("enabled").word.lower() != "false"
+    cuts = batch_sizer(queue) == "bytes" and queue.at("enabled").word.lower() != "false"
     return queue.at("batch", "max_size").number(0) if cuts else 0
 
 
