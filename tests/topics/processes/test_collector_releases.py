@@ -98,7 +98,7 @@ def test_what_was_removed(ask, successor):
     assert f"use {successor}; or select your release, as in --release v0.{last}.0" in helps(got)
 
 
-ADDED = {  # the help for an earlier release: the file, and the first release that starts with it
+ADDED = {  # the file, the first release that starts with it, and the help for earlier ones
     "client": (http("keepalive::idle_conn_timeout: 1s"), 160, "remove it"),
     "server": (serving("keepalive::idle_timeout: 1s"), 160, "remove it"),
     "limiter": (limited("limit_mib: 9, garbage_collector::enabled: false"), 165, "remove it"),
@@ -295,8 +295,8 @@ def test_a_processor_that_is_a_queue_cannot_be_turned_off(ask):
         (
             config(
                 "statsd: ",
-                exporter="otlp: {endpoint: a, sending_queue: {sizer: bytes, block_on_overflow: true, "
-                "batch::min_size: 9}}",
+                exporter="otlp: {endpoint: a, sending_queue: {sizer: bytes, "
+                "block_on_overflow: true, batch::min_size: 9}}",
                 signal="metrics",
             ),
             "queue_size: 1000 and sending_queue.batch.sizer: bytes",
