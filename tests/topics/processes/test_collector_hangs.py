@@ -134,6 +134,23 @@ def test_a_second_level_hangs_only_if_the_first_can_fail(ask, first, holders):
     assert stuck(ask(config)) == holders
 
 
+@pytest.mark.parametrize(
+    ("stages", "exporters", "release", "hangs"),
+    [
+        ("", otlp({"wait_for_result": True, "batch": {}}), "0.165", True),
+        ("", otlp({"wait_for_result": True, "batch": {}}), "0.164", False),
+        ("", otlp({"wait_for_result": True, "batch": {}}, {}), "0.165", False),
+        ("", otlp({"wait_for_result": True}), "0.165", False),
+        ("queue_batch/waits", SAFE, "0.165", True),
+        ("queue_batch/waits", otlp(STORED), "0.165", False),
+    ],
+)
+def test_a_call_that_waits_for_a_batch_outlasts_its_client(ask, stages, exporters, release, hangs):
+    got = ask(chain(stages, exporters), "--shutdown", "--release", release)
+    assert (stuck(got), got["deadlock_free"]) == (["otlp"] if hangs else [], not hangs)
+    assert got["verdict"] == "holds" or not hangs  # no client was told that its data is safe
+
+
 def test_a_holder_with_storage_hangs_without_a_loss(ask):
     got = ask(chain("queue_batch/stored", SAFE), "--shutdown")
     assert (got["verdict"], got["deadlock_free"]) == ("holds", False)

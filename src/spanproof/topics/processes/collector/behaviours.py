@@ -19,6 +19,7 @@ from typing import Final, NamedTuple
 from spanproof.topics.processes.collector.catalogue import OTLP
 from spanproof.topics.processes.collector.configuration import Component, Queue
 from spanproof.topics.processes.collector.hazards.hazard import Hazard
+from spanproof.topics.processes.collector.readers import partition
 from spanproof.topics.processes.collector.terms import (
     AGAIN,
     DONE,
@@ -34,6 +35,7 @@ from spanproof.topics.processes.collector.terms import (
     Offer,
     Result,
     Return,
+    Shielded,
     Term,
     Thread,
     ThreadKind,
@@ -51,6 +53,7 @@ _DROPPING: Final[dict[str, tuple[str, FaultKind]]] = {
     "evicted": ("is evicted by newer traces", "eviction"),
     "unrouted": ("matches no route", "selection"),
 }
+_STAYS_SINCE: Final = 165  # before that release, a caller of wait_for_result could always leave
 # Neither their callers nor their Shutdown wait for an export (contrib, with default settings).
 DETACHED: Final = ("groupbytrace", "service_graph")
 
@@ -175,9 +178,22 @@ class Instance:
         offer = Offer(self._thread(work, "memory"), taken, None)
         if not (self.every_fault and offer.waits_for and self.component.behaviour == "hold"):
             return offer
-        too_late = self._meets("deadline", "the client gave up while it waited for room")
-        returns = Choice((self._does("return"), DONE), (too_late, self._fails("deadline")))
-        return Bind(offer, lambda _: returns)
+        return self._ignores_deadline(offer)
+
+    def _ignores_deadline(self, work: Term) -> Term:
+        too_late = self._meets("deadline", "the client has given up"), self._fails("deadline")
+        return on_error(work, Return, Choice((self._does("return"), DONE), too_late))
+
+    def _awaits_result(self, send: Term) -> Term:
+        """A batch has no caller's deadline, and a caller stays once its request has been read.
+
+        Core, exporterhelper's partition_batcher.go and memory_queue.go.
+        """
+        stays = (self.component.release or _STAYS_SINCE) >= _STAYS_SINCE
+        if not (self.every_fault and stays and partition(self.component)[0]):
+            return send
+        merged = self._does("join a batch"), self._ignores_deadline(Shielded(send))
+        return Choice(merged, *self._escapes())
 
     def _retries(self, again: Term) -> Term:
         """Stopping an exporter ends its retries (core, exporterhelper's base_exporter.go)."""
@@ -245,6 +261,7 @@ class Instance:
         enqueue = self._does("enqueue")
         overflow = self._meets("overflow", "queue is full"), self._fails("queue_full")
         if queue.waits:  # other callers may have filled it
+            send = self._awaits_result(send)
             return do(enqueue, send) if queue.blocks else Choice((enqueue, send), overflow)
         if queue.storage:
             consumer = self._thread(self._consumes_from_disk(send), "stored")

@@ -20,7 +20,14 @@ from spanproof.topics.processes.collector.configuration import Component
 from spanproof.topics.processes.collector.folding import fold
 from spanproof.topics.processes.collector.process import Collector, State, awaited
 from spanproof.topics.processes.collector.stalls import follow_waits
-from spanproof.topics.processes.collector.terms import Action, Components, Offer, Term, Thread
+from spanproof.topics.processes.collector.terms import (
+    Action,
+    Components,
+    Offer,
+    Shielded,
+    Term,
+    Thread,
+)
 from spanproof.topics.processes.lts.bounds import Bounds
 from spanproof.topics.processes.lts.process import Process
 from spanproof.topics.processes.lts.runs import Party, Step
@@ -101,7 +108,8 @@ class Shutdown(Process[Phase]):
         if not action.fault or phase.turn == RUNNING:
             return False
         if action.fault.kind == "deadline":  # a receiver without clients cancels its own call
-            return i < self._collector.n_inlets
+            is_shielded = any(isinstance(frame, Shielded) for frame in phase.threads[i].stack)
+            return i < self._collector.n_inlets and not is_shielded
         thread, stopping = self._collector.threads[i], self._collector.threads[phase.turn]
         is_own = action.fault.component is thread.component
         return action.fault.kind == "stop" and is_own and thread.name == stopping.name
@@ -123,7 +131,7 @@ def _can_route(action: Action) -> bool:
 class Ending(NamedTuple):
     """A run from the start to the exit, or to the cycle in which the shutdown hangs.
 
-    `waiting` has each buffer that is still at work then, with the threads that it waits for.
+    `waiting` has each thread that is still at work then, with the threads that it waits for.
     """
 
     steps: tuple[Step, ...]
@@ -153,7 +161,6 @@ def stop_during_outage(
             collector.threads[j] for j in follow_waits(collector, phase.threads, i)
         ]
         for i in collector.busy(phase.threads)
-        if i >= collector.n_inlets
     }
     return Ending(tuple(steps), shutdown.has_exited(phase), waiting)
 

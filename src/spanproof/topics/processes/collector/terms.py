@@ -122,6 +122,13 @@ class Bind(Term):
         super().__init__([first, *cases], _results(cases), length)
 
 
+class Shielded(Bind):
+    """`body`, which goes on although the client who called it has given up."""
+
+    def __init__(self, body: Term) -> None:
+        super().__init__(body, Return)
+
+
 class Loop(Term):
     """`body`, until its result is not AGAIN."""
 

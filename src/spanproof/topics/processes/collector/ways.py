@@ -22,6 +22,7 @@ from spanproof.topics.processes.collector.terms import (
     Loop,
     Offer,
     Return,
+    Shielded,
     Term,
     Thread,
 )
@@ -79,6 +80,8 @@ class _Work(NamedTuple):
         parts = [_Work(part, self.has_client) for part in self.term.parts]
         if isinstance(self.term, Offer):  # no client waits for the buffer's own work
             parts[0] = _Work(self.term.buffer.work, has_client=False)
+        if isinstance(self.term, Shielded):
+            parts[0] = _Work(self.term.first, has_client=False)
         return parts
 
 
@@ -108,7 +111,7 @@ class Ways:
                 for i, (action, rest) in enumerate(term.branches):
                     yield from self._taking(Single((), action, i > 0), _Work(rest, has_client))
             case Bind():
-                for cause, way in self._known[_Work(term.first, has_client)].items():
+                for cause, way in self._known[work.parts()[0]].items():
                     yield from self._behind(way, _Work(term.cases[cause], has_client))
             case Loop():
                 yield from self._rounds(_Work(term.body, has_client))

@@ -26,7 +26,7 @@ _CAPACITY: Final = 1  # larger buffers only take longer to fill
 
 
 class Stuck(NamedTuple):
-    """A component that holds data, and cannot pass it to these exporters until an outage ends."""
+    """A component that has data, and cannot pass it to these exporters until an outage ends."""
 
     holder: Component
     exporters: tuple[Component, ...]
@@ -36,6 +36,8 @@ class Stuck(NamedTuple):
 
     @property
     def loses(self) -> bool:
+        if self.holder.role == "receiver":  # it has acknowledged nothing of what it waits with
+            return False
         return not (self.holder.queue and self.holder.queue.storage)
 
 
@@ -73,21 +75,24 @@ def _explore(tier: Model, bounds: Bounds) -> Iterator[_Case]:
                 continue
             settled.add((holder, exporter))
             ending = stop_during_outage(collector, holder, exporter, bounds)
-            for buffer in filter(_is_holder, ending.waiting if ending else ()):
-                assert ending
-                settled.add((buffer, exporter))
-                yield _Case(buffer, exporter, ending)
+            if ending and holder in ending.waiting and not _is_only_waiting(holder, ending):
+                yield _Case(holder, exporter, ending)
 
 
 def _list_questions(inlet: Thread) -> list[tuple[Thread, Component]]:
-    """Each buffer behind the inlet, with each backend that can make it wait at all."""
-    holders = filter(_is_holder, buffers([inlet]))
-    return [(one, to) for one in holders for to in sorted(one.work.waits_for) if to.known]
+    """The inlet and each buffer behind it, with each backend that can make it wait at all."""
+    threads = [inlet, *filter(_is_holder, buffers([inlet]))]
+    return [(one, to) for one in threads for to in sorted(one.work.waits_for) if to.known]
 
 
-def _is_holder(buffer: Thread) -> bool:
+def _is_only_waiting(thread: Thread, ending: Ending) -> bool:
+    """A receiver that waits for a buffer which hangs is no second problem."""
+    return not _is_holder(thread) and any(map(_is_holder, ending.waiting[thread]))
+
+
+def _is_holder(thread: Thread) -> bool:
     """An exporter's own queue is none: the findings say what it loses at a shutdown."""
-    return buffer.component.role != "exporter"
+    return thread.component.role in ("processor", "connector")
 
 
 def _is_proven(config: Configuration, holder: Component, exporter: Component) -> bool:

@@ -98,7 +98,7 @@ def _of_component(
     if not (target := model.target_of(one)):
         yield from slips.of_destination(one)
     yield from failures.of_exporter(one, signals, site)
-    yield from sizes.of_exporter(one, earlier(lambda other: other.batch), target)
+    yield from sizes.of_exporter(one, earlier(lambda other: other.batch), target, signals)
     if one.facts.type == "prometheus_remote_write":
         yield from failures.of_deltas(one, earlier(_sets_temporality))
 
