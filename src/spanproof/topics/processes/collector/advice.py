@@ -41,6 +41,9 @@ _DROPS: Final = {
 }
 _STORAGE: Final = "set storage to a file_storage extension, where the receiver keeps its position"
 _ENDLESS: Final = "retry_on_failure: {enabled: true, max_elapsed_time: 0}"
+_BRANCHES: Final = (
+    "if one branch then refuses data or makes clients wait, the others get duplicates"
+)
 DUPLICATES: Final = {
     "dup": "sends data again if the Collector crashes before deleting it from disk",
     "twice": "delivers data, or metrics made from it, once for every path that leads to it",
@@ -67,8 +70,8 @@ def message(event: Event) -> str:
 def remedy(event: Event, exporters: Iterable[Component], sites: Mapping[Component, Site]) -> str:
     """What prevents it; "" if it is intended or no setting does. The data reaches `exporters`."""
     component, cause = event.component, event.cause
-    standard = all(one.known and _has_sending_queue(one) for one in exporters)
-    if event.kind == "resent" and standard:
+    are_standard = all(one.known and _has_sending_queue(one) for one in exporters)
+    if event.kind == "resent" and are_standard:
         return (
             "make refusals rare with a large queue on every branch, after any memory_limiter; "
             "blocking queues do not help, because clients give up and send again"
@@ -77,6 +80,11 @@ def remedy(event: Event, exporters: Iterable[Component], sites: Mapping[Componen
         return _STORAGE
     if event.kind != "lost" or cause == "permanent":
         return _DROPS.get(cause, "")
+    return _against_loss(event, sites, are_standard=are_standard)
+
+
+def _against_loss(event: Event, sites: Mapping[Component, Site], *, are_standard: bool) -> str:
+    component, cause = event.component, event.cause
     if component.role == "receiver" and (own := _on_receiver(component, cause)):
         return own
     if cause == "limiter":
@@ -84,9 +92,16 @@ def remedy(event: Event, exporters: Iterable[Component], sites: Mapping[Componen
             return "keep memory use below the limit: this receiver cannot get the data again"
         return f"put the memory limiter before {component.name}, not after it"
     if cause == "crash" and (not component.queue or component.holds):
-        batch = "remove it, and set sending_queue.batch and sending_queue.storage on the exporters"
-        return (batch if standard else "remove it") if component.batch else ""
+        return _removing(component, sites, are_standard=are_standard) if component.batch else ""
     return preventing(cause, event.blamed or [component], sites, about=component)
+
+
+def _removing(batch: Component, sites: Mapping[Component, Site], *, are_standard: bool) -> str:
+    hint = "remove it"
+    if are_standard:
+        hint += ", and set sending_queue.batch and sending_queue.storage on the exporters"
+    has_branches = any(site.has_branches and batch in site.holders for site in sites.values())
+    return f"{hint}; {_BRANCHES}" if has_branches else hint
 
 
 def preventing(
@@ -211,6 +226,8 @@ def _prices(exposed: Mapping[Component, Site]) -> list[str]:
         prices.append("then check again, because a receiver here cannot retry")
     elif standard:
         prices.append("a full queue then refuses data, so clients must retry")
+    if any(site.has_branches for site in exposed.values()):
+        prices.append(_BRANCHES)
     return prices
 
 

@@ -324,7 +324,7 @@ class Instance:
     def _abandons(self, late: Action) -> list[Branch]:
         """An export is abandoned, before or after the backend has stored the unit."""
         stored = self._shows("out")
-        branches = [(late, Bind(stored, lambda _: Return(_TRANSIENT)))]
+        branches: list[Branch] = [(late, Bind(stored, lambda _: Return(_TRANSIENT)))]
         for action, fails in self._escapes():
             kept = self._does("the backend has stored it"), on_error(stored, Return, fails)
             branches.append((action, Choice((self._does("the backend has nothing"), fails), kept)))

@@ -8,11 +8,12 @@ design has no such component, and batches in a stored queue that refuses data wh
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from functools import cache, partial
 from typing import Final, NamedTuple
 
 from spanproof.topics.processes.collector import flows, limits
-from spanproof.topics.processes.collector.configuration import Component, Queue
+from spanproof.topics.processes.collector.configuration import Component, Configuration, Queue
 from spanproof.topics.processes.collector.hazards import sizes
 from spanproof.topics.processes.collector.model import Model
 
@@ -29,6 +30,7 @@ class Site(NamedTuple):
         True  # whether all its receivers, or their clients, can repeat what is refused
     )
     batch_bytes: int = 0  # the largest batch that its backend is sure to take; 0 if not known
+    has_branches: bool = False  # whether a batcher before it also feeds another exporter
 
     @property
     def batchers(self) -> list[Component]:
@@ -48,19 +50,32 @@ class Site(NamedTuple):
 
 def find_sites(model: Model) -> dict[Component, Site]:
     """Those of both tiers."""
-    config = model.config
+    behind = find_sites(model.gateway.model) if model.gateway else {}
+    return behind | find_own_sites(model.config, model.target_of)
+
+
+def find_own_sites(
+    config: Configuration, find_target: Callable[[Component], Component | None] = lambda _: None
+) -> dict[Component, Site]:
+    """Those of one Collector; an exporter's target is its receiver in a gateway."""
     uses: dict[Component, list[flows.Stage]] = {}
     for stage in flows.stages(config):
         if stage.component.behaviour == "send" or stage.component.queue:
             uses.setdefault(stage.component, []).append(stage)
-    sites = find_sites(model.gateway.model) if model.gateway else {}
+    has_branches, sites = cache(partial(_has_branches, config)), {}
     for one, stages in uses.items():
         passed = [(c, s.pipeline.signal) for s in stages for c in flows.upstream(config, s)]
         holders = {other for other, signal in passed if holds_data(other, signal)}
         origins = flows.origins([other for other, _ in passed])
-        room = sizes.batch_room(one, model.target_of(one))
-        sites[one] = Site(tuple(sorted(holders)), all(map(_can_retry, origins)), room)
+        room = sizes.batch_room(one, find_target(one))
+        site = Site(tuple(sorted(holders)), all(map(_can_retry, origins)), room)
+        sites[one] = site._replace(has_branches=any(map(has_branches, site.batchers)))
     return sites
+
+
+def _has_branches(config: Configuration, holder: Component) -> bool:
+    after = (flows.downstream(config, stage) for stage in flows.uses(config, holder))
+    return any(sum(one.behaviour == "send" for one in passed) > 1 for passed in after)
 
 
 def _can_retry(receiver: Component) -> bool:

@@ -130,16 +130,16 @@ def _note_deadline(
 
 def _note_disk(one: Component, sites: Mapping[Component, Site]) -> Hazard:
     what = "loses acknowledged data from its queue if the disk is full, and no counter shows that"
-    return Hazard(one, "disk_full", "other", what, bounding_queue(one, sites))
+    return Hazard(one, "disk_full", "other", what, bounding_queue(one, sites, about=one))
 
 
-def bounding_queue(one: Component, sites: Mapping[Component, Site]) -> str:
+def bounding_queue(one: Component, sites: Mapping[Component, Site], about: Component) -> str:
     """How a stored queue stays smaller than its disk."""
     site, queue = sites.get(one, Site()), queueing.outermost(one)
     if queue and queue.sizer == "bytes":
         return f"keep the free disk space well above its queue_size of {queue.size:,.0f} bytes"
     if queueing.is_standard(one) and not site.should_block:
-        return advice.ending_waits([one], {one: site}, about=one)
+        return advice.ending_waits([one], {one: site}, about)
     return "keep queue_size, times the largest request, well below the free disk space"
 
 
