@@ -40,7 +40,8 @@ def parser() -> argparse.ArgumentParser:
         "Check traces for N+1 calls, lost context, retry storms, clock skew and other faults. "
         "Report each finding with its evidence, and a verdict: passed, failed or unknown.\n\n"
         "In recordings of threads, channels and actors, find data races, deadlocks and lost "
-        "messages. In logs of Raft and Paxos, find violations of the protocol's guarantees.",
+        "messages. In logs of Raft and Paxos, find violations of the protocol's guarantees. "
+        "From a Collector's configuration, log and own metrics, say where its data went.",
         _EPILOG,
     )
     parser.set_defaults(losses=(), is_dev=False)
@@ -171,9 +172,19 @@ def run(
     args: argparse.Namespace, write_text: Callable[[Report], Iterable[Line]] | None = None
 ) -> int:
     """`dev` has a text of its own."""
-    from spanproof.errors import SpanproofError, UsageError
+    from spanproof.cli import balance
 
     outputs = read_outputs(args, args.paths)
+    return balance.answer_or(args, outputs, lambda: _check_traces(args, outputs, write_text))
+
+
+def _check_traces(
+    args: argparse.Namespace,
+    outputs: list[Output],
+    write_text: Callable[[Report], Iterable[Line]] | None,
+) -> int:
+    from spanproof.errors import SpanproofError, UsageError
+
     output = outputs[0]
     options.report_config(args)
     if args.write_baseline:

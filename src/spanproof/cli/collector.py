@@ -112,7 +112,6 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.findings.verdicts import Verdict
     from spanproof.topics.processes.collector.wrappers import file_and_name
 
     _check_options(args)
@@ -121,10 +120,21 @@ def run(args: argparse.Namespace) -> int:
     output = options.output(args, inputs)
     models.check_emit_trace(args, inputs)
     reply = _reply(args)
-    forms: Forms = {"text": lambda: as_text(reply.lines), "json": lambda: reply.document}
-    status = output.write(Answer(forms, Verdict(reply.document["verdict"]).exit_status))
+    status = output.write(_as_answer(reply))
     models.emit_trace(args, reply.runs)
     return status
+
+
+def answer_by_default(path: str) -> Answer:
+    """What this command says of a file without any option."""
+    return _as_answer(_reply(parser().parse_args(["--", path])))
+
+
+def _as_answer(reply: _Reply) -> Answer:
+    from spanproof.findings.verdicts import Verdict
+
+    forms: Forms = {"text": lambda: as_text(reply.lines), "json": lambda: reply.document}
+    return Answer(forms, Verdict(reply.document["verdict"]).exit_status)
 
 
 def _check_options(args: argparse.Namespace) -> None:

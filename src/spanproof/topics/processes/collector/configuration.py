@@ -12,6 +12,7 @@ from spanproof.topics.processes.collector.deployments import Deployment, Service
 from spanproof.topics.processes.collector.nodes import Node, Place
 
 SECTIONS: Final = ("receivers", "processors", "exporters", "connectors", "extensions")
+_ABSENT: Final = Node(None, Place("", 0))
 Retry = Literal["off", "finite", "endless"]
 
 
@@ -180,6 +181,7 @@ class Configuration:
     deployment: Deployment = field(default_factory=Deployment)
     neighbours: tuple[Configuration, ...] = ()  # the other configurations in its file
     services: tuple[Service, ...] = ()  # all Kubernetes Services in its file
+    telemetry: Node = _ABSENT  # the service's settings for its own
     release: int | None = None  # 159 if v0.159.0 was selected; an image's tag selects nothing
 
     @property

@@ -40,6 +40,12 @@ def mistakes(config: Configuration) -> list[Mistake]:
     return [one._replace(certain=not partial or one.kind in _SURPLUS) for one in found]
 
 
+def find_broken_graph(config: Configuration) -> Mistake | None:
+    """The first mistake because of which no data can be followed through the pipelines."""
+    rules = (_empty, _undefined, _ambiguous, _connectors, _cycle)
+    return next(chain(*(rule(config) for rule in rules)), None)
+
+
 def _empty(config: Configuration) -> Iterator[Mistake]:
     for pipeline in config.pipelines:
         for role, listed in (("receiver", pipeline.receivers), ("exporter", pipeline.exporters)):

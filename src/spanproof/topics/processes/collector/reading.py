@@ -65,6 +65,7 @@ def configuration(
         notes=tuple(dict.fromkeys(settings.notes)),
         refused=tuple(dict.fromkeys(settings.mistakes)),
         extensions=bodies["extension"],
+        telemetry=root.at("service", "telemetry"),
         release=release.selected,
     )
 

@@ -1,0 +1,147 @@
+"""`spanproof check CONFIG LOG METRICS`: whether the input is a Collector's own, and its answer."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import stat
+import sys
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack, nullcontext
+from pathlib import Path
+from typing import Final
+
+from spanproof.cli.answers import Answer, Forms, Output, as_text
+from spanproof.cli.progress import doing
+from spanproof.errors import NotATraceError, UsageError
+from spanproof.formats import collector_files
+from spanproof.formats.collector_files import File
+
+_FOR_OTHER_INPUT: Final = ("monitor", "log_regex", "log_map", "trace")
+_FOR_FINDINGS: Final = ("only", "ignore", "baseline", "write_baseline", "checks")
+_FILES_MAX: Final = 200  # among more paths than these, nobody means one Collector
+
+
+def answer_or(args: argparse.Namespace, outputs: Sequence[Output], check: Callable[[], int]) -> int:
+    """The answer for a Collector's own files; for any other input, that of `check`."""
+    is_other = any(getattr(args, option, None) for option in _FOR_OTHER_INPUT)
+    if is_other or len(args.paths) > _FILES_MAX:
+        return check()
+    with ExitStack() as stack:
+        files = _identify(args.paths, stack)
+        if _is_collectors(files, keep_going=args.keep_going):
+            return _answer(args, outputs, files)
+        try:
+            return check()
+        except NotATraceError:
+            if not (files := _reconsider(files)):
+                raise
+        return _answer(args, outputs, files)
+
+
+def _identify(names: Sequence[str], stack: ExitStack) -> list[File]:
+    """A pipe can be read once, so it is copied, but only if something shows that it is ours."""
+    pipes = {name for name in names if name == "-" or _is_pipe(name)}
+    files = {
+        name: collector_files.identify(name, Path(name)) for name in names if name not in pipes
+    }
+    is_ours = any(file.kind in ("configuration", "scrape") for file in files.values())
+    for name in pipes:
+        if is_ours or (name == "-" and collector_files.find_kind(_peek())):
+            files[name] = collector_files.identify(name, _copy(name, stack))
+    return [files.get(name, File(name, Path(name), "other")) for name in dict.fromkeys(names)]
+
+
+def _is_pipe(name: str) -> bool:
+    try:
+        return stat.S_ISFIFO(Path(name).stat().st_mode)
+    except (OSError, ValueError):
+        return False
+
+
+def _peek() -> bytes:
+    peek = getattr(getattr(sys.stdin, "buffer", None), "peek", None)
+    try:
+        return bytes(peek(collector_files.HEAD_BYTES)) if peek else b""
+    except (OSError, ValueError):  # the reader of traces says what is wrong
+        return b""
+
+
+def _copy(name: str, stack: ExitStack) -> Path:
+    """Standard input then reads the copy, in case it holds spans after all."""
+    from shutil import copyfileobj
+    from tempfile import TemporaryDirectory
+
+    path = Path(stack.enter_context(TemporaryDirectory(prefix="spanproof-"))) / "input"
+    doing(f"reading {'standard input' if name == '-' else name}")
+    try:
+        source = nullcontext(sys.stdin.buffer) if name == "-" else Path(name).open("rb")  # noqa: SIM115
+        with source as pipe, path.open("wb") as copy:
+            copyfileobj(pipe, copy)
+    except OSError as error:
+        hint = "save it to a file first, or set TMPDIR to a folder with more room"
+        raise UsageError(f"{name} could not be copied: {error.strerror or error}", hint) from None
+    if name == "-":
+        stack.callback(setattr, sys, "stdin", sys.stdin)
+        sys.stdin = stack.enter_context(path.open())
+    return path
+
+
+def _is_collectors(files: Sequence[File], *, keep_going: bool) -> bool:
+    kinds = {file.kind for file in files}
+    if "other" in kinds or ("text" in kinds and keep_going):
+        return False
+    if not kinds & {"configuration", "scrape"}:  # logs alone may hold spans
+        return kinds == {"log"} and not any(map(collector_files.may_hold_spans, files))
+    return not keep_going or not any(map(collector_files.may_hold_spans, files))
+
+
+def _reconsider(files: Sequence[File]) -> list[File]:
+    """A Collector's files among an input in which no trace was found."""
+    if len(files) == 1 and os.path.isdir(files[0].name):  # noqa: PTH112 - False for any OSError
+        within = sorted(files[0].path.iterdir())[:_FILES_MAX]
+        found = (collector_files.identify(str(path), path) for path in within)
+        return [file for file in found if file.is_collectors]
+    own = [file for file in files if file.is_collectors]
+    others = [file for file in files if not file.is_collectors]
+    if others and any(file.kind != "log" for file in own):
+        raise UsageError(
+            f"{own[0].name} belongs to a Collector, but {others[0].name} is not its log or metrics",
+            "check a Collector's own files and traces in separate commands",
+        )
+    return [] if others else own
+
+
+def _answer(args: argparse.Namespace, outputs: Sequence[Output], files: Sequence[File]) -> int:
+    for option in _FOR_FINDINGS:
+        if getattr(args, option):
+            flag = "--check" if option == "checks" else f"--{option.replace('_', '-')}"
+            raise UsageError(f"{flag} does not apply to a Collector's own files", "remove it")
+    answer = _ask(files)
+    for output in outputs:
+        if output.format not in answer.forms:
+            message = f"the format {output.format} is not available for these files"
+            raise UsageError(message, f"use --format {'|'.join(answer.forms)}")
+    for output in outputs[1:]:
+        output.write(answer._replace(summary=""))
+    return outputs[0].write(answer)
+
+
+def _ask(files: Sequence[File]) -> Answer:
+    from spanproof.cli import collector
+    from spanproof.topics.processes.collector.balance import documents, page, text
+    from spanproof.topics.processes.collector.balance.loading import read_balance
+
+    configs = [file.name for file in files if file.kind == "configuration"]
+    if configs[1:]:
+        hint = "give one Collector's files at a time; spanproof collector can merge and compare"
+        raise UsageError(f"{configs[0]} and {configs[1]} are both configurations", hint)
+    if len(files) == len(configs):
+        return collector.answer_by_default(configs[0])
+    balance = read_balance(files, doing)
+    forms: Forms = {
+        "text": lambda: as_text(text.write_lines(balance)),
+        "json": lambda: documents.make_document(balance),
+        "html": lambda: page.render(balance),
+    }
+    return Answer(forms, balance.verdict.exit_status, balance.verdict.word)

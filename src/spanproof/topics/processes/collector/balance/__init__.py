@@ -1,0 +1,7 @@
+"""Where a running Collector's data went, from its configuration, its log and its own metrics.
+
+`log.py` and `scrape.py` read what the Collector wrote into the values of `telemetry.py`.
+`layout.py` says where an error ends, and `flow.py` how much data passed each point. `failures.py`
+and `holding.py` make an entry of each thing that happened, and `rows.py` makes the table.
+`account.py` puts these together, and the other modules word them.
+"""

@@ -1,0 +1,111 @@
+"""What the given files cannot show, and which of that keeps the check from passing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from spanproof.findings.durations import plural
+from spanproof.topics.processes.collector.balance.result import Gap
+from spanproof.topics.processes.collector.balance.telemetry import Life, Subject
+from spanproof.topics.processes.collector.configuration import Configuration
+from spanproof.topics.processes.collector.problems import listed
+
+
+def list_gaps(config: Configuration | None, lives: Sequence[Life]) -> Iterator[Gap]:
+    yield from _of_scrapes(lives)
+    yield from _of_logs(lives)
+    yield from _of_messages(lives)
+    yield Gap(
+        "a request that is too large or malformed for its receiver is in no counter and no log",
+        "look for errors in the clients' logs; the limits are max_recv_msg_size_mib (4 MiB) "
+        "and max_request_body_size (20 MiB)",
+    )
+    if config:
+        yield from _of_waits(config)
+        yield from _of_strangers(config, lives)
+    else:
+        yield Gap("without the configuration, the pipelines are not known, and the help is general")
+
+
+def _of_scrapes(lives: Sequence[Life]) -> Iterator[Gap]:
+    scrapes = [life.scrape for life in lives if life.scrape]
+    if not scrapes:
+        yield Gap(
+            "without the Collector's own metrics, nothing shows that data was delivered",
+            "save its /metrics page, by default on port 8888, and add that file",
+            uncertain=True,
+        )
+    elif not any(
+        series.name in ("accepted", "refused", "sent") for one in scrapes for series in one.values
+    ):
+        yield Gap(
+            "the metrics count no data, so either none has arrived or their level is too low",
+            "scrape again after some traffic, with service.telemetry.metrics.level: normal",
+            uncertain=True,
+        )
+    if any(life.scrape and life.has_stopped for life in lives):
+        yield Gap("what arrived or was delivered between the last scrape and the shutdown")
+
+
+def _of_logs(lives: Sequence[Life]) -> Iterator[Gap]:
+    if any(life.scrape and not life.is_logged for life in lives):
+        has_log = any(life.is_logged for life in lives)
+        lack = (
+            "the log has no line of the scraped process; only that" if has_log else "only the log"
+        )
+        yield Gap(f"{lack} shows partial successes, items too large for a batch, and a full disk")
+    if any(life.is_logged and not life.has_start for life in lives):
+        yield Gap("the log lacks the Collector's start, so its numbers are lower bounds")
+    if any(life.sampled - {"retried", "printed"} for life in lives):
+        yield Gap(
+            "the log is sampled, so its numbers are lower bounds",
+            "set service.telemetry.logs.sampling.enabled: false",
+        )
+
+
+def _of_messages(lives: Sequence[Life]) -> Iterator[Gap]:
+    retried = (topic for life in lives for topic in life.find("retried"))
+    if late := listed(topic.subject.name for topic in retried if topic.cause == "timeout"):
+        yield Gap(f"whether the backend of {late} stored requests that timed out and were repeated")
+    if others := [said for life in lives for said in life.find("unknown").values()]:
+        n_lines, first = sum(said.n_lines for said in others), others[0]
+        place = f"{first.path}:{first.line}"
+        yield Gap(f"the effect of {plural(n_lines, 'other error')}, such as {place}: {first.error}")
+    if any(life.find("printed") for life in lives):
+        yield Gap(
+            "the spans themselves",
+            "to check them, give the debug exporter `verbosity: detailed`, and check the log alone",
+        )
+
+
+def _of_waits(config: Configuration) -> Iterator[Gap]:
+    """A call that is accepted after its client has gone counts like any other."""
+    if waiting := listed(one.name for one in config.used("exporter").values() if one.holds_caller):
+        yield Gap(f"whether clients gave up waiting for {waiting}, and sent the same data again")
+
+
+def _of_strangers(config: Configuration, lives: Sequence[Life]) -> Iterator[Gap]:
+    """Components that ran, but that the configuration does not use."""
+    scrapes = (scrape for life in lives for scrape in life.scrapes)
+    ran = {
+        series.subject
+        for scrape in scrapes
+        for series in scrape.values
+        if series.name != "traces_seen"
+    }
+    ran |= {topic.subject for life in lives for topic in life.messages}
+    strangers = sorted(one for one in ran if _is_stranger(one, config))
+    if strangers:
+        yield Gap(
+            f"the pipelines of {listed(strangers)}, which the configuration does not use",
+            "give the configuration that this Collector ran with",
+            uncertain=True,
+        )
+
+
+def _is_stranger(subject: Subject, config: Configuration) -> bool:
+    return (
+        subject.role in ("receiver", "exporter")
+        and bool(subject.name)
+        and subject[:2] not in config.components
+    )

@@ -1,0 +1,220 @@
+"""What no error reports: data that waits, is dropped or repeated, or ends with its process."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from spanproof.topics.processes.collector.balance.failures import quote_log, read_counter
+from spanproof.topics.processes.collector.balance.flow import Flow
+from spanproof.topics.processes.collector.balance.layout import Layout
+from spanproof.topics.processes.collector.balance.result import (
+    Amount,
+    Counted,
+    Entry,
+    Evidence,
+    Restarted,
+    count_items,
+)
+from spanproof.topics.processes.collector.balance.telemetry import Life, Scrape, Subject
+from spanproof.topics.processes.collector.configuration import Configuration
+
+COLLECTOR: Final = Subject("Collector", "", "")
+_FILLING: Final = 0.5  # of its capacity; a queue that is this full is named without another sign
+_GROWTH_MIN: Final = 10  # requests; the consumers alone can hold that many, by default
+# With these, a trace that was decided early can be counted as evicted (contrib, processor.go).
+_DECIDING_EARLY: Final = ("decision_wait_after_root_received", "sampling_strategy")
+
+
+class Holdings:
+    """The entries that need the last scrape of a process."""
+
+    def __init__(self, life: Life, scrape: Scrape, layout: Layout, flow: Flow) -> None:
+        self._life, self._scrape, self._layout, self._flow = life, scrape, layout, flow
+
+    def list_entries(self, failures: Sequence[Entry]) -> Iterator[Entry]:
+        for processor in self._layout.list_subjects("processor"):
+            yield from self._of_selection(processor)
+            yield from self._of_evictions(processor)
+        for exporter in self._layout.list_subjects("exporter"):
+            yield from self._of_disk(exporter)
+            yield from self._of_duplicates(exporter, failures)
+            if not self._life.has_ended or self._has_grown(exporter):
+                yield from self._of_backlog(exporter)
+
+    def list_in_memory(self) -> Iterator[tuple[Subject, Amount]]:
+        """What a kill right after the scrape would have lost."""
+        for passage in self._flow.passages.values():
+            yield from ((one, count_items(n, one.signal)) for one, n in passage.in_batch.items())
+        for processor in self._layout.list_subjects("processor"):
+            yield processor, self.count_undecided(processor)
+        for subject in (
+            *self._layout.list_subjects("processor"),
+            *self._layout.list_subjects("exporter"),
+        ):
+            if self._layout.find_queueing(subject) in ("memory", "unseen"):
+                yield from (
+                    (subject, amount) for amount in filter(None, [self._count_queued(subject)])
+                )
+
+    def count_undecided(self, sampler: Subject) -> Amount:
+        n_seen, n_decided, n_evicted = self._count_traces(sampler)
+        return Amount(max(n_seen - n_decided - n_evicted, 0), "trace")
+
+    def _count_traces(self, sampler: Subject) -> list[int]:
+        names = ("traces_seen", "traces_decided", "traces_evicted")
+        return [self._scrape.count(name, sampler) for name in names]
+
+    def _of_selection(self, processor: Subject) -> Iterator[Entry]:
+        if n := self._flow.count_dropped(processor):
+            is_filter = self._scrape.has("filtered", processor)
+            names = ["filtered"] if is_filter else ["incoming", "outgoing"]
+            cause, amount = "filtered" if is_filter else "sampled", count_items(n, processor.signal)
+            yield Entry("dropped", processor, cause, amount, self._cite(processor, *names))
+        if n := self._scrape.count("traces_unsampled", processor):
+            evidence = self._cite(processor, "traces_unsampled")
+            yield Entry("dropped", processor, "sampled", Amount(n, "trace"), evidence)
+
+    def _of_evictions(self, sampler: Subject) -> Iterator[Entry]:
+        n_seen, n_decided, n_evicted = self._count_traces(sampler)
+        if not n_evicted:
+            return
+        component, evidence = self._layout.find(sampler), self._cite(sampler, "traces_evicted")
+        decides_early = component and not component.body.fields.keys().isdisjoint(_DECIDING_EARLY)
+        if decides_early or n_decided + n_evicted > n_seen:
+            yield Entry(
+                "doubtful", sampler, "evicted", Amount(n_evicted, "trace", "at_most"), evidence
+            )
+        else:
+            yield Entry("lost", sampler, "evicted", Amount(n_evicted, "trace"), evidence)
+
+    def _of_disk(self, exporter: Subject) -> Iterator[Entry]:
+        """A queue that cannot write skips requests. Once it is empty, they are what is missing."""
+        for topic in self._life.find("undeleted", exporter):
+            logged, queue = quote_log(self._life, topic), self._flow.measure_queue(exporter)
+            n_queued = self._count_reached(exporter)
+            if n_queued is None or queue is None or queue.n:
+                yield doubt_disk(exporter, logged)
+            elif n_queued > 0:
+                evidence: tuple[Evidence, ...] = (
+                    *self._cite(exporter, "sent", "queue_size"),
+                    logged,
+                )
+                yield Entry(
+                    "lost", exporter, "skipped", count_items(n_queued, exporter.signal), evidence
+                )
+
+    def _of_duplicates(self, exporter: Subject, failures: Sequence[Entry]) -> Iterator[Entry]:
+        """It has sent more than was accepted, while another branch made the receiver refuse."""
+        n_extra = -(self._flow.count_pending(exporter) or 0)
+        pipelines = self._flow.list_pipelines(exporter)
+        receivers = {name for one in pipelines for name, _ in one.receivers}
+        for entry in failures:
+            other = entry.origin
+            is_sibling = (
+                other.role == "exporter" and other != exporter and other.signal == exporter.signal
+            )
+            if not (n_extra > 0 and is_sibling and entry.fate == "refused"):
+                continue
+            keepers = {one.name for one in self._layout.find_ends(other).keepers}
+            if keepers & (
+                receivers | {one.name for one in self._layout.find_ends(exporter).keepers}
+            ):
+                amount = count_items(min(n_extra, entry.amount.n), exporter.signal)
+                evidence = self._cite(exporter, "sent")
+                yield Entry("duplicated", exporter, "resent", amount, evidence, refuser=other.name)
+                return
+
+    def _of_backlog(self, exporter: Subject) -> Iterator[Entry]:
+        """Only a queue with a sign of trouble: every busy one holds some data."""
+        if not (queue := self._flow.measure_queue(exporter)) or not queue.n:
+            return
+        retries = self._life.find("retried", exporter)
+        is_filling = queue.n >= _FILLING * self._scrape.count("queue_capacity", exporter)
+        is_retrying = any(one.is_recent or not self._life.has_start for one in retries.values())
+        if not (is_retrying or is_filling or self._has_grown(exporter)):
+            return
+        cause = "retrying" if is_retrying else "behind"
+        logged = [quote_log(self._life, topic) for topic in retries if is_retrying]
+        evidence: tuple[Evidence, ...] = (
+            *self._cite(exporter, "queue_size", "queue_capacity"),
+            *logged[:1],
+        )
+        yield Entry("held", exporter, cause, self._count_queued(exporter) or queue, evidence)
+
+    def _has_grown(self, exporter: Subject) -> bool:
+        """A queue that batches grows until each flush, so that is no sign."""
+        size, component = (
+            read_counter(self._life, "queue_size", exporter),
+            self._layout.find(exporter),
+        )
+        if not size or size.earlier is None:
+            return False
+        if component and "batch" in component.body.at(component.facts.queue_key).fields:
+            return False
+        queue = self._flow.measure_queue(exporter)
+        counts_requests = queue and queue.unit in ("request", "queue slot")
+        return bool(counts_requests) and size.value - size.earlier > _GROWTH_MIN
+
+    def _count_queued(self, subject: Subject) -> Amount | None:
+        """In items if the balance gives them, and otherwise in the unit of its gauge."""
+        queue, n_pending = self._flow.measure_queue(subject), self._flow.count_pending(subject)
+        if not (queue and queue.n) or queue.unit == count_items(0, subject.signal).unit:
+            return queue
+        if n_pending is None or self._flow.has_refusals(subject):
+            return queue
+        if (n_reached := self._count_reached(subject)) is None:  # a part may be in a processor
+            return count_items(n_pending, subject.signal, "at_most") if n_pending > 0 else queue
+        return count_items(n_reached, subject.signal) if n_reached > 0 else queue
+
+    def _count_reached(self, exporter: Subject) -> int | None:
+        """The items that have reached it, and that it has neither sent nor reported as lost."""
+        if (n_pending := self._flow.count_pending(exporter)) is None:
+            return None
+        n_before = self._flow.count_in_batches(exporter)
+        return None if n_before is None else n_pending - n_before
+
+    def _cite(self, subject: Subject, *names: str) -> tuple[Counted, ...]:
+        counters = (
+            read_counter(self._life, name, subject)
+            for name in names
+            if self._scrape.has(name, subject)
+        )
+        return tuple(filter(None, counters))
+
+
+def doubt_disk(exporter: Subject, logged: Evidence) -> Entry:
+    return Entry(
+        "doubtful", exporter, "skipped", count_items(0, exporter.signal, "at_least"), (logged,)
+    )
+
+
+def list_unfinished(life: Life, layout: Layout, holdings: Holdings | None) -> Iterator[Entry]:
+    """A process that did not shut down. No file shows how much it sent after its last scrape."""
+    if not (cause := _name_ending(life)):
+        return
+    evidence = (Restarted(life.stopping, life.replaced),) if life.is_logged else ()
+    held = [pair for pair in holdings.list_in_memory() if pair[1].n] if holdings else []
+    if life.is_logged and not held:  # more may have arrived since
+        held = [(one, count_items(0, "", "at_least")) for one in _list_memory(layout.config)]
+    for subject, amount in held:
+        yield Entry("doubtful", subject, cause, amount, evidence)
+
+
+def _name_ending(life: Life) -> str:
+    if life.stopping:
+        return "hang"
+    if life.replaced:
+        return "crash"
+    return "vanished" if life.has_successor and not life.is_logged else ""
+
+
+def _list_memory(config: Configuration | None) -> Iterator[Subject]:
+    """The components that acknowledge data while it is only in memory."""
+    if not config:
+        yield COLLECTOR
+    for one in sorted(config.components.values()) if config else ():
+        queue = one.front or one.queue
+        is_volatile = queue and not (queue.storage or queue.waits)
+        if is_volatile or one.holds or one.behaviour in ("hold", "aggregate"):
+            yield Subject(one.role, one.name, "")

@@ -1,0 +1,128 @@
+"""Where an error ends: in a buffer that has acknowledged the data, or with whoever sent it.
+
+The configuration says so exactly. For a component that it lacks, the layout is what the log and the
+counters of one process give away.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final, Literal, NamedTuple
+
+from spanproof.topics.processes.collector import flows
+from spanproof.topics.processes.collector.balance.telemetry import Life, Subject
+from spanproof.topics.processes.collector.configuration import Component, Configuration
+from spanproof.topics.processes.collector.queueing import holds_data
+
+Queueing = Literal[
+    "none",  # its caller gets the backend's error
+    "waits",  # the same, by wait_for_result
+    "memory",
+    "stored",
+    "unseen",  # in memory or stored: the files do not say which
+]
+BUFFERED: Final = ("memory", "stored", "unseen")
+QUEUE_CAUSES: Final = ("queue_full", "too_large", "disk_full")
+_BACKEND_CAUSES: Final = ("permanent", "oversized", "retry_exhausted", "not_retried")
+_OF_HOLDERS: Final = ("batchers", "batched", "traces_seen", "queue_capacity")
+
+
+class Ends(NamedTuple):
+    """All that can get a component's error, and does not pass it on."""
+
+    losers: tuple[Subject, ...] = ()  # they only log it
+    keepers: tuple[Subject, ...] = ()  # receivers whose client or source still has the data
+    has_failover: bool = False
+    is_guessed: bool = False  # whether there may be others, since there is no configuration
+
+
+class Layout:
+    def __init__(self, config: Configuration | None, life: Life) -> None:
+        self.config, self._life = config, life
+
+    def find(self, subject: Subject) -> Component | None:
+        """The component, if the configuration uses it for that signal."""
+        return next((stage.component for stage in self._stages(subject)), None)
+
+    def list_subjects(self, role: str) -> list[Subject]:
+        """Those that the log or the counters name."""
+        counted = (
+            (series.subject for series in self._life.scrape.values) if self._life.scrape else ()
+        )
+        logged = (topic.subject for topic in self._life.messages)
+        return sorted({one for one in (*counted, *logged) if one.role == role and one.name})
+
+    def find_queueing(self, subject: Subject) -> Queueing:
+        if not (component := self.find(subject)):
+            return self._guess_queueing(subject)
+        if not (queue := component.front or component.queue):
+            return "none"
+        if queue.waits:
+            return "waits"
+        return "stored" if queue.storage else "memory"
+
+    def find_ends(self, subject: Subject) -> Ends:
+        if not (self.config and (stages := list(self._stages(subject)))):
+            keepers = [
+                one for one in self.list_subjects("receiver") if one.signal == subject.signal
+            ]
+            return Ends(self._guess_holders(subject), tuple(keepers), is_guessed=True)
+
+        def is_end(one: Component) -> bool:
+            return holds_data(one, subject.signal) or one.behaviour == "failover"
+
+        passed = {one for stage in stages for one in flows.upstream(self.config, stage, is_end)}
+        receivers = sorted(flows.origins(list(passed)))
+        losers = [one for one in sorted(passed) if holds_data(one, subject.signal)]
+        losers += [one for one in receivers if not _keeps(one)]
+        return Ends(
+            tuple(Subject(one.role, one.name, subject.signal) for one in losers),
+            tuple(Subject(one.role, one.name, subject.signal) for one in filter(_keeps, receivers)),
+            any(one.behaviour == "failover" for one in passed),
+        )
+
+    def _stages(self, subject: Subject) -> Iterator[flows.Stage]:
+        for stage in flows.stages(self.config) if self.config else ():
+            is_named = (stage.component.role, stage.component.name) == subject[:2]
+            if is_named and subject.signal in ("", stage.pipeline.signal):
+                yield stage
+
+    def _guess_queueing(self, subject: Subject) -> Queueing:
+        life = self._life
+        rejections = {topic.cause for topic in life.find("rejected", subject)}
+        if life.find("stored", subject) or "disk_full" in rejections:
+            return "stored"
+        has_gauge = life.scrape and life.scrape.has("queue_capacity", subject)
+        if not (has_gauge or life.find("dropped", subject) or rejections & {*QUEUE_CAUSES}):
+            return "none"
+        if rejections & {*_BACKEND_CAUSES} or self._may_return_failures(subject):
+            return "waits"
+        return "memory" if life.has_start else "unseen"  # a stored queue reports at its start
+
+    def _may_return_failures(self, subject: Subject) -> bool:
+        """With wait_for_result, a failure is counted twice, and its data is not accepted."""
+        if self._life.is_logged or not (scrape := self._life.scrape):
+            return False
+        receivers = [one for one in self.list_subjects("receiver") if one.signal == subject.signal]
+        n_accepted = sum(scrape.count("accepted", one) for one in receivers)
+        n_failed, n_sent = scrape.count("send_failed", subject), scrape.count("sent", subject)
+        is_counted_twice = 0 < n_failed <= scrape.count("enqueue_failed", subject)
+        return is_counted_twice and n_accepted < n_sent + n_failed
+
+    def _guess_holders(self, subject: Subject) -> tuple[Subject, ...]:
+        """Those that have logged a failure, or else all that have the counters of a holder."""
+        life = self._life
+        found = [topic.subject for topic in (*life.find("unsent"), *life.find("dropped"))]
+        found = [one for one in found if one.role != "exporter"]
+        if life.scrape and not found:
+            found = [series.subject for series in life.scrape.values if series.name in _OF_HOLDERS]
+        fitting = (
+            one for one in found if one.role != "exporter" and one.signal in ("", subject.signal)
+        )
+        named = {one._replace(signal=subject.signal) for one in fitting}
+        return tuple(sorted(named - {subject}))
+
+
+def _keeps(receiver: Component) -> bool:
+    """One with limited retries keeps the data at first, so a single error is no proof of a loss."""
+    return receiver.behaviour == "push" or receiver.retry != "off"

@@ -1,0 +1,275 @@
+"""A Collector's log, as text or JSON and behind any prefix, summed up for each of its processes.
+
+One pass, in memory that does not grow with the log: only the lines that matter are decoded, and of
+equal messages only a sum is kept.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from collections import deque
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from typing import Final, NamedTuple
+
+import msgspec
+
+from spanproof.topics.processes.collector.balance.messages import (
+    BEGINNINGS,
+    LineKind,
+    count_unsplit,
+    find_cause,
+)
+from spanproof.topics.processes.collector.balance.telemetry import (
+    SAMPLING_FIRST,
+    SAMPLING_TICK_S,
+    Life,
+    Mark,
+    MessageKind,
+    Messages,
+    Subject,
+    Topic,
+)
+
+_KNOWN: Final = "|".join(map(re.escape, BEGINNINGS))
+_CANDIDATE: Final = re.compile(f'(?:{_KNOWN}|error(?=\\\\?[\\t"t]| {{2}}))[^\n]*+'.encode())
+_MESSAGE: Final = re.compile(_KNOWN)
+_COLOUR: Final = re.compile(rb"\x1b\[[0-9;]{0,32}m")
+_TEXT: Final = re.compile(  # the time, the level, the caller if it is logged, and the message
+    r"(\d{4}-\d\d-\d\dT[\d:.]++(?:Z|[+-][\d:]++)?|\d[\d.]++e\+09)\s++"
+    r"(?i:(debug|info|warn|error))\s++(?:\S++(?<=\d)\s++)?"
+)
+_STREAM: Final = re.compile(r"\[[^\]\n]{1,300}\]|[\w.-]{1,200}\s*+\|")  # of kubectl, of Compose
+_DOCKER: Final = b'{"log":"'
+_ERROR_MAX: Final = 2000
+_LIVES_MAX: Final = 200  # without a scrape; older ones are added up
+_TOPICS_MAX: Final = 5000  # of one process
+
+
+class _Resource(msgspec.Struct, gc=False):
+    instance: str = msgspec.field(name="service.instance.id", default="")
+    version: str = msgspec.field(name="service.version", default="")
+
+
+class _Fields(msgspec.Struct, gc=False):
+    """`kind`, `name` and `data_type` are the names before v0.120.0."""
+
+    level: str = ""
+    ts: str | float = ""
+    msg: str = ""
+    resource: _Resource = msgspec.field(default_factory=_Resource)
+    role: str = msgspec.field(name="otelcol.component.kind", default="")
+    component: str = msgspec.field(name="otelcol.component.id", default="")
+    signal: str = msgspec.field(name="otelcol.signal", default="")
+    kind: str = ""
+    name: str = ""
+    data_type: str = ""
+    pipeline: str = ""
+    version: str = msgspec.field(name="Version", default="")
+    error: str = ""
+    message: str = ""
+    dropped_items: int = 0
+    rejected_items: int = 0
+    dropped_spans: int = 0
+    dropped_data_points: int = 0
+    dropped_log_records: int = 0
+    dropped_profiles: int = 0
+    dropped_samples: int = 0
+    n_stored: int = msgspec.field(name="itemsSize", default=0)
+
+    @property
+    def subject(self) -> Subject:
+        signal = self.signal or self.data_type or self.pipeline.partition("/")[0]
+        return Subject(
+            (self.role or self.kind).lower(), self.component or self.name, signal.lower()
+        )
+
+    @property
+    def n_items(self) -> int:
+        of_signals = self.dropped_spans + self.dropped_data_points + self.dropped_log_records
+        of_profiles = self.dropped_profiles + self.dropped_samples
+        return self.dropped_items + self.rejected_items + self.n_stored + of_signals + of_profiles
+
+
+class _Wrapped(msgspec.Struct):
+    """A line of Docker's json-file driver."""
+
+    log: str
+
+
+_decode: Final = msgspec.json.Decoder(_Fields).decode
+
+
+class _Line(NamedTuple):
+    kind: LineKind
+    stream: str
+    time: float  # NaN if it is not known
+    fields: _Fields
+
+
+@dataclass(slots=True)
+class _Open:
+    """A process whose lines may go on."""
+
+    life: Life
+    scraped_at: float = math.nan
+    last_time: float = math.nan
+    recent: dict[MessageKind, deque[float]] = field(default_factory=dict)
+
+
+class LogReader:
+    """Takes the whole lines of one file. `uptimes` has each instance's age at its last scrape."""
+
+    def __init__(self, path: str, uptimes: Mapping[str, float]) -> None:
+        self.broken: Mark | None = None  # the first message whose fields cannot be read
+        self._path, self._uptimes, self._n_lines = path, uptimes, 0
+        self._open: dict[tuple[str, str], _Open] = {}  # by stream and instance
+        self._latest: dict[str, _Open] = {}  # by stream
+        self._older: Life | None = None
+
+    @property
+    def lives(self) -> list[Life]:
+        return [*filter(None, [self._older]), *(one.life for one in self._open.values())]
+
+    def take(self, chunk: bytes) -> None:
+        text, counted = _COLOUR.sub(b"", chunk) if b"\x1b" in chunk else chunk, 0
+        for found in _CANDIDATE.finditer(text):
+            begin = text.rfind(b"\n", 0, found.start()) + 1
+            self._n_lines += text.count(b"\n", counted, begin)
+            counted = begin
+            if line := self._parse(text[begin : found.end()]):
+                self._take_line(line)
+        self._n_lines += text.count(b"\n", counted)
+
+    @property
+    def _here(self) -> Mark:
+        return Mark(self._path, self._n_lines + 1)
+
+    def _parse(self, raw: bytes) -> _Line | None:
+        """None for another program's line, or one that says nothing about data."""
+        text = _unwrap(raw) if raw.startswith(_DOCKER) else raw.decode(errors="replace")
+        begin = text.find('{"')
+        head = _TEXT.search(text, 0, begin if begin >= 0 else len(text))
+        fields = _read_fields(text[begin:] if begin >= 0 else "{}")
+        if fields is None:
+            if _MESSAGE.search(text) and (head or '"msg"' in text):
+                self.broken = self.broken or self._here
+            return None
+        if head:
+            fields.ts, fields.level, fields.msg = head[1], head[2], text[head.end() : begin]
+        if not (kind := _classify(fields)):
+            return None
+        stream = _STREAM.match(text)
+        return _Line(kind, stream[0] if stream else "", _parse_time(fields.ts), fields)
+
+    def _take_line(self, line: _Line) -> None:
+        process = self._find_process(line)
+        life, process.last_time = process.life, line.time
+        life.replaced = None  # it is still running, beside another replica
+        match line.kind:
+            case "start":
+                life.has_start, life.version = True, line.fields.version
+                process.scraped_at = line.time + self._uptimes.get(life.instance, math.nan)
+            case "stopping":
+                life.stopping = self._here
+            case "stopped":
+                life.stopping, life.has_stopped = None, True
+            case kind:
+                self._count(process, kind, line)
+
+    def _find_process(self, line: _Line) -> _Open:
+        resource, previous = line.fields.resource, self._latest.get(line.stream)
+        process = self._open.get(key := (line.stream, resource.instance))
+        if process and line.kind != "start":
+            return process
+        if process and _is_starting(process.life):
+            return process
+        if previous and not previous.life.has_stopped and not line.time < previous.last_time:
+            previous.life.replaced = self._here
+        if process:
+            self._close(key)
+        elif len(self._open) > _LIVES_MAX + len(self._uptimes):
+            self._close(next(one for one in self._open if one[1] not in self._uptimes))
+        life = Life(resource.instance, resource.version, is_logged=True)
+        self._open[key] = self._latest[line.stream] = process = _Open(life)
+        return process
+
+    def _close(self, key: tuple[str, str]) -> None:
+        process = self._open.pop(key)
+        if self._latest.get(key[0]) is process:
+            del self._latest[key[0]]
+        if self._older:
+            self._older.absorb(process.life)
+        else:
+            self._older, process.life.instance = process.life, ""
+
+    def _count(self, process: _Open, kind: MessageKind, line: _Line) -> None:
+        fields, known = line.fields, process.life.messages
+        error = (fields.error or fields.message)[:_ERROR_MAX]
+        topic = Topic(kind, fields.subject, find_cause(kind, error))
+        if not (messages := known.get(topic)):
+            if len(known) >= _TOPICS_MAX:
+                self.broken = self.broken or self._here
+                return
+            said = f"{fields.msg.strip()} {error}".strip() if kind == "unknown" else error
+            messages = known[topic] = Messages(*self._here, said[:_ERROR_MAX])
+        n_items = count_unsplit(error) if kind == "unsplit" else max(fields.n_items, 0)
+        messages.n_lines += 1
+        messages.n_items += n_items
+        if line.time > process.scraped_at:
+            messages.n_items_later += n_items
+        messages.is_recent = line.time > process.scraped_at - SAMPLING_TICK_S
+        _note_sampling(process, kind, line.time)
+
+
+def _note_sampling(process: _Open, kind: MessageKind, time: float) -> None:
+    """The sampler counts by text alone, so one component's messages can hide another's."""
+    if (recent := process.recent.get(kind)) is None:
+        recent = process.recent[kind] = deque(maxlen=SAMPLING_FIRST)
+    recent.append(time)
+    if len(recent) == SAMPLING_FIRST and not time - recent[0] > SAMPLING_TICK_S:
+        process.life.sampled.add(kind)
+
+
+def _is_starting(life: Life) -> bool:
+    """A component can log an error while it is built, before the line of the start."""
+    kinds = {topic.kind for topic in life.messages}
+    return kinds <= {"unknown"} and not (life.has_start or life.has_stopped or life.stopping)
+
+
+def _unwrap(raw: bytes) -> str:
+    try:
+        return msgspec.json.decode(raw, type=_Wrapped).log
+    except (msgspec.DecodeError, UnicodeError):
+        return raw.decode(errors="replace")
+
+
+def _read_fields(text: str) -> _Fields | None:
+    try:
+        return _decode(text)
+    except (msgspec.DecodeError, RecursionError):
+        return None
+
+
+def _classify(fields: _Fields) -> LineKind | None:
+    is_ours = bool(fields.role or fields.kind or fields.resource.instance)
+    if not (known := _MESSAGE.match(fields.msg)):
+        return "unknown" if is_ours and fields.level.lower() == "error" else None
+    kind = BEGINNINGS[known[0]]
+    if kind == "start":
+        return kind if fields.version else None
+    return kind if is_ours or kind in ("stopping", "stopped") else None
+
+
+def _parse_time(written: str | float) -> float:
+    if not isinstance(written, str):
+        return written
+    try:
+        if written.endswith("e+09"):
+            return float(written)
+        moment = datetime.fromisoformat(written)
+    except ValueError:
+        return math.nan
+    return (moment if moment.tzinfo else moment.replace(tzinfo=UTC)).timestamp()

@@ -1,0 +1,149 @@
+"""A Collector's own metrics in Prometheus's text format, under all their spellings.
+
+The names are those in each component's metadata.yaml. A reader that the user configured adds
+`_total` and a unit in some releases, and some scrapers keep the dots.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from spanproof.topics.processes.collector.balance.telemetry import Life, Scrape, Series, Subject
+
+_SAMPLE: Final = re.compile(
+    r"\s*+(otelcol[\w.]++|target_info)(?:\{(.*)\})?\s++(\S++)(?:\s++\S++)?\s*+"
+)
+_LABEL: Final = re.compile(r'"?([\w.]++)"?="((?:[^"\\]|\\.)*+)"')
+_SUFFIX: Final = re.compile(r"(?:__\w+?_|_seconds|_ratio)?(?:_total)?$")
+_SIGNALS: Final = {
+    "spans": "traces",
+    "metric_points": "metrics",
+    "datapoints": "metrics",
+    "log_records": "logs",
+    "logs": "logs",
+    "profile_samples": "profiles",
+    "items": "",
+}
+_OF_SIGNAL: Final = re.compile(rf"(\w+?)_({'|'.join(_SIGNALS)})(_filtered)?")
+_NAMES: Final = {  # after otelcol_, and without the signal
+    "receiver_accepted": "accepted",
+    "receiver_refused": "refused",
+    "receiver_failed": "refused",
+    "processor_incoming": "incoming",
+    "processor_outgoing": "outgoing",
+    "processor_filter": "filtered",
+    "processor_memory_limiter_refused": "refused",
+    "processor_refused": "refused",  # before v0.155.0
+    "processor_batch_batch_send_size_sum": "batched",
+    "processor_batch_metadata_cardinality": "batchers",
+    "processor_queuebatch_enqueue_failed": "enqueue_failed",
+    "processor_queuebatch_send_failed": "send_failed",
+    "processor_queuebatch_sent": "sent",
+    "processor_queuebatch_queue_size": "queue_size",
+    "processor_queuebatch_queue_capacity": "queue_capacity",
+    "processor_tail_sampling_new_trace_id_received": "traces_seen",
+    "processor_tail_sampling_global_count_traces_sampled": "traces_decided",
+    "processor_tail_sampling_sampling_trace_dropped_too_early": "traces_evicted",
+    "exporter_sent": "sent",
+    "exporter_send_failed": "send_failed",
+    "exporter_enqueue_failed": "enqueue_failed",
+    "exporter_queue_size": "queue_size",
+    "exporter_queue_capacity": "queue_capacity",
+    "exporter_in_flight_requests": "in_flight",
+}
+_GAUGES: Final = ("queue_size", "queue_capacity", "in_flight", "batchers")
+_COUNT_MAX: Final = 2**63
+
+
+class ScrapeReader:
+    """Takes the lines of a file, with their ends. It may hold several scrapes or Collectors."""
+
+    def __init__(self, path: str) -> None:
+        self.scrapes: list[Scrape] = []
+        self.n_broken_lines = 0
+        self._path = path
+        self._open: dict[str, Scrape] = {}  # by the labels that tell Collectors apart
+        self._seen = set[tuple[str, str]]()
+
+    def take(self, lines: Iterable[str]) -> None:
+        for line in lines:
+            is_cut = not line.endswith("\n") and line.startswith("otelcol")  # perhaps in a number
+            if not is_cut and (sample := _SAMPLE.fullmatch(line)):
+                self._take_sample(sample[1], sample[2] or "", sample[3])
+            elif line.lstrip().startswith("otelcol"):
+                self.n_broken_lines += 1
+
+    def _take_sample(self, spelling: str, label_text: str, text: str) -> None:
+        name = _SUFFIX.sub("", spelling.replace(".", "_"), count=1).removeprefix("otelcol_")
+        labels = {key.replace(".", "_"): value for key, value in _LABEL.findall(label_text)}
+        series = list(_name_series(name, labels))
+        if not series and name not in ("process_uptime", "target_info"):
+            return
+        if (value := _parse_count(text)) is None:
+            self.n_broken_lines += 1
+            return
+        scrape = self._find_scrape((spelling, label_text), labels.get("instance", ""))
+        scrape.instance = labels.get("service_instance_id", scrape.instance)
+        scrape.version = labels.get("service_version", scrape.version)
+        scrape.is_whole |= name.startswith(("receiver_", "target_info"))
+        if name == "process_uptime":
+            scrape.uptime_s = value
+        for one in series:
+            scrape.values[one] = scrape.values.get(one, 0) + round(value)
+            if value or one not in scrape.spellings:
+                scrape.spellings[one] = spelling
+
+    def _find_scrape(self, sample: tuple[str, str], instance: str) -> Scrape:
+        if sample in self._seen:  # a scrape has each sample once, so this is the next one
+            self._seen, self._open = set(), {}
+        self._seen.add(sample)
+        if instance not in self._open:
+            self._open[instance] = Scrape(self._path, instance)
+            self.scrapes.append(self._open[instance])
+        return self._open[instance]
+
+
+def _parse_count(text: str) -> float | None:
+    try:
+        value = float(text)
+    except ValueError:
+        return None
+    return max(value, 0) if math.isfinite(value) and value < _COUNT_MAX else None
+
+
+def _name_series(name: str, labels: dict[str, str]) -> Iterator[Series]:
+    """None for a metric that says nothing about the way of the data."""
+    signal = labels.get("data_type") or labels.get("otel_signal", "")
+    if name not in _NAMES and (counted := _OF_SIGNAL.fullmatch(name)):
+        name, signal = counted[1], _SIGNALS[counted[2]] or signal
+    if not (short := _NAMES.get(name)):
+        return
+    role = name.partition("_")[0]
+    component = labels.get(role) or labels.get("filter", "")
+    if short.startswith("traces_"):  # these have no label for their processor
+        component, signal = component or "tail_sampling", "traces"
+    subject = Subject(role, component, signal)
+    yield Series(short, subject)
+    if short == "traces_decided" and labels.get("sampled") == "false":
+        yield Series("traces_unsampled", subject)
+
+
+def group_by_process(scrapes: Iterable[Scrape]) -> list[Life]:
+    """Scrapes of one process have its instance id, and counters that never fall."""
+    lives: list[Life] = []
+    for scrape in scrapes:
+        life = next((one for one in lives if _belongs(scrape, one)), None)
+        if not life:
+            lives.append(life := Life(scrape.instance, scrape.version))
+        life.scrapes = sorted([*life.scrapes, scrape], key=lambda one: one.uptime_s)
+    return lives
+
+
+def _belongs(scrape: Scrape, life: Life) -> bool:
+    earlier, later = sorted([life.scrapes[-1], scrape], key=lambda one: one.uptime_s)
+    counters = (series for series in earlier.values if series.name not in _GAUGES)
+    has_fallen = any(later.values.get(one, math.inf) < earlier.values[one] for one in counters)
+    return scrape.instance == life.instance and not has_fallen

@@ -1,0 +1,220 @@
+"""A balance as lines for an operator: what was lost, where, why, and which setting prevents it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from spanproof.findings.durations import plural
+from spanproof.findings.printable import abridge
+from spanproof.findings.verdicts import Verdict
+from spanproof.topics.processes.collector.balance.holding import COLLECTOR
+from spanproof.topics.processes.collector.balance.result import (
+    COLUMNS,
+    Amount,
+    Balance,
+    Cell,
+    Counted,
+    Entry,
+    Evidence,
+    Fate,
+    Logged,
+    Restarted,
+    Row,
+    count_items,
+)
+from spanproof.topics.processes.collector.problems import listed
+
+HEADINGS: Final[dict[Fate, str]] = {
+    "lost": "lost",
+    "doubtful": "perhaps lost",
+    "refused": "refused, so the sender still had the data, and lost it unless it retried",
+    "rerouted": "passed to the next level of a failover",
+    "duplicated": "delivered more than once",
+    "held": "waiting",
+    "dropped": "dropped on purpose",
+}
+_BECAUSE: Final = {  # {of} names the origin, if the sentence is about another component
+    "queue_full": "the queue{of} was full",
+    "too_large": "a request was larger than the queue_size{of}",
+    "disk_full": "the disk of the queue{of} was full",
+    "skipped": "the queue could not write to its disk, and skipped requests",
+    "limiter": "memory was above the limit{of}",
+    "deadline": "callers gave up while they waited for the queue or the backend{of}",
+    "retry_exhausted": "the backend{of} failed for longer than the retries last",
+    "not_retried": "the backend{of} failed, and retries are off",
+    "permanent": "the backend{of} answered with a permanent error",
+    "oversized": "a request was too large for the backend{of}",
+    "shutdown": "the Collector shut down while the backend{of} was down",
+    "partial": "the backend discarded them in a partial success",
+    "unsplit": "an item was too large for the max_size of its batches",
+    "evicted": "they were evicted before their decision, as more than num_traces were waiting",
+    "send_failed": "exports{of} failed, with a permanent error or at the end of the retries",
+    "enqueue_failed": "the queue{of} was full, or could not store them",
+    "other": "a later component returned an error",
+}
+_SELECTIONS: Final = {"filtered": "that matched its conditions", "sampled": "that were not sampled"}
+_ENDINGS: Final = {
+    "crash": "restarted without a shutdown, as after a kill or a crash",
+    "hang": "began a shutdown that did not finish",
+    "vanished": "gave way to another process, unless that one is a replica",
+}
+_BOUNDS: Final = {"exactly": "", "at_least": "at least ", "at_most": "up to "}
+_SIGNS: Final = {"exactly": "", "at_least": "≥", "at_most": "≤"}
+_NAMED_MAX: Final = 3  # entries in the first line
+_ERROR_MAX: Final = 300
+
+
+def write_lines(balance: Balance) -> Iterator[str]:
+    yield f"{balance.verdict.word}: {write_headline(balance)}"
+    yield describe_input(balance)
+    if balance.rows:
+        yield ""
+        yield from _write_table(balance.rows)
+    for fate, heading in HEADINGS.items():
+        if entries := balance.having(fate):
+            yield from ("", heading)
+            yield from (f"  {line}" for entry in entries for line in _write_entry(entry, balance))
+    yield from ("", "what these files cannot show")
+    for gap in balance.gaps:
+        yield f"  {abridge(gap.message, 2 * _ERROR_MAX)}"
+        if gap.help:
+            yield f"    help: {gap.help}"
+
+
+def write_headline(balance: Balance) -> str:
+    if worst := balance.having("lost") or balance.having("doubtful"):
+        return _list_first([_summarise(entry) for entry in worst])
+    notable = [_summarise(entry) for entry in balance.entries if entry.fate != "dropped"]
+    found = "the files show no loss"
+    if balance.verdict is Verdict.UNKNOWN:
+        found += ", but the check is incomplete (see below)"
+    return f"{found}; {_list_first(notable)}" if notable else found
+
+
+def _list_first(summaries: Sequence[str]) -> str:
+    more = [f"and {len(summaries) - _NAMED_MAX} more"] if summaries[_NAMED_MAX:] else []
+    return "; ".join([*summaries[:_NAMED_MAX], *more])
+
+
+def describe_input(balance: Balance) -> str:
+    versions = listed(f"v{version.removeprefix('v')}" for version in balance.versions)
+    processes = f", {plural(balance.n_processes, 'process')}" if balance.n_processes > 1 else ""
+    return f"{listed(balance.paths)}: Collector {versions or 'of an unknown release'}{processes}"
+
+
+def spell(amount: Amount) -> str:
+    if amount.is_unknown:
+        return "data" if amount.unit == "item" else f"an unknown number of {amount.unit}s"
+    return f"{_BOUNDS[amount.bound]}{plural(amount.n, amount.unit)}"
+
+
+def _summarise(entry: Entry) -> str:
+    """Who did what with how much."""
+    amount = spell(entry.amount)
+    who = " or ".join(map(str, entry.holders)) or str(entry.origin)
+    if entry.origin == COLLECTOR:
+        return f"the Collector {_ENDINGS[entry.cause]}"
+    if entry.cause in _ENDINGS:
+        held = "may have held data" if entry.amount.is_unknown else f"was last seen with {amount}"
+        return f"{who} {held} in memory before the Collector {_ENDINGS[entry.cause]}"
+    return {
+        "lost": f"{who} lost {amount}",
+        "doubtful": f"{who} may have lost {amount}",
+        "refused": f"{who} refused {amount}",
+        "rerouted": f"{who} failed on {amount}",
+        "duplicated": f"{entry.origin} delivered {amount} beyond those that were accepted",
+        "held": f"{amount} waited in the queue of {entry.origin.name}",
+        "dropped": f"{who} dropped {amount}",
+    }[entry.fate]
+
+
+def describe(entry: Entry) -> str:
+    """One sentence with the component, the number and the cause."""
+    summary = _summarise(entry)
+    if entry.cause == "vanished":
+        return f"{summary}; without a shutdown, what it had not sent by then is lost"
+    if entry.cause in _ENDINGS:
+        return f"{summary}; what it had not sent by then is lost"
+    if entry.fate == "dropped":
+        return f"{summary} {_SELECTIONS[entry.cause]}"
+    if entry.fate == "duplicated":
+        return f"{summary}: {entry.refuser} refused them, so each one sent again is a duplicate"
+    if entry.fate == "held":
+        why = "its backend fails" if entry.cause == "retrying" else "it falls behind"
+        return f"{summary} at the last scrape, because {why}"
+    of = f" of {entry.origin.name}" if entry.holders else ""
+    sentence = f"{summary}, because {_BECAUSE[entry.cause].format(of=of)}"
+    if 0 < entry.n_later < entry.amount.n:
+        sentence += f"; {entry.amount.n - entry.n_later:,} of them by the last scrape"
+    return sentence
+
+
+def find_line(entry: Entry, balance: Balance) -> int | None:
+    """Where the configuration has the component that the entry is about."""
+    subject = entry.holders[0] if entry.holders else entry.origin
+    component = balance.config and balance.config.components.get((subject.role, subject.name))
+    return component.place.line if component else None
+
+
+def _write_entry(entry: Entry, balance: Balance) -> Iterator[str]:
+    line = find_line(entry, balance)
+    yield f"line {line}: {describe(entry)}" if line else describe(entry)
+    yield from (f"  {cite(one)}" for one in entry.evidence)
+    if entry.help:
+        yield f"  help: {entry.help}"
+
+
+def cite(evidence: Evidence) -> str:
+    match evidence:
+        case Counted(metric, path, value, earlier) if earlier is not None and earlier < value:
+            return f"{path}: {metric} grew from {earlier:,} to {value:,} between the scrapes"
+        case Counted(metric, path, value, earlier):
+            again = " in both scrapes" if earlier == value else ""
+            return f"{path}: {metric} is {value:,}{again}"
+        case Logged():
+            return _cite_log(evidence)
+        case Restarted(stopping, replaced):
+            marks = {"the shutdown begins": stopping, "the next process starts": replaced}
+            return "; ".join(
+                f"{mark.path}:{mark.line}: {what}" for what, mark in marks.items() if mark
+            )
+
+
+def _cite_log(logged: Logged) -> str:
+    lines = plural(logged.n_lines, "message")
+    items = f" for {plural(logged.n_items, 'item')}" if logged.n_items else ""
+    sampled = " (sampled)" if logged.is_sampled else ""
+    error = f": {abridge(logged.error, _ERROR_MAX)}" if logged.error else ""
+    return f"{logged.first.path}:{logged.first.line}: {lines}{items}{sampled}{error}"
+
+
+def spell_cell(cell: Cell, signal: str) -> str:
+    """Numbers in the signal's own unit stand alone."""
+    if cell is None:
+        return "?"
+    parts = [_spell_part(amount, signal) for amount in cell if amount.n or amount.is_unknown]
+    return " + ".join(parts) or "0"
+
+
+def _spell_part(amount: Amount, signal: str) -> str:
+    if amount.is_unknown:
+        return "some"
+    is_usual = amount.unit == count_items(0, signal).unit
+    return _SIGNS[amount.bound] + (f"{amount.n:,}" if is_usual else plural(amount.n, amount.unit))
+
+
+def _write_table(rows: Sequence[Row]) -> Iterator[str]:
+    columns = [*COLUMNS, "lost_later"] if any(row.lost_later for row in rows) else COLUMNS
+    lines = [["pipeline", "to", *(column.replace("_", " ") for column in columns), "unit"]]
+    for row in rows:
+        signal = row.outlet.signal
+        cells = (spell_cell(getattr(row, column), signal) for column in columns)
+        name = f"{row.outlet.name}*" if row.shared_with else row.outlet.name
+        lines.append([row.pipeline or "?", name, *cells, f"{count_items(0, signal).unit}s"])
+    widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
+    for pipeline, outlet, *counts, unit in lines:
+        numbers = (cell.rjust(width) for cell, width in zip(counts, widths[2:], strict=False))
+        yield "  ".join([pipeline.ljust(widths[0]), outlet.ljust(widths[1]), *numbers, unit])
+    if any(row.shared_with for row in rows):
+        yield "* what it delivered, held and lost is counted for all its pipelines together"
