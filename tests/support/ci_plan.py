@@ -202,7 +202,7 @@ def make_plan(changes: list[str] | None) -> Plan:
 
 def main(arguments: list[str]) -> None:
     if arguments == ["--all"]:
-        stages = [*USUAL_STAGES, *STAGES, "interpreted", "bounds", "long"]
+        stages = [*USUAL_STAGES, *STAGES, "interpreted", "bounds", "long", "collector"]
         plan, reason = Plan(stages, [EVERYTHING], list_kernel_tests()), "everything"
     elif base := find_base():
         changes = changed_files(base=base)
