@@ -127,6 +127,8 @@ def _measure_parts(row: Row) -> dict[str, int]:
     amounts = [(column, one) for column, cell in cells.items() for one in cell]
     if any(one.is_unknown or (one.n and one.unit != unit) for _, one in amounts):
         return {}
+    if any(one.bound == "at_most" for _, one in amounts):  # the part may not exist at all
+        return {}
     parts = {column: one.n for column, one in amounts if one.n}
     if row.shared_with and "dropped" in parts:  # that is of one pipeline, and the rest of several
         return {}
@@ -140,6 +142,9 @@ def _write_bar(row: Row) -> Iterator[str]:
     for column in parts:
         count = _show(text.spell_cell(getattr(row, column), row.outlet.signal))
         yield f'<span class="key"><i class="part {column}"></i>{column} {count}</span>'
+    if row.lost_later:  # the bar is as of the last scrape
+        count = _show(text.spell_cell(row.lost_later, row.outlet.signal))
+        yield f'<span class="key">lost later {count}</span>'
     yield '</p><div class="bar">'
     yield from (f'<i class="part {column}" style="flex:{n}"></i>' for column, n in parts.items())
     yield "</div>"
@@ -153,10 +158,12 @@ def _write_table(rows: Sequence[Row]) -> Iterator[str]:
     if not rows:
         return
     yield '<h2>balance</h2>\n<div class="card scroll" tabindex="0"><table>'
-    yield f"<tr><th>pipeline</th><th>to</th>{_write_cells('th', COLUMNS)}<th>unit</th></tr>"
+    columns = [*COLUMNS, "lost_later"] if any(row.lost_later for row in rows) else COLUMNS
+    heads = _write_cells("th", (column.replace("_", " ") for column in columns))
+    yield f"<tr><th>pipeline</th><th>to</th>{heads}<th>unit</th></tr>"
     for row in rows:
         signal = row.outlet.signal
-        counts = (text.spell_cell(getattr(row, column), signal) for column in COLUMNS)
+        counts = (text.spell_cell(getattr(row, column), signal) for column in columns)
         yield f'<tr><td class="name">{_show(row.pipeline or "?")}</td>'
         yield f'<td class="name">{_name_outlet(row)}</td>'
         yield f"{_write_cells('td', counts)}<td>{_name_unit(signal)}</td></tr>"
