@@ -61,7 +61,7 @@ svg{display:block;max-width:100%;height:auto;margin:10px 0}.medium,.narrow{displ
 .key .part{display:inline-block;width:14px;height:14px;margin-right:5px;vertical-align:-2px}
 .scroll{overflow-x:auto;padding:4px 8px}table{border-collapse:collapse;width:100%}
 th,td{padding:7px 10px;text-align:left;vertical-align:top;white-space:nowrap}
-td{border-top:1px solid var(--line)}td.name{white-space:normal;min-width:11em}
+td{border-top:1px solid var(--line)}td div{white-space:normal;width:max-content;max-width:17em}
 .count{text-align:right;font-variant-numeric:tabular-nums}
 @media (max-width:1100px){.wide{display:none}.medium{display:block}}
 @media (max-width:700px){.medium{display:none}.narrow{display:block}
@@ -164,8 +164,8 @@ def _write_table(rows: Sequence[Row]) -> Iterator[str]:
     for row in rows:
         signal = row.outlet.signal
         counts = (text.spell_cell(getattr(row, column), signal) for column in columns)
-        yield f'<tr><td class="name">{_show(row.pipeline or "?")}</td>'
-        yield f'<td class="name">{_name_outlet(row)}</td>'
+        yield f"<tr><td><div>{_show(row.pipeline or '?')}</div></td>"
+        yield f"<td><div>{_name_outlet(row)}</div></td>"
         yield f"{_write_cells('td', counts)}<td>{_name_unit(signal)}</td></tr>"
     yield "</table></div>"
     if any(row.shared_with for row in rows):
