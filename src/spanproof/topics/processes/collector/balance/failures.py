@@ -66,9 +66,23 @@ def list_failures(life: Life, layout: Layout) -> list[Entry]:
         entries += _of_own_work(life, layout, subject)
         ends = layout.find_ends(subject)
         entries += (_follow(life, one, subject, ends) for one in _returned(life, layout, subject))
+    entries = [_check_retries(entry, layout) for entry in entries]
     entries += _of_holders(life, entries)
     entries += _of_receivers(life, layout, entries)
     return entries
+
+
+def _check_retries(entry: Entry, layout: Layout) -> Entry:
+    """A bare error means that retries are off, unless the exporter retries in a way of its own."""
+    is_abandoned = entry.cause == "deadline" and entry.fate != "refused" and not entry.holders
+    if entry.origin.role != "exporter" or not (
+        entry.cause in ("not_retried", "other") or is_abandoned
+    ):
+        return entry
+    if not (component := layout.find(entry.origin)):
+        return replace(entry, cause=UNSENT) if entry.cause == "other" else entry
+    has_no_retries = component.behaviour == "send" and component.retry == "off"
+    return replace(entry, cause="not_retried" if has_no_retries else UNSENT)
 
 
 def _of_own_work(life: Life, layout: Layout, subject: Subject) -> Iterator[Entry]:
@@ -95,9 +109,8 @@ def _returned(life: Life, layout: Layout, subject: Subject) -> list[Failure]:
     """The errors that begin at a component, and go back to its caller."""
     queueing = layout.find_queueing(subject)
     if subject.role == "processor":
-        limited = read_counter(life, "refused", subject)
-        if limited and limited.value:
-            return [Failure("limiter", count_items(limited.value, subject.signal), (limited,))]
+        if own := _of_processor(life, subject):
+            return [own]
         if queueing not in BUFFERED:  # it only passes on the errors of others
             return []
     if queueing == "none":
@@ -106,6 +119,35 @@ def _returned(life: Life, layout: Layout, subject: Subject) -> list[Failure]:
         counter = read_counter(life, "enqueue_failed", subject)
         guess = UNSENT if queueing == "waits" else _guess_unqueued(layout, subject)
     return _reconcile(life, "rejected", subject, counter, guess)
+
+
+def _of_processor(life: Life, subject: Subject) -> Failure | None:
+    """A processor that fails counts the request as incoming only (core, processorhelper)."""
+    names = ("refused", "incoming", "outgoing", "filtered")
+    limited, incoming, outgoing, filtered = (read_counter(life, name, subject) for name in names)
+    if not (limited and incoming and outgoing and filtered):
+        return None
+    if limited.value:
+        return Failure("limiter", count_items(limited.value, subject.signal), (limited,))
+    n_missing = incoming.value - outgoing.value - filtered.value
+    errors = list(life.find("unknown", subject))  # without one, the difference may be in flight
+    if n_missing <= 0 or not errors or not _has_returned_error(life, subject.signal):
+        return None
+    evidence = (incoming, outgoing, quote_log(life, errors[0]))
+    return Failure("other", count_items(n_missing, subject.signal), evidence)
+
+
+def _has_returned_error(life: Life, signal: str) -> bool:
+    """Whether a holder or a receiver got one; a processor may also log an error and go on."""
+    reports = (*life.find("unsent"), *life.find("dropped"))
+    if any(topic.cause == "other" for topic in reports):
+        return True
+    counts = life.scrape.values.items() if life.scrape else ()
+    return any(
+        n
+        for (name, one), n in counts
+        if (name, one.role, one.signal) == ("refused", "receiver", signal)
+    )
 
 
 def _guess_unsent(layout: Layout, subject: Subject) -> str:

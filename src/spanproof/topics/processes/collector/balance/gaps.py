@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from spanproof.findings.durations import plural
-from spanproof.topics.processes.collector.balance.result import Gap
+from spanproof.topics.processes.collector.balance.result import UNITS, Gap
 from spanproof.topics.processes.collector.balance.telemetry import Life, Subject
 from spanproof.topics.processes.collector.configuration import Configuration
 from spanproof.topics.processes.collector.problems import listed
@@ -21,6 +21,7 @@ def list_gaps(config: Configuration | None, lives: Sequence[Life]) -> Iterator[G
         "and max_request_body_size (20 MiB)",
     )
     if config:
+        yield from _of_unused(config)
         yield from _of_waits(config)
         yield from _of_strangers(config, lives)
     else:
@@ -76,6 +77,19 @@ def _of_messages(lives: Sequence[Life]) -> Iterator[Gap]:
             "the spans themselves",
             "to check them, give the debug exporter `verbosity: detailed`, and check the log alone",
         )
+
+
+def _of_unused(config: Configuration) -> Iterator[Gap]:
+    """An exporter that no pipeline lists is the sign of a pipeline that was forgotten."""
+    if not (
+        unused := [name for name in config.defined["exporter"] if name not in config.exporting]
+    ):
+        return
+    served = {pipeline.signal for pipeline in config.pipelines}
+    message = f"what was meant for the exporter {listed(unused)}, which is in no pipeline"
+    if unserved := listed(signal for signal in UNITS if signal not in served):
+        message += f"; {unserved} have no pipeline, so receivers refuse them without counting"
+    yield Gap(message, "list it under service.pipelines if it should get data")
 
 
 def _of_waits(config: Configuration) -> Iterator[Gap]:

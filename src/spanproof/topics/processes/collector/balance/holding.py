@@ -126,21 +126,31 @@ class Holdings:
                 return
 
     def _of_backlog(self, exporter: Subject) -> Iterator[Entry]:
-        """Only a queue with a sign of trouble: every busy one holds some data."""
-        if not (queue := self._flow.measure_queue(exporter)) or not queue.n:
+        """Only with a sign of trouble: every busy exporter holds some data."""
+        life, scrape = self._life, self._scrape
+        n_queued = scrape.count("queue_size", exporter)
+        n_sending = scrape.count("in_flight", exporter)
+        has_failed_writes = any(one.cause == "disk_full" for one in life.find("rejected", exporter))
+        if not n_sending and (not n_queued or has_failed_writes):  # the gauge counts those too
             return
-        retries = self._life.find("retried", exporter)
-        is_filling = queue.n >= _FILLING * self._scrape.count("queue_capacity", exporter)
-        is_retrying = any(one.is_recent or not self._life.has_start for one in retries.values())
-        if not (is_retrying or is_filling or self._has_grown(exporter)):
+        retries = life.find("retried", exporter)
+        recent = [topic for topic, said in retries.items() if said.is_recent or not life.has_start]
+        is_filling = n_queued > _FILLING * scrape.count("queue_capacity", exporter)
+        if not (recent or is_filling or self._has_grown(exporter)):
             return
-        cause = "retrying" if is_retrying else "behind"
-        logged = [quote_log(self._life, topic) for topic in retries if is_retrying]
-        evidence: tuple[Evidence, ...] = (
-            *self._cite(exporter, "queue_size", "queue_capacity"),
-            *logged[:1],
-        )
-        yield Entry("held", exporter, cause, self._count_queued(exporter) or queue, evidence)
+        evidence: list[Evidence] = [*self._cite(exporter, "queue_size", "queue_capacity")]
+        evidence += (quote_log(life, topic) for topic in recent[:1])
+        amount = self._count_waiting(exporter)
+        yield Entry("held", exporter, "retrying" if recent else "behind", amount, tuple(evidence))
+
+    def _count_waiting(self, exporter: Subject) -> Amount:
+        """Without a queue, the data waits in the holders before it, or with its clients."""
+        if queued := self._count_queued(exporter):
+            return queued
+        n_pending = self._flow.count_pending(exporter) or 0
+        if n_pending > 0 and not self._flow.has_refusals(exporter):
+            return count_items(n_pending, exporter.signal)
+        return Amount(self._scrape.count("in_flight", exporter), "request")
 
     def _has_grown(self, exporter: Subject) -> bool:
         """A queue that batches grows until each flush, so that is no sign."""

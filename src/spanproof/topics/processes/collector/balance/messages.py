@@ -46,7 +46,7 @@ _WRAPPERS: Final = {
     "element size too large": "too_large",
     "data refused due to high memory usage": "limiter",
 }
-_PERMANENT: Final = re.compile(r"not retryable error|Permanent error")
+_PERMANENT: Final = re.compile(r"(?i)not retryable error|(?:backoff: )?permanent error")
 _OVERSIZED: Final = re.compile(
     r"(?i)larger than max|Status Code 413|(?:entity|message|body) too large"
 )
@@ -77,7 +77,7 @@ def _find_unwrapped_cause(kind: MessageKind, error: str) -> str:
         return "oversized"
     if _PERMANENT.match(error):
         return "permanent"
-    if _REMOTE.search(error) or kind == "dropped":  # no retry sender has seen it
+    if _REMOTE.search(error):  # no retry sender has seen it
         return "not_retried"
     if _DISK.search(error):
         return "disk_full"

@@ -21,7 +21,7 @@ _BELOW_DISK: Final = (
     "free disk space, and set sending_queue: {sizer: bytes, queue_size: …} well below it"
 )
 _ENDLESS: Final = "set retry_on_failure: {enabled: true, max_elapsed_time: 0}"
-_GIVE_LOG: Final = "give the log of that time, which names the cause"
+_GIVE_LOG: Final = "the errors in the log of that time name the cause"
 _GENERAL: Final = {  # by cause; they need no configuration
     "queue_full": f"{_IN_QUEUE}, so that clients hear of a full queue; raise queue_size",
     "too_large": "raise sending_queue.queue_size above the largest request",
@@ -44,6 +44,7 @@ _GENERAL: Final = {  # by cause; they need no configuration
     "resent": "give the refusing exporter a large queue with storage, which does not block",
     "retrying": "bring the backend back before the queue fills or the retries end",
     "behind": "send larger batches or more at once (num_consumers), or make the backend faster",
+    "other": "mend what the error names; in filter and transform, set error_mode: ignore",
     "vanished": "add the log, which shows whether it shut down",
     "send_failed": _GIVE_LOG,
     "enqueue_failed": _GIVE_LOG,

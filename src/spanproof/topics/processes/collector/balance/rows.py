@@ -86,7 +86,8 @@ def _list_ways(config: Configuration) -> Iterator[_Way]:
 
 def _make_row(way: _Way, ways: Sequence[_Way], sources: Sources) -> Row:
     scraped = sources.scraped
-    others = [one.pipeline for one in ways if one.outlet == way.outlet and one is not way]
+    others = [one.pipeline for one in ways if one.outlet == way.outlet]
+    is_exporter = way.outlet.role == "exporter"
     running = [one for one in scraped if not (one.life.has_ended and one.life.has_successor)]
 
     def total(cells: Iterable[Cell]) -> Cell:
@@ -100,7 +101,9 @@ def _make_row(way: _Way, ways: Sequence[_Way], sources: Sources) -> Row:
     return Row(
         pipeline=way.pipeline.id if way.pipeline else "",
         outlet=way.outlet,
-        shared_with=tuple(one.id for one in others if one and way.outlet.role == "exporter"),
+        shared_with=tuple(
+            one.id for one in others if one and one is not way.pipeline and is_exporter
+        ),
         accepted=total(_count_accepted(way, one) for one in scraped),
         delivered=total(_count_delivered(way, one) for one in scraped),
         held=_add(_count_held(way, one) for one in running),

@@ -51,7 +51,7 @@ _BECAUSE: Final = {  # {of} names the origin, if the sentence is about another c
     "evicted": "they were evicted before their decision, as more than num_traces were waiting",
     "send_failed": "exports{of} failed, with a permanent error or at the end of the retries",
     "enqueue_failed": "the queue{of} was full, or could not store them",
-    "other": "a later component returned an error",
+    "other": "a statement or another step{of} failed",
 }
 _SELECTIONS: Final = {"filtered": "that matched its conditions", "sampled": "that were not sampled"}
 _ENDINGS: Final = {
@@ -124,7 +124,7 @@ def _summarise(entry: Entry) -> str:
         "refused": f"{who} refused {amount}",
         "rerouted": f"{who} failed on {amount}",
         "duplicated": f"{entry.origin} delivered {amount} beyond those that were accepted",
-        "held": f"{amount} waited in the queue of {entry.origin.name}",
+        "held": f"{amount} waited for {entry.origin}",
         "dropped": f"{who} dropped {amount}",
     }[entry.fate]
 
