@@ -20,6 +20,7 @@ class Backend:
     def __init__(self, faults):
         self.faults, self.is_down = faults, "outage" in faults
         self.copies, self.refusals = Counter(), Counter()  # by unit
+        self.unanswered = set()  # the units of the calls that it answered too late
         self.n_answered = 0  # calls outside the outage
         self.port = 0
 
@@ -38,6 +39,7 @@ class Backend:
             response.partial_success.rejected_spans = len(numbers) - len(kept)
             response.partial_success.error_message = "too old"
         if "late" in self.faults and self.n_answered <= _N_LATE_ANSWERS:
+            self.unanswered.update(numbers)
             await asyncio.Future()  # until the exporter gives up, which cancels this call
         return 200, response.SerializeToString()
 

@@ -27,12 +27,13 @@ _RETRIES_OF_A_HANG = 50  # they take five seconds, more than twice the longest w
 
 
 class Run(NamedTuple):
-    """`copies` counts the units at the backend of each exporter."""
+    """`copies` and `unanswered` are those of the backend of each exporter."""
 
     scenario: Scenario
     folder: Path
     attempts: list
     copies: dict
+    unanswered: dict
     hung: bool
 
 
@@ -47,8 +48,12 @@ def play_all(scenarios, program, folder):
         return await asyncio.gather(*plays, return_exceptions=True)
 
     runs = waiting.run(play_together())
-    broken = [(s.name, r) for s, r in zip(scenarios, runs, strict=True) if not isinstance(r, Run)]
-    assert not broken, f"these did not come to an end; their files are in {folder}: {broken}"
+    errors = [
+        f"{folder / scenario.name} did not come to an end: {run!r}"
+        for scenario, run in zip(scenarios, runs, strict=True)
+        if not isinstance(run, Run)
+    ]
+    assert not errors, "\n".join(errors)
     return runs
 
 
@@ -76,7 +81,8 @@ async def _play(scenario, program, folder):
             hung = await _inject(scenario.kinds, collector, clients, backends.values())
         await _drain(scenario.config, collector, make_room)
     copies = {name: backend.copies for name, backend in backends.items()}
-    return Run(scenario, folder, clients.attempts, copies, hung)
+    unanswered = {name: backend.unanswered for name, backend in backends.items()}
+    return Run(scenario, folder, clients.attempts, copies, unanswered, hung)
 
 
 async def _send(scenario, collector, clients):

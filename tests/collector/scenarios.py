@@ -130,5 +130,11 @@ RARE = [  # what a seed might not draw
     compose("hang", "batch", _BLOCKING, "outage", "shutdown"),
     compose("given-up", "batch", {"otlp_http": exporter("off")}, "outage", "deadline"),
     compose("late", "", {"otlp_grpc": exporter("off", "off", timeout=LATE_TIMEOUT)}, "late"),
+    compose(
+        "given-up-late", "", {"otlp_grpc": exporter("off", "finite", timeout=LATE_TIMEOUT)}, "late"
+    ),
+    compose(
+        "batch-waits", "", {"otlp_http": exporter("waiting", batches=True)}, "outage", "shutdown"
+    ),
     compose("repeated", "", {"otlp_http": exporter(timeout=LATE_TIMEOUT)}, "late"),
 ]
