@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import copy
 import itertools
 import json
 import re
 from functools import partial
 
 import pytest
-import yaml
+from tests.support.collector_advice import followed, merge
 from tests.support.collector_files import answer
 
 ENDLESS = {"max_elapsed_time": 0}
@@ -165,34 +164,6 @@ def test_a_gateway_can_hang(ask, tmp_path):
     (gateway := tmp_path / "b.yaml").write_text(json.dumps(chain("batch", SAFE)))
     got = ask(chain("", otlp(STORED)), "--shutdown", "--gateway", str(gateway))
     assert (got["verdict"], stuck(got)) == ("violated", ["gateway:batch"])
-
-
-def merge(old, new):
-    if not (isinstance(old, dict) and isinstance(new, dict)):
-        return new
-    return old | {key: merge(old.get(key), value) for key, value in new.items()}
-
-
-def followed(config, entry):
-    """The configuration after the edits that the help of a finding or note spells out."""
-    config = copy.deepcopy(config)
-    for clause in (entry["help"] or "").split("; "):
-        if removal := re.match("remove (.+) from the pipelines", clause):
-            for pipeline in config["service"]["pipelines"].values():
-                kept = (p for p in pipeline["processors"] if p not in removal[1].split(", "))
-                pipeline["processors"] = list(kept)
-        elif clause.startswith("set "):
-            spelt = clause.replace(" to a file_storage extension", ": file_storage")
-            settings, _, names = spelt[4:].split(" (since")[0].partition(" on ")
-            role = "receivers" if names == "the receiver" else "exporters"
-            for name in re.findall(r"(\S+) \(line", names) or [entry["component"]]:
-                section = config[role] if name in config[role] else config["processors"]
-                for path, value in (one.split(": ", 1) for one in settings.split(" and ")):
-                    edit = yaml.safe_load(value)
-                    for key in reversed(path.split(".")):
-                        edit = {key: edit}
-                    section[name] = merge(section[name], edit)
-    return config
 
 
 def helps(got):
