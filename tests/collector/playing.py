@@ -134,7 +134,7 @@ def _count_refusals(backends):
 async def _wait_in_outage(kinds, backends):
     """Until only endless retries are left, or no more calls come. A stop need not wait for that."""
     enough = 1 if kinds & {"shutdown", "crash"} else 2 * MOST_FINITE_ATTEMPTS
-    can_starve = kinds & {"memory", "eviction", "deadline"}  # perhaps no data gets that far
+    can_starve = kinds & {"memory", "eviction", "deadline", "disk"}  # no data may get that far
     seen, quiet_s = Counter(), 0.0
     while max(seen.values(), default=0) < enough:
         await asyncio.sleep(0.1)

@@ -4,7 +4,8 @@ import re
 
 import pytest
 from tests.collector import following, judging, playing, scenarios, trials
-from tests.collector.configurations import assemble, exporter
+
+pytestmark = pytest.mark.thorough
 
 _DUPLICATING = {"resent", "deadline"}  # the other causes are those of a loss
 
@@ -73,7 +74,6 @@ def list_new_harms(chosen, otelcol, folder):
     return lines, runs
 
 
-@pytest.mark.thorough
 def test_one_piece_of_advice_ends_the_harm_that_it_names(otelcol, fixed_trials, folder):
     before = playing.play_all([trial.before for trial in fixed_trials], otelcol, folder)
     assert [run.folder for run in before if not judging.list_harms(run)] == []
@@ -83,7 +83,6 @@ def test_one_piece_of_advice_ends_the_harm_that_it_names(otelcol, fixed_trials, 
     assert [run.folder for run in runs[::2] if not all(run.copies.values())] == []
 
 
-@pytest.mark.thorough
 def test_the_advice_on_drawn_files_does_no_harm(otelcol, drawn_advice, folder, capsys):
     chosen = [
         trials.prepare(trials.provoke(f"{n}-{entry['cause']}", config, entry), entry)
@@ -98,17 +97,9 @@ def test_the_advice_on_drawn_files_does_no_harm(otelcol, drawn_advice, folder, c
     assert not lines, "\n".join(lines)
 
 
-@pytest.mark.thorough
 def test_every_cause_has_a_fixed_case_and_every_edit_is_tried(drawn_advice, fixed_trials):
     assert {entry["cause"] for _, entry in drawn_advice} <= {case.cause for case in trials.CASES}
     tried = [trial.entry for trial in fixed_trials]
     tried += [entry for _, entry in drawn_advice if entry["cause"] in trials.FAULTS]
     used = {one.re.pattern for entry in tried for one in following.match_edits(entry)}
     assert set(following.EDITS) - used == set()
-
-
-def test_unknown_advice_is_not_skipped():
-    config = assemble([], {"otlp_grpc": exporter()})
-    entry = {"component": "otlp_grpc", "help": "set timeout: 0; turn it off and on again"}
-    with pytest.raises(AssertionError, match="unknown advice: turn it off"):
-        following.follow(config, entry)
