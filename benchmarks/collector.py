@@ -1,19 +1,26 @@
 """Collector configurations with many exporters, against listing their fates in plain Python.
 
-    python benchmarks/run.py collector
+    python benchmarks/run.py collector collector_log
 
 One receiver feeds n pipelines, each with a limiter, a batch processor and an exporter of its own.
 A unit has some 7ⁿ fates, so the baseline (the tests' twin) runs only on the smallest size.
+
+The second part reads a real Collector's log, against the other kinds of log that `check` reads.
 """
 
 from __future__ import annotations
 
+import gzip
 import json
+import os
 import runpy
+import subprocess
+import sys
 from functools import partial
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
-from measuring import Ratio, cpu, row
+from measuring import SHARED, Ratio, cpu, missing, row
 
 from spanproof.topics.processes.collector.analysis import analyse
 from spanproof.topics.processes.collector.comparison import compare
@@ -72,4 +79,42 @@ def collector(_n_spans: int, repeats: int) -> None:
         )
 
 
-PARTS = {"collector": collector}
+def repeat(source: Path, target: Path, n_bytes: int) -> Path:
+    data = source.read_bytes()
+    data = gzip.decompress(data) if source.suffix == ".gz" else data
+    with target.open("wb") as file:
+        for _ in range(n_bytes // len(data)):
+            file.write(data)
+    return target
+
+
+def measure_check(path: Path) -> tuple[float, float]:
+    """Megabytes per second of processor time, and megabytes of memory, of the whole command."""
+    command = [sys.executable, "-m", "spanproof", "check", "-q", str(path)]
+    process = subprocess.Popen(command, stdout=subprocess.DEVNULL)
+    _, status, used = os.wait4(process.pid, 0)
+    process.returncode = os.waitstatus_to_exitcode(status)
+    assert process.returncode != 2
+    return path.stat().st_size / 1e6 / (used.ru_utime + used.ru_stime), used.ru_maxrss / 1e3
+
+
+def collector_log(_n_spans: int, _repeats: int) -> None:
+    """The other logs are read whole, so they are measured at a smaller size."""
+    field = SHARED / "field"
+    outage = field / "collector-real/06/collector.log.gz"
+    others = (field / "reports-2/added-member.log", field / "collector-real/outputs/d.log")
+    if any(map(missing, (outage, *others))):
+        return
+    with TemporaryDirectory() as folder:
+        log = Path(folder, "repeated.log")
+        baseline = max(measure_check(repeat(one, log, 20 * 10**6))[0] for one in others)
+        speed, memory = measure_check(repeat(outage, log, 10**9))
+    row(
+        "a Collector's log of an outage, repeated to 1 GB, file to balance",
+        f"{speed:.0f} MB/s, {memory:.0f} MB; a Raft or `debug` log: {baseline:.1f} MB/s",
+        f"{speed / baseline:.1f} × the speed of our other logs",
+        "≥ 1 ×",
+    )
+
+
+PARTS = {"collector": collector, "collector_log": collector_log}

@@ -14,15 +14,16 @@ probe, replays, growth.
 Only when named, since they take long: engines, real_engine, hundred_million, serve, serve_latency,
 serve_large, serve_queries, serve_fetching, serve_checks, serve_indexing, serve_memory,
 page, mcp, web, backends, why_large, why_simulated, cspm_scripts, installing, ci, dev_races,
-node_probe.
+node_probe, collector_log.
 
 A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
 stand beside it, since machines are noisy.
 
 protobuf, json, memory, real, real_engine, history_logs, linear_logs, cspm, cspm_large, precision,
-why, why_recorded, the five parts from serve_queries on, and a row of versions and consensus read
-others' files in ../shared/data. Without it they are left out, and --keep leaves their figures.
+why, why_recorded, collector_log, the five parts from serve_queries on, and a row of versions and
+consensus read others' files in ../shared/data. Without it they are left out, and --keep leaves
+their figures.
 """
 
 from __future__ import annotations
@@ -295,6 +296,7 @@ LONG = (
     "why_large",
     "why_simulated",
     "cspm_scripts",
+    "collector_log",
     "installing",
     "ci",
     "dev_races",

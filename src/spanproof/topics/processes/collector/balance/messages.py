@@ -69,10 +69,10 @@ def find_cause(kind: MessageKind, error: str) -> str:
     for beginning, cause in _WRAPPERS.items():
         if error.startswith(beginning):
             return cause
-    return _find_unwrapped_cause(kind, error)
+    return _find_unwrapped_cause(error)
 
 
-def _find_unwrapped_cause(kind: MessageKind, error: str) -> str:
+def _find_unwrapped_cause(error: str) -> str:
     if _OVERSIZED.search(error):
         return "oversized"
     if _PERMANENT.match(error):

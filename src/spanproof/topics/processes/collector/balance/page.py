@@ -10,7 +10,6 @@ from spanproof.drawing.charts.palette import css_variables
 from spanproof.findings.printable import abridge, escaped, printable
 from spanproof.topics.processes.collector.balance import svg, text
 from spanproof.topics.processes.collector.balance.result import (
-    COLUMNS,
     Balance,
     Entry,
     Gap,
@@ -158,7 +157,7 @@ def _write_table(rows: Sequence[Row]) -> Iterator[str]:
     if not rows:
         return
     yield '<h2>balance</h2>\n<div class="card scroll" tabindex="0"><table>'
-    columns = [*COLUMNS, "lost_later"] if any(row.lost_later for row in rows) else COLUMNS
+    columns = text.choose_columns(rows)
     heads = _write_cells("th", (column.replace("_", " ") for column in columns))
     yield f"<tr><th>pipeline</th><th>to</th>{heads}<th>unit</th></tr>"
     for row in rows:
@@ -169,7 +168,7 @@ def _write_table(rows: Sequence[Row]) -> Iterator[str]:
         yield f"{_write_cells('td', counts)}<td>{_name_unit(signal)}</td></tr>"
     yield "</table></div>"
     if any(row.shared_with for row in rows):
-        yield '<p class="soft">* what it delivered, held and lost is a total for its pipelines</p>'
+        yield f'<p class="soft">{text.SHARED_NOTE}</p>'
 
 
 def _write_cells(tag: str, contents: Iterable[str]) -> str:
@@ -196,7 +195,7 @@ def _write_entry(entry: Entry, balance: Balance) -> Iterator[str]:
 
 
 def _write_gaps(gaps: Sequence[Gap]) -> Iterator[str]:
-    yield "<h2>what these files cannot show</h2>"
+    yield f"<h2>{text.GAPS_HEADING}</h2>"
     for gap in gaps:
         yield f'<div class="card">{_show(abridge(gap.message, _GAP_MAX))}'
         yield from _write_help(gap.help)

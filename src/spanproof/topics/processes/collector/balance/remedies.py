@@ -33,18 +33,18 @@ _GENERAL: Final = {  # by cause; they need no configuration
     "limiter": "put memory_limiter first in the pipeline, before any processor that holds data",
     "disk_full": _BELOW_DISK,
     "skipped": _BELOW_DISK,
-    "permanent": "no retry helps; mend what the error names, such as the credentials or the URL",
+    "permanent": "no retry helps; fix what the error names, such as the credentials or the URL",
     "oversized": (
         "set sending_queue.batch: {sizer: bytes, max_size: …} below the backend's limit, "
         "or raise that limit"
     ),
     "unsplit": "shorten values with truncate_all in a transform processor, or raise batch.max_size",
-    "partial": "no setting prevents this; mend what the backend's message names",
+    "partial": "no setting prevents this; fix what the backend's message names",
     "evicted": "raise num_traces above the number of traces that arrive during decision_wait",
     "resent": "give the refusing exporter a large queue with storage, which does not block",
     "retrying": "bring the backend back before the queue fills or the retries end",
     "behind": "send larger batches or more at once (num_consumers), or make the backend faster",
-    "other": "mend what the error names; in filter and transform, set error_mode: ignore",
+    "other": "fix what the error names; in filter and transform, set error_mode: ignore",
     "vanished": "add the log, which shows whether it shut down",
     "send_failed": _GIVE_LOG,
     "enqueue_failed": _GIVE_LOG,

@@ -17,6 +17,7 @@ _SAMPLE: Final = re.compile(
     r"\s*+(otelcol[\w.]++|target_info)(?:\{(.*)\})?\s++(\S++)(?:\s++\S++)?\s*+"
 )
 _LABEL: Final = re.compile(r'"?([\w.]++)"?="((?:[^"\\]|\\.)*+)"')
+_ESCAPE: Final = re.compile(r'\\(["\\])')
 _SUFFIX: Final = re.compile(r"(?:__\w+?_|_seconds|_ratio)?(?:_total)?$")
 _SIGNALS: Final = {
     "spans": "traces",
@@ -78,7 +79,10 @@ class ScrapeReader:
 
     def _take_sample(self, spelling: str, label_text: str, text: str) -> None:
         name = _SUFFIX.sub("", spelling.replace(".", "_"), count=1).removeprefix("otelcol_")
-        labels = {key.replace(".", "_"): value for key, value in _LABEL.findall(label_text)}
+        labels = {
+            key.replace(".", "_"): _ESCAPE.sub(r"\1", value)
+            for key, value in _LABEL.findall(label_text)
+        }
         series = list(_name_series(name, labels))
         if not series and name not in ("process_uptime", "target_info"):
             return

@@ -34,6 +34,8 @@ HEADINGS: Final[dict[Fate, str]] = {
     "held": "waiting",
     "dropped": "dropped on purpose",
 }
+GAPS_HEADING: Final = "what these files cannot show"
+SHARED_NOTE: Final = "* what it delivered, held and lost is counted for all its pipelines together"
 _BECAUSE: Final = {  # {of} names the origin, if the sentence is about another component
     "queue_full": "the queue{of} was full",
     "too_large": "a request was larger than the queue_size{of}",
@@ -75,7 +77,7 @@ def write_lines(balance: Balance) -> Iterator[str]:
         if entries := balance.having(fate):
             yield from ("", heading)
             yield from (f"  {line}" for entry in entries for line in _write_entry(entry, balance))
-    yield from ("", "what these files cannot show")
+    yield from ("", GAPS_HEADING)
     for gap in balance.gaps:
         yield f"  {abridge(gap.message, 2 * _ERROR_MAX)}"
         if gap.help:
@@ -204,8 +206,12 @@ def _spell_part(amount: Amount, signal: str) -> str:
     return _SIGNS[amount.bound] + (f"{amount.n:,}" if is_usual else plural(amount.n, amount.unit))
 
 
+def choose_columns(rows: Sequence[Row]) -> Sequence[str]:
+    return [*COLUMNS, "lost_later"] if any(row.lost_later for row in rows) else COLUMNS
+
+
 def _write_table(rows: Sequence[Row]) -> Iterator[str]:
-    columns = [*COLUMNS, "lost_later"] if any(row.lost_later for row in rows) else COLUMNS
+    columns = choose_columns(rows)
     lines = [["pipeline", "to", *(column.replace("_", " ") for column in columns), "unit"]]
     for row in rows:
         signal = row.outlet.signal
@@ -217,4 +223,4 @@ def _write_table(rows: Sequence[Row]) -> Iterator[str]:
         numbers = (cell.rjust(width) for cell, width in zip(counts, widths[2:], strict=False))
         yield "  ".join([pipeline.ljust(widths[0]), outlet.ljust(widths[1]), *numbers, unit])
     if any(row.shared_with for row in rows):
-        yield "* what it delivered, held and lost is counted for all its pipelines together"
+        yield SHARED_NOTE

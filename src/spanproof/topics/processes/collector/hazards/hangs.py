@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 from spanproof.topics.processes.collector import advice, flows
 from spanproof.topics.processes.collector.behaviours import DETACHED
 from spanproof.topics.processes.collector.configuration import Component, Configuration
+from spanproof.topics.processes.collector.folding import fold
 from spanproof.topics.processes.collector.hazards.hazard import Hazard
 from spanproof.topics.processes.collector.hazards.tracing import Traced
 from spanproof.topics.processes.collector.model import Model
@@ -18,7 +19,7 @@ from spanproof.topics.processes.collector.problems import listed
 from spanproof.topics.processes.collector.process import Collector, buffers
 from spanproof.topics.processes.collector.queueing import Site, refuses_when_full
 from spanproof.topics.processes.collector.shutdown import Ending, stop_during_outage
-from spanproof.topics.processes.collector.terms import Thread
+from spanproof.topics.processes.collector.terms import Shielded, Term, Thread
 from spanproof.topics.processes.lts.bounds import Bounds
 from spanproof.topics.processes.lts.runs import Run
 
@@ -80,9 +81,17 @@ def _explore(tier: Model, bounds: Bounds) -> Iterator[_Case]:
 
 
 def _list_questions(inlet: Thread) -> list[tuple[Thread, Component]]:
-    """The inlet and each buffer behind it, with each backend that can make it wait at all."""
-    threads = [inlet, *filter(_is_holder, buffers([inlet]))]
+    """Each thread that can wait at all, with each backend that it can wait for."""
+    threads = list(filter(_is_holder, buffers([inlet])))
+    if _can_outlast_client(inlet):
+        threads.insert(0, inlet)
     return [(one, to) for one in threads for to in sorted(one.work.waits_for) if to.known]
+
+
+def _can_outlast_client(inlet: Thread) -> bool:
+    terms: dict[Term, None] = {}
+    fold(inlet.work, lambda term: term.parts, lambda _: None, terms)
+    return any(isinstance(term, Shielded) for term in terms)
 
 
 def _is_only_waiting(thread: Thread, ending: Ending) -> bool:

@@ -1,0 +1,207 @@
+"""A Collector's own files as people have them: recognised by content, and read alike."""
+
+from __future__ import annotations
+
+import gzip
+import io
+import json
+import os
+import re
+import sys
+import tracemalloc
+from pathlib import Path
+
+import pytest
+from tests.support.collector_telemetry import (
+    as_text,
+    config,
+    dropped,
+    exporter,
+    log,
+    message,
+    scrape,
+    start,
+)
+
+from spanproof.cli import main
+from spanproof.topics.processes.collector.balance.log import LogReader
+
+pytestmark = pytest.mark.every_case
+
+MESSAGES = start(), dropped(7), dropped(5, second=2)
+COUNTS = scrape(*exporter(88, unsent=12))
+STACK = "go.opentelemetry.io/collector/a.Send\n\ta/error.go:57\n"
+SPAN = {
+    "traceId": "1" * 32,
+    "spanId": "2" * 16,
+    "name": "a",
+    "startTimeUnixNano": 1,
+    "endTimeUnixNano": 2,
+}
+TRACES = json.dumps({"resourceSpans": [{"scopeSpans": [{"spans": [SPAN]}]}]}) + "\n"
+
+
+@pytest.fixture
+def check(tmp_path, capsys, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+    def run(*contents, words=("--format", "json")):
+        for number, text in enumerate(contents):
+            Path(str(number)).write_bytes(text if isinstance(text, bytes) else text.encode())
+        status = main(["check", *map(str, range(len(contents))), *words])
+        out, error = capsys.readouterr()
+        return status, json.loads(out) if out.startswith("{") else out + error
+
+    return run
+
+
+def losses(answer):
+    status, document = answer
+    entries = document["entries"]
+    return status, [
+        (one["component"], one["signal"], one["count"], one["bound"]) for one in entries
+    ]
+
+
+def older(one):
+    """The fields before v0.120.0, without a resource."""
+    names = {
+        "otelcol.component.id": "name",
+        "otelcol.component.kind": "kind",
+        "otelcol.signal": "data_type",
+    }
+    return {names.get(key, key): value for key, value in one.items() if key != "resource"}
+
+
+ENCODINGS = {
+    "text": as_text,
+    "json": lambda one: json.dumps(one, separators=(",", ":")),
+    "epoch": lambda one: json.dumps(one | {"ts": 1.8e9}),
+    "older text": lambda one: as_text(older(one)),
+    "older json": lambda one: json.dumps(older(one)),
+    "no caller": lambda one: re.sub(r"\t\S+\.go:1\t", "\t", as_text(one)),
+    "spaces": lambda one: as_text(one).replace("\t", "    "),
+}
+WRAPPINGS = {
+    "plain": lambda line: line,
+    "kubectl": lambda line: f"[pod/otel-0/collector] 2027-01-01T00:00:09.123456789Z {line}",
+    "compose": lambda line: f'\x1b[36motel-1  | \x1b[0m{line}\napp-1  | error\tStarting {{"a": 1}}',
+    "cri": lambda line: f"2027-01-01T00:00:09.123456789Z stderr F {line}",
+    "docker": lambda line: json.dumps(
+        {"log": f"{line}\n", "stream": "stderr"}, separators=(",", ":")
+    ),
+    "journal": lambda line: f"Jan 01 00:00:09 host otelcol[7]: {line}\r",
+    "stacks": lambda line: f"{line}\n{STACK}",
+}
+
+
+@pytest.mark.parametrize("wrap", WRAPPINGS.values(), ids=WRAPPINGS)
+@pytest.mark.parametrize("encode", ENCODINGS.values(), ids=ENCODINGS)
+def test_a_log_in_any_form(check, encode, wrap):
+    text = log(*MESSAGES, encode=lambda one: wrap(encode(one)))
+    for files in ((text,), (text, COUNTS)):
+        assert losses(check(*files)) == (1, [("otlp_grpc", "traces", 12, "exactly")])
+
+
+@pytest.mark.parametrize(
+    "respell",
+    [
+        lambda text: text.replace("_spans{", "_spans_total{"),
+        lambda text: text.replace("_spans{", "_spans__spans__total{"),
+        lambda text: text.replace("otelcol_exporter_", "otelcol.exporter."),
+        lambda text: text.replace(" 12\n", " 1.2e+01 1800000000000\n"),
+        lambda text: "\ufeff" + text.replace("\n", "\r\n"),
+        lambda text: gzip.compress(text.encode()),
+        lambda text: scrape(*exporter(40, unsent=2), accepted=50, uptime=9) + text,
+    ],
+)
+def test_a_scrape_in_any_form(check, respell):
+    assert losses(check(respell(COUNTS))) == (1, [("otlp_grpc", "traces", 12, "exactly")])
+
+
+def test_evidence_names_the_line(check):
+    _, got = check(STACK + log(*MESSAGES))
+    assert got["entries"][0]["evidence"][0].startswith("0:4: ")
+
+
+def test_a_configuration_alone_gets_the_answer_of_collector(check, capsys):
+    got = check(config("otlp > batch > out"))
+    assert (
+        main(["collector", "0", "--format", "json"]),
+        json.loads(capsys.readouterr().out),
+    ) == got
+
+
+def test_a_log_with_spans_is_checked_as_traces_unless_more_is_given(check):
+    text = log(*MESSAGES) + STACK * 2000 + TRACES  # the spans come after its first 64 kB
+    assert "entries" not in check(text)[1]
+    assert losses(check(text, COUNTS))[0] == 1
+    assert losses(check(log(*MESSAGES) + "app | GET / trace_id=1\n"))[0] == 1
+
+
+def test_traces_that_mention_a_collector_stay_traces(check):
+    span = SPAN | {"name": log(*MESSAGES) + config("otlp >  > out") + COUNTS}
+    status, got = check(json.dumps({"resourceSpans": [{"scopeSpans": [{"spans": [span]}]}]}))
+    assert (status, "entries" in got) == (0, False)
+    assert check(COUNTS, TRACES, words=["--keep-going"])[0] != 2
+
+
+@pytest.mark.parametrize(
+    ("files", "words", "named"),
+    [
+        ((COUNTS, TRACES), (), "separate commands"),
+        ((config("otlp >  > out"), config("otlp > batch > out")), (), "both configurations"),
+        ((COUNTS,), ("--format", "sarif"), "text|json|html"),
+        ((COUNTS,), ("--ignore", "a"), "--ignore"),
+        ((COUNTS, gzip.compress(log(*MESSAGES * 400).encode())[:-9]), (), "cut off"),
+    ],
+)
+def test_what_cannot_be_answered_is_refused(check, files, words, named):
+    status, text = check(*files, words=words)
+    assert (status, named in text) == (2, True)
+
+
+def test_a_file_that_is_no_collectors_is_named_unless_it_is_empty(check):
+    healthy = scrape(*exporter(100))
+    assert (check(healthy, "")[0], check(healthy, "hello\n")[0]) == (0, 3)
+
+
+def test_standard_input_a_pipe_and_a_folder(check, monkeypatch, tmp_path):
+    def ask(*words):
+        return check(words=[*words, "--format", "json"])
+
+    text = log(*MESSAGES).encode()
+    monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BufferedReader(io.BytesIO(text))))
+    assert losses(ask("-"))[0] == 1
+    (tmp_path / "a.txt").write_text(COUNTS)
+    assert losses(ask("."))[0] == 1
+    reading, writing = os.pipe()
+    os.write(writing, text)
+    os.close(writing)
+    assert ask("a.txt", f"/dev/fd/{reading}")[1]["entries"][0]["cause"] == "permanent"
+    os.close(reading)
+
+
+def test_an_error_stays_text(check):
+    _, text = check(log(start(), dropped(1, "Permanent error: \x1b[2J\nfailed: forged")), words=[])
+    assert "\x1b" not in text
+    assert len(re.findall("(?m)^failed", text)) == 1
+
+
+def test_memory_does_not_grow_with_the_log():
+    def measure(n_processes):
+        reader = LogReader("log", {})
+        tracemalloc.start()
+        for number in range(n_processes):
+            own = {"instance": str(number), "second": number}
+            other = message(f"failure {number}", name="out", error=str(number), **own)
+            reader.take(
+                log(start(**own), dropped(1, f"Permanent error: {number}", **own), other).encode()
+            )
+        n_bytes = tracemalloc.get_traced_memory()[0]
+        tracemalloc.stop()
+        lost = (said.n_items for life in reader.lives for said in life.find("dropped").values())
+        assert sum(lost) == n_processes
+        return n_bytes
+
+    assert measure(2000) < 1.5 * measure(1000)
