@@ -253,6 +253,20 @@ def test_a_loss_that_two_components_log_counts_once(check):
     assert got.said == ["lost 30 permanent at otlp_grpc by queue_batch"]
 
 
+def test_a_queue_processor_that_waits_for_its_result_loses_nothing(check):
+    own = config("otlp > queue_batch > out", out=NO_QUEUE, queue_batch={"wait_for_result": True})
+    as_processor = {"name": "queue_batch", "role": "processor"}
+    lines = (
+        rejected(30, GAVE_UP),
+        dropped(30, GAVE_UP, **as_processor),
+        rejected(30, GAVE_UP, **as_processor),
+    )
+    for files in ((own,), ()):
+        assert check(*files, log(start(), *lines)).said == [
+            "refused 30 retry_exhausted at otlp_grpc"
+        ]
+
+
 def test_an_error_before_the_last_level_of_a_failover_is_no_loss(check):
     levels = {"priority_levels": [["traces/1"], ["traces/2"]], "sending_queue": {"enabled": False}}
     ways = "otlp > batch > failover", "failover >  > out/a", "failover >  > out/b"

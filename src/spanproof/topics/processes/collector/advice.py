@@ -97,11 +97,11 @@ def _against_loss(event: Event, sites: Mapping[Component, Site], *, are_standard
 
 
 def _removing(batch: Component, sites: Mapping[Component, Site], *, are_standard: bool) -> str:
-    hint = "remove it"
-    if are_standard:
-        hint += ", and set sending_queue.batch and sending_queue.storage on the exporters"
-    has_branches = any(site.has_branches and batch in site.holders for site in sites.values())
-    return f"{hint}; {_BRANCHES}" if has_branches else hint
+    after = sorted(one for one, site in sites.items() if batch in site.holders)
+    if are_standard and any(map(queueing.is_standard, after)):
+        return ending_waits(after, sites, about=batch)
+    has_branches = any(sites[one].has_branches for one in after)
+    return f"remove it; {_BRANCHES}" if has_branches else "remove it"
 
 
 def preventing(

@@ -129,8 +129,8 @@ class Instance:
             return unless_transient(self._fails("not_retried"))
         if self.component.retry == "endless":
             return Loop(unless_transient(self._retries(Return(AGAIN))))
-        give_up = do(self._does("max_elapsed_time expires"), self._fails("retry_exhausted"))
-        return unless_transient(self._retries(unless_transient(give_up)))
+        expires = self._does("max_elapsed_time expires"), self._fails("retry_exhausted")
+        return unless_transient(self._retries(unless_transient(Choice(expires)), expires))
 
     def limits_size(self, call: Term) -> Term:
         """A call to a queue that rejects a request larger than itself, although it blocks."""
@@ -195,12 +195,16 @@ class Instance:
         merged = self._does("join a batch"), self._ignores_deadline(Shielded(send))
         return Choice(merged, *self._escapes())
 
-    def _retries(self, again: Term) -> Term:
-        """Stopping an exporter ends its retries (core, exporterhelper's base_exporter.go)."""
+    def _retries(self, again: Term, *limits: Branch) -> Term:
+        """A limit can end the retries after one slow attempt, and so can the exporter's stop.
+
+        Core, exporterhelper's retry_sender.go and base_exporter.go.
+        """
         retry = self._does("back off and retry"), again
         if not self.every_fault:
             return Choice(retry)
-        return Choice(retry, (self._meets("stop", "stop retrying"), self._fails("shutdown")))
+        stops = self._meets("stop", "stop retrying"), self._fails("shutdown")
+        return Choice(retry, *limits, stops)
 
     def _escapes(self) -> list[Branch]:
         """What ends a wait that respects its caller's deadline."""

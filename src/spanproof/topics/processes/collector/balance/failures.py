@@ -67,7 +67,7 @@ def list_failures(life: Life, layout: Layout) -> list[Entry]:
         ends = layout.find_ends(subject)
         entries += (_follow(life, one, subject, ends) for one in _returned(life, layout, subject))
     entries = [_check_retries(entry, layout) for entry in entries]
-    entries += _of_holders(life, entries)
+    entries += _of_holders(life, layout, entries)
     entries += _of_receivers(life, layout, entries)
     return entries
 
@@ -257,12 +257,11 @@ def _find_reports(life: Life, holder: Subject) -> list[Topic]:
     return [*life.find("unsent", holder), *life.find("dropped", holder)]
 
 
-def _of_holders(life: Life, entries: Sequence[Entry]) -> Iterator[Entry]:
+def _of_holders(life: Life, layout: Layout, entries: Sequence[Entry]) -> Iterator[Entry]:
     """The losses that a holder reports, and whose origin has left no trace."""
     explained = {holder for entry in entries if entry.fate == "lost" for holder in entry.holders}
     causes = {(holder, entry.cause) for entry in entries for holder in entry.holders}
-    subjects = {topic.subject for topic in (*life.find("unsent"), *life.find("dropped"))}
-    for holder in sorted(one for one in subjects if one.role != "exporter"):
+    for holder in layout.list_reporting_holders():
         failures = [*_read_log(life, "unsent", holder), *_read_log(life, "dropped", holder)]
         for cause, amount, evidence, n_later, _ in failures:
             has_own_origin = cause in ("limiter", "other")  # neither comes from an exporter

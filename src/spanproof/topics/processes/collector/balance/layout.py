@@ -52,6 +52,11 @@ class Layout:
         logged = (topic.subject for topic in self._life.messages)
         return sorted({one for one in (*counted, *logged) if one.role == role and one.name})
 
+    def list_reporting_holders(self) -> list[Subject]:
+        """The processors and connectors that have logged a loss of what they had acknowledged."""
+        topics = (*self._life.find("unsent"), *self._life.find("dropped"))
+        return sorted(filter(self._can_hold, {topic.subject for topic in topics}))
+
     def find_queueing(self, subject: Subject) -> Queueing:
         if not (component := self.find(subject)):
             return self._guess_queueing(subject)
@@ -111,16 +116,16 @@ class Layout:
 
     def _guess_holders(self, subject: Subject) -> tuple[Subject, ...]:
         """Those that have logged a failure, or else all that have the counters of a holder."""
-        life = self._life
-        found = [topic.subject for topic in (*life.find("unsent"), *life.find("dropped"))]
-        found = [one for one in found if one.role != "exporter"]
-        if life.scrape and not found:
-            found = [series.subject for series in life.scrape.values if series.name in _OF_HOLDERS]
-        fitting = (
-            one for one in found if one.role != "exporter" and one.signal in ("", subject.signal)
-        )
-        named = {one._replace(signal=subject.signal) for one in fitting}
-        return tuple(sorted(named - {subject}))
+        found = self.list_reporting_holders()
+        if self._life.scrape and not found:
+            counted = (one.subject for one in self._life.scrape.values if one.name in _OF_HOLDERS)
+            found = list(filter(self._can_hold, counted))
+        fitting = (one for one in found if one.signal in ("", subject.signal))
+        return tuple(sorted({one._replace(signal=subject.signal) for one in fitting} - {subject}))
+
+    def _can_hold(self, subject: Subject) -> bool:
+        """With wait_for_result, a queue logs that it drops data, but returns the error."""
+        return subject.role != "exporter" and self.find_queueing(subject) != "waits"
 
 
 def _keeps(receiver: Component) -> bool:
