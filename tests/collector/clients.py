@@ -13,6 +13,7 @@ _PAUSE_S = 0.05
 _GRPC_ANSWERS = {
     grpc.StatusCode.UNAVAILABLE: "refused",
     grpc.StatusCode.DEADLINE_EXCEEDED: "given up",
+    grpc.StatusCode.CANCELLED: "given up",  # the Collector saw the deadline first
 }
 _HTTP_ANSWERS = {200: "acknowledged", 429: "refused", 503: "refused"}
 

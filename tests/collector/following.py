@@ -6,7 +6,6 @@ from typing import NamedTuple
 from tests.collector.configurations import (
     LARGE,
     PATIENT,
-    STORED,
     copy,
     list_all_queues,
     list_queues,
@@ -54,12 +53,6 @@ def _set(step):
 
 def _remove(step):
     remove_processors(step.config, step.clause[1].split(", "))
-
-
-def _batch_in_exporters(step):
-    remove_processors(step.config, [step.component])
-    for name in step.config["exporters"]:
-        step.change("exporters", name, {"sending_queue": {"batch": {}, **STORED}})
 
 
 def _move_limiter(step):
@@ -111,9 +104,6 @@ def _changing(settings):
 EDITS = {
     r"set [\w.]+(: .+| to a file_storage extension)": _set,
     r"remove (.+) from the pipelines(, and let sending_queue.batch do its work .*)?": _remove,
-    "remove it, and set sending_queue.batch and sending_queue.storage on the exporters": (
-        _batch_in_exporters
-    ),
     r"put the memory limiter before (\w+), not after it": _move_limiter,
     "make refusals rare with a large queue on every branch, after any memory_limiter": (
         _enlarge_queues

@@ -136,5 +136,12 @@ RARE = [  # what a seed might not draw
     compose(
         "batch-waits", "", {"otlp_http": exporter("waiting", batches=True)}, "outage", "shutdown"
     ),
+    compose(
+        "passed-back",
+        "queue_batch",
+        {"otlp_http": exporter("off", "off")},
+        "outage",
+        settings={"queue_batch": {"wait_for_result": True}},
+    ),
     compose("repeated", "", {"otlp_http": exporter(timeout=LATE_TIMEOUT)}, "late"),
 ]

@@ -63,13 +63,21 @@ def list_foretold(trial, kinds, folder):
     return harms
 
 
+def list_harms(run):
+    """Without the known price of `storage`: a kill before the deletion repeats a delivery."""
+    is_killed = run.hung or "crash" in run.scenario.kinds
+    copies = (n for counts in run.copies.values() for n in counts.values())
+    is_repeated = is_killed and max(copies, default=0) > 1
+    return judging.list_harms(run) - ({"duplicate"} if is_repeated else set())
+
+
 def list_new_harms(chosen, otelcol, folder):
     """Under each trial's own fault, and under stress."""
     plays = [(trial, one) for trial in chosen for one in (trial.after, trial.stressed)]
     runs = playing.play_all([scenario for _, scenario in plays], otelcol, folder)
     lines = []
     for (trial, _), run in zip(plays, runs, strict=True):
-        if harms := judging.list_harms(run) - list_foretold(trial, run.scenario.kinds, folder):
+        if harms := list_harms(run) - list_foretold(trial, run.scenario.kinds, folder):
             lines.append(f"{run.folder}: {sorted(harms)} after {trial.entry['help']!r}")
     return lines, runs
 
@@ -79,7 +87,7 @@ def test_one_piece_of_advice_ends_the_harm_that_it_names(otelcol, fixed_trials, 
     assert [run.folder for run in before if not judging.list_harms(run)] == []
     lines, runs = list_new_harms(fixed_trials, otelcol, folder)
     assert not lines, "\n".join(lines)
-    assert [run.folder for run in runs[::2] if judging.list_harms(run)] == []
+    assert [run.folder for run in runs[::2] if list_harms(run)] == []
     assert [run.folder for run in runs[::2] if not all(run.copies.values())] == []
 
 
