@@ -12,12 +12,14 @@ from tests.collector.configurations import (
 )
 from tests.support.collector_advice import apply_settings, merge, remove_processors
 
-PRICE_OF_DUPLICATES = ".*the others get duplicates"
+PRICES = {  # what a help admits, and the causes by which the next report names it
+    ".*the others get duplicates": {"resent", "deadline"},
+    r"a full queue still loses the data of \w+, and waiting for room is unsafe .*": {"queue_full"},
+}
 NO_SETTING = {
     "a price or a warning": (
-        PRICE_OF_DUPLICATES,
+        *PRICES,
         "a full queue then refuses data, so clients must retry",
-        r"a full queue still loses the data of \w+, and waiting for room is unsafe .*",
         "blocking queues do not help, because clients give up and send again",
     ),
     "about the backend": (

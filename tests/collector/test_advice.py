@@ -49,8 +49,9 @@ def list_foretold(trial, kinds, folder):
     possible = {cause for cause, faults in trials.FAULTS.items() if set(faults) <= kinds}
     possible |= {"queue_full", "resent"}  # a burst can fill a small queue
     warned = {one["cause"] for one in trials.list_entries(trial.before.config, folder)}
-    if re.match(following.PRICE_OF_DUPLICATES, trial.entry["help"]):
-        warned |= _DUPLICATING
+    for price, causes in following.PRICES.items():
+        if re.search(price, trial.entry["help"]):
+            warned |= causes
     harms = set()
     for entry in trials.list_entries(trial.after.config, folder):
         kind, _, cause = identify(entry)
