@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import gzip
 import json
-import os
 import runpy
 import subprocess
 import sys
@@ -29,6 +28,13 @@ from spanproof.topics.processes.collector.nodes import Place, documents
 from spanproof.topics.processes.collector.reading import configuration
 
 SIZES = (6, 12, 48)
+# A child's ru_maxrss begins at its parent's size, so it reports its own peak (proc_pid_status(5)).
+_MEASURED_CHECK = """
+import sys, time
+from spanproof.cli import main
+assert main(sys.argv[1:]) != 2
+print(time.process_time(), open("/proc/self/status").read().split("VmHWM:")[1].split()[0])
+"""
 
 
 def wide(n: int, first: dict | None = None) -> dict:
@@ -90,12 +96,9 @@ def repeat(source: Path, target: Path, n_bytes: int) -> Path:
 
 def measure_check(path: Path) -> tuple[float, float]:
     """Megabytes per second of processor time, and megabytes of memory, of the whole command."""
-    command = [sys.executable, "-m", "spanproof", "check", "-q", str(path)]
-    process = subprocess.Popen(command, stdout=subprocess.DEVNULL)
-    _, status, used = os.wait4(process.pid, 0)
-    process.returncode = os.waitstatus_to_exitcode(status)
-    assert process.returncode != 2
-    return path.stat().st_size / 1e6 / (used.ru_utime + used.ru_stime), used.ru_maxrss / 1e3
+    command = [sys.executable, "-c", _MEASURED_CHECK, "check", "-q", str(path)]
+    seconds, kilobytes = subprocess.check_output(command, text=True).splitlines()[-1].split()
+    return path.stat().st_size / 1e6 / float(seconds), int(kilobytes) / 1e3
 
 
 def collector_log(_n_spans: int, _repeats: int) -> None:

@@ -85,7 +85,7 @@ def message(text, second=1, name="", role="exporter", level="error", instance="o
 
 
 def start(second=0, version="0.165.0", **more):
-    begins = message("Starting otelcol...", second, level="info", Version=version, **more)
+    begins = message("Starting otelcol...", second, level="info", Version=version, NumCPU=2, **more)
     return begins | {"caller": "service@v0.165.0/service.go:233"}
 
 

@@ -14,8 +14,15 @@ from typing import Final
 from spanproof.cli.answers import Answer, Forms, Output, as_text
 from spanproof.cli.progress import doing
 from spanproof.errors import NotATraceError, UsageError
-from spanproof.formats import collector_files
-from spanproof.formats.collector_files import File
+from spanproof.formats.collector_files import (
+    HEAD_BYTES,
+    File,
+    find_kind,
+    identify,
+    is_prometheus,
+    may_hold_spans,
+    search,
+)
 
 _FOR_OTHER_INPUT: Final = ("monitor", "log_regex", "log_map", "trace")
 _FOR_FINDINGS: Final = ("only", "ignore", "baseline", "write_baseline", "checks")
@@ -41,15 +48,18 @@ def answer_or(args: argparse.Namespace, outputs: Sequence[Output], check: Callab
 
 def _identify(names: Sequence[str], stack: ExitStack) -> list[File]:
     """A pipe can be read once, so it is copied, but only if something shows that it is ours."""
-    pipes = {name for name in names if name == "-" or _is_pipe(name)}
-    files = {
-        name: collector_files.identify(name, Path(name)) for name in names if name not in pipes
-    }
-    is_ours = any(file.kind in ("configuration", "scrape") for file in files.values())
-    for name in pipes:
-        if is_ours or (name == "-" and collector_files.find_kind(_peek())):
-            files[name] = collector_files.identify(name, _copy(name, stack))
+    pipes = [name for name in dict.fromkeys(names) if name == "-" or _is_pipe(name)]
+    files = {name: identify(name, Path(name)) for name in names if name not in pipes}
+    is_ours = bool(pipes) and any(map(_holds_no_traces, files.values()))
+    if "-" in pipes and not is_ours:
+        is_ours = bool(find_kind(head := _peek())) or is_prometheus(head)
+    for name in pipes if is_ours else ():
+        files[name] = identify(name, _copy(name, stack))
     return [files.get(name, File(name, Path(name), "other")) for name in dict.fromkeys(names)]
+
+
+def _holds_no_traces(file: File) -> bool:
+    return file.is_collectors and (file.kind != "log" or not may_hold_spans(file))
 
 
 def _is_pipe(name: str) -> bool:
@@ -62,7 +72,7 @@ def _is_pipe(name: str) -> bool:
 def _peek() -> bytes:
     peek = getattr(getattr(sys.stdin, "buffer", None), "peek", None)
     try:
-        return bytes(peek(collector_files.HEAD_BYTES)) if peek else b""
+        return bytes(peek(HEAD_BYTES)) if peek else b""
     except (OSError, ValueError):  # the reader of traces says what is wrong
         return b""
 
@@ -89,27 +99,37 @@ def _copy(name: str, stack: ExitStack) -> Path:
 
 def _is_collectors(files: Sequence[File], *, keep_going: bool) -> bool:
     kinds = {file.kind for file in files}
-    if "other" in kinds or ("text" in kinds and keep_going):
+    if "other" in kinds:
         return False
-    if not kinds & {"configuration", "scrape"}:  # logs alone may hold spans
-        return kinds == {"log"} and not any(map(collector_files.may_hold_spans, files))
-    return not keep_going or not any(map(collector_files.may_hold_spans, files))
+    if keep_going or not kinds & {"configuration", "scrape"}:  # the reader of traces could succeed
+        return all(map(_holds_no_traces, files))
+    return True
 
 
 def _reconsider(files: Sequence[File]) -> list[File]:
-    """A Collector's files among an input in which no trace was found."""
-    if len(files) == 1 and os.path.isdir(files[0].name):  # noqa: PTH112 - False for any OSError
-        within = sorted(files[0].path.iterdir())[:_FILES_MAX]
-        found = (collector_files.identify(str(path), path) for path in within)
-        return [file for file in found if file.is_collectors]
-    own = [file for file in files if file.is_collectors]
-    others = [file for file in files if not file.is_collectors]
+    """A Collector's files among an input in which no trace was found. Raises UsageError."""
+    named = [search(file) for file in files]
+    own = [file for file in named if file.is_collectors]
+    others = [file for file in named if not file.is_collectors]
+    if len(files) == 1 and others and others[0].name != "-":
+        return [file for file in _expand(others[0]) if file.is_collectors]
     if others and any(file.kind != "log" for file in own):
+        if "://" not in others[0].name and not os.path.lexists(others[0].path):
+            raise UsageError(f"{others[0].name}: No such file or directory", "check the path")
         raise UsageError(
             f"{own[0].name} belongs to a Collector, but {others[0].name} is not its log or metrics",
-            "check a Collector's own files and traces in separate commands",
+            "save those as files, and check traces in a separate command",
         )
     return [] if others else own
+
+
+def _expand(file: File) -> list[File]:
+    """The files of a folder or a glob. Raises UsageError."""
+    from spanproof.recording.files import expand
+
+    if "://" in file.name or file.name == "-":
+        return []
+    return [identify(name, Path(name)) for name in expand([file.name])[:_FILES_MAX]]
 
 
 def _answer(args: argparse.Namespace, outputs: Sequence[Output], files: Sequence[File]) -> int:
@@ -138,7 +158,8 @@ def _ask(files: Sequence[File]) -> Answer:
         raise UsageError(f"{configs[0]} and {configs[1]} are both configurations", hint)
     if len(files) == len(configs):
         return collector.answer_by_default(configs[0])
-    balance = read_balance(files, doing)
+    distinct = {file.path.resolve(): search(file) for file in files}
+    balance = read_balance(list(distinct.values()), doing)
     forms: Forms = {
         "text": lambda: as_text(text.write_lines(balance)),
         "json": lambda: documents.make_document(balance),

@@ -29,6 +29,7 @@ FORMATS_READ: Final = {
         "Raft and Paxos": "logs of etcd, CCF and hashicorp/raft, Paxos messages, and consensus "
         "events as JSON lines; for others, use --log-map",
         "thread events": "RAPID's STD format",
+        "Collector": "its own log, for `check`, with its configuration and its /metrics page",
     },
 }
 

@@ -117,6 +117,9 @@ def test_an_error_that_can_reach_a_buffer_and_a_client_is_divided(check):
     assert check(both, scrape(*full)).said == ["lost 30 queue_full at otlp_grpc by batch"]
     assert check(both, scrape(*full, refused=20)).status == 3
     assert check(both, log(*lines), scrape(*full, refused=30)).status == 0
+    assert check(both, log(*lines[1:]), scrape(*full, refused=20)).status == 3  # no warnings?
+    each = check(both, log(*lines, *[unsent()] * 3), scrape(*full, refused=20))
+    assert each.said[0] == "lost ≥10 queue_full at otlp_grpc by batch"
     reported = check(both, log(*lines, unsent()), scrape(*full, refused=20))
     assert reported.said[0] == "lost ≥10 queue_full at otlp_grpc by batch"
 
@@ -239,8 +242,10 @@ def test_a_processor_that_fails_needs_its_error_and_the_buffers(check):
     assert check(own, log(start(), error, unsent("no key")), counts).said == [
         "lost 40 other at transform by batch"
     ]
-    assert check(own, log(start(), error), counts).said == []
-    assert check(own, log(start(), unsent("no key")), counts).said == ["lost ≥0 other at batch"]
+    assert check(own, counts).said == ["doubtful ≤40 other at transform by batch"]
+    in_flight = [(metric, name, max(n, 90)) for metric, name, n in passed]
+    assert check(own, log(start(), error), scrape(*exporter(60), *in_flight)).said == []
+    assert check(own, log(start(), unsent("no key"))).said == ["lost ≥0 other at batch"]
 
 
 def test_a_loss_that_two_components_log_counts_once(check):
@@ -273,6 +278,70 @@ def test_an_error_before_the_last_level_of_a_failover_is_no_loss(check):
     counts = *exporter(0, unsent=100, capacity=0, name="out/a"), *exporter(100, name="out/b")
     got = check(config(*ways, failover=levels, out_a=NO_QUEUE), scrape(*counts))
     assert (got.status, got.said) == (0, ["rerouted 100 send_failed at otlp_grpc/a"])
+
+
+def test_an_error_of_the_last_level_of_a_failover_goes_on(check):
+    levels = {"priority_levels": [["traces/1"], ["traces/2"]], "sending_queue": {"enabled": False}}
+    ways = "otlp > batch > failover", "failover >  > out/a", "failover >  > out/b"
+    counts = [one for name in "ab" for one in exporter(unsent=100, capacity=0, name=f"out/{name}")]
+    got = check(config(*ways, failover=levels, out_a=NO_QUEUE, out_b=NO_QUEUE), scrape(*counts))
+    assert got.said[0] == "lost 100 send_failed at otlp_grpc/b by batch"
+
+
+@pytest.mark.parametrize(
+    ("receiver", "said"),
+    [("prometheus", "lost 9"), ("file_log", "doubtful ≤9"), ("zipkin", "refused 9")],
+)
+def test_a_refusal_is_a_loss_if_the_receiver_has_nobody_to_tell(check, receiver, said):
+    got = check(scrape(*exporter(100), ("receiver_refused_spans", receiver, 9)))
+    assert got.said == [f"{said} other at {receiver}"]
+
+
+def test_a_receiver_reports_the_end_of_its_own_retries(check):
+    text, error = "Max elapsed time expired. Dropping data.", "sending queue is full"
+    gave_up = message(text, 1, "file_log", "receiver", error=error, dropped_items=10)
+    assert check(log(start(), gave_up)).said == ["lost 10 queue_full at file_log"]
+
+
+def test_evidence_of_a_queue_outweighs_the_configuration(check):
+    got = check(config("otlp >  > out", out=NO_QUEUE), log(start(), dropped(10)))
+    assert got.said == ["lost 10 permanent at otlp_grpc"]
+
+
+@pytest.mark.parametrize(
+    ("n_sent", "n_queued", "status"), [(8999, 0, 3), (9000, 0, 0), (8999, 1, 0)]
+)
+def test_much_that_nothing_holds_is_in_doubt(check, n_sent, n_queued, status):
+    assert (
+        check(PLAIN, scrape(*exporter(n_sent, queued=n_queued), accepted=10_000)).status == status
+    )
+
+
+def test_a_tail_samplers_counters_get_its_name(check):
+    names = {"new_trace_id_received": 83, "sampling_trace_dropped_too_early": 73}
+    counts = [(f"processor_tail_sampling_{name}", "", n) for name, n in names.items()]
+    one = check(config("otlp > tail_sampling/a > out"), scrape(*counts))
+    two = check(
+        config("otlp > tail_sampling/a > out", "otlp > tail_sampling/b > out/b"), scrape(*counts)
+    )
+    assert (one.said, one.row()[-2:]) == (["lost 73 evicted at tail_sampling/a"], "73")
+    assert two.row().endswith(" ≤73")
+
+
+def test_the_logs_of_one_process_or_of_a_restart_are_one_log(check):
+    counts, first = scrape(*exporter(80, unsent=20)), [start(), dropped(10)]
+    for rest in ([dropped(10, second=2)], [*first, dropped(10, second=2)]):
+        assert check(log(*rest), log(*first), counts).said == ["lost 20 permanent at otlp_grpc"]
+    restarted = check(
+        PLAIN, log(start(80, instance="two")), log(start()), scrape(*exporter(9, queued=2))
+    )
+    assert restarted.said == ["doubtful 91 crash at otlp_grpc"]
+
+
+def test_a_panic_ends_a_process_unless_it_goes_on(check):
+    panicked = log(start()) + "panic: runtime error\n"
+    assert check(PLAIN, panicked, scrape(*exporter(100))).said == ["doubtful ≥0 panic at otlp_grpc"]
+    assert check(PLAIN, panicked + log(stopping(), stopped()), scrape(*exporter(100))).said == []
 
 
 def test_a_filter_drops_on_purpose_and_its_counter_is_shared(check):
@@ -378,7 +447,7 @@ def test_a_kill_puts_only_memory_in_doubt(check):
 
 
 def test_replicas_in_one_log_are_no_restart(check):
-    lines = log(start(), start(1, instance="two"), partial(0, 2))
+    lines = log(start(), start(1, instance="two"))  # the first is scraped after that
     got = check(PLAIN, lines, scrape(*exporter(90)), scrape(*exporter(95), instance="two"))
     assert (got.status, got.row()) == (0, "200 185 15 0 0 0")
 

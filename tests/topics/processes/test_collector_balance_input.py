@@ -12,6 +12,7 @@ import tracemalloc
 from pathlib import Path
 
 import pytest
+import yaml
 from tests.support.collector_telemetry import (
     as_text,
     config,
@@ -91,6 +92,9 @@ WRAPPINGS = {
         {"log": f"{line}\n", "stream": "stderr"}, separators=(",", ":")
     ),
     "journal": lambda line: f"Jan 01 00:00:09 host otelcol[7]: {line}\r",
+    "rsyslog": lambda line: "Jan 01 00:00:09 host otelcol[7]: " + line.replace("\t", "#011"),
+    "journal as JSON": lambda line: json.dumps({"_PID": "7", "MESSAGE": line}),
+    "others": lambda line: f'{line}\n{{"level":30,"msg":"Starting server","Version":"1"}}',
     "stacks": lambda line: f"{line}\n{STACK}",
 }
 
@@ -112,6 +116,10 @@ def test_a_log_in_any_form(check, encode, wrap):
         lambda text: text.replace(" 12\n", " 1.2e+01 1800000000000\n"),
         lambda text: "\ufeff" + text.replace("\n", "\r\n"),
         lambda text: gzip.compress(text.encode()),
+        lambda text: text.encode("utf-16"),
+        lambda text: text.replace(" 12\n", ' 12 # {trace_id="a"} 1\n'),
+        lambda text: re.sub(r"(otelcol\w+)\{", r'{"\1",', text),
+        lambda text: "# HELP a b\n" + "a 1\n" * 20_000 + text,
         lambda text: scrape(*exporter(40, unsent=2), accepted=50, uptime=9) + text,
     ],
 )
@@ -132,6 +140,21 @@ def test_a_configuration_alone_gets_the_answer_of_collector(check, capsys):
     ) == got
 
 
+@pytest.mark.parametrize(
+    "wrap",
+    [
+        lambda text: f"# routing_key: traceID, log.trace_id\n{text}",
+        lambda text: json.dumps({"kind": "ConfigMap", "data": {"a": yaml.dump(json.loads(text))}}),
+    ],
+)
+def test_a_configuration_in_any_form(check, wrap):
+    assert check(wrap(config("otlp >  > out")), COUNTS)[1]["pipelines"][0]["pipeline"] == "traces"
+
+
+def test_a_log_whose_own_lines_come_late(check):
+    assert losses(check(STACK * 2000 + log(*MESSAGES)))[0] == 1
+
+
 def test_a_log_with_spans_is_checked_as_traces_unless_more_is_given(check):
     text = log(*MESSAGES) + STACK * 2000 + TRACES  # the spans come after its first 64 kB
     assert "entries" not in check(text)[1]
@@ -149,7 +172,7 @@ def test_traces_that_mention_a_collector_stay_traces(check):
 @pytest.mark.parametrize(
     ("files", "words", "named"),
     [
-        ((COUNTS, TRACES), (), "separate commands"),
+        ((COUNTS, TRACES), (), "separate command"),
         ((config("otlp >  > out"), config("otlp > batch > out")), (), "both configurations"),
         ((COUNTS,), ("--format", "sarif"), "text|json|html"),
         ((COUNTS,), ("--ignore", "a"), "--ignore"),
@@ -174,7 +197,8 @@ def test_standard_input_a_pipe_and_a_folder(check, monkeypatch, tmp_path):
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BufferedReader(io.BytesIO(text))))
     assert losses(ask("-"))[0] == 1
     (tmp_path / "a.txt").write_text(COUNTS)
-    assert losses(ask("."))[0] == 1
+    assert losses(ask(".")) == losses(ask("*.txt")) == losses(ask("a.txt", "./a.txt"))
+    assert "separate command" not in ask("a.txt", "missing.log")[1]
     reading, writing = os.pipe()
     os.write(writing, text)
     os.close(writing)
@@ -190,7 +214,7 @@ def test_an_error_stays_text(check):
 
 def test_memory_does_not_grow_with_the_log():
     def measure(n_processes):
-        reader = LogReader("log", {})
+        reader = LogReader({})
         tracemalloc.start()
         for number in range(n_processes):
             own = {"instance": str(number), "second": number}

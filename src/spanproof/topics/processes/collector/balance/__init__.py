@@ -2,6 +2,6 @@
 
 `log.py` and `scrape.py` read what the Collector wrote into the values of `telemetry.py`.
 `layout.py` says where an error ends, and `flow.py` how much data passed each point. `failures.py`
-and `holding.py` make an entry of each thing that happened, and `rows.py` makes the table.
+counts the errors, `outcomes.py` and `holding.py` make the entries, and `rows.py` makes the table.
 `account.py` puts these together, and the other modules word them.
 """

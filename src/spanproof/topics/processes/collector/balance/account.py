@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import get_args
 
-from spanproof.topics.processes.collector.balance.failures import list_failures, quote_log
+from spanproof.topics.processes.collector.balance.failures import quote_log
 from spanproof.topics.processes.collector.balance.flow import Flow
 from spanproof.topics.processes.collector.balance.gaps import list_gaps
 from spanproof.topics.processes.collector.balance.holding import (
@@ -15,6 +15,7 @@ from spanproof.topics.processes.collector.balance.holding import (
     list_unfinished,
 )
 from spanproof.topics.processes.collector.balance.layout import Layout
+from spanproof.topics.processes.collector.balance.outcomes import list_failures
 from spanproof.topics.processes.collector.balance.remedies import Remedies
 from spanproof.topics.processes.collector.balance.result import Balance, Entry, Fate
 from spanproof.topics.processes.collector.balance.rows import Scraped, Sources, make_rows

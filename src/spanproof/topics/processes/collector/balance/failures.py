@@ -1,23 +1,18 @@
-"""The errors in the log and the counters of one process, each read by where it ends.
+"""On how many items each component of one process failed, and why.
 
-An error is counted once, at its origin, although every component on its way back may log it. The
-counter gives the number, and the log gives the cause. The log alone gives a number too, but only a
-lower bound if it is sampled or has no beginning.
+The counter gives the number, and the log gives the cause. The log alone gives a number too, but
+only a lower bound if it is sampled or has no beginning.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from typing import Final, NamedTuple
 
-from spanproof.topics.processes.collector.balance.layout import BUFFERED, Ends, Layout, Queueing
+from spanproof.topics.processes.collector.balance.layout import BUFFERED, Layout
 from spanproof.topics.processes.collector.balance.result import (
     Amount,
     Counted,
-    Entry,
     Evidence,
-    Fate,
     Logged,
     count_items,
 )
@@ -33,6 +28,9 @@ from spanproof.topics.processes.collector.balance.telemetry import (
 
 UNSENT: Final = "send_failed"  # the causes of errors for which there is only a counter
 UNQUEUED: Final = "enqueue_failed"
+# Counters are read one after another, so a smaller share of the data may be between two of them.
+SHARE_IN_FLIGHT: Final = 0.1
+_WITH_STATEMENTS: Final = ("filter", "transform")
 
 
 class Failure(NamedTuple):
@@ -60,52 +58,16 @@ def quote_log(life: Life, topic: Topic) -> Logged:
     return Logged(first, said.n_lines, said.n_items, said.error, is_sampled)
 
 
-def list_failures(life: Life, layout: Layout) -> list[Entry]:
-    entries: list[Entry] = []
-    for subject in (*layout.list_subjects("processor"), *layout.list_subjects("exporter")):
-        entries += _of_own_work(life, layout, subject)
-        ends = layout.find_ends(subject)
-        entries += (_follow(life, one, subject, ends) for one in _returned(life, layout, subject))
-    entries = [_check_retries(entry, layout) for entry in entries]
-    entries += _of_holders(life, layout, entries)
-    entries += _of_receivers(life, layout, entries)
-    return entries
-
-
-def _check_retries(entry: Entry, layout: Layout) -> Entry:
-    """A bare error means that retries are off, unless the exporter retries in a way of its own."""
-    is_abandoned = entry.cause == "deadline" and entry.fate != "refused" and not entry.holders
-    if entry.origin.role != "exporter" or not (
-        entry.cause in ("not_retried", "other") or is_abandoned
-    ):
-        return entry
-    if not (component := layout.find(entry.origin)):
-        return replace(entry, cause=UNSENT) if entry.cause == "other" else entry
-    has_no_retries = component.behaviour == "send" and component.retry == "off"
-    return replace(entry, cause="not_retried" if has_no_retries else UNSENT)
-
-
-def _of_own_work(life: Life, layout: Layout, subject: Subject) -> Iterator[Entry]:
-    """What a component loses after it has told its caller that all is well."""
-    failures = [*_read_log(life, "partial", subject), *_read_log(life, "unsplit", subject)]
-    queueing = layout.find_queueing(subject)
-    if subject.role == "exporter" and queueing in BUFFERED:
+def list_discarded(life: Life, layout: Layout, subject: Subject) -> list[Failure]:
+    """What a component gives up after it has told its caller that all is well."""
+    failures = [*read_log(life, "partial", subject), *read_log(life, "unsplit", subject)]
+    if subject.role == "exporter" and layout.find_queueing(subject) in BUFFERED:
         counter = read_counter(life, "send_failed", subject)
         failures += _reconcile(life, "dropped", subject, counter, _guess_unsent(layout, subject))
-    for cause, amount, evidence, n_later, _ in failures:
-        if fate := _judge_drop(cause, amount, queueing):
-            yield Entry(fate, subject, cause, amount, evidence, n_later=n_later)
+    return failures
 
 
-def _judge_drop(cause: str, amount: Amount, queueing: Queueing) -> Fate | None:
-    if cause == "partial" and not amount.n:  # the backend only warns
-        return None
-    if cause == "shutdown" and queueing == "stored":  # it logs what it keeps for the next start
-        return None
-    return "doubtful" if cause == "shutdown" and queueing == "unseen" else "lost"
-
-
-def _returned(life: Life, layout: Layout, subject: Subject) -> list[Failure]:
+def list_returned(life: Life, layout: Layout, subject: Subject) -> list[Failure]:
     """The errors that begin at a component, and go back to its caller."""
     queueing = layout.find_queueing(subject)
     if subject.role == "processor":
@@ -130,11 +92,15 @@ def _of_processor(life: Life, subject: Subject) -> Failure | None:
     if limited.value:
         return Failure("limiter", count_items(limited.value, subject.signal), (limited,))
     n_missing = incoming.value - outgoing.value - filtered.value
-    errors = list(life.find("unknown", subject))  # without one, the difference may be in flight
-    if n_missing <= 0 or not errors or not _has_returned_error(life, subject.signal):
+    errors = [quote_log(life, topic) for topic in life.find("unknown", subject)][:1]
+    is_reported = errors and _has_returned_error(life, subject.signal)
+    # These two pass on every span or record that they do not count as filtered.
+    passes_all = subject.name.partition("/")[0] in _WITH_STATEMENTS and subject.signal != "metrics"
+    is_evident = passes_all and n_missing > SHARE_IN_FLIGHT * incoming.value
+    if n_missing <= 0 or not (is_reported or is_evident):
         return None
-    evidence = (incoming, outgoing, quote_log(life, errors[0]))
-    return Failure("other", count_items(n_missing, subject.signal), evidence)
+    amount = count_items(n_missing, subject.signal, "exactly" if is_reported else "at_most")
+    return Failure("other", amount, (incoming, outgoing, *errors))
 
 
 def _has_returned_error(life: Life, signal: str) -> bool:
@@ -166,7 +132,7 @@ def _guess_unqueued(layout: Layout, subject: Subject) -> str:
     return "deadline" if queue.blocks else "queue_full"
 
 
-def _read_log(life: Life, kind: MessageKind, subject: Subject) -> list[Failure]:
+def read_log(life: Life, kind: MessageKind, subject: Subject) -> list[Failure]:
     """A failure for each cause, by the log alone."""
     is_whole = life.has_start and kind not in life.sampled
     return [
@@ -190,7 +156,7 @@ def _reconcile(
     life: Life, kind: MessageKind, subject: Subject, counter: Counted | None, guess: str
 ) -> list[Failure]:
     """What the log says, and what the counter has beyond that."""
-    logged = _read_log(life, kind, subject)
+    logged = read_log(life, kind, subject)
     if not (counter and counter.value):
         return logged
     later = [one for one in logged if one.n_later == one.amount.n > 0]
@@ -214,82 +180,3 @@ def _complete(failure: Failure, counter: Counted, n_unlogged: int, *, may_go_on:
         amount = Amount(amount.n + n_unlogged, amount.unit, "at_least" if may_go_on else "exactly")
     n_later = max(amount.n - counter.value, 0)
     return failure._replace(amount=amount, evidence=(counter, *failure.evidence), n_later=n_later)
-
-
-def _follow(life: Life, failure: Failure, origin: Subject, ends: Ends) -> Entry:
-    cause, amount, evidence, n_later, _ = failure
-    entry = Entry("refused", origin, cause, amount, evidence, n_later=n_later)
-    if ends.has_failover:  # if the last level fails too, those before the connector say so
-        return replace(entry, fate="rerouted")
-    if not (ends.keepers or ends.is_guessed):
-        return replace(entry, fate="lost", holders=ends.losers) if ends.losers else entry
-    if not ends.losers:
-        return entry
-    return _divide(life, entry, failure, ends)
-
-
-def _divide(life: Life, entry: Entry, failure: Failure, ends: Ends) -> Entry:
-    """An error that can reach both a buffer and a client, by what each of them has reported."""
-    n_refused = (
-        sum(life.scrape.count("refused", one) for one in ends.keepers)
-        if life.scrape and life.scrape.is_whole
-        else None
-    )
-    reports = [topic for one in ends.losers for topic in _find_reports(life, one)]
-    reports = [topic for topic in reports if topic.cause == failure.cause]
-    n_reports = sum(life.messages[topic].n_lines for topic in reports)
-    holders = tuple(dict.fromkeys(topic.subject for topic in reports)) or ends.losers
-    lost = replace(entry, fate="lost", holders=holders)
-    if n_refused == 0 and not failure.n_later:  # no client has heard of it
-        return lost
-    if n_reports >= failure.n_lines > 0:  # the buffer has logged each error
-        return lost
-    if reports:
-        n_unheard = 0 if n_refused is None else failure.amount.n - failure.n_later - n_refused
-        amount = Amount(max(n_unheard, 0), failure.amount.unit, "at_least")
-        return replace(lost, amount=amount, n_later=0)
-    if life.is_logged and all(one.role != "receiver" for one in ends.losers):  # they would say so
-        return entry
-    return replace(lost, fate="doubtful", amount=failure.amount._replace(bound="at_most"))
-
-
-def _find_reports(life: Life, holder: Subject) -> list[Topic]:
-    return [*life.find("unsent", holder), *life.find("dropped", holder)]
-
-
-def _of_holders(life: Life, layout: Layout, entries: Sequence[Entry]) -> Iterator[Entry]:
-    """The losses that a holder reports, and whose origin has left no trace."""
-    explained = {holder for entry in entries if entry.fate == "lost" for holder in entry.holders}
-    causes = {(holder, entry.cause) for entry in entries for holder in entry.holders}
-    for holder in layout.list_reporting_holders():
-        failures = [*_read_log(life, "unsent", holder), *_read_log(life, "dropped", holder)]
-        for cause, amount, evidence, n_later, _ in failures:
-            has_own_origin = cause in ("limiter", "other")  # neither comes from an exporter
-            if (holder, cause) in causes or (holder in explained and not has_own_origin):
-                continue
-            known = amount if amount.n else amount._replace(bound="at_least")
-            yield Entry("lost", holder, cause, known, evidence, n_later=n_later)
-
-
-def _of_receivers(life: Life, layout: Layout, entries: Sequence[Entry]) -> Iterator[Entry]:
-    """Refusals whose origin has left no trace, such as the errors of a processor."""
-    returned = [
-        one for one in entries if one.fate in ("refused", "doubtful") or _ends_at_receiver(one)
-    ]
-    signals = {entry.origin.signal for entry in returned}
-    for receiver in layout.list_subjects("receiver"):
-        counter = read_counter(life, "refused", receiver)
-        if counter and counter.value and receiver.signal not in signals:
-            amount = count_items(counter.value, receiver.signal)
-            yield Entry("refused", receiver, "other", amount, (counter,))
-    if not any(entry.cause == "limiter" for entry in entries):
-        for topic in life.find("limited"):  # it logs neither its name nor a number
-            limiter, some = (
-                Subject("processor", "memory_limiter", ""),
-                count_items(0, "", "at_least"),
-            )
-            yield Entry("refused", limiter, "limiter", some, (quote_log(life, topic),))
-
-
-def _ends_at_receiver(entry: Entry) -> bool:
-    return any(holder.role == "receiver" for holder in entry.holders)

@@ -144,6 +144,9 @@ class Flow:
     ) -> int | None:
         if processor.drops or not processor.known:  # it counts traces, if anything
             return None
+        is_counted = self._scrape.has("incoming", subject) or self._scrape.has("filtered", subject)
+        if n and processor.behaviour in ("filter", "sample") and not is_counted:  # older releases
+            return None
         n_removed = self.count_dropped(subject) + self._count_lost(subject)
         if n_removed and is_shared:  # its pipelines have one series
             return None

@@ -2,19 +2,36 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
 
 from spanproof.findings.durations import plural
+from spanproof.topics.processes.collector.balance.messages import OLDEST
 from spanproof.topics.processes.collector.balance.result import UNITS, Gap
 from spanproof.topics.processes.collector.balance.telemetry import Life, Subject
-from spanproof.topics.processes.collector.configuration import Configuration
+from spanproof.topics.processes.collector.catalogue import parse_release
+from spanproof.topics.processes.collector.configuration import Component, Configuration
 from spanproof.topics.processes.collector.problems import listed
+
+_UNCOUNTED: Final[dict[str, Callable[[Component], object]]] = {  # with the components that have it
+    "whether clients gave up waiting for {}, and sent the same data again": lambda one: (
+        one.holds_caller
+    ),
+    "what {} dropped because it matched no route": lambda one: (
+        one.behaviour == "route" and not one.default_route
+    ),
+    "the metrics that {} could not translate, such as those with delta temporality": lambda one: (
+        one.facts.type == "prometheus_remote_write"
+    ),
+}
 
 
 def list_gaps(config: Configuration | None, lives: Sequence[Life]) -> Iterator[Gap]:
     yield from _of_scrapes(lives)
     yield from _of_logs(lives)
+    yield from _of_releases(lives)
     yield from _of_messages(lives)
+    yield from _of_printed_spans(config, lives)
     yield Gap(
         "a request that is too large or malformed for its receiver is in no counter and no log",
         "look for errors in the clients' logs; the limits are max_recv_msg_size_mib (4 MiB) "
@@ -22,7 +39,7 @@ def list_gaps(config: Configuration | None, lives: Sequence[Life]) -> Iterator[G
     )
     if config:
         yield from _of_unused(config)
-        yield from _of_waits(config)
+        yield from _of_uncounted(config)
         yield from _of_strangers(config, lives)
     else:
         yield Gap("without the configuration, the pipelines are not known, and the help is general")
@@ -72,11 +89,22 @@ def _of_messages(lives: Sequence[Life]) -> Iterator[Gap]:
         n_lines, first = sum(said.n_lines for said in others), others[0]
         place = f"{first.path}:{first.line}"
         yield Gap(f"the effect of {plural(n_lines, 'other error')}, such as {place}: {first.error}")
-    if any(life.find("printed") for life in lives):
-        yield Gap(
-            "the spans themselves",
-            "to check them, give the debug exporter `verbosity: detailed`, and check the log alone",
-        )
+
+
+def _of_releases(lives: Sequence[Life]) -> Iterator[Gap]:
+    if any((parse_release(life.version) or OLDEST) < OLDEST for life in lives):
+        message = f"a release before v0.{OLDEST}.0 has other messages, which may be misread"
+        yield Gap(message, uncertain=True)
+
+
+def _of_printed_spans(config: Configuration | None, lives: Sequence[Life]) -> Iterator[Gap]:
+    if not any(life.find("printed") for life in lives):
+        return
+    exporters = config.used("exporter").values() if config else ()
+    hint = "to check them, give the log alone"
+    if not any(one.body.at("verbosity").word == "detailed" for one in exporters):
+        hint += ", with `verbosity: detailed` on the debug exporter"
+    yield Gap("faults in the spans themselves", hint)
 
 
 def _of_unused(config: Configuration) -> Iterator[Gap]:
@@ -92,10 +120,10 @@ def _of_unused(config: Configuration) -> Iterator[Gap]:
     yield Gap(message, "list it under service.pipelines if it should get data")
 
 
-def _of_waits(config: Configuration) -> Iterator[Gap]:
-    """A call that is accepted after its client has gone counts like any other."""
-    if waiting := listed(one.name for one in config.used("exporter").values() if one.holds_caller):
-        yield Gap(f"whether clients gave up waiting for {waiting}, and sent the same data again")
+def _of_uncounted(config: Configuration) -> Iterator[Gap]:
+    for text, has in _UNCOUNTED.items():
+        if names := listed(one.name for one in config.components.values() if has(one)):
+            yield Gap(text.format(names))
 
 
 def _of_strangers(config: Configuration, lives: Sequence[Life]) -> Iterator[Gap]:

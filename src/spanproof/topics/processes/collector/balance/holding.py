@@ -5,7 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from spanproof.topics.processes.collector.balance.failures import quote_log, read_counter
+from spanproof.topics.processes.collector.balance.failures import (
+    SHARE_IN_FLIGHT,
+    quote_log,
+    read_counter,
+)
 from spanproof.topics.processes.collector.balance.flow import Flow
 from spanproof.topics.processes.collector.balance.layout import Layout
 from spanproof.topics.processes.collector.balance.result import (
@@ -22,6 +26,7 @@ from spanproof.topics.processes.collector.configuration import Configuration
 COLLECTOR: Final = Subject("Collector", "", "")
 _FILLING: Final = 0.5  # of its capacity; a queue that is this full is named without another sign
 _GROWTH_MIN: Final = 10  # requests; the consumers alone can hold that many, by default
+_REQUEST_ITEMS: Final = 512  # the SDKs' largest batch; early on, one request is a large share
 # With these, a trace that was decided early can be counted as evicted (contrib, processor.go).
 _DECIDING_EARLY: Final = ("decision_wait_after_root_received", "sampling_strategy")
 
@@ -38,6 +43,7 @@ class Holdings:
             yield from self._of_evictions(processor)
         for exporter in self._layout.list_subjects("exporter"):
             yield from self._of_disk(exporter)
+            yield from self._of_remainder(exporter)
             yield from self._of_duplicates(exporter, failures)
             if not self._life.has_ended or self._has_grown(exporter):
                 yield from self._of_backlog(exporter)
@@ -66,11 +72,17 @@ class Holdings:
         return [self._scrape.count(name, sampler) for name in names]
 
     def _of_selection(self, processor: Subject) -> Iterator[Entry]:
-        if n := self._flow.count_dropped(processor):
-            is_filter = self._scrape.has("filtered", processor)
-            names = ["filtered"] if is_filter else ["incoming", "outgoing"]
-            cause, amount = "filtered" if is_filter else "sampled", count_items(n, processor.signal)
-            yield Entry("dropped", processor, cause, amount, self._cite(processor, *names))
+        n, signal = self._flow.count_dropped(processor), processor.signal
+        if n and self._scrape.has("filtered", processor):
+            evidence = self._cite(processor, "filtered")
+            yield Entry("dropped", processor, "filtered", count_items(n, signal), evidence)
+        elif n:
+            sampler = processor._replace(name="probabilistic_sampler")
+            cause = "unhashable" if self._scrape.count("unhashable", sampler) else "sampled"
+            evidence = self._cite(processor, "incoming", "outgoing") + self._cite(
+                sampler, "unhashable"
+            )
+            yield Entry("dropped", processor, cause, count_items(n, signal), evidence)
         if n := self._scrape.count("traces_unsampled", processor):
             evidence = self._cite(processor, "traces_unsampled")
             yield Entry("dropped", processor, "sampled", Amount(n, "trace"), evidence)
@@ -103,6 +115,19 @@ class Holdings:
                 yield Entry(
                     "lost", exporter, "skipped", count_items(n_queued, exporter.signal), evidence
                 )
+
+    def _of_remainder(self, exporter: Subject) -> Iterator[Entry]:
+        """Too much is missing to be in flight, and the exporter holds nothing."""
+        scrape, flow = self._scrape, self._flow
+        is_idle = not (scrape.count("queue_size", exporter) or scrape.count("in_flight", exporter))
+        is_explained = self._life.find("undeleted", exporter) or not flow.is_exact(exporter)
+        if not (is_idle and scrape.has("sent", exporter)) or is_explained:
+            return
+        n_missing = self._count_reached(exporter) or 0
+        if n_missing > max(SHARE_IN_FLIGHT * (flow.count_offered(exporter) or 0), _REQUEST_ITEMS):
+            amount = count_items(n_missing, exporter.signal, "at_most")
+            evidence = self._cite(exporter, "sent", "queue_size")
+            yield Entry("doubtful", exporter, "unaccounted", amount, evidence)
 
     def _of_duplicates(self, exporter: Subject, failures: Sequence[Entry]) -> Iterator[Entry]:
         """It has sent more than was accepted, while another branch made the receiver refuse."""
@@ -203,7 +228,7 @@ def list_unfinished(life: Life, layout: Layout, holdings: Holdings | None) -> It
     """A process that did not shut down. No file shows how much it sent after its last scrape."""
     if not (cause := _name_ending(life)):
         return
-    evidence = (Restarted(life.stopping, life.replaced),) if life.is_logged else ()
+    evidence = (Restarted(life.stopping, life.panic, life.replaced),) if life.is_logged else ()
     held = [pair for pair in holdings.list_in_memory() if pair[1].n] if holdings else []
     if life.is_logged and not held:  # more may have arrived since
         held = [(one, count_items(0, "", "at_least")) for one in _list_memory(layout.config)]
@@ -212,6 +237,8 @@ def list_unfinished(life: Life, layout: Layout, holdings: Holdings | None) -> It
 
 
 def _name_ending(life: Life) -> str:
+    if life.panic:
+        return "panic"
     if life.stopping:
         return "hang"
     if life.replaced:

@@ -6,12 +6,14 @@ counters of one process give away.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final, Literal, NamedTuple
 
 from spanproof.topics.processes.collector import flows
 from spanproof.topics.processes.collector.balance.telemetry import Life, Subject
-from spanproof.topics.processes.collector.configuration import Component, Configuration
+from spanproof.topics.processes.collector.catalogue import facts_of
+from spanproof.topics.processes.collector.configuration import Component, Configuration, Pipeline
+from spanproof.topics.processes.collector.folding import fold
 from spanproof.topics.processes.collector.queueing import holds_data
 
 Queueing = Literal[
@@ -53,38 +55,51 @@ class Layout:
         return sorted({one for one in (*counted, *logged) if one.role == role and one.name})
 
     def list_reporting_holders(self) -> list[Subject]:
-        """The processors and connectors that have logged a loss of what they had acknowledged."""
+        """All but exporters that have logged a loss of what they had acknowledged or read."""
         topics = (*self._life.find("unsent"), *self._life.find("dropped"))
         return sorted(filter(self._can_hold, {topic.subject for topic in topics}))
 
     def find_queueing(self, subject: Subject) -> Queueing:
-        if not (component := self.find(subject)):
+        component = self.find(subject)
+        if not component or component.assumed:
             return self._guess_queueing(subject)
         if not (queue := component.front or component.queue):
-            return "none"
+            return self._guess_queueing(subject)  # "none", unless the file is not the one that ran
         if queue.waits:
             return "waits"
         return "stored" if queue.storage else "memory"
 
+    def keeps_refused(self, receiver: Subject) -> bool | None:
+        """Whether its client or source still has the data after an error; None if not known."""
+        if component := self.find(receiver):
+            return _keeps(component)
+        facts = facts_of("receiver", receiver.name)
+        if not facts or facts.behaviour in ("", "push"):
+            return True
+        return None if facts.retry else False
+
     def find_ends(self, subject: Subject) -> Ends:
         if not (self.config and (stages := list(self._stages(subject)))):
-            keepers = [
-                one for one in self.list_subjects("receiver") if one.signal == subject.signal
-            ]
-            return Ends(self._guess_holders(subject), tuple(keepers), is_guessed=True)
+            return self._guess_ends(subject)
+        config = self.config
+        failovers = {one for stage in stages for one in _find_failovers(config, stage.pipeline)}
 
         def is_end(one: Component) -> bool:
-            return holds_data(one, subject.signal) or one.behaviour == "failover"
+            return holds_data(one, subject.signal) or one in failovers
 
-        passed = {one for stage in stages for one in flows.upstream(self.config, stage, is_end)}
-        receivers = sorted(flows.origins(list(passed)))
-        losers = [one for one in sorted(passed) if holds_data(one, subject.signal)]
+        def name(components: Iterable[Component]) -> tuple[Subject, ...]:
+            return tuple(Subject(one.role, one.name, subject.signal) for one in components)
+
+        passed = sorted({one for stage in stages for one in flows.upstream(config, stage, is_end)})
+        receivers = flows.origins(passed)
+        losers = [one for one in passed if holds_data(one, subject.signal)]
         losers += [one for one in receivers if not _keeps(one)]
-        return Ends(
-            tuple(Subject(one.role, one.name, subject.signal) for one in losers),
-            tuple(Subject(one.role, one.name, subject.signal) for one in filter(_keeps, receivers)),
-            any(one.behaviour == "failover" for one in passed),
-        )
+        return Ends(name(losers), name(filter(_keeps, receivers)), bool(failovers & {*passed}))
+
+    def _guess_ends(self, subject: Subject) -> Ends:
+        receivers = [one for one in self.list_subjects("receiver") if one.signal == subject.signal]
+        keepers = tuple(one for one in receivers if self.keeps_refused(one) is not False)
+        return Ends(self._guess_holders(subject), keepers, is_guessed=True)
 
     def _stages(self, subject: Subject) -> Iterator[flows.Stage]:
         for stage in flows.stages(self.config) if self.config else ():
@@ -126,6 +141,19 @@ class Layout:
     def _can_hold(self, subject: Subject) -> bool:
         """With wait_for_result, a queue logs that it drops data, but returns the error."""
         return subject.role != "exporter" and self.find_queueing(subject) != "waits"
+
+
+def _find_failovers(config: Configuration, pipeline: Pipeline) -> Iterator[Component]:
+    """Those that have another level after the one which leads to this pipeline."""
+    for connector in config.used("connector").values():
+        if connector.behaviour != "failover":
+            continue
+        reached: dict[Pipeline, None] = {}
+        names = {reference.id for level in connector.routes[:-1] for reference in level}
+        for first in (one for one in config.pipelines if one.id in names):
+            fold(first, config.graph.__getitem__, lambda _: None, reached)
+        if pipeline in reached:
+            yield connector
 
 
 def _keeps(receiver: Component) -> bool:

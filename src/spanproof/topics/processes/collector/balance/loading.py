@@ -11,7 +11,7 @@ from spanproof.topics.processes.collector.balance.account import draw_up
 from spanproof.topics.processes.collector.balance.log import LogReader
 from spanproof.topics.processes.collector.balance.result import Balance, Gap
 from spanproof.topics.processes.collector.balance.scrape import ScrapeReader, group_by_process
-from spanproof.topics.processes.collector.balance.telemetry import Life, Scrape
+from spanproof.topics.processes.collector.balance.telemetry import TAIL_SAMPLER, Life, Scrape
 from spanproof.topics.processes.collector.catalogue import parse_release
 from spanproof.topics.processes.collector.configuration import Configuration
 from spanproof.topics.processes.collector.loading import load
@@ -28,14 +28,15 @@ def read_balance(files: Sequence[File], told: Callable[[str], None]) -> Balance:
     scraped = group_by_process(scrapes)
     uptimes = {life.instance: life.scrapes[-1].uptime_s for life in scraped if life.instance}
     logs = [file for file in files if file.kind in ("log", "text")]
-    lives = _match(scraped, [one for file in logs for one in _read_log(file, uptimes, gaps, told)])
+    lives = _match(scraped, _read_logs(logs, uptimes, gaps, told))
     config = next(
         (_read_config(one, lives, gaps) for one in files if one.kind == "configuration"), None
     )
     if config:
         _apply_settings(config, lives)
+        _name_tail_sampler(config, scrapes)
     balance = draw_up([file.name for file in files], config, lives)
-    balance.gaps[:0] = gaps
+    balance.gaps = sorted([*gaps, *balance.gaps], key=lambda gap: not gap.uncertain)
     return balance
 
 
@@ -61,23 +62,34 @@ def _read_scrapes(file: File, gaps: list[Gap]) -> list[Scrape]:
     return reader.scrapes
 
 
-def _read_log(
-    file: File, uptimes: dict[str, float], gaps: list[Gap], told: Callable[[str], None]
+def _read_logs(
+    files: Sequence[File], uptimes: dict[str, float], gaps: list[Gap], told: Callable[[str], None]
 ) -> list[Life]:
-    reader, n_bytes = LogReader(file.name, uptimes), 0
-    for chunk in _read_chunks(file):
-        n_bytes += len(chunk)
-        told(f"reading {file.name}: {n_bytes // 10**6:,} MB")
-        reader.take(chunk)
-    if reader.broken:
-        place = f"{reader.broken.path}:{reader.broken.line}"
-        gaps.append(
-            Gap(f"what a message says that is cut off or damaged, at {place}", uncertain=True)
-        )
-    if not reader.lives:  # a quiet Collector writes nothing, so its log may be empty
-        message = f"{file.name} has no message about a Collector's data, start or end"
-        gaps.append(Gap(message, uncertain=bool(n_bytes) and file.kind == "text"))
+    """As one log, since a process can go on in the next file, or be replaced there."""
+    reader = LogReader(uptimes)
+    for file in sorted(files, key=_find_first_time) if files[1:] else files:
+        n_bytes, n_before = 0, reader.n_messages
+        reader.begin(file.name)
+        for chunk in _read_chunks(file):
+            n_bytes += len(chunk)
+            told(f"reading {file.name}: {n_bytes // 10**6:,} MB")
+            reader.take(chunk)
+        if reader.n_messages == n_before:  # a quiet Collector writes nothing
+            message = f"{file.name} has no message about a Collector's data, start or end"
+            gaps.append(Gap(message, uncertain=bool(n_bytes) and file.kind == "text"))
+    if broken := reader.broken:
+        message = f"the message at {broken.path}:{broken.line}, which is cut off or in another form"
+        gaps.append(Gap(message, "save the log as the Collector wrote it", uncertain=True))
     return reader.lives
+
+
+def _find_first_time(file: File) -> float:
+    reader = LogReader({})
+    for chunk in _read_chunks(file):
+        reader.take(chunk)
+        if reader.n_messages:
+            break
+    return reader.first_time
 
 
 def _match(scraped: Sequence[Life], logged: Sequence[Life]) -> list[Life]:
@@ -121,3 +133,14 @@ def _apply_settings(config: Configuration, lives: Sequence[Life]) -> None:
             life.sampled.clear()
         elif sampling.fields.keys() - {"enabled"}:
             life.sampled |= {topic.kind for topic in life.messages}
+
+
+def _name_tail_sampler(config: Configuration, scrapes: Sequence[Scrape]) -> None:
+    """Its metrics have no label for that, so several samplers stay one."""
+    processors = config.used("processor").values()
+    names = [one.name for one in processors if one.facts.type == TAIL_SAMPLER.name]
+    for scrape in scrapes if len(names) == 1 else ():
+        for series in [one for one in scrape.values if one.subject == TAIL_SAMPLER]:
+            named = series._replace(subject=TAIL_SAMPLER._replace(name=names[0]))
+            scrape.values[named] = scrape.values.pop(series)
+            scrape.spellings[named] = scrape.spellings.pop(series)

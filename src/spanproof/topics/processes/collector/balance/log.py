@@ -10,6 +10,7 @@ import math
 import re
 from collections import deque
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Final, NamedTuple
@@ -34,15 +35,19 @@ from spanproof.topics.processes.collector.balance.telemetry import (
 )
 
 _KNOWN: Final = "|".join(map(re.escape, BEGINNINGS))
-_CANDIDATE: Final = re.compile(f'(?:{_KNOWN}|error(?=\\\\?[\\t"t]| {{2}}))[^\n]*+'.encode())
+_CANDIDATE: Final = re.compile(  # a known message, Go's last words, or the level "error"
+    rf'(?:{_KNOWN}|panic: |fatal error: |error(?=[\t"\\#]|  ))[^\n]*+'.encode()
+)
 _MESSAGE: Final = re.compile(_KNOWN)
 _COLOUR: Final = re.compile(rb"\x1b\[[0-9;]{0,32}m")
 _TEXT: Final = re.compile(  # the time, the level, the caller if it is logged, and the message
     r"(\d{4}-\d\d-\d\dT[\d:.]++(?:Z|[+-][\d:]++)?|\d[\d.]++e\+09)\s++"
     r"(?i:(debug|info|warn|error))\s++(?:\S++(?<=\d)\s++)?"
 )
-_STREAM: Final = re.compile(r"\[[^\]\n]{1,300}\]|[\w.-]{1,200}\s*+\|")  # of kubectl, of Compose
-_DOCKER: Final = b'{"log":"'
+_PREFIX: Final = re.compile(r"[^{]*?(?=\d{4}-\d\d-\d\dT|\{|panic: |fatal error: )")
+_CLOCK: Final = re.compile(r"\d\d:\d\d:\d\d")
+_PANIC: Final = re.compile(r'(?:[^"{(]{0,300}[\]|:ZF] )?(?:panic|fatal error): ')
+_WRAPPED: Final = re.compile(rb'\{ ?"log":|\{.*"MESSAGE" ?:')
 _ERROR_MAX: Final = 2000
 _LIVES_MAX: Final = 200  # without a scrape; older ones are added up
 _TOPICS_MAX: Final = 5000  # of one process
@@ -68,6 +73,7 @@ class _Fields(msgspec.Struct, gc=False):
     data_type: str = ""
     pipeline: str = ""
     version: str = msgspec.field(name="Version", default="")
+    n_processors: int = msgspec.field(name="NumCPU", default=0)
     error: str = ""
     message: str = ""
     dropped_items: int = 0
@@ -94,9 +100,10 @@ class _Fields(msgspec.Struct, gc=False):
 
 
 class _Wrapped(msgspec.Struct):
-    """A line of Docker's json-file driver."""
+    """A line of Docker's json-file driver, or of journalctl -o json."""
 
-    log: str
+    log: str = ""
+    message: str = msgspec.field(name="MESSAGE", default="")
 
 
 _decode: Final = msgspec.json.Decoder(_Fields).decode
@@ -114,17 +121,23 @@ class _Open:
     """A process whose lines may go on."""
 
     life: Life
+    previous: Life | None  # the one that wrote to its stream before it, unless that is a replica
     scraped_at: float = math.nan
     last_time: float = math.nan
+    last_path: str = ""
     recent: dict[MessageKind, deque[float]] = field(default_factory=dict)
 
 
 class LogReader:
-    """Takes the whole lines of one file. `uptimes` has each instance's age at its last scrape."""
+    """Takes the whole lines of files, the oldest file first.
 
-    def __init__(self, path: str, uptimes: Mapping[str, float]) -> None:
+    `uptimes` has each instance's age at its last scrape.
+    """
+
+    def __init__(self, uptimes: Mapping[str, float]) -> None:
         self.broken: Mark | None = None  # the first message whose fields cannot be read
-        self._path, self._uptimes, self._n_lines = path, uptimes, 0
+        self.first_time, self.n_messages = math.inf, 0
+        self._uptimes, self._path, self._n_lines = uptimes, "", 0
         self._open: dict[tuple[str, str], _Open] = {}  # by stream and instance
         self._latest: dict[str, _Open] = {}  # by stream
         self._older: Life | None = None
@@ -133,45 +146,43 @@ class LogReader:
     def lives(self) -> list[Life]:
         return [*filter(None, [self._older]), *(one.life for one in self._open.values())]
 
+    def begin(self, path: str) -> None:
+        self._path, self._n_lines = path, 0
+
     def take(self, chunk: bytes) -> None:
         text, counted = _COLOUR.sub(b"", chunk) if b"\x1b" in chunk else chunk, 0
         for found in _CANDIDATE.finditer(text):
             begin = text.rfind(b"\n", 0, found.start()) + 1
             self._n_lines += text.count(b"\n", counted, begin)
             counted = begin
-            if line := self._parse(text[begin : found.end()]):
-                self._take_line(line)
+            self._take_text(_unwrap(text[begin : found.end()]))
         self._n_lines += text.count(b"\n", counted)
 
     @property
     def _here(self) -> Mark:
         return Mark(self._path, self._n_lines + 1)
 
-    def _parse(self, raw: bytes) -> _Line | None:
-        """None for another program's line, or one that says nothing about data."""
-        text = _unwrap(raw) if raw.startswith(_DOCKER) else raw.decode(errors="replace")
-        begin = text.find('{"')
-        head = _TEXT.search(text, 0, begin if begin >= 0 else len(text))
-        fields = _read_fields(text[begin:] if begin >= 0 else "{}")
-        if fields is None:
-            if _MESSAGE.search(text) and (head or '"msg"' in text):
+    def _take_text(self, text: str) -> None:
+        if _PANIC.match(text):
+            if process := self._latest.get(_find_stream(text)):
+                process.life.panic = process.life.panic or self._here
+        elif not (fields := _read_fields(text)):
+            if _is_damaged(text):
                 self.broken = self.broken or self._here
-            return None
-        if head:
-            fields.ts, fields.level, fields.msg = head[1], head[2], text[head.end() : begin]
-        if not (kind := _classify(fields)):
-            return None
-        stream = _STREAM.match(text)
-        return _Line(kind, stream[0] if stream else "", _parse_time(fields.ts), fields)
+        elif kind := _classify(fields):
+            self._take_line(_Line(kind, _find_stream(text), _parse_time(fields.ts), fields))
 
     def _take_line(self, line: _Line) -> None:
-        process = self._find_process(line)
-        life, process.last_time = process.life, line.time
-        life.replaced = None  # it is still running, beside another replica
+        self.first_time, self.n_messages = min(self.first_time, line.time), self.n_messages + 1
+        known = self._open.get((line.stream, line.fields.resource.instance))
+        if known and known.last_path != self._path and line.time <= known.last_time:
+            return  # two files overlap
+        process = known if known and not _begins_anew(known.life, line) else self._add(line)
+        life, process.last_time, process.last_path = process.life, line.time, self._path
+        life.replaced = life.panic = None  # it is still running, so those were another's
         match line.kind:
             case "start":
-                life.has_start, life.version = True, line.fields.version
-                process.scraped_at = line.time + self._uptimes.get(life.instance, math.nan)
+                self._start(process, line)
             case "stopping":
                 life.stopping = self._here
             case "stopped":
@@ -179,21 +190,25 @@ class LogReader:
             case kind:
                 self._count(process, kind, line)
 
-    def _find_process(self, line: _Line) -> _Open:
-        resource, previous = line.fields.resource, self._latest.get(line.stream)
-        process = self._open.get(key := (line.stream, resource.instance))
-        if process and line.kind != "start":
-            return process
-        if process and _is_starting(process.life):
-            return process
-        if previous and not previous.life.has_stopped and not line.time < previous.last_time:
-            previous.life.replaced = self._here
-        if process:
+    def _start(self, process: _Open, line: _Line) -> None:
+        life = process.life
+        life.has_start, life.version = True, line.fields.version
+        process.scraped_at = line.time + self._uptimes.get(life.instance, math.nan)
+        if process.previous and not process.previous.has_stopped:
+            process.previous.replaced = self._here
+
+    def _add(self, line: _Line) -> _Open:
+        resource, latest = line.fields.resource, self._latest.get(line.stream)
+        is_replica = latest and (line.time < latest.last_time or line.time < latest.scraped_at)
+        previous = latest.life if latest and not is_replica else None
+        life = Life(resource.instance, resource.version, is_logged=True)
+        process = _Open(life, previous)
+        if (key := (line.stream, resource.instance)) in self._open:
+            self._start(process, line)  # before its predecessor becomes part of a sum
             self._close(key)
         elif len(self._open) > _LIVES_MAX + len(self._uptimes):
             self._close(next(one for one in self._open if one[1] not in self._uptimes))
-        life = Life(resource.instance, resource.version, is_logged=True)
-        self._open[key] = self._latest[line.stream] = process = _Open(life)
+        self._open[key] = self._latest[line.stream] = process
         return process
 
     def _close(self, key: tuple[str, str]) -> None:
@@ -233,24 +248,51 @@ def _note_sampling(process: _Open, kind: MessageKind, time: float) -> None:
         process.life.sampled.add(kind)
 
 
-def _is_starting(life: Life) -> bool:
-    """A component can log an error while it is built, before the line of the start."""
-    kinds = {topic.kind for topic in life.messages}
-    return kinds <= {"unknown"} and not (life.has_start or life.has_stopped or life.stopping)
+def _begins_anew(life: Life, line: _Line) -> bool:
+    """Two processes may share an id. A component can also log an error before the start's line."""
+    if line.kind != "start":
+        return False
+    has_worked = any(topic.kind != "unknown" for topic in life.messages)
+    return has_worked or life.has_start or life.has_stopped or bool(life.stopping)
 
 
 def _unwrap(raw: bytes) -> str:
-    try:
-        return msgspec.json.decode(raw, type=_Wrapped).log
-    except (msgspec.DecodeError, UnicodeError):
-        return raw.decode(errors="replace")
+    """rsyslog writes a tab as #011."""
+    if _WRAPPED.match(raw):
+        with suppress(msgspec.DecodeError, UnicodeError, RecursionError):
+            wrapped = msgspec.json.decode(raw, type=_Wrapped)
+            return wrapped.log or wrapped.message
+    return raw.decode(errors="replace").replace("#011", "\t")
+
+
+def _find_stream(text: str) -> str:
+    """The prefix that names a container, as those of kubectl and Compose do; a time names none."""
+    prefix = found[0] if (found := _PREFIX.match(text)) else ""
+    return "" if _CLOCK.search(prefix) or prefix.strip(" :0123456789") == "" else prefix.strip()
 
 
 def _read_fields(text: str) -> _Fields | None:
+    begin = text.find('{"')
+    head = _TEXT.search(text, 0, begin if begin >= 0 else len(text))
     try:
-        return _decode(text)
+        fields = _decode(text[begin:] if begin >= 0 else "{}")
     except (msgspec.DecodeError, RecursionError):
         return None
+    if head:
+        fields.ts, fields.level, fields.msg = (
+            head[1],
+            head[2],
+            text[head.end() : begin if begin >= 0 else None],
+        )
+    return fields if fields.msg else None
+
+
+def _is_damaged(text: str) -> bool:
+    """Whether a line that cannot be read is a message about data, and not a quotation of one."""
+    known = _MESSAGE.search(text)
+    if not known or BEGINNINGS[known[0]] in ("start", "printed"):
+        return False
+    return "Str(" not in text[: known.start()]  # as the debug exporter prints a record's body
 
 
 def _classify(fields: _Fields) -> LineKind | None:
@@ -259,7 +301,7 @@ def _classify(fields: _Fields) -> LineKind | None:
         return "unknown" if is_ours and fields.level.lower() == "error" else None
     kind = BEGINNINGS[known[0]]
     if kind == "start":
-        return kind if fields.version else None
+        return kind if fields.version and (fields.n_processors or is_ours) else None
     return kind if is_ours or kind in ("stopping", "stopped") else None
 
 

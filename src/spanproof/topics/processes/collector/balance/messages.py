@@ -1,7 +1,8 @@
 """The Collector's messages about data, and the causes in their errors.
 
 In core: exporter/exporterhelper/internal, the two OTLP exporters, processor/batchprocessor,
-internal/memorylimiter and service/service.go. In contrib: processor/tailsamplingprocessor.
+internal/memorylimiter and service/service.go. In contrib: processor/tailsamplingprocessor and
+internal/coreinternal/consumerretry.
 """
 
 from __future__ import annotations
@@ -14,13 +15,14 @@ from spanproof.topics.processes.collector.balance.telemetry import MessageKind
 
 LineKind = MessageKind | Literal["start", "stopping", "stopped"]
 
+OLDEST: Final = 100  # earlier releases have other messages, and another sampler of them
+
 BEGINNINGS: Final[dict[str, LineKind]] = {
     "Exporting failed. Will retry": "retried",
     "Exporting failed. Dropping data": "dropped",
-    "Exporting failed. No more retries left. Dropping data": "dropped",  # in older releases
-    "Exporting failed. The error is not retryable. Dropping data": "dropped",
     "Exporting failed. Rejecting data": "rejected",
-    "Dropping data because sending_queue is full": "rejected",  # in older releases
+    "Max elapsed time expired. Dropping data": "dropped",  # these two: a receiver's own retries
+    "ConsumeLogs() failed. The error is not retryable. Dropping data": "dropped",
     "Sender failed": "unsent",
     "Error sending spans to destination": "unsent",
     "Partial success response": "partial",
@@ -29,8 +31,8 @@ BEGINNINGS: Final[dict[str, LineKind]] = {
     "Error deleting item from queue": "undeleted",
     "Loaded queue metadata": "stored",
     "Initializing new persistent queue": "stored",
-    "Starting shutdown": "stopping",
-    "Shutdown complete": "stopped",
+    "Starting shutdown...": "stopping",
+    "Shutdown complete.": "stopped",
     "Starting ": "start",  # only with a version; the name of the program follows
     "Traces": "printed",
 }
@@ -38,11 +40,9 @@ BEGINNINGS: Final[dict[str, LineKind]] = {
 _WRAPPERS: Final = {
     "interrupted due to shutdown": "shutdown",
     "no more retries left": "retry_exhausted",
-    "max elapsed time expired": "retry_exhausted",
     "request will be cancelled": "deadline",
     "request is cancelled or timed out": "deadline",
     "sending queue is full": "queue_full",
-    "sending_queue is full": "queue_full",
     "element size too large": "too_large",
     "data refused due to high memory usage": "limiter",
 }

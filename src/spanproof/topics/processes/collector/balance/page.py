@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from spanproof.drawing.charts.palette import css_variables
-from spanproof.findings.printable import abridge, escaped, printable
+from spanproof.findings.printable import escaped, printable
 from spanproof.topics.processes.collector.balance import svg, text
 from spanproof.topics.processes.collector.balance.result import (
     Balance,
@@ -19,7 +19,6 @@ from spanproof.topics.processes.collector.balance.result import (
 
 _WIDTHS_PX: Final = {"wide": 1080, "medium": 690, "narrow": 320}  # the window shows one of them
 _PARTS: Final = ("delivered", "held", "dropped", "lost")  # of what was accepted
-_GAP_MAX: Final = 600
 _HEAD: Final = """\
 <!doctype html>
 <html lang="en">
@@ -197,7 +196,7 @@ def _write_entry(entry: Entry, balance: Balance) -> Iterator[str]:
 def _write_gaps(gaps: Sequence[Gap]) -> Iterator[str]:
     yield f"<h2>{text.GAPS_HEADING}</h2>"
     for gap in gaps:
-        yield f'<div class="card">{_show(abridge(gap.message, _GAP_MAX))}'
+        yield f'<div class="card">{_show(text.describe_gap(gap))}'
         yield from _write_help(gap.help)
         yield "</div>"
 

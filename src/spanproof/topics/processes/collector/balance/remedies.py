@@ -44,7 +44,10 @@ _GENERAL: Final = {  # by cause; they need no configuration
     "resent": "give the refusing exporter a large queue with storage, which does not block",
     "retrying": "bring the backend back before the queue fills or the retries end",
     "behind": "send larger batches or more at once (num_consumers), or make the backend faster",
-    "other": "fix what the error names; in filter and transform, set error_mode: ignore",
+    "other": "fix what the error in the log names",
+    "unaccounted": "scrape again; if they are still missing, look for a full disk in the log",
+    "unhashable": "set attribute_source: record and from_attribute, or fail_closed: false",
+    "panic": "report the panic with its stack, and keep data in queues with storage",
     "vanished": "add the log, which shows whether it shut down",
     "send_failed": _GIVE_LOG,
     "enqueue_failed": _GIVE_LOG,
@@ -68,8 +71,10 @@ class Remedies:
     def choose(self, entry: Entry) -> str:
         """ "" for what is meant to happen."""
         general = _GENERAL.get(entry.cause, "")
-        if entry.fate in ("dropped", "rerouted"):
+        if entry.fate == "rerouted":
             return ""
+        if entry.cause == "other" and entry.origin.name.startswith(("filter", "transform")):
+            return "fix the statement or condition that the error names, or set error_mode: ignore"
         if entry.fate == "refused":
             return _OF_REFUSALS.get(entry.cause, general)
         origin = self._find(entry.origin)

@@ -64,9 +64,10 @@ class Logged(NamedTuple):
 
 
 class Restarted(NamedTuple):
-    """Where a shutdown began that never ended, and where the next process started."""
+    """Where a shutdown began that never ended, a panic, and where the next process started."""
 
     stopping: Mark | None
+    panic: Mark | None
     replaced: Mark | None
 
 

@@ -22,7 +22,12 @@ from spanproof.topics.processes.collector.balance.result import (
     add_by_unit,
     count_items,
 )
-from spanproof.topics.processes.collector.balance.telemetry import Life, Scrape, Subject
+from spanproof.topics.processes.collector.balance.telemetry import (
+    TAIL_SAMPLER,
+    Life,
+    Scrape,
+    Subject,
+)
 from spanproof.topics.processes.collector.configuration import Configuration, Pipeline
 
 
@@ -78,6 +83,8 @@ def _having(subjects: Iterable[Subject], role: str) -> frozenset[Subject]:
 def _list_ways(config: Configuration) -> Iterator[_Way]:
     for pipeline in config.pipelines:
         members = [Subject(one.role, one.name, pipeline.signal) for one in config.members(pipeline)]
+        if any(one.facts.type == TAIL_SAMPLER.name for one in config.members(pipeline)):
+            members.append(TAIL_SAMPLER)
         processors, receivers = _having(members, "processor"), _having(members, "receiver")
         for name, _ in pipeline.exporters:
             role = "connector" if ("connector", name) in config.components else "exporter"
@@ -198,6 +205,8 @@ def _count_refused(way: _Way, process: Scraped) -> Cell:
 def _count_delivered(way: _Way, process: Scraped) -> Cell:
     if way.pipeline and way.outlet.role == "connector":
         return _as_cell(process.flow.passages[way.pipeline].left, way)
+    if not _is_counted(way.outlet):
+        return None
     n_sent = process.scrape.count("sent", way.outlet)
     for entry in process.entries:
         if (entry.origin, entry.cause) == (way.outlet, "partial"):
@@ -207,9 +216,16 @@ def _count_delivered(way: _Way, process: Scraped) -> Cell:
     return _as_cell(n_sent, way)
 
 
+def _is_counted(exporter: Subject) -> bool:
+    """`nop` is the only exporter without counters; any other lacks them until its first export."""
+    return exporter.name.partition("/")[0] != "nop"
+
+
 def _count_held(way: _Way, process: Scraped) -> Cell:
     if way.outlet.role == "connector":
         return ()
+    if not _is_counted(way.outlet):
+        return None
     flow, outlet = process.flow, way.outlet
     n_pending = flow.count_pending(outlet)
     if n_pending is None or flow.has_refusals(outlet):

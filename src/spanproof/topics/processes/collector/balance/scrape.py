@@ -11,11 +11,18 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from spanproof.topics.processes.collector.balance.telemetry import Life, Scrape, Series, Subject
-
-_SAMPLE: Final = re.compile(
-    r"\s*+(otelcol[\w.]++|target_info)(?:\{(.*)\})?\s++(\S++)(?:\s++\S++)?\s*+"
+from spanproof.topics.processes.collector.balance.telemetry import (
+    TAIL_SAMPLER,
+    Life,
+    Scrape,
+    Series,
+    Subject,
 )
+
+_SAMPLE: Final = re.compile(  # a time or an exemplar may follow
+    r'\s*+(otelcol[\w.]++|target_info)(?:\{((?:[^"}]|"(?:[^"\\]|\\.)*")*)\})?\s++(\S++)'
+)
+_QUOTED_NAME: Final = re.compile(r'^\{"(otelcol[\w.]++)",? ?')
 _LABEL: Final = re.compile(r'"?([\w.]++)"?="((?:[^"\\]|\\.)*+)"')
 _ESCAPE: Final = re.compile(r'\\(["\\])')
 _SUFFIX: Final = re.compile(r"(?:__\w+?_|_seconds|_ratio)?(?:_total)?$")
@@ -55,6 +62,10 @@ _NAMES: Final = {  # after otelcol_, and without the signal
     "exporter_queue_capacity": "queue_capacity",
     "exporter_in_flight_requests": "in_flight",
 }
+_OF_SAMPLER: Final = {  # it has no label for its name
+    "processor_probabilistic_sampler_count_logs_sampled": "logs",
+    "processor_probabilistic_sampler_count_traces_sampled": "traces",
+}
 _GAUGES: Final = ("queue_size", "queue_capacity", "in_flight", "batchers")
 _COUNT_MAX: Final = 2**63
 
@@ -70,15 +81,16 @@ class ScrapeReader:
         self._seen = set[tuple[str, str]]()
 
     def take(self, lines: Iterable[str]) -> None:
-        for line in lines:
+        for written in lines:
+            line = _QUOTED_NAME.sub(r"\1{", written.lstrip())
             is_cut = not line.endswith("\n") and line.startswith("otelcol")  # perhaps in a number
-            if not is_cut and (sample := _SAMPLE.fullmatch(line)):
+            if not is_cut and (sample := _SAMPLE.match(line)):
                 self._take_sample(sample[1], sample[2] or "", sample[3])
-            elif line.lstrip().startswith("otelcol"):
+            elif line.startswith("otelcol"):
                 self.n_broken_lines += 1
 
     def _take_sample(self, spelling: str, label_text: str, text: str) -> None:
-        name = _SUFFIX.sub("", spelling.replace(".", "_"), count=1).removeprefix("otelcol_")
+        name = _SUFFIX.sub("", spelling.replace(".", "_"), count=1).rpartition("otelcol_")[2]
         labels = {
             key.replace(".", "_"): _ESCAPE.sub(r"\1", value)
             for key, value in _LABEL.findall(label_text)
@@ -120,6 +132,12 @@ def _parse_count(text: str) -> float | None:
 
 def _name_series(name: str, labels: dict[str, str]) -> Iterator[Series]:
     """None for a metric that says nothing about the way of the data."""
+    if name in _OF_SAMPLER:
+        if labels.get("policy") == "missing_randomness" and labels.get("sampled") == "false":
+            yield Series(
+                "unhashable", Subject("processor", "probabilistic_sampler", _OF_SAMPLER[name])
+            )
+        return
     signal = labels.get("data_type") or labels.get("otel_signal", "")
     if name not in _NAMES and (counted := _OF_SIGNAL.fullmatch(name)):
         name, signal = counted[1], _SIGNALS[counted[2]] or signal
@@ -127,9 +145,7 @@ def _name_series(name: str, labels: dict[str, str]) -> Iterator[Series]:
         return
     role = name.partition("_")[0]
     component = labels.get(role) or labels.get("filter", "")
-    if short.startswith("traces_"):  # these have no label for their processor
-        component, signal = component or "tail_sampling", "traces"
-    subject = Subject(role, component, signal)
+    subject = TAIL_SAMPLER if short.startswith("traces_") else Subject(role, component, signal)
     yield Series(short, subject)
     if short == "traces_decided" and labels.get("sampled") == "false":
         yield Series("traces_unsampled", subject)

@@ -34,6 +34,9 @@ class Subject(NamedTuple):
         return f"{self.role} {self.name}"
 
 
+TAIL_SAMPLER: Final = Subject("processor", "tail_sampling", "traces")  # its metrics have no name
+
+
 class Topic(NamedTuple):
     """What equal messages have in common."""
 
@@ -103,6 +106,7 @@ class Life:
     has_start: bool = False
     stopping: Mark | None = None  # where a shutdown began that has not ended
     has_stopped: bool = False
+    panic: Mark | None = None
     replaced: Mark | None = None  # where the next process starts, although this one had not stopped
     has_successor: bool = False  # whether a later scrape may be of the process that replaced it
     n_processes: int = 1  # of a long log, the older ones are kept only as a sum
@@ -116,7 +120,7 @@ class Life:
 
     @property
     def has_ended(self) -> bool:
-        return self.has_stopped or bool(self.replaced)
+        return self.has_stopped or bool(self.replaced or self.panic)
 
     def find(self, kind: MessageKind, subject: Subject | None = None) -> dict[Topic, Messages]:
         return {
@@ -133,6 +137,7 @@ class Life:
         self.version = self.version or other.version
         self.stopping = self.stopping or other.stopping
         self.replaced = self.replaced or other.replaced
+        self.panic = self.panic or other.panic
         for topic, messages in other.messages.items():
             if topic in self.messages:
                 self.messages[topic].add(messages)

@@ -18,6 +18,7 @@ from spanproof.topics.processes.collector.balance.result import (
     Entry,
     Evidence,
     Fate,
+    Gap,
     Logged,
     Restarted,
     Row,
@@ -53,11 +54,17 @@ _BECAUSE: Final = {  # {of} names the origin, if the sentence is about another c
     "evicted": "they were evicted before their decision, as more than num_traces were waiting",
     "send_failed": "exports{of} failed, with a permanent error or at the end of the retries",
     "enqueue_failed": "the queue{of} was full, or could not store them",
-    "other": "a statement or another step{of} failed",
+    "unaccounted": "no counter has them, although it holds nothing",
+    "other": "{failing} returned an error",
 }
-_SELECTIONS: Final = {"filtered": "that matched its conditions", "sampled": "that were not sampled"}
+_SELECTIONS: Final = {
+    "filtered": "that matched its conditions",
+    "sampled": "that were not sampled",
+    "unhashable": "that were not sampled, some or all for lack of a trace id",
+}
 _ENDINGS: Final = {
     "crash": "restarted without a shutdown, as after a kill or a crash",
+    "panic": "crashed",
     "hang": "began a shutdown that did not finish",
     "vanished": "gave way to another process, unless that one is a replica",
 }
@@ -79,14 +86,14 @@ def write_lines(balance: Balance) -> Iterator[str]:
             yield from (f"  {line}" for entry in entries for line in _write_entry(entry, balance))
     yield from ("", GAPS_HEADING)
     for gap in balance.gaps:
-        yield f"  {abridge(gap.message, 2 * _ERROR_MAX)}"
+        yield f"  {describe_gap(gap)}"
         if gap.help:
             yield f"    help: {gap.help}"
 
 
 def write_headline(balance: Balance) -> str:
     if worst := balance.having("lost") or balance.having("doubtful"):
-        return _list_first([_summarise(entry) for entry in worst])
+        return _list_first([_summarise(entry) + _name_destination(entry) for entry in worst])
     notable = [_summarise(entry) for entry in balance.entries if entry.fate != "dropped"]
     found = "the files show no loss"
     if balance.verdict is Verdict.UNKNOWN:
@@ -94,9 +101,20 @@ def write_headline(balance: Balance) -> str:
     return f"{found}; {_list_first(notable)}" if notable else found
 
 
+def _name_destination(entry: Entry) -> str:
+    """One holder can lose the same data for several exporters."""
+    is_for_exporter = entry.holders and entry.origin.role == "exporter"
+    return f" for {entry.origin.name}" if is_for_exporter else ""
+
+
 def _list_first(summaries: Sequence[str]) -> str:
     more = [f"and {len(summaries) - _NAMED_MAX} more"] if summaries[_NAMED_MAX:] else []
     return "; ".join([*summaries[:_NAMED_MAX], *more])
+
+
+def describe_gap(gap: Gap) -> str:
+    message = abridge(gap.message, 2 * _ERROR_MAX)
+    return f"{message} (so the check cannot pass)" if gap.uncertain else message
 
 
 def describe_input(balance: Balance) -> str:
@@ -143,10 +161,15 @@ def describe(entry: Entry) -> str:
     if entry.fate == "duplicated":
         return f"{summary}: {entry.refuser} refused them, so each one sent again is a duplicate"
     if entry.fate == "held":
-        why = "its backend fails" if entry.cause == "retrying" else "it falls behind"
+        why = (
+            "its backend fails"
+            if entry.cause == "retrying"
+            else "it falls behind a backend that is slow or down"
+        )
         return f"{summary} at the last scrape, because {why}"
     of = f" of {entry.origin.name}" if entry.holders else ""
-    sentence = f"{summary}, because {_BECAUSE[entry.cause].format(of=of)}"
+    failing = entry.origin.name if entry.holders else "it or a later component"
+    sentence = f"{summary}, because {_BECAUSE[entry.cause].format(of=of, failing=failing)}"
     if 0 < entry.n_later < entry.amount.n:
         sentence += f"; {entry.amount.n - entry.n_later:,} of them by the last scrape"
     return sentence
@@ -176,8 +199,12 @@ def cite(evidence: Evidence) -> str:
             return f"{path}: {metric} is {value:,}{again}"
         case Logged():
             return _cite_log(evidence)
-        case Restarted(stopping, replaced):
-            marks = {"the shutdown begins": stopping, "the next process starts": replaced}
+        case Restarted(stopping, panic, replaced):
+            marks = {
+                "the shutdown begins": stopping,
+                "a panic": panic,
+                "the next process starts": replaced,
+            }
             return "; ".join(
                 f"{mark.path}:{mark.line}: {what}" for what, mark in marks.items() if mark
             )

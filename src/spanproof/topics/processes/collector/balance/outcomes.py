@@ -1,0 +1,148 @@
+"""What became of the data on which a component failed, by where each error ends.
+
+An error is counted once, at its origin, although every component on its way back may log it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from spanproof.topics.processes.collector.balance.failures import (
+    UNSENT,
+    Failure,
+    list_discarded,
+    list_returned,
+    quote_log,
+    read_counter,
+    read_log,
+)
+from spanproof.topics.processes.collector.balance.layout import Ends, Layout, Queueing
+from spanproof.topics.processes.collector.balance.result import Amount, Entry, Fate, count_items
+from spanproof.topics.processes.collector.balance.telemetry import Life, Subject, Topic
+
+
+def list_failures(life: Life, layout: Layout) -> list[Entry]:
+    """An entry for each error of one process."""
+    entries: list[Entry] = []
+    for subject in (*layout.list_subjects("processor"), *layout.list_subjects("exporter")):
+        entries += _of_origin(life, layout, subject)
+    entries = [_check_retries(entry, layout) for entry in entries]
+    entries += _of_holders(life, layout, entries)
+    entries += _of_receivers(life, layout, entries)
+    entries += _of_limiter(life, entries)
+    return entries
+
+
+def _of_origin(life: Life, layout: Layout, subject: Subject) -> Iterator[Entry]:
+    queueing, ends = layout.find_queueing(subject), layout.find_ends(subject)
+    for failure in list_discarded(life, layout, subject):
+        if fate := _judge_discarded(failure, queueing):
+            yield _make_entry(fate, subject, failure)
+    for failure in list_returned(life, layout, subject):
+        entry = _follow(life, failure, subject, ends)
+        is_uncertain = entry.fate == "lost" and failure.amount.bound == "at_most"
+        yield replace(entry, fate="doubtful") if is_uncertain else entry
+
+
+def _make_entry(fate: Fate, origin: Subject, failure: Failure) -> Entry:
+    cause, amount, evidence, n_later, _ = failure
+    return Entry(fate, origin, cause, amount, evidence, n_later=n_later)
+
+
+def _judge_discarded(failure: Failure, queueing: Queueing) -> Fate | None:
+    if failure.cause == "partial" and not failure.amount.n:  # the backend only warns
+        return None
+    if failure.cause != "shutdown":
+        return "lost"
+    if queueing == "stored":  # it logs as dropped what it keeps for the next start
+        return None
+    return "doubtful" if queueing == "unseen" else "lost"
+
+
+def _follow(life: Life, failure: Failure, origin: Subject, ends: Ends) -> Entry:
+    if ends.has_failover:
+        return _make_entry("rerouted", origin, failure)
+    if not ends.losers:
+        return _make_entry("refused", origin, failure)
+    if ends.keepers or ends.is_guessed:
+        return _divide(life, failure, origin, ends)
+    return replace(_make_entry("lost", origin, failure), holders=ends.losers)
+
+
+def _divide(life: Life, failure: Failure, origin: Subject, ends: Ends) -> Entry:
+    """An error that can reach both a buffer and a client, by what each of them has reported."""
+    reports = _find_reports(life, ends.losers, failure.cause)
+    holders = tuple(dict.fromkeys(topic.subject for topic in reports)) or ends.losers
+    lost = replace(_make_entry("lost", origin, failure), holders=holders)
+    refused, unit = _make_entry("refused", origin, failure), failure.amount.unit
+    if not (life.scrape and life.scrape.is_whole):
+        if sum(life.messages[topic].n_lines for topic in reports) >= failure.n_lines > 0:
+            return lost  # the buffer has logged each error
+        return replace(lost, amount=Amount(0, unit, "at_least")) if reports else refused
+    n_refused = sum(life.scrape.count("refused", one) for one in ends.keepers)
+    n_unheard = max(failure.amount.n - failure.n_later - n_refused, 0)
+    if not n_refused and (reports or not failure.n_later):  # no client has heard of any
+        return lost
+    if reports:
+        return replace(lost, amount=Amount(n_unheard, unit, "at_least"), n_later=0)
+    if life.has_start or not n_unheard:  # a whole log would have the buffer's warning
+        return refused
+    return replace(lost, fate="doubtful", amount=Amount(n_unheard, unit, "at_most"), n_later=0)
+
+
+def _find_reports(life: Life, holders: Sequence[Subject], cause: str) -> list[Topic]:
+    topics = (*life.find("unsent"), *life.find("dropped"))
+    return [topic for topic in topics if topic.subject in holders and topic.cause == cause]
+
+
+def _check_retries(entry: Entry, layout: Layout) -> Entry:
+    """A bare error means that retries are off, unless the exporter retries in a way of its own."""
+    is_own_timeout = entry.cause == "deadline" and entry.fate != "refused" and not entry.holders
+    is_bare = entry.cause in ("not_retried", "other") or is_own_timeout
+    if entry.origin.role != "exporter" or not is_bare:
+        return entry
+    if not (component := layout.find(entry.origin)):
+        return replace(entry, cause=UNSENT) if entry.cause == "other" else entry
+    has_no_retries = component.behaviour == "send" and component.retry == "off"
+    return replace(entry, cause="not_retried" if has_no_retries else UNSENT)
+
+
+def _of_holders(life: Life, layout: Layout, entries: Sequence[Entry]) -> Iterator[Entry]:
+    """The losses that a holder reports, and that no entry of an origin has."""
+    explained = {holder for entry in entries if entry.fate == "lost" for holder in entry.holders}
+    causes = {(holder, entry.cause) for entry in entries for holder in entry.holders}
+    for holder in layout.list_reporting_holders():
+        for failure in (*read_log(life, "unsent", holder), *read_log(life, "dropped", holder)):
+            has_own_origin = failure.cause in ("limiter", "other")  # not that of an exporter
+            if (holder, failure.cause) in causes or (holder in explained and not has_own_origin):
+                continue
+            amount = (
+                failure.amount if failure.amount.n else failure.amount._replace(bound="at_least")
+            )
+            yield _make_entry("lost", holder, failure._replace(amount=amount))
+
+
+def _of_receivers(life: Life, layout: Layout, entries: Sequence[Entry]) -> Iterator[Entry]:
+    """What a receiver counts as refused, if no other entry has it."""
+    lost = [entry for entry in entries if entry.fate == "lost"]
+    losers = {one for entry in lost for one in entry.holders or [entry.origin]}
+    signals = {entry.origin.signal for entry in entries if entry.fate in ("refused", "doubtful")}
+    for receiver in layout.list_subjects("receiver"):
+        counter, keeps = read_counter(life, "refused", receiver), layout.keeps_refused(receiver)
+        if not (counter and counter.value) or receiver in losers:
+            continue
+        amount = count_items(counter.value, receiver.signal)
+        if keeps is None:
+            yield Entry("doubtful", receiver, "other", amount._replace(bound="at_most"), (counter,))
+        elif not (keeps and receiver.signal in signals):
+            yield Entry("refused" if keeps else "lost", receiver, "other", amount, (counter,))
+
+
+def _of_limiter(life: Life, entries: Sequence[Entry]) -> Iterator[Entry]:
+    """Without its counter. It logs neither its name nor a number."""
+    if any(entry.cause == "limiter" for entry in entries):
+        return
+    limiter, some = Subject("processor", "memory_limiter", ""), count_items(0, "", "at_least")
+    for topic in life.find("limited"):
+        yield Entry("refused", limiter, "limiter", some, (quote_log(life, topic),))
