@@ -9,6 +9,7 @@ from functools import partial
 
 import pytest
 from tests.support.collector_advice import followed, merge
+from tests.support.collector_fates import Outcome, allowed
 from tests.support.collector_files import answer
 
 ENDLESS = {"max_elapsed_time": 0}
@@ -283,3 +284,13 @@ def test_the_advised_batch_keeps_to_the_limits_that_are_known(ask, stages, expor
     (loss,) = (one for one in ask(config)["findings"] if one["cause"] == "queue_full")
     (exporter,) = followed(config, loss)["exporters"].values()
     assert exporter["sending_queue"]["batch"] == batch
+
+
+def test_a_crash_can_come_between_the_branches_of_a_fan_out(tmp_path):
+    stored = otlp(STORED)["otlp"]
+    (path := tmp_path / "a.yaml").write_text(
+        json.dumps(chain("batch", {"otlp/a": stored, "otlp/b": stored}))
+    )
+    uneven = Outcome(True, (("otlp/a", 1), ("otlp/b", 0)))
+    assert uneven in allowed(path, {("crash", None)}).outcomes
+    assert uneven not in allowed(path, {("outage", None), ("shutdown", None)}).outcomes

@@ -150,7 +150,7 @@ def test_every_cause_has_a_case():
 
 def test_a_pass_names_its_notes_in_the_first_line(ask):
     first = ask(sampler("latency"), form="text").splitlines()[0]
-    causes = "a shutdown during an outage, duplicates, late spans and partial success"
+    causes = "a shutdown during an outage, late spans, duplicates and partial success"
     assert re.fullmatch(f"passed: neither .*; but see the notes on {causes}", first)
 
 

@@ -229,7 +229,8 @@ def _add_excluded_faults(
         tier = Model(config, every_fault=True)
         analysis.stuck += find_stuck(tier, bounds)
         traced += trace_excluded_faults(tier, sites, linked, bounds)
-    analysis.hazards[:0] = [*(note_on(one, sites) for one in analysis.stuck), *traced]
+    hangs = [note_on(one, sites) for one in analysis.stuck]
+    analysis.hazards = [*hangs, *analysis.hazards, *traced]
 
 
 def _add_waits(analysis: Analysis, bounds: Bounds) -> None:

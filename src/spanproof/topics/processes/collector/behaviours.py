@@ -84,7 +84,12 @@ class Instance:
         return f"{self.component} ({self.scope})"
 
     def calls(self, callees: Sequence[Callee]) -> Term:
-        return fan_out([self._call(*callee) for callee in callees])
+        calls = [self._call(*callee) for callee in callees]
+        if not (self.every_fault and calls[1:]):
+            return fan_out([Choice(call) for call in calls])
+        # A real fan-out has no fixed order, so a crash can come before any of its calls.
+        missed = self._meets("crash", "crash before the call"), self._fails("crash")
+        return fan_out([Choice(call, missed) for call in calls])
 
     def receives(self, onward: Term, *, shutdown: bool) -> Thread:
         if self.component.behaviour == "push":
@@ -334,13 +339,13 @@ class Instance:
             branches.append((action, Choice((self._does("the backend has nothing"), fails), kept)))
         return branches
 
-    def _call(self, callee: Instance, term: Term) -> Term:
+    def _call(self, callee: Instance, term: Term) -> Branch:
         name, signal = callee.component.name, callee.scope.partition("/")[0]
 
         def back(result: Result) -> Term:
             return do(_hidden(f"ret.{name}.{result.cause}", str(callee), str(self)), Return(result))
 
-        return do(_hidden(f"call.{name}.{signal}", str(self), str(callee)), Bind(term, back))
+        return _hidden(f"call.{name}.{signal}", str(self), str(callee)), Bind(term, back)
 
     def _unheard(self, work: Term, then: Term = DONE) -> Term:
         """Work whose caller has gone: an error is only logged."""
