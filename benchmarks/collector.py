@@ -113,8 +113,8 @@ def collector_log(_n_spans: int, _repeats: int) -> None:
         baseline = max(measure_check(repeat(one, log, 20 * 10**6))[0] for one in others)
         speed, memory = measure_check(repeat(outage, log, 10**9))
     row(
-        "a Collector's log of an outage, repeated to 1 GB, file to balance",
-        f"{speed:.0f} MB/s, {memory:.0f} MB; a Raft or `debug` log: {baseline:.1f} MB/s",
+        "a Collector's log of an outage, repeated to 1 GB, against other logs of 20 MB",
+        f"{speed:.0f} MB/s, {memory:.0f} MB; {baseline:.1f} MB/s",
         f"{speed / baseline:.1f} × the speed of our other logs",
         "≥ 1 ×",
     )

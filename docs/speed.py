@@ -70,6 +70,8 @@ SECTIONS: Final = (
                 "CRISP's algorithm in Python: {1} spans/s"),
             Row("why", 0, "`spanproof why` on one half of 1,000,000 real spans against the other",
                 "`spanproof check` on both: {1}", LONGER),
+            Row("collector_log", 0, "`spanproof check` on 1 GB of a Collector's log",
+                "the faster of a Raft log and a `debug` log of 20 MB: {1}"),
         ),
         "The real spans are recordings of open-source applications, mixed and repeated with new "
         "ids; they are not in this repository. The parser's work grows with the bytes and most of "
