@@ -141,6 +141,7 @@ def test_generated_pages_are_fresh() -> None:
         *("consensus-events.md", "limits.md", "record.md", "why.md"),
         *("requests.md", "server.md", "live-checks.md", "page.md", "backends.md"),
         *("lost-spans.md", "collector-model.md", "replay.md", "accuracy-methods.md"),
+        "collector-balance.md",
         *("upgrading.md", "changed-verdicts.md"),
     }
 
