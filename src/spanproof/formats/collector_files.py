@@ -42,7 +42,7 @@ _LOG: Final = re.compile(
     rb"|otelconftelemetry/\w++\.go:\d"
 )
 _SECTION: Final = re.compile(  # in YAML, in JSON, or in the quoted text of a ConfigMap
-    rb'(?m)(?:^[ \t]*+"?|[{,] ?"?|\\n *+)(receivers|exporters|pipelines)"?:'
+    rb'(?m)(?:(?:^|\r)[ \t]*+"?|[{,] ?"?|\\n *+)(receivers|exporters|pipelines)"?:'
 )
 _DOCUMENT: Final = re.compile(rb'(?i)"(?:resource_?(?:spans|logs|metrics)|trace_?id)"\s*+:')
 _WORDS: Final = (b"otelco", b"exporter", b"receiver", b"service.go")  # each mark above has one

@@ -117,6 +117,7 @@ def test_a_log_in_any_form(check, encode, wrap):
         lambda text: "\ufeff" + text.replace("\n", "\r\n"),
         lambda text: gzip.compress(text.encode()),
         lambda text: text.encode("utf-16"),
+        lambda text: text.replace("\n", "\r"),
         lambda text: text.replace(" 12\n", ' 12 # {trace_id="a"} 1\n'),
         lambda text: re.sub(r"(otelcol\w+)\{", r'{"\1",', text),
         lambda text: "# HELP a b\n" + "a 1\n" * 20_000 + text,
@@ -143,6 +144,7 @@ def test_a_configuration_alone_gets_the_answer_of_collector(check, capsys):
 @pytest.mark.parametrize(
     "wrap",
     [
+        lambda text: yaml.dump(json.loads(text)).replace("\n", "\r"),
         lambda text: f"# routing_key: traceID, log.trace_id\n{text}",
         lambda text: json.dumps({"kind": "ConfigMap", "data": {"a": yaml.dump(json.loads(text))}}),
     ],

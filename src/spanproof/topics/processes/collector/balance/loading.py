@@ -72,7 +72,7 @@ def _read_logs(
         reader.begin(file.name)
         for chunk in _read_chunks(file):
             n_bytes += len(chunk)
-            told(f"reading {file.name}: {n_bytes // 10**6:,} MB")
+            told(f"reading the log: {n_bytes // 10**6:,} MB")
             reader.take(chunk)
         if reader.n_messages == n_before:  # a quiet Collector writes nothing
             message = f"{file.name} has no message about a Collector's data, start or end"

@@ -83,7 +83,7 @@ class ScrapeReader:
     def take(self, lines: Iterable[str]) -> None:
         for written in lines:
             line = _QUOTED_NAME.sub(r"\1{", written.lstrip())
-            is_cut = not line.endswith("\n") and line.startswith("otelcol")  # perhaps in a number
+            is_cut = line.startswith("otelcol") and line[-1] not in "\r\n"  # perhaps in a number
             if not is_cut and (sample := _SAMPLE.match(line)):
                 self._take_sample(sample[1], sample[2] or "", sample[3])
             elif line.startswith("otelcol"):
