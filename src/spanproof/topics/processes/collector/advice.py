@@ -109,7 +109,7 @@ def preventing(
 ) -> str:
     """The settings against an error of these components, in a finding `about` one component.
 
-    None of them leaves a component that holds data waiting for a backend: see hazards/hangs.py.
+    None of them leaves a component that holds data waiting for a backend: see shutdown.py.
     """
     known = [one for one in sorted(blamed) if one.known]
     exposed = {

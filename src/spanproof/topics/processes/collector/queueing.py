@@ -1,7 +1,7 @@
 """What stands before an exporter's queue, and the settings that are safe for that queue.
 
 A queue that blocks, like an exporter without a queue, makes its caller wait during an outage. That
-is harmless for a receiver, but not for a component that holds data: see hazards/hangs.py. The safe
+is harmless for a receiver, but not for a component that holds data: see shutdown.py. The safe
 design has no such component, and batches in a stored queue that refuses data when it is full.
 """
 

@@ -117,7 +117,7 @@ def _staying_below(exporter: Component, limit: _Limit) -> str:
         least = "min_size: 0, " if _needs_lower_minimum(exporter, room) else ""
         needs = needing(SINCE["batch_has_defaults"], exporter.release)
         return f"set {key}: {{sizer: bytes, {least}max_size: {size}}}{needs}, or {raising}"
-    if exporter.holds_caller:  # a batch processor before it could hang: see hangs.py
+    if exporter.holds_caller:  # a batch processor before it could hang: see shutdown.py
         return f"{raising}, or send fewer items at once"
     return f"{raising}, or send fewer items at once (send_batch_max_size in a batch processor)"
 
