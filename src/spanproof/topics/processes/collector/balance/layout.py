@@ -41,6 +41,9 @@ class Ends(NamedTuple):
 class Layout:
     def __init__(self, config: Configuration | None, life: Life) -> None:
         self.config, self._life = config, life
+        self._uses: dict[tuple[str, str], list[flows.Stage]] = {}  # by role and name
+        for stage in flows.stages(config) if config else ():
+            self._uses.setdefault((stage.component.role, stage.component.name), []).append(stage)
 
     def find(self, subject: Subject) -> Component | None:
         """The component, if the configuration uses it for that signal."""
@@ -102,10 +105,8 @@ class Layout:
         return Ends(self._guess_holders(subject), keepers, is_guessed=True)
 
     def _stages(self, subject: Subject) -> Iterator[flows.Stage]:
-        for stage in flows.stages(self.config) if self.config else ():
-            is_named = (stage.component.role, stage.component.name) == subject[:2]
-            if is_named and subject.signal in ("", stage.pipeline.signal):
-                yield stage
+        uses = self._uses.get((subject.role, subject.name), ())
+        return (stage for stage in uses if subject.signal in ("", stage.pipeline.signal))
 
     def _guess_queueing(self, subject: Subject) -> Queueing:
         life = self._life
