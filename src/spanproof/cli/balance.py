@@ -70,6 +70,7 @@ def _is_pipe(name: str) -> bool:
 
 
 def _peek() -> bytes:
+    doing("reading standard input")  # the first bytes may take long to come
     peek = getattr(getattr(sys.stdin, "buffer", None), "peek", None)
     try:
         return bytes(peek(HEAD_BYTES)) if peek else b""

@@ -21,7 +21,6 @@ _TRACES: Final = {
         "spanproof check traces.json",
         "spanproof check 'exports/*.jsonl.gz' -o report.html",
         "spanproof check traces/ --baseline known.json -o findings.sarif",
-        "spanproof check otelcol.yaml collector.log metrics.txt",
         "spanproof check one-day/ --engine local --memory 2GB",
         "spanproof check --from jaeger=http://jaeger:16686 --since 1h --service cart",
         "curl -s --cert me.pem https://traces/export | spanproof check -",

@@ -48,6 +48,7 @@ _PREFIX: Final = re.compile(r"[^{]*?(?=\d{4}-\d\d-\d\dT|\{|panic: |fatal error: 
 _CLOCK: Final = re.compile(r"\d\d:\d\d:\d\d")
 _PANIC: Final = re.compile(r'(?:[^"{(]{0,300}[\]|:ZF] )?(?:panic|fatal error): ')
 _WRAPPED: Final = re.compile(rb'\{ ?"log":|\{.*"MESSAGE" ?:')
+_ESCAPED_TAB: Final = f"#{9:03o}"  # rsyslog writes a control character as its octal code
 _ERROR_MAX: Final = 2000
 _LIVES_MAX: Final = 200  # without a scrape; older ones are added up
 _TOPICS_MAX: Final = 5000  # of one process
@@ -257,12 +258,11 @@ def _begins_anew(life: Life, line: _Line) -> bool:
 
 
 def _unwrap(raw: bytes) -> str:
-    """rsyslog writes a tab as #011."""
     if _WRAPPED.match(raw):
         with suppress(msgspec.DecodeError, UnicodeError, RecursionError):
             wrapped = msgspec.json.decode(raw, type=_Wrapped)
             return wrapped.log or wrapped.message
-    return raw.decode(errors="replace").replace("#011", "\t")
+    return raw.decode(errors="replace").replace(_ESCAPED_TAB, "\t")
 
 
 def _find_stream(text: str) -> str:

@@ -23,7 +23,7 @@ _SAMPLE: Final = re.compile(  # a time or an exemplar may follow
     r'\s*+(otelcol[\w.]++|target_info)(?:\{((?:[^"}]|"(?:[^"\\]|\\.)*")*)\})?\s++(\S++)'
 )
 _QUOTED_NAME: Final = re.compile(r'^\{"(otelcol[\w.]++)",? ?')
-_LABEL: Final = re.compile(r'"?([\w.]++)"?="((?:[^"\\]|\\.)*+)"')
+_LABEL: Final = re.compile(r'"?([\w.]++)"?="((?:[^"\\]|\\.)*)"')
 _ESCAPE: Final = re.compile(r'\\(["\\])')
 _SUFFIX: Final = re.compile(r"(?:__\w+?_|_seconds|_ratio)?(?:_total)?$")
 _SIGNALS: Final = {
