@@ -5,9 +5,8 @@ from __future__ import annotations
 import argparse
 import os
 import stat
-import sys
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack, nullcontext
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
 
@@ -15,14 +14,14 @@ from spanproof.cli.answers import Answer, Forms, Output, as_text
 from spanproof.cli.progress import doing
 from spanproof.errors import NotATraceError, UsageError
 from spanproof.formats.collector_files import (
-    HEAD_BYTES,
+    PACKED_HEAD_BYTES,
     File,
-    find_kind,
     identify,
-    is_prometheus,
+    may_be_collectors,
     may_hold_spans,
     search,
 )
+from spanproof.guards.pipes import open_input, peek, substitute
 
 _FOR_OTHER_INPUT: Final = ("monitor", "log_regex", "log_map", "trace")
 _FOR_FINDINGS: Final = ("only", "ignore", "baseline", "write_baseline", "checks")
@@ -47,19 +46,22 @@ def answer_or(args: argparse.Namespace, outputs: Sequence[Output], check: Callab
 
 
 def _identify(names: Sequence[str], stack: ExitStack) -> list[File]:
-    """A pipe can be read once, so it is copied, but only if something shows that it is ours."""
+    """A pipe can be read once, so it is copied, but only if something shows that it is ours.
+
+    Only the first pipe is looked into: its writer may have to finish before it opens the next.
+    """
     pipes = [name for name in dict.fromkeys(names) if name == "-" or _is_pipe(name)]
     files = {name: identify(name, Path(name)) for name in names if name not in pipes}
-    is_ours = bool(pipes) and any(map(_holds_no_traces, files.values()))
-    if "-" in pipes and not is_ours:
-        is_ours = bool(find_kind(head := _peek())) or is_prometheus(head)
-    for name in pipes if is_ours else ():
-        files[name] = identify(name, _copy(name, stack))
+    if pipes and (any(map(_holds_no_traces, files.values())) or _begins_as_ours(pipes[0], stack)):
+        files |= {name: identify(name, _copy(name, stack)) for name in pipes}
     return [files.get(name, File(name, Path(name), "other")) for name in dict.fromkeys(names)]
 
 
 def _holds_no_traces(file: File) -> bool:
-    return file.is_collectors and (file.kind != "log" or not may_hold_spans(file))
+    if file.kind != "log":
+        return file.is_collectors
+    doing(f"looking for spans in {_describe(file.name)}")
+    return not may_hold_spans(file)
 
 
 def _is_pipe(name: str) -> bool:
@@ -69,32 +71,33 @@ def _is_pipe(name: str) -> bool:
         return False
 
 
-def _peek() -> bytes:
-    doing("reading standard input")  # the first bytes may take long to come
-    peek = getattr(getattr(sys.stdin, "buffer", None), "peek", None)
+def _describe(name: str) -> str:
+    return "standard input" if name == "-" else name
+
+
+def _begins_as_ours(pipe: str, stack: ExitStack) -> bool:
+    doing(f"reading {_describe(pipe)}")  # the first bytes may take long to come
     try:
-        return bytes(peek(HEAD_BYTES)) if peek else b""
+        return may_be_collectors(peek(pipe, PACKED_HEAD_BYTES, stack))
     except (OSError, ValueError):  # the reader of traces says what is wrong
-        return b""
+        return False
 
 
 def _copy(name: str, stack: ExitStack) -> Path:
-    """Standard input then reads the copy, in case it holds spans after all."""
+    """The reader of traces then gets the copy, in case it holds spans after all."""
     from shutil import copyfileobj
     from tempfile import TemporaryDirectory
 
-    path = Path(stack.enter_context(TemporaryDirectory(prefix="spanproof-"))) / "input"
-    doing(f"reading {'standard input' if name == '-' else name}")
+    doing(f"reading {_describe(name)}")
     try:
-        source = nullcontext(sys.stdin.buffer) if name == "-" else Path(name).open("rb")  # noqa: SIM115
-        with source as pipe, path.open("wb") as copy:
+        path = Path(stack.enter_context(TemporaryDirectory(prefix="spanproof-"))) / "input"
+        with open_input(name) as pipe, path.open("wb") as copy:
             copyfileobj(pipe, copy)
     except OSError as error:
+        message = f"{_describe(name)} could not be copied: {error.strerror or error}"
         hint = "save it to a file first, or set TMPDIR to a folder with more room"
-        raise UsageError(f"{name} could not be copied: {error.strerror or error}", hint) from None
-    if name == "-":
-        stack.callback(setattr, sys, "stdin", sys.stdin)
-        sys.stdin = stack.enter_context(path.open())
+        raise UsageError(message, hint) from None
+    substitute(name, stack.enter_context(path.open("rb")), stack)
     return path
 
 

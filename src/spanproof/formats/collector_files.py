@@ -11,8 +11,9 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
+from io import SEEK_END, BytesIO
 from pathlib import Path
-from typing import Final, Literal, NamedTuple
+from typing import IO, Final, Literal, NamedTuple
 
 import numpy as np
 
@@ -28,8 +29,10 @@ Kind = Literal[
     "other",
 ]
 
-HEAD_BYTES: Final = 65536
+_HEAD_BYTES: Final = 65536
+PACKED_HEAD_BYTES: Final = 2**18  # zstd unpacks nothing before a whole block, of up to 128 KiB
 _CHUNK_BYTES: Final = 2**20
+_PRINTED_SPAN_BYTES: Final = 2**16
 _LINE_BYTES_MAX: Final = 4 * 2**20  # a longer line is no message about data, and is cut
 _METRICS: Final = re.compile(  # how Prometheus's text begins, perhaps as it was pasted
     rb'(?:HTTP/.*?\n\r?\n|```\w*)?\s*(?:# (?:HELP|TYPE) \S++ |\{?"?otelcol[_.][\w.]++[ {"])',
@@ -49,8 +52,9 @@ _WORDS: Final = (b"otelco", b"exporter", b"receiver", b"service.go")  # each mar
 _UTF16: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)  # as PowerShell's > writes
 _OF_TELEMETRY: Final = (  # spans as they are printed or sent, or logs and metrics as they are sent
     b"ResourceSpans #", b"Trace ID  ", b"resourceSpans", b"resource_spans", b"resourceLogs",
-    b"resourceMetrics", b"traceId", b"traceID", b"TraceId", b"TraceID", b"trace_id",
+    b"resourceMetrics",
 )  # fmt: skip
+_TRACE_IDS: Final = (b"traceId", b"traceID", b"TraceId", b"TraceID", b"trace_id")
 _BINARY: Final = re.compile(rb"[\x00-\x08\x0e-\x1a]")
 
 
@@ -71,25 +75,31 @@ def identify(name: str, path: Path) -> File:
     if (head := _read_head(path)) is None:
         return File(name, path, "other")
     is_plain = not (_BINARY.search(head, 0, 512) or _DOCUMENT.search(head))
-    return File(name, path, find_kind(head) or ("text" if is_plain else "other"))
+    return File(name, path, _find_kind(head) or ("text" if is_plain else "other"))
+
+
+def may_be_collectors(beginning: bytes) -> bool:
+    """By the first bytes of a pipe. The Collector's own metrics may follow other ones."""
+    head = _unpack_head(BytesIO(beginning)) or b""
+    return bool(_find_kind(head)) or _is_prometheus(head)
 
 
 def search(file: File) -> File:
     """Text in which a Collector's lines come late gets its kind too."""
     if file.kind != "text":
         return file
-    is_metrics = is_prometheus(_read_head(file.path) or b"")
+    is_metrics = _is_prometheus(_read_head(file.path) or b"")
     with suppress(OSError, TraceError):
         if any(map((_OWN_METRIC if is_metrics else _LOG).search, read_lines(file.path))):
             return file._replace(kind="scrape" if is_metrics else "log")
     return file
 
 
-def find_kind(head: bytes) -> Kind | None:
+def _find_kind(head: bytes) -> Kind | None:
     """None if these first bytes are of none of the three."""
     if not any(word in head for word in _WORDS) or _BINARY.search(head, 0, 512):
         return None
-    if is_prometheus(head):
+    if _is_prometheus(head):
         return "scrape" if _OWN_METRIC.search(head) else None
     if _LOG.search(head):
         return None if _has_own_reader(head) else "log"
@@ -98,7 +108,7 @@ def find_kind(head: bytes) -> Kind | None:
     return None if is_other else "configuration"
 
 
-def is_prometheus(head: bytes) -> bool:
+def _is_prometheus(head: bytes) -> bool:
     return bool(_METRICS.match(head.removeprefix(codecs.BOM_UTF8)))
 
 
@@ -113,55 +123,82 @@ def _has_own_reader(head: bytes) -> bool:
 def may_hold_spans(file: File) -> bool:
     """Anywhere in it; also if it breaks off, since the reader of traces can keep going."""
     try:
-        return any(map(_has_spans, read_lines(file.path)))
+        return any(map(_has_spans, _read_overlapping(file.path)))
     except (OSError, TraceError):
         return True
 
 
+def _read_overlapping(path: Path) -> Iterator[bytes]:
+    """A span that is printed on many lines is whole in one of these texts."""
+    text = b""
+    for lines in read_lines(path):
+        text += lines
+        if len(text) >= _CHUNK_BYTES:
+            yield text
+            text = text[-_PRINTED_SPAN_BYTES:].partition(b"\n")[2]
+    yield text
+
+
 def _has_spans(text: bytes) -> bool:
-    return any(mark in text for mark in _OF_TELEMETRY)
+    """Any message may name a trace, so an id alone shows no span."""
+    if any(mark in text for mark in _OF_TELEMETRY):
+        return True
+    if not any(key in text for key in _TRACE_IDS):
+        return False
+    from spanproof.formats.printed.sifting import sift
+
+    found = sift(text)
+    return bool(found.pieces or found.broken or found.unread)
 
 
 def _read_head(path: Path) -> bytes | None:
-    head = b""
     try:
         if not path.is_file():
             return None
-        for piece in _read_unpacked(path, HEAD_BYTES):
+        with path.open("rb") as file:
+            return _unpack_head(file)
+    except (OSError, ValueError):
+        return None
+
+
+def _unpack_head(file: IO[bytes]) -> bytes | None:
+    head = b""
+    try:
+        for piece in _read_unpacked(file, _HEAD_BYTES):
             head += piece
-            if len(head) >= HEAD_BYTES:
+            if len(head) >= _HEAD_BYTES:
                 break
-    except (OSError, ValueError, TraceError):
+    except TraceError:
         return head or None
-    return head[:HEAD_BYTES]
+    return head[:_HEAD_BYTES]
 
 
 def read_lines(path: Path) -> Iterator[bytes]:
     """The unpacked file in chunks of whole lines. Raises OSError and TraceError."""
     rest = b""
-    for piece in _read_unpacked(path, _CHUNK_BYTES):
-        lines, newline, begun = piece.rpartition(b"\n")
-        if newline:
-            yield rest + lines + newline
-            rest = b""
-        rest = (rest + begun)[:_LINE_BYTES_MAX]
+    with path.open("rb") as file:
+        for piece in _read_unpacked(file, _CHUNK_BYTES):
+            lines, newline, begun = piece.rpartition(b"\n")
+            if newline:
+                yield rest + lines + newline
+                rest = b""
+            rest = (rest + begun)[:_LINE_BYTES_MAX]
     yield rest
 
 
-def _read_unpacked(path: Path, n_bytes: int) -> Iterator[bytes]:
+def _read_unpacked(file: IO[bytes], n_bytes: int) -> Iterator[bytes]:
     def read_at(at: int, n: int) -> bytes:
         file.seek(at)
         return file.read(n)
 
-    with path.open("rb") as file:
-        magic, size = read_at(0, 4), path.stat().st_size
-        compression, pieces = compression_of(magic), iter(partial(file.read, n_bytes), b"")
-        file.seek(0)
-        if compression == "gzip":
-            yield from (piece for piece, _ in gunzip(read_at, size, Counter()))
-        elif compression == "zstd":
-            yield from (piece for piece, _ in unzstd_file(file, size))
-        elif magic.startswith(_UTF16):
-            yield from (text.encode() for text in codecs.iterdecode(pieces, "utf-16", "replace"))
-        else:
-            yield from pieces
+    magic, size = read_at(0, 4), file.seek(0, SEEK_END)
+    compression, pieces = compression_of(magic), iter(partial(file.read, n_bytes), b"")
+    file.seek(0)
+    if compression == "gzip":
+        yield from (piece for piece, _ in gunzip(read_at, size, Counter()))
+    elif compression == "zstd":
+        yield from (piece for piece, _ in unzstd_file(file, size))
+    elif magic.startswith(_UTF16):
+        yield from (text.encode() for text in codecs.iterdecode(pieces, "utf-16", "replace"))
+    else:
+        yield from pieces

@@ -7,7 +7,6 @@ their lengths unpack to lines. Refuses to know what the bytes mean.
 from __future__ import annotations
 
 import os
-import sys
 import zlib
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -22,6 +21,7 @@ import numpy as np
 from spanproof.arrays import Bytes
 from spanproof.errors import LimitError, TraceError, UsageError, exceeded_size
 from spanproof.formats import framed_json
+from spanproof.guards.pipes import open_input
 from spanproof.guards.reading import BYTES_MAX, read_remote_file, too_large
 
 if TYPE_CHECKING:
@@ -189,17 +189,14 @@ def _stored(path: str, limit: int) -> Bytes:
     if "://" in path and (fetched := _fetch(path, limit)) is not None:
         return fetched
     try:
-        if path == "-":
-            return _piped(path, _read(sys.stdin.buffer, limit))
-        named = Path(path)
-        if named.is_file():
-            size = named.stat().st_size
+        if path != "-" and Path(path).is_file():
+            size = Path(path).stat().st_size
             if size > limit:
                 raise over_limit(f"a file of {size:,} bytes", limit)
             data = np.fromfile(path, np.uint8, count=size + 1)  # asks for that much memory
             if data.size <= size:
                 return data
-        with named.open("rb") as file:  # a pipe, a device, a file that grows
+        with open_input(path) as file:  # a pipe, a device, a file that grows
             return _piped(path, _read(file, limit))
     except IsADirectoryError:
         raise UsageError(

@@ -6,15 +6,15 @@ Recordings may be packed and far larger: `formats/source.py` reads those.
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from io import BytesIO
 from pathlib import Path
 from threading import Lock
 from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from spanproof.errors import LimitError, UsageError
+from spanproof.guards.pipes import open_input
 from spanproof.guards.repeats import repeat_possessively
 
 if TYPE_CHECKING:
@@ -76,7 +76,7 @@ def _read(path: str) -> bytes:
 
         if isinstance(path, Remote):  # only a command line makes one, never a file's text
             return read_remote_file(path, BYTES_MAX)
-    with nullcontext(sys.stdin.buffer) if path == "-" else Path(path).open("rb") as file:
+    with open_input(path) as file:
         data = file.read(BYTES_MAX + 1)
     if len(data) > BYTES_MAX:
         raise too_large(path)

@@ -5,10 +5,8 @@ from __future__ import annotations
 import errno
 import os
 import shutil
-import sys
 import zlib
 from collections.abc import Iterator, Sequence
-from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from itertools import groupby
 from pathlib import Path
@@ -25,6 +23,7 @@ from spanproof.formats.reading import Reading
 from spanproof.formats.source import is_remote, is_stored, over_limit
 from spanproof.formats.storage import Uri, refuse_change, stamp_of
 from spanproof.formats.store.input import StoredInput, open_stored
+from spanproof.guards.pipes import open_input
 from spanproof.recording.files import (
     Paths,
     conclude,
@@ -130,10 +129,7 @@ class FileFeed:
             with Path(copy := self._name_copy(number)).open("wb") as out:
                 download(path, self._how.max_bytes or shutil.disk_usage(copy).free // 2, out)
                 return copy, (out.tell(), 0)
-        with (
-            nullcontext(sys.stdin.buffer) if path == "-" else Path(path).open("rb") as pipe,
-            Path(copy := self._name_copy(number)).open("wb") as out,
-        ):
+        with open_input(path) as pipe, Path(copy := self._name_copy(number)).open("wb") as out:
             while chunk := pipe.read(2**20):
                 size, checksum = size + out.write(chunk), zlib.crc32(chunk, checksum)
                 if (most := self._how.max_bytes) and size > most:

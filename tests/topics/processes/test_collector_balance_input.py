@@ -8,7 +8,9 @@ import json
 import os
 import re
 import sys
+import threading
 import tracemalloc
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
@@ -23,8 +25,10 @@ from tests.support.collector_telemetry import (
     scrape,
     start,
 )
+from tests.support.printed_spans import GIST, JAVASCRIPT, go, lines, python
 
 from spanproof.cli import main
+from spanproof.formats import collector_files
 from spanproof.topics.processes.collector.balance.log import LogReader
 
 pytestmark = pytest.mark.every_case
@@ -62,6 +66,20 @@ def losses(answer):
     return status, [
         (one["component"], one["signal"], one["count"], one["bound"]) for one in entries
     ]
+
+
+@contextmanager
+def piping(content):
+    """The name of a pipe, as the shell's <(…) gives it."""
+
+    def write():
+        with os.fdopen(writing, "wb") as pipe:
+            pipe.write(content)
+
+    reading, writing = os.pipe()
+    threading.Thread(target=write, daemon=True).start()
+    with os.fdopen(reading):
+        yield f"/dev/fd/{reading}"
 
 
 def older(one):
@@ -161,7 +179,36 @@ def test_a_log_with_spans_is_checked_as_traces_unless_more_is_given(check):
     text = log(*MESSAGES) + STACK * 2000 + TRACES  # the spans come after its first 64 kB
     assert "entries" not in check(text)[1]
     assert losses(check(text, COUNTS))[0] == 1
-    assert losses(check(log(*MESSAGES) + "app | GET / trace_id=1\n"))[0] == 1
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "app | GET / trace_id=1",
+        json.dumps({"msg": "paid", "traceId": "1" * 32, "spanId": "2" * 16}),
+        as_text(message("Span failed", trace_id="1" * 32, span_id="2" * 16)),
+    ],
+)
+def test_a_log_that_only_names_traces_is_never_read_whole(check, monkeypatch, line):
+    monkeypatch.setattr("spanproof.cli.check._check_traces", None)
+    assert losses(check(f"{log(*MESSAGES)}{line}\n"))[0] == 1
+
+
+@pytest.mark.parametrize(
+    "span",
+    [
+        lines([python(GIST[0])], 4),
+        lines([go(GIST[0])], "\t"),
+        JAVASCRIPT.partition("\n}\n")[0] + "\n}\n",
+    ],
+    ids=["python", "go", "javascript"],
+)
+def test_one_span_in_a_log_is_found_wherever_a_chunk_ends(span, monkeypatch, tmp_path):
+    before = log(*MESSAGES * 3)
+    (path := tmp_path / "a.log").write_text(before + span + before)
+    for n_bytes in range(0, len(span), 7):
+        monkeypatch.setattr(collector_files, "_CHUNK_BYTES", len(before) + n_bytes)
+        assert collector_files.may_hold_spans(collector_files.identify("a.log", path))
 
 
 def test_traces_that_mention_a_collector_stay_traces(check):
@@ -201,11 +248,28 @@ def test_standard_input_a_pipe_and_a_folder(check, monkeypatch, tmp_path):
     (tmp_path / "a.txt").write_text(COUNTS)
     assert losses(ask(".")) == losses(ask("*.txt")) == losses(ask("a.txt", "./a.txt"))
     assert "separate command" not in ask("a.txt", "missing.log")[1]
-    reading, writing = os.pipe()
-    os.write(writing, text)
-    os.close(writing)
-    assert ask("a.txt", f"/dev/fd/{reading}")[1]["entries"][0]["cause"] == "permanent"
-    os.close(reading)
+    with piping(text) as pipe:
+        assert ask("a.txt", pipe)[1]["entries"][0]["cause"] == "permanent"
+
+
+@pytest.mark.parametrize("pack", [bytes, gzip.compress], ids=["plain", "gzip"])
+def test_pipes_alone_give_the_answer_of_files(check, pack):
+    contents = pack(log(*MESSAGES).encode()), pack(COUNTS.encode())
+    for some in (contents, contents[::-1], contents[:1], contents[1:]):
+        with ExitStack() as stack:
+            pipes = [stack.enter_context(piping(one)) for one in some]
+            assert losses(check(words=[*pipes, "--format", "json"])) == losses(check(*some))
+
+
+@pytest.mark.parametrize("before", ["", log(*MESSAGES)], ids=["traces", "log"])
+@pytest.mark.parametrize("engine", ["memory", "local"])
+def test_a_pipe_of_spans_loses_none_to_the_look_at_its_beginning(check, before, engine):
+    spans = (TRACES.replace("2" * 16, f"{number:016x}") for number in range(1, 3001))
+    text = before + "".join(spans)
+    assert len(text) > 2 * collector_files.PACKED_HEAD_BYTES
+    with piping(text.encode()) as pipe:
+        _, got = check(words=[pipe, "--engine", engine, "--format", "json"])
+    assert got["inputs"][0]["spans"] == 3000
 
 
 def test_an_error_stays_text(check):
