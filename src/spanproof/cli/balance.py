@@ -112,28 +112,33 @@ def _is_collectors(files: Sequence[File], *, keep_going: bool) -> bool:
 
 def _reconsider(files: Sequence[File]) -> list[File]:
     """A Collector's files among an input in which no trace was found. Raises UsageError."""
-    named = [search(file) for file in files]
+    named = [one for file in files for one in _find_own_in(file) or [search(file)]]
     own = [file for file in named if file.is_collectors]
     others = [file for file in named if not file.is_collectors]
-    if len(files) == 1 and others and others[0].name != "-":
-        return [file for file in _expand(others[0]) if file.is_collectors]
-    if others and any(file.kind != "log" for file in own):
-        if "://" not in others[0].name and not os.path.lexists(others[0].path):
-            raise UsageError(f"{others[0].name}: No such file or directory", "check the path")
-        raise UsageError(
-            f"{own[0].name} belongs to a Collector, but {others[0].name} is not its log or metrics",
-            "save those as files, and check traces in a separate command",
-        )
-    return [] if others else own
+    if all(file.kind == "log" for file in own):
+        return [] if others else own
+    if not (foreign := next((file for file in others if file.kind == "other"), None)):
+        return named
+    if "://" not in foreign.name and not os.path.lexists(foreign.path):
+        raise UsageError(f"{foreign.name}: No such file or directory", "check the path")
+    raise UsageError(
+        f"{own[0].name} belongs to a Collector, but {foreign.name} is not its log or metrics",
+        "save those as files, and check traces in a separate command",
+    )
 
 
-def _expand(file: File) -> list[File]:
-    """The files of a folder or a glob. Raises UsageError."""
+def _find_own_in(file: File) -> list[File]:
+    """A Collector's files in a folder, or among those that a glob matches."""
     from spanproof.recording.files import expand
 
-    if "://" in file.name or file.name == "-":
+    if file.kind != "other" or "://" in file.name or file.name == "-":
         return []
-    return [identify(name, Path(name)) for name in expand([file.name])[:_FILES_MAX]]
+    try:
+        names = expand([file.name])[:_FILES_MAX]
+    except UsageError:  # there are none
+        return []
+    found = (identify(name, Path(name)) for name in names)
+    return [one for one in found if one.is_collectors]
 
 
 def _answer(args: argparse.Namespace, outputs: Sequence[Output], files: Sequence[File]) -> int:

@@ -201,6 +201,7 @@ def test_two_causes_share_one_counter(check):
         ("not retryable error: Permanent error: HTTP Status Code 413", "oversized"),
         ("not retryable error: received message larger than max", "oversized"),
         ("backoff: permanent error (last error: http status 400)", "permanent"),
+        ("backoff: maximum elapsed time exceeded (last error: dial tcp)", "retry_exhausted"),
         ("rpc error: code = Unavailable desc = sending queue is full", "not_retried"),
     ],
 )
@@ -213,6 +214,105 @@ def test_only_the_configuration_says_that_retries_are_off(check, enabled, cause)
     own = config("otlp >  > out", out={"retry_on_failure": {"enabled": enabled}})
     got = check(own, log(start(), dropped(1, "context deadline exceeded")))
     assert got.said == [f"lost 1 {cause} at otlp_grpc"]
+
+
+def test_a_sampled_log_may_hide_an_outage_behind_its_first_cause(check):
+    lines, counts = [dropped(2, second=n) for n in range(10)], scrape(*exporter(50, unsent=50))
+    endless = config("otlp >  > out", out={"retry_on_failure": {"max_elapsed_time": 0}})
+    one_cause = ["lost 50 permanent at otlp_grpc"]
+    assert check(PLAIN, log(start(), *lines), counts).said == one_cause
+    assert check(endless, log(start(), *lines, retried(11)), counts).said == one_cause
+    got = check(PLAIN, log(start(), *lines, retried(11)), counts)
+    assert got.said == ["lost 30 send_failed at otlp_grpc", "lost ≥20 permanent at otlp_grpc"]
+    assert "max_elapsed_time: 0" in got.document["entries"][0]["help"]
+    assert got.document["summary"].count("50") == got.document["summary"].count("otlp_grpc") == 1
+
+
+def test_a_full_disk_of_the_file_exporter_is_no_queues(check):
+    failed = rejected(30, "write out.json: no space left on device", name="file")
+    counts = exporter(70, unsent=30, capacity=0, name="file")
+    own = config("otlp > batch > file", file={"path": "out.json"})
+    lost = check(own, log(start(), failed, unsent(NO_SPACE)), scrape(*counts))
+    assert (lost.said, lost.row()) == (["lost 30 unwritable at file by batch"], "100 70 0 0 0 30")
+    refused = check(log(start(), failed), scrape(*counts, accepted=70, refused=30))
+    assert refused.said == ["refused 30 unwritable at file"]
+    assert check(log(start(), rejected(30, NO_SPACE))).said == ["refused 30 disk_full at otlp_grpc"]
+
+
+@pytest.mark.parametrize(
+    ("statuses", "cause"),
+    [
+        (["429 Too Many Requests", "503 Service Unavailable"], "throttled"),
+        (["413 Request Entity Too Large"], "oversized"),
+        (["400 Bad Request"], "permanent"),
+        (["429 Too Many Requests", "400 Bad Request"], "permanent"),
+    ],
+)
+def test_remote_write_logs_its_status_in_another_message(check, statuses, cause):
+    text = "failed to send WriteRequest to remote endpoint"
+    answers = (message(text, 1, "out", status=status) for status in statuses)
+    got = check(log(start(), *answers, dropped(5, "backoff: permanent error")))
+    assert got.said == [f"lost 5 {cause} at otlp_grpc"]
+    assert statuses[0] in got.document["entries"][0]["evidence"][1]
+
+
+@pytest.mark.parametrize(("n_failed", "status", "delivered"), [(0, 0, "100"), (4, 3, "≤100")])
+def test_metrics_that_remote_write_could_not_translate(check, n_failed, status, delivered):
+    failed = ("exporter_prometheusremotewrite_failed_translations", "out", n_failed)
+    counts = scrape(*exporter(100), failed).replace("spans", "metric_points")
+    got = check(counts.replace("traces", "metrics"))
+    assert (got.status, got.row().split()[1]) == (status, delivered)
+
+
+def test_wait_for_result_is_told_from_two_kinds_of_failure_without_a_configuration(check):
+    batched = ("processor_batch_batch_send_size_sum", "batch", 40)
+    counts = *exporter(40, unsent=30, unqueued=30), batched
+    assert check(scrape(*counts, accepted=70)).row() == "70 40 0 0 0 30"
+    assert check(scrape(*counts, accepted=100)).row() == "100 40 0 0 0 60"
+    cancelled = "request is cancelled or timed out: context canceled"
+    waits = check(log(start(), dropped(30, cancelled), rejected(30, cancelled)))
+    blocks = check(log(start(), dropped(30, GAVE_UP), rejected(30, "context canceled")))
+    assert (waits.status, blocks.status) == (3, 1)
+
+
+@pytest.mark.parametrize(("sent", "unsent", "n_extra"), [(130, 0, [30]), (0, 130, [])])
+def test_what_an_exporter_lost_is_no_duplicate(check, sent, unsent, n_extra):
+    counts = *exporter(sent, unsent=unsent), *exporter(100, unqueued=30, name="out/b")
+    entries = check(config("otlp >  > out out/b"), scrape(*counts, refused=30)).document["entries"]
+    assert [one["count"] for one in entries if one["fate"] == "duplicated"] == n_extra
+
+
+def test_what_is_perhaps_lost_is_not_surely_held(check):
+    both = config("otlp > batch > out", "otlp >  > out")
+    got = check(both, scrape(*exporter(70, unqueued=30), refused=20))
+    assert got.row().split()[2] == "≤130"
+
+
+@pytest.mark.parametrize(
+    ("error", "setting"),
+    [
+        ("tls: first record does not look like a TLS handshake", "tls.insecure"),
+        ('Post "https://a": http: server gave HTTP response to HTTPS client', "http://"),
+        ('Post "https://a": tls: first record does not look like a TLS handshake', "http://"),
+        ("x509: certificate signed by unknown authority", "tls.ca_file"),
+        ("dial tcp: lookup a: no such host", "endpoint"),
+        ("code = DeadlineExceeded", "timeout"),
+        ("dial tcp: connection refused", "max_elapsed_time"),
+    ],
+)
+def test_the_help_begins_with_what_the_error_names(check, error, setting):
+    got = check(PLAIN, log(start(), dropped(5, f"{GAVE_UP}: {error}"))).document
+    assert setting in got["entries"][0]["help"].partition(";")[0]
+    is_doubted = any("timeout" in gap["message"] for gap in got["not_shown"])
+    assert is_doubted == (setting == "timeout")
+
+
+@pytest.mark.parametrize(("most", "verb"), [(3 << 20, "lower"), (4 << 20, "set")])
+def test_a_size_that_is_set_is_not_advised(check, most, verb):
+    queue = {"sending_queue": {"batch": {"sizer": "bytes", "max_size": most}}}
+    too_large = dropped(5, "not retryable error: message larger than max")
+    got = check(config("otlp >  > out", out=queue), log(start(), too_large))
+    assert got.document["entries"][0]["help"].split()[0] == verb
 
 
 def test_a_limiter_loses_data_only_behind_a_buffer(check):

@@ -247,7 +247,10 @@ def test_standard_input_a_pipe_and_a_folder(check, monkeypatch, tmp_path):
     assert losses(ask("-"))[0] == 1
     (tmp_path / "a.txt").write_text(COUNTS)
     assert losses(ask(".")) == losses(ask("*.txt")) == losses(ask("a.txt", "./a.txt"))
-    assert "separate command" not in ask("a.txt", "missing.log")[1]
+    assert "missing.log: No such file" in ask("a.txt", "missing.log")[1]
+    (tmp_path / "quiet.log").touch()
+    (tmp_path / "a.yaml").write_text(config("otlp >  > out"))
+    assert losses(ask("a.yaml", "quiet.log", "*.txt")) == losses(ask("a.txt"))
     with piping(text) as pipe:
         assert ask("a.txt", pipe)[1]["entries"][0]["cause"] == "permanent"
 

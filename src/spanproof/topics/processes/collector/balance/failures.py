@@ -6,6 +6,7 @@ only a lower bound if it is sampled or has no beginning.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from spanproof.topics.processes.collector.balance.layout import BUFFERED, Layout
@@ -162,15 +163,23 @@ def _reconcile(
     later = [one for one in logged if one.n_later == one.amount.n > 0]
     counted = [one for one in logged if one not in later]
     n_unlogged = counter.value - sum(one.amount.n - one.n_later for one in counted)
-    if len(counted) == 1:
+    can_give_up = kind == "dropped" and guess == UNSENT
+    is_mixed = n_unlogged > 0 and can_give_up and _may_hide_outage(life, subject, counted)
+    if len(counted) == 1 and not is_mixed:
         is_recent = any(said.is_recent for said in life.find(kind, subject).values())
         may_go_on = is_recent and kind in life.sampled
         return [_complete(counted[0], counter, n_unlogged, may_go_on=may_go_on), *later]
     if n_unlogged <= 0:
         return logged
-    if counted:  # the log names several causes, and does not say which of them the rest had
+    if counted:  # there are several causes, and the log does not say which of them the rest had
         guess = UNSENT if kind == "dropped" else UNQUEUED
     return [*logged, Failure(guess, count_items(n_unlogged, subject.signal), (counter,))]
+
+
+def _may_hide_outage(life: Life, subject: Subject, logged: Sequence[Failure]) -> bool:
+    """A sampled log may show only the first cause, while retries show that there is another."""
+    is_never_retried = all(one.cause in ("permanent", "oversized") for one in logged)
+    return is_never_retried and bool(life.find("retried", subject))
 
 
 def _complete(failure: Failure, counter: Counted, n_unlogged: int, *, may_go_on: bool) -> Failure:

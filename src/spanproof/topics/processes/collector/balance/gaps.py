@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from spanproof.findings.durations import plural
-from spanproof.topics.processes.collector.balance.messages import OLDEST
+from spanproof.topics.processes.collector.balance.messages import OLDEST, is_timeout
 from spanproof.topics.processes.collector.balance.result import UNITS, Gap
 from spanproof.topics.processes.collector.balance.telemetry import Life, Subject
 from spanproof.topics.processes.collector.catalogue import parse_release
@@ -19,9 +19,6 @@ _UNCOUNTED: Final[dict[str, Callable[[Component], object]]] = {  # with the comp
     ),
     "what {} dropped because it matched no route": lambda one: (
         one.behaviour == "route" and not one.default_route
-    ),
-    "the metrics that {} could not translate, such as those with delta temporality": lambda one: (
-        one.facts.type == "prometheus_remote_write"
     ),
 }
 
@@ -43,6 +40,7 @@ def list_gaps(config: Configuration | None, lives: Sequence[Life]) -> Iterator[G
         yield from _of_strangers(config, lives)
     else:
         yield Gap("without the configuration, the pipelines are not known, and the help is general")
+        yield from _of_hidden_holders(lives)
 
 
 def _of_scrapes(lives: Sequence[Life]) -> Iterator[Gap]:
@@ -74,7 +72,7 @@ def _of_logs(lives: Sequence[Life]) -> Iterator[Gap]:
         yield Gap(f"{lack} shows partial successes, items too large for a batch, and a full disk")
     if any(life.is_logged and not life.has_start for life in lives):
         yield Gap("the log lacks the Collector's start, so its numbers are lower bounds")
-    if any(life.sampled - {"retried", "printed"} for life in lives):
+    if any(life.sampled - {"retried", "answered", "printed"} for life in lives):
         yield Gap(
             "the log is sampled, so its numbers are lower bounds",
             "set service.telemetry.logs.sampling.enabled: false",
@@ -85,10 +83,19 @@ def _of_messages(lives: Sequence[Life]) -> Iterator[Gap]:
     retried = (topic for life in lives for topic in life.find("retried"))
     if late := listed(topic.subject.name for topic in retried if topic.cause == "timeout"):
         yield Gap(f"whether the backend of {late} stored requests that timed out and were repeated")
+    if late := listed(subject.name for subject in _list_abandoning(lives)):
+        yield Gap(f"whether the backend of {late} stored requests that failed by a timeout")
     if others := [said for life in lives for said in life.find("unknown").values()]:
         n_lines, first = sum(said.n_lines for said in others), others[0]
         place = f"{first.path}:{first.line}"
         yield Gap(f"the effect of {plural(n_lines, 'other error')}, such as {place}: {first.error}")
+
+
+def _list_abandoning(lives: Sequence[Life]) -> Iterator[Subject]:
+    """The exporters that gave a request up after a timeout."""
+    for life in lives:
+        failed = life.find("dropped") | life.find("rejected")
+        yield from (topic.subject for topic, said in failed.items() if is_timeout(said.error))
 
 
 def _of_releases(lives: Sequence[Life]) -> Iterator[Gap]:
@@ -105,6 +112,14 @@ def _of_printed_spans(config: Configuration | None, lives: Sequence[Life]) -> It
     if not any(one.body.at("verbosity").word == "detailed" for one in exporters):
         hint += ", with `verbosity: detailed` on the debug exporter"
     yield Gap("faults in the spans themselves", hint)
+
+
+def _of_hidden_holders(lives: Sequence[Life]) -> Iterator[Gap]:
+    """A log without its start may be at the level error, and batch only warns of a loss."""
+    partial = (life for life in lives if not (life.has_start or life.scrape))
+    if any(life.find("rejected") and not life.find("unsent") for life in partial):
+        message = "whether what was refused was lost in a processor before it, such as batch"
+        yield Gap(message, "add the configuration, or log at the level warn or info")
 
 
 def _of_unused(config: Configuration) -> Iterator[Gap]:

@@ -20,7 +20,13 @@ from spanproof.topics.processes.collector.balance.result import (
     Restarted,
     count_items,
 )
-from spanproof.topics.processes.collector.balance.telemetry import Life, Scrape, Subject
+from spanproof.topics.processes.collector.balance.telemetry import (
+    Life,
+    Messages,
+    Scrape,
+    Subject,
+    Topic,
+)
 from spanproof.topics.processes.collector.configuration import Configuration
 
 COLLECTOR: Final = Subject("Collector", "", "")
@@ -43,6 +49,7 @@ class Holdings:
             yield from self._of_evictions(processor)
         for exporter in self._layout.list_subjects("exporter"):
             yield from self._of_disk(exporter)
+            yield from self._of_translation(exporter)
             yield from self._of_remainder(exporter)
             yield from self._of_duplicates(exporter, failures)
             if not self._life.has_ended or self._has_grown(exporter):
@@ -116,6 +123,13 @@ class Holdings:
                     "lost", exporter, "skipped", count_items(n_queued, exporter.signal), evidence
                 )
 
+    def _of_translation(self, exporter: Subject) -> Iterator[Entry]:
+        """Remote write counts requests, and also those in which a metric merely has no points."""
+        if self._scrape.count("untranslated", exporter):
+            some = count_items(0, exporter.signal, "at_least")
+            evidence = self._cite(exporter, "untranslated")
+            yield Entry("doubtful", exporter, "untranslated", some, evidence)
+
     def _of_remainder(self, exporter: Subject) -> Iterator[Entry]:
         """Too much is missing to be in flight, and the exporter holds nothing."""
         scrape, flow = self._scrape, self._flow
@@ -131,7 +145,9 @@ class Holdings:
 
     def _of_duplicates(self, exporter: Subject, failures: Sequence[Entry]) -> Iterator[Entry]:
         """It has sent more than was accepted, while another branch made the receiver refuse."""
-        n_extra = -(self._flow.count_pending(exporter) or 0)
+        if (n_offered := self._flow.count_offered(exporter)) is None:
+            return
+        n_extra = self._scrape.count("sent", exporter) - n_offered
         pipelines = self._flow.list_pipelines(exporter)
         receivers = {name for one in pipelines for name, _ in one.receivers}
         for entry in failures:
@@ -158,7 +174,7 @@ class Holdings:
         has_failed_writes = any(one.cause == "disk_full" for one in life.find("rejected", exporter))
         if not n_sending and (not n_queued or has_failed_writes):  # the gauge counts those too
             return
-        retries = life.find("retried", exporter)
+        retries = life.find("retried", exporter) | _find_silent_retries(life, exporter)
         recent = [topic for topic, said in retries.items() if said.is_recent or not life.has_start]
         is_filling = n_queued > _FILLING * scrape.count("queue_capacity", exporter)
         if not (recent or is_filling or self._has_grown(exporter)):
@@ -216,6 +232,13 @@ class Holdings:
             if self._scrape.has(name, subject)
         )
         return tuple(filter(None, counters))
+
+
+def _find_silent_retries(life: Life, exporter: Subject) -> dict[Topic, Messages]:
+    """Remote write does not log that it retries, only a backend's status and its giving up."""
+    messages = life.find("answered", exporter) | life.find("dropped", exporter)
+    causes = ("outage", "retry_exhausted")
+    return {topic: said for topic, said in messages.items() if topic.cause in causes}
 
 
 def doubt_disk(exporter: Subject, logged: Evidence) -> Entry:

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final, Literal, NamedTuple
 
 from spanproof.topics.processes.collector import flows
-from spanproof.topics.processes.collector.balance.telemetry import Life, Subject
+from spanproof.topics.processes.collector.balance.telemetry import Life, Scrape, Subject
 from spanproof.topics.processes.collector.catalogue import facts_of
 from spanproof.topics.processes.collector.configuration import Component, Configuration, Pipeline
 from spanproof.topics.processes.collector.folding import fold
@@ -24,7 +24,7 @@ Queueing = Literal[
     "unseen",  # in memory or stored: the files do not say which
 ]
 BUFFERED: Final = ("memory", "stored", "unseen")
-QUEUE_CAUSES: Final = ("queue_full", "too_large", "disk_full")
+_QUEUE_CAUSES: Final = ("queue_full", "too_large")
 _BACKEND_CAUSES: Final = ("permanent", "oversized", "retry_exhausted", "not_retried")
 _OF_HOLDERS: Final = ("batchers", "batched", "traces_seen", "queue_capacity")
 
@@ -111,24 +111,40 @@ class Layout:
     def _guess_queueing(self, subject: Subject) -> Queueing:
         life = self._life
         rejections = {topic.cause for topic in life.find("rejected", subject)}
-        if life.find("stored", subject) or "disk_full" in rejections:
-            return "stored"
         has_gauge = life.scrape and life.scrape.has("queue_capacity", subject)
-        if not (has_gauge or life.find("dropped", subject) or rejections & {*QUEUE_CAUSES}):
+        is_queue_on_disk = "disk_full" in rejections and self._may_have_queue(subject)
+        if life.find("stored", subject) or is_queue_on_disk:
+            return "stored"
+        if not (has_gauge or life.find("dropped", subject) or rejections & {*_QUEUE_CAUSES}):
             return "none"
-        if rejections & {*_BACKEND_CAUSES} or self._may_return_failures(subject):
+        if rejections & {*_BACKEND_CAUSES} or self._has_each_failure_twice(subject):
             return "waits"
         return "memory" if life.has_start else "unseen"  # a stored queue reports at its start
 
-    def _may_return_failures(self, subject: Subject) -> bool:
-        """With wait_for_result, a failure is counted twice, and its data is not accepted."""
-        if self._life.is_logged or not (scrape := self._life.scrape):
-            return False
+    def _may_have_queue(self, subject: Subject) -> bool:
+        """The file exporter has none, so a full disk is that of its output."""
+        facts = facts_of(subject.role, subject.name)
+        return not facts or bool(facts.queue)
+
+    def _has_each_failure_twice(self, subject: Subject) -> bool:
+        """With wait_for_result, the queue's consumer and its caller both report a failure."""
+        life = self._life
+        rejected = {said.error for said in life.find("rejected", subject).values()}
+        if rejected or not life.scrape:
+            return any(said.error in rejected for said in life.find("dropped", subject).values())
+        return self._counts_more_than_received(subject, life.scrape)
+
+    def _counts_more_than_received(self, subject: Subject, scrape: Scrape) -> bool:
         receivers = [one for one in self.list_subjects("receiver") if one.signal == subject.signal]
-        n_accepted = sum(scrape.count("accepted", one) for one in receivers)
-        n_failed, n_sent = scrape.count("send_failed", subject), scrape.count("sent", subject)
-        is_counted_twice = 0 < n_failed <= scrape.count("enqueue_failed", subject)
-        return is_counted_twice and n_accepted < n_sent + n_failed
+        n_received = sum(
+            scrape.count("accepted", one) + scrape.count("refused", one) for one in receivers
+        )
+        n_sent, n_unsent, n_unqueued = (
+            scrape.count(name, subject) for name in ("sent", "send_failed", "enqueue_failed")
+        )
+        n_extra = n_sent + n_unsent + n_unqueued - n_received
+        # The other half of the failures allows for the data in flight.
+        return 0 < n_unsent <= n_unqueued and n_extra > n_unsent / 2
 
     def _guess_holders(self, subject: Subject) -> tuple[Subject, ...]:
         """Those that have logged a failure, or else all that have the counters of a holder."""

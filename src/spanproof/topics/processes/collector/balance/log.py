@@ -77,6 +77,7 @@ class _Fields(msgspec.Struct, gc=False):
     n_processors: int = msgspec.field(name="NumCPU", default=0)
     error: str = ""
     message: str = ""
+    status: object = ""  # other messages give this key other types
     dropped_items: int = 0
     rejected_items: int = 0
     dropped_spans: int = 0
@@ -223,7 +224,8 @@ class LogReader:
 
     def _count(self, process: _Open, kind: MessageKind, line: _Line) -> None:
         fields, known = line.fields, process.life.messages
-        error = (fields.error or fields.message)[:_ERROR_MAX]
+        status = f"{fields.status} " if kind == "answered" else ""
+        error = f"{status}{fields.error or fields.message}".rstrip()[:_ERROR_MAX]
         topic = Topic(kind, fields.subject, find_cause(kind, error))
         if not (messages := known.get(topic)):
             if len(known) >= _TOPICS_MAX:

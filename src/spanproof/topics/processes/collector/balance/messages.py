@@ -1,8 +1,8 @@
 """The Collector's messages about data, and the causes in their errors.
 
 In core: exporter/exporterhelper/internal, the two OTLP exporters, processor/batchprocessor,
-internal/memorylimiter and service/service.go. In contrib: processor/tailsamplingprocessor and
-internal/coreinternal/consumerretry.
+internal/memorylimiter and service/service.go. In contrib: processor/tailsamplingprocessor,
+exporter/prometheusremotewriteexporter and internal/coreinternal/consumerretry.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ BEGINNINGS: Final[dict[str, LineKind]] = {
     "Exporting failed. Rejecting data": "rejected",
     "Max elapsed time expired. Dropping data": "dropped",  # these two: a receiver's own retries
     "ConsumeLogs() failed. The error is not retryable. Dropping data": "dropped",
+    "failed to send WriteRequest to remote endpoint": "answered",
     "Sender failed": "unsent",
     "Error sending spans to destination": "unsent",
     "Partial success response": "partial",
@@ -40,12 +41,14 @@ BEGINNINGS: Final[dict[str, LineKind]] = {
 _WRAPPERS: Final = {
     "interrupted due to shutdown": "shutdown",
     "no more retries left": "retry_exhausted",
+    "backoff: maximum elapsed time exceeded": "retry_exhausted",  # remote write's own retries
     "request will be cancelled": "deadline",
     "request is cancelled or timed out": "deadline",
     "sending queue is full": "queue_full",
     "element size too large": "too_large",
     "data refused due to high memory usage": "limiter",
 }
+_STATUSES: Final = {"429": "throttled", "413": "oversized", "5": "outage"}  # by their beginnings
 _PERMANENT: Final = re.compile(r"(?i)not retryable error|(?:backoff: )?permanent error")
 _OVERSIZED: Final = re.compile(
     r"(?i)larger than max|Status Code 413|(?:entity|message|body) too large"
@@ -63,7 +66,10 @@ _UNSPLIT: Final = re.compile(r"dropping items: (\d{1,18})")
 def find_cause(kind: MessageKind, error: str) -> str:
     """The cause as the model names it; "" where the kind of message has none."""
     if kind == "retried":
-        return "timeout" if _TIMEOUT.search(error) and "dial" not in error else "outage"
+        return "timeout" if is_timeout(error) else "outage"
+    if kind == "answered":
+        causes = (cause for status, cause in _STATUSES.items() if error.startswith(status))
+        return next(causes, "permanent")
     if kind not in ("dropped", "rejected", "unsent"):
         return ""
     for beginning, cause in _WRAPPERS.items():
@@ -82,6 +88,11 @@ def _find_unwrapped_cause(error: str) -> str:
     if _DISK.search(error):
         return "disk_full"
     return "deadline" if _ABANDONED.match(error) else "other"
+
+
+def is_timeout(error: str) -> bool:
+    """Whether the backend may have got the request, but did not answer in time."""
+    return bool(_TIMEOUT.search(error)) and "dial" not in error
 
 
 def count_unsplit(error: str) -> int:

@@ -27,7 +27,8 @@ def list_failures(life: Life, layout: Layout) -> list[Entry]:
     entries: list[Entry] = []
     for subject in (*layout.list_subjects("processor"), *layout.list_subjects("exporter")):
         entries += _of_origin(life, layout, subject)
-    entries = [_check_retries(entry, layout) for entry in entries]
+    entries = [_check_retries(_check_disk(entry, layout), layout) for entry in entries]
+    entries = [_add_statuses(entry, life) for entry in entries]
     entries += _of_holders(life, layout, entries)
     entries += _of_receivers(life, layout, entries)
     entries += _of_limiter(life, entries)
@@ -106,6 +107,22 @@ def _check_retries(entry: Entry, layout: Layout) -> Entry:
         return replace(entry, cause=UNSENT) if entry.cause == "other" else entry
     has_no_retries = component.behaviour == "send" and component.retry == "off"
     return replace(entry, cause="not_retried" if has_no_retries else UNSENT)
+
+
+def _check_disk(entry: Entry, layout: Layout) -> Entry:
+    """Without a stored queue, the disk is that of the exporter's own output."""
+    is_own = entry.cause == "disk_full" and layout.find_queueing(entry.origin) != "stored"
+    return replace(entry, cause="unwritable") if is_own else entry
+
+
+def _add_statuses(entry: Entry, life: Life) -> Entry:
+    """Remote write calls every status from 400 to 499 permanent, and logs it in another message."""
+    topics = [one for one in life.find("answered", entry.origin) if one.cause != "outage"]
+    if entry.cause != "permanent" or not topics:
+        return entry
+    cause = entry.cause if topics[1:] else topics[0].cause
+    statuses = (quote_log(life, topic) for topic in topics)
+    return replace(entry, cause=cause, evidence=(*entry.evidence, *statuses))
 
 
 def _of_holders(life: Life, layout: Layout, entries: Sequence[Entry]) -> Iterator[Entry]:

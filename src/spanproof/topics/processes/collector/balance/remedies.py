@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Final
 
 from spanproof.topics.processes.collector import advice
-from spanproof.topics.processes.collector.balance.result import Entry
+from spanproof.topics.processes.collector.balance.failures import UNSENT
+from spanproof.topics.processes.collector.balance.messages import is_timeout
+from spanproof.topics.processes.collector.balance.result import Entry, Logged
 from spanproof.topics.processes.collector.balance.telemetry import Subject
 from spanproof.topics.processes.collector.configuration import Component, Configuration
 from spanproof.topics.processes.collector.hazards.excluded import bounding_queue
+from spanproof.topics.processes.collector.hazards.sizes import find_batch_bytes
 from spanproof.topics.processes.collector.queueing import Site
 from spanproof.topics.processes.collector.terms import Event
 
@@ -21,7 +26,7 @@ _BELOW_DISK: Final = (
     "free disk space, and set sending_queue: {sizer: bytes, queue_size: …} well below it"
 )
 _ENDLESS: Final = "set retry_on_failure: {enabled: true, max_elapsed_time: 0}"
-_GIVE_LOG: Final = "the errors in the log of that time name the cause"
+_GIVE_LOG: Final = "the errors in the log of that time name the cause, unless sampling hides them"
 _GENERAL: Final = {  # by cause; they need no configuration
     "queue_full": f"{_IN_QUEUE}, so that clients hear of a full queue; raise queue_size",
     "too_large": "raise sending_queue.queue_size above the largest request",
@@ -33,6 +38,15 @@ _GENERAL: Final = {  # by cause; they need no configuration
     "limiter": "put memory_limiter first in the pipeline, before any processor that holds data",
     "disk_full": _BELOW_DISK,
     "skipped": _BELOW_DISK,
+    "unwritable": "free disk space; the file exporter can limit its files with rotation",
+    "throttled": (
+        "start the Collector with --feature-gates=exporter.prometheusremotewritexporter.RetryOn429"
+        ", or raise the backend's limit"
+    ),
+    "untranslated": (
+        "convert delta metrics in a delta_to_cumulative processor; at the level debug, the log "
+        "names each metric that was left out"
+    ),
     "permanent": "no retry helps; fix what the error names, such as the credentials or the URL",
     "oversized": (
         "set sending_queue.batch: {sizer: bytes, max_size: …} below the backend's limit, "
@@ -42,13 +56,13 @@ _GENERAL: Final = {  # by cause; they need no configuration
     "partial": "no setting prevents this; fix what the backend's message names",
     "evicted": "raise num_traces above the number of traces that arrive during decision_wait",
     "resent": "give the refusing exporter a large queue with storage, which does not block",
-    "retrying": "bring the backend back before the queue fills or the retries end",
+    "retrying": "if the backend is still down, restore it before the queue fills or retries end",
     "behind": "send larger batches or more at once (num_consumers), or make the backend faster",
     "other": "fix what the error in the log names",
     "unaccounted": "scrape again; if they are still missing, look for a full disk in the log",
     "unhashable": "set attribute_source: record and from_attribute, or fail_closed: false",
     "panic": "report the panic with its stack, and keep data in queues with storage",
-    "vanished": "add the log, which shows whether it shut down",
+    "vanished": "add a log at the level info, which shows whether it shut down",
     "send_failed": _GIVE_LOG,
     "enqueue_failed": _GIVE_LOG,
 }
@@ -56,12 +70,32 @@ _OF_REFUSALS: Final = {
     "queue_full": "raise sending_queue.queue_size, and make sure that clients retry",
     "limiter": "give the Collector more memory or less data, and make sure that clients retry",
     "deadline": "give the exporter a large queue with storage, which does not make clients wait",
-    "not_retried": "turn on sending_queue and retry_on_failure, or make sure that clients retry",
+    "not_retried": "turn on retry_on_failure behind a queue, or make sure that clients retry",
     "retry_exhausted": "make sure that clients retry",
 }
+_OF_OUTAGES: Final = ("retry_exhausted", "not_retried", "retrying", "shutdown")
+_LASTING: Final = {  # by their errors (Go's crypto/tls, crypto/x509 and net); they pass for outages
+    "https://.*(?:like a TLS handshake|HTTP response to HTTPS client)": (
+        "begin the endpoint with http://, or turn on the backend's TLS"
+    ),
+    "like a TLS handshake": "set tls.insecure: true, or turn on the backend's TLS",
+    "x509: ": "give the backend a valid certificate for the endpoint, and trust it in tls.ca_file",
+    "no such host|produced zero addresses": "check the endpoint, whose host name was not found",
+}
+_SLOW: Final = "raise the exporter's timeout if the backend is only slow"
 _MODELLED: Final = (
     "queue_full", "too_large", "retry_exhausted", "not_retried", "shutdown", "crash", "limiter",
 )  # fmt: skip
+
+
+def _choose_by_error(entry: Entry) -> str:
+    """What comes first where more retries would only repeat the error."""
+    errors = [one.error for one in entry.evidence if isinstance(one, Logged)]
+    if not errors or entry.cause not in _OF_OUTAGES:
+        return ""
+    if is_timeout(errors[0]):
+        return _SLOW if entry.fate == "lost" else ""
+    return next((hint for mark, hint in _LASTING.items() if re.search(mark, errors[0])), "")
 
 
 class Remedies:
@@ -70,6 +104,12 @@ class Remedies:
 
     def choose(self, entry: Entry) -> str:
         """ "" for what is meant to happen."""
+        usual, first = self._choose_by_cause(entry), _choose_by_error(entry)
+        if first and entry.fate == "lost":
+            return f"{first}; against outages, {usual}"
+        return first or usual
+
+    def _choose_by_cause(self, entry: Entry) -> str:
         general = _GENERAL.get(entry.cause, "")
         if entry.fate == "rerouted":
             return ""
@@ -89,6 +129,9 @@ class Remedies:
             return self._advise_on_size(origin)
         if entry.cause == "hang":
             return self._advise_on_hang(origin)
+        if entry.cause == UNSENT and origin.retry == "finite":
+            endless = self._advise(replace(entry, cause="retry_exhausted"), origin)
+            return f"{_GIVE_LOG}; against outages, {endless}" if endless else ""
         is_blame_unknown = (
             origin.role == "processor" and not entry.holders
         )  # only a holder has logged it
@@ -100,6 +143,9 @@ class Remedies:
     def _advise_on_size(self, exporter: Component) -> str:
         if not (most := self._sites.get(exporter, Site()).batch_bytes):
             return ""
+        if 0 < find_batch_bytes(exporter.body) <= most:
+            key = f"sending_queue.batch.max_size on {exporter.name}"
+            return f"lower {key} to what the backend takes, or raise the backend's limit"
         setting = f"sending_queue.batch: {{sizer: bytes, max_size: {most}}} on {exporter.name}"
         return f"set {setting}, or less if the backend takes less; or raise the backend's limit"
 

@@ -213,6 +213,8 @@ def _count_delivered(way: _Way, process: Scraped) -> Cell:
             n_kept = max(n_sent - entry.amount.n + entry.n_later, 0)
             is_exact = entry.amount.bound == "exactly"
             return (count_items(n_kept, way.outlet.signal, "exactly" if is_exact else "at_most"),)
+    if process.scrape.count("untranslated", way.outlet):  # what it leaves out counts as sent
+        return (count_items(n_sent, way.outlet.signal, "at_most"),)
     return _as_cell(n_sent, way)
 
 
@@ -231,8 +233,13 @@ def _count_held(way: _Way, process: Scraped) -> Cell:
     if n_pending is None or flow.has_refusals(outlet):
         undecided = (process.holdings.count_undecided(one) for one in sorted(way.processors))
         return tuple(one for one in (*undecided, flow.measure_queue(outlet)) if one and one.n)
-    skipped = [one for one in process.entries if (one.cause, one.origin) == ("skipped", outlet)]
-    n_held = max(n_pending - sum(one.amount.n for one in skipped), 0)
-    is_exact = flow.is_exact(outlet) and not any(one.fate == "doubtful" for one in skipped)
+    own = [one for one in process.entries if one.origin == outlet]
+    n_held = max(n_pending - sum(one.amount.n for one in own if one.cause == "skipped"), 0)
+    is_exact = flow.is_exact(outlet) and not any(map(_may_pass_for_held, own))
     is_exact &= not process.life.has_successor  # unless it is a replica, it has ended
     return (count_items(n_held, outlet.signal, "exactly" if is_exact or not n_held else "at_most"),)
+
+
+def _may_pass_for_held(entry: Entry) -> bool:
+    """What is only perhaps lost is not subtracted from what the exporter was offered."""
+    return entry.fate == "doubtful" and (entry.cause == "skipped" or bool(entry.holders))

@@ -58,6 +58,7 @@ _NAMES: Final = {  # after otelcol_, and without the signal
     "exporter_sent": "sent",
     "exporter_send_failed": "send_failed",
     "exporter_enqueue_failed": "enqueue_failed",
+    "exporter_prometheusremotewrite_failed_translations": "untranslated",
     "exporter_queue_size": "queue_size",
     "exporter_queue_capacity": "queue_capacity",
     "exporter_in_flight_requests": "in_flight",
@@ -144,6 +145,7 @@ def _name_series(name: str, labels: dict[str, str]) -> Iterator[Series]:
     if not (short := _NAMES.get(name)):
         return
     role = name.partition("_")[0]
+    signal = "metrics" if short == "untranslated" else signal
     component = labels.get(role) or labels.get("filter", "")
     subject = TAIL_SAMPLER if short.startswith("traces_") else Subject(role, component, signal)
     yield Series(short, subject)

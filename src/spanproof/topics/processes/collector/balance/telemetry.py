@@ -12,6 +12,7 @@ MessageKind = Literal[
     "dropped",  # a queue's consumer gave a request up
     "rejected",  # a component returned an error to its caller
     "retried",
+    "answered",  # the status of a failed remote write, which that exporter's errors leave out
     "unsent",  # a processor that holds data could not pass it on
     "partial",  # the backend discarded a part of a request
     "unsplit",  # an item is larger than a batch may be

@@ -41,16 +41,19 @@ _BECAUSE: Final = {  # {of} names the origin, if the sentence is about another c
     "queue_full": "the queue{of} was full",
     "too_large": "a request was larger than the queue_size{of}",
     "disk_full": "the disk of the queue{of} was full",
+    "unwritable": "there was no room for the output{of}",
     "skipped": "the queue could not write to its disk, and skipped requests",
     "limiter": "memory was above the limit{of}",
     "deadline": "callers gave up while they waited for the queue or the backend{of}",
     "retry_exhausted": "the backend{of} failed for longer than the retries last",
     "not_retried": "the backend{of} failed, and retries are off",
     "permanent": "the backend{of} answered with a permanent error",
+    "throttled": "the backend{of} limited the rate, and remote write does not retry status 429",
     "oversized": "a request was too large for the backend{of}",
     "shutdown": "the Collector shut down while the backend{of} was down",
     "partial": "the backend discarded them in a partial success",
     "unsplit": "an item was too large for the max_size of its batches",
+    "untranslated": "it left out metrics that it could not translate, such as delta sums",
     "evicted": "they were evicted before their decision, as more than num_traces were waiting",
     "send_failed": "exports{of} failed, with a permanent error or at the end of the retries",
     "enqueue_failed": "the queue{of} was full, or could not store them",
@@ -92,13 +95,22 @@ def write_lines(balance: Balance) -> Iterator[str]:
 
 
 def write_headline(balance: Balance) -> str:
-    if worst := balance.having("lost") or balance.having("doubtful"):
+    if worst := _add_causes(balance.having("lost")) or balance.having("doubtful"):
         return _list_first([_summarise(entry) + _name_destination(entry) for entry in worst])
     notable = [_summarise(entry) for entry in balance.entries if entry.fate != "dropped"]
     found = "the files show no loss"
     if balance.verdict is Verdict.UNKNOWN:
         found += ", but the check is incomplete (see below)"
     return f"{found}; {_list_first(notable)}" if notable else found
+
+
+def _add_causes(entries: Sequence[Entry]) -> list[Entry]:
+    """The first line has no causes, so it gives one sum for what differs only in them."""
+    sums: dict[object, Entry] = {}
+    for entry in entries:
+        key = entry.origin, entry.holders, entry.amount.unit
+        sums[key] = sums[key].plus(entry) if key in sums else entry
+    return list(sums.values())
 
 
 def _name_destination(entry: Entry) -> str:
@@ -162,7 +174,7 @@ def describe(entry: Entry) -> str:
         return f"{summary}: {entry.refuser} refused them, so each one sent again is a duplicate"
     if entry.fate == "held":
         why = (
-            "its backend fails"
+            "exports to its backend had just failed"
             if entry.cause == "retrying"
             else "it falls behind a backend that is slow or down"
         )

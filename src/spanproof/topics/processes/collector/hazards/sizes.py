@@ -85,7 +85,7 @@ def of_exporter(
         yield Hazard(one, "oversized", "fail", f"cannot send an event above {keys}", hint)
     if not (limit := _limit(one, target)):
         return
-    if (most := _batch_bytes(one.body)) and not (_sends_json(one) or most > limit.size):
+    if (most := find_batch_bytes(one.body)) and not (_sends_json(one) or most > limit.size):
         batch = _Limit(most, "sending_queue.batch.max_size", "", shown=True)
         what = f"cannot split a record above {batch}, and drops it{_others_dropped(one, signals)}"
         hint = "shorten values with truncate_all in a transform processor"
@@ -110,7 +110,7 @@ def _others_dropped(exporter: Component, signals: Collection[str]) -> str:
 
 def _staying_below(exporter: Component, limit: _Limit) -> str:
     room, raising = _room(exporter, limit), f"raise {limit.setting}"
-    is_cut = 0 < _batch_bytes(exporter.body) <= room
+    is_cut = 0 < find_batch_bytes(exporter.body) <= room
     if exporter.queue and not is_cut:  # without a queue, the advice would turn one on
         key = "protocol.otlp.sending_queue.batch" if exporter.nested else "sending_queue.batch"
         size = "BYTES" if math.isnan(room) else int(room)
@@ -160,7 +160,7 @@ def _limit(exporter: Component, target: Component | None) -> _Limit | None:
 
 def _growth(exporter: Component, earlier: Sequence[Component], limit: _Limit) -> tuple[str, bool]:
     """Why a request can be that large, and whether that is particular to this file."""
-    if most := _batch_bytes(exporter.body):
+    if most := find_batch_bytes(exporter.body):
         return f"its sending_queue.batch allows {_bytes(most)}, counted as protobuf", True
     if "batch" in exporter.body.at("sending_queue").fields:
         return "its sending_queue.batch has no max_size in bytes", True
@@ -189,7 +189,7 @@ def _accepted(receiver: Component, protocol: str) -> float:
     return (_written(receiver, protocol).number(0) or server.default) * server.unit
 
 
-def _batch_bytes(exporter: Node) -> float:
+def find_batch_bytes(exporter: Node) -> float:
     """The size to which the exporter cuts its requests; 0 if it does not count bytes."""
     inner = exporter.at("protocol", "otlp", "sending_queue")  # of a load balancer
     queue = inner if "batch" in inner.fields else exporter.at("sending_queue")
