@@ -42,11 +42,7 @@ def spell(name):
 
 def scrape(*counts, accepted=100, refused=0, uptime=60, instance="one"):
     """Each count is (metric, component, value), and the metric's first word is the role."""
-    counts = [
-        *counts,
-        ("receiver_accepted_spans", "otlp", accepted),
-        ("receiver_refused_spans", "otlp", refused),
-    ]
+    counts = [*counts, *count_receiver("otlp", accepted, refused)]
     lines = [f"otelcol_process_uptime {uptime}"]
     for metric, name, n in counts:
         label = f'{metric.partition("_")[0]}="{spell(name)}"'
@@ -55,6 +51,10 @@ def scrape(*counts, accepted=100, refused=0, uptime=60, instance="one"):
         lines.append(f"otelcol_{metric}{{{label}{more}}} {n}")
     lines.append(f'target_info{{service_instance_id="{instance}",service_version="0.165.0"}} 1')
     return "\n".join([*lines, ""])
+
+
+def count_receiver(name, accepted, refused):
+    return [("receiver_accepted_spans", name, accepted), ("receiver_refused_spans", name, refused)]
 
 
 def exporter(sent=0, *, unsent=0, unqueued=0, queued=0, capacity=1000, name="out"):

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from tests.support.collector_telemetry import (
     config,
+    count_receiver,
     dropped,
     exporter,
     log,
@@ -32,6 +33,9 @@ STORED = {"sending_queue": {"storage": "file_storage"}}
 NO_QUEUE = {"sending_queue": {"enabled": False}}
 SHUT_DOWN = "interrupted due to shutdown: rpc error"
 GAVE_UP = "no more retries left: rpc error"
+PERMANENT = "not retryable error: Permanent error: no"
+NO_RETRIES = "ConsumeLogs() failed. Enable retry_on_failure to slow down reading logs"
+OF_METRICS = {"otelcol.signal": "metrics"}
 NO_SPACE = "write queue/a: no space left on device"
 _SIGNS = {"exactly": "", "at_least": "≥", "at_most": "≤"}
 RECORDINGS = Path(__file__).parents[4] / "shared/data/field/collector-real"
@@ -267,8 +271,8 @@ def test_metrics_that_remote_write_could_not_translate(check, n_failed, status, 
 def test_wait_for_result_is_told_from_two_kinds_of_failure_without_a_configuration(check):
     batched = ("processor_batch_batch_send_size_sum", "batch", 40)
     counts = *exporter(40, unsent=30, unqueued=30), batched
-    assert check(scrape(*counts, accepted=70)).row() == "70 40 0 0 0 30"
-    assert check(scrape(*counts, accepted=100)).row() == "100 40 0 0 0 60"
+    assert check(scrape(*counts, accepted=70)).row() == "70 40 ? 0 0 30"
+    assert check(scrape(*counts, accepted=100)).row() == "100 40 ? 0 0 60"
     cancelled = "request is cancelled or timed out: context canceled"
     waits = check(log(start(), dropped(30, cancelled), rejected(30, cancelled)))
     blocks = check(log(start(), dropped(30, GAVE_UP), rejected(30, "context canceled")))
@@ -390,7 +394,12 @@ def test_an_error_of_the_last_level_of_a_failover_goes_on(check):
 
 @pytest.mark.parametrize(
     ("receiver", "said"),
-    [("prometheus", "lost 9"), ("file_log", "doubtful ≤9"), ("zipkin", "refused 9")],
+    [
+        ("prometheus", "lost 9"),
+        ("file_log", "lost 9"),
+        ("kafka", "doubtful ≤9"),
+        ("zipkin", "refused 9"),
+    ],
 )
 def test_a_refusal_is_a_loss_if_the_receiver_has_nobody_to_tell(check, receiver, said):
     got = check(scrape(*exporter(100), ("receiver_refused_spans", receiver, 9)))
@@ -401,6 +410,130 @@ def test_a_receiver_reports_the_end_of_its_own_retries(check):
     text, error = "Max elapsed time expired. Dropping data.", "sending queue is full"
     gave_up = message(text, 1, "file_log", "receiver", error=error, dropped_items=10)
     assert check(log(start(), gave_up)).said == ["lost 10 queue_full at file_log"]
+
+
+def read_failed(text="ConsumeLogs() failed"):
+    return message(text, 1, "file_log", "receiver", error="sending queue is full")
+
+
+def test_a_reader_of_files_without_retries_loses_what_is_rejected(check):
+    reads, lines = (
+        config("file_log >  > out"),
+        (rejected(30), read_failed(NO_RETRIES), read_failed()),
+    )
+    counts = scrape(*exporter(70, unqueued=30), *count_receiver("file_log", 70, 30), accepted=0)
+    for files in ((reads, log(start(), *lines), counts), (log(start(), *lines),), (reads, counts)):
+        (entry,) = (got := check(*files)).document["entries"]
+        assert (got.status, entry["count"], entry["lost_by"]) == (1, 30, ["file_log"])
+        assert "retry_on_failure" in entry["help"]
+    assert check(reads, counts).row() == "70 70 0 0 0 30"
+
+
+def test_a_reader_of_files_with_retries_loses_only_what_it_counts(check):
+    reads = config("otlp file_log >  > out", file_log={"retry_on_failure": {"enabled": True}})
+
+    def check_after(n_refused):
+        own = count_receiver("file_log", 100 - n_refused, n_refused)
+        return check(reads, scrape(*exporter(100 - n_refused, unqueued=300), *own, accepted=0))
+
+    assert (check_after(0).status, check_after(0).row()) == (0, "100 100 0 0 0 0")
+    assert (check_after(9).status, check_after(9).row()) == (1, "91 91 0 0 0 9")
+
+
+def test_a_reader_of_files_loses_its_share_and_a_client_keeps_its_own(check):
+    counts = *exporter(170, unqueued=50), *count_receiver("file_log", 70, 30)
+    got = check(config("otlp file_log >  > out"), scrape(*counts, refused=20))
+    assert got.said[0] == "lost ≥30 queue_full at otlp_grpc by file_log"
+    assert got.row().split()[3] == "20"
+
+
+@pytest.mark.parametrize(
+    ("is_reloaded", "said"),
+    [
+        (False, "lost 30 queue_full at otlp_grpc by batch"),
+        (True, "refused 30 queue_full at otlp_grpc"),
+    ],
+)
+def test_the_configuration_does_not_explain_what_came_before_a_reload(check, is_reloaded, said):
+    reload = message("Config updated, restart service", 70, level="info")
+    ending = [reload, stopping(), stopped(), start(72)] if is_reloaded else []
+    assert check(BATCHED, log(start(), rejected(30), *ending)).said == [said]
+
+
+def test_a_log_that_contradicts_the_configuration_outweighs_it(check):
+    ending = stopping(), stopped()
+    assert check(PLAIN, log(start(), rejected(30), unsent())).said == [
+        "lost 30 queue_full at otlp_grpc by batch"
+    ]
+    assert check(BATCHED, log(start(), rejected(30), *ending)).said == [
+        "refused 30 queue_full at otlp_grpc"
+    ]
+
+
+def test_a_split_request_that_is_rejected_whole_loses_only_the_part_that_failed(check):
+    waits = config("otlp > batch > out", out={"sending_queue": {"wait_for_result": True}})
+    lines = log(start(), dropped(10), rejected(40, PERMANENT), unsent(PERMANENT))
+    got = check(waits, lines, scrape(*exporter(90, unsent=10, unqueued=40)))
+    assert got.said == ["lost 10 permanent at otlp_grpc by batch"]
+
+
+@pytest.mark.parametrize(("n", "said"), [(0, []), (1, ["lost 1 permanent at otlp_grpc"])])
+def test_an_empty_request_is_no_loss(check, n, said):
+    assert check(PLAIN, log(start(), dropped(n))).said == said
+
+
+@pytest.mark.parametrize(("connector", "blames_batch"), [("count", True), ("span_metrics", False)])
+def test_metrics_that_a_connector_sums_up_begin_there(check, connector, blames_batch):
+    document = json.loads(config("otlp > batch > forward", "forward >  > out"))
+    pipelines = document["service"]["pipelines"]
+    pipelines["metrics"] = pipelines.pop("traces/1")
+    derives = json.dumps(document).replace("forward", connector)
+    (entry,) = check(derives, log(start(), rejected(3, **OF_METRICS))).document["entries"]
+    assert entry["lost_by"] == ["batch" if blames_batch else connector]
+    assert ("remove batch" in entry["help"]) == blames_batch
+
+
+def test_an_error_of_derived_metrics_loses_no_spans(check):
+    got = check(log(start(), rejected(3, **OF_METRICS), unsent()))
+    assert [(one["fate"], one["count"], one["signal"]) for one in got.document["entries"]] == [
+        ("lost", 3, "metrics")
+    ]
+
+
+@pytest.mark.parametrize(
+    ("error", "said"),
+    [
+        ("", []),
+        ("limit", ["lost 7 stream_limit at delta_to_cumulative"]),
+        ("delta.ErrOutOfOrder", ["lost 7 out_of_order at delta_to_cumulative"]),
+    ],
+)
+def test_what_delta_to_cumulative_discards_is_lost(check, error, said):
+    counts = scrape(*exporter(93)).replace("spans", "metric_points").replace("traces", "metrics")
+    label = f'{{error="{error}"}}' if error else ""
+    assert check(f"otelcol_deltatocumulative_datapoints_total{label} 7\n{counts}").said == said
+
+
+@pytest.mark.parametrize(
+    ("files", "said"),
+    [
+        ([config("otlp > groupbytrace/a > out")], ["lost 7 evicted at groupbytrace/a"]),
+        ([config("otlp > groupbytrace > out", groupbytrace={"emit_strategy": "service"})], []),
+        ([], ["doubtful ≤7 evicted at groupbytrace"]),
+    ],
+)
+def test_what_groupbytrace_evicts_is_lost_unless_it_passes_that_on(check, files, said):
+    evicted = ("processor_groupbytrace_traces_evicted", "", 7)
+    assert check(*files, scrape(*exporter(93), evicted)).said == said
+
+
+@pytest.mark.parametrize(
+    ("way", "n_queued", "held"),
+    [("filter", 0, "0"), ("filter", 2, "2"), ("filter batch", 0, "?"), ("filter batch", 2, "≥2")],
+)
+def test_a_holder_without_a_count_leaves_open_what_is_held(check, way, n_queued, held):
+    got = check(config(f"otlp > {way} > out"), scrape(*exporter(60, queued=n_queued)))
+    assert got.row().split()[2] == held
 
 
 def test_evidence_of_a_queue_outweighs_the_configuration(check):

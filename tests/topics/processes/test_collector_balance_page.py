@@ -186,7 +186,7 @@ def test_an_upper_bound_has_no_bar(check):
 
 def test_a_loss_after_the_scrape_stands_beside_the_bar(check):
     log = log_drop(7, "interrupted due to shutdown: down")
-    page = parse(check(SIMPLE, scrape(sent(93)), log))
+    page = parse(check(SIMPLE, scrape(sent(90), filtered(3)), log))
     assert "lost later" in words(page.find(".//table"))
     assert "lost later ≥7" in words(page.find(".//section"))
     assert "lost" not in read_bars(page)[0]

@@ -64,13 +64,19 @@ def find_own_sites(
             uses.setdefault(stage.component, []).append(stage)
     has_branches, sites = cache(partial(_has_branches, config)), {}
     for one, stages in uses.items():
-        passed = [(c, s.pipeline.signal) for s in stages for c in flows.upstream(config, s)]
+        passed = [(c, s.pipeline.signal) for s in stages for c in list_callers(config, s)]
         holders = {other for other, signal in passed if holds_data(other, signal)}
         origins = flows.origins([other for other, _ in passed])
         room = sizes.batch_room(one, find_target(one))
         site = Site(tuple(sorted(holders)), all(map(_can_retry, origins)), room)
         sites[one] = site._replace(has_branches=any(map(has_branches, site.batchers)))
     return sites
+
+
+def list_callers(config: Configuration, stage: flows.Stage) -> list[Component]:
+    """What data passes before the stage. The metrics that a connector sums up begin there."""
+    is_metrics = stage.pipeline.signal == "metrics"
+    return flows.upstream(config, stage, lambda one: is_metrics and one.behaviour == "aggregate")
 
 
 def _has_branches(config: Configuration, holder: Component) -> bool:

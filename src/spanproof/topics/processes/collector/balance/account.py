@@ -45,7 +45,7 @@ def draw_up(paths: Sequence[str], config: Configuration | None, lives: Sequence[
         sum(life.n_processes for life in lives),
         make_rows(config, sorted(subjects), Sources(scraped, entries, is_whole)),
         entries,
-        list(list_gaps(config, lives)),
+        list(list_gaps(config, lives, entries)),
     )
 
 
@@ -61,7 +61,7 @@ def _account_for(life: Life, layout: Layout) -> tuple[list[Entry], Scraped | Non
         *holdings.list_entries(failures),
         *list_unfinished(life, layout, holdings),
     ]
-    return entries, Scraped(life, scrape, flow, holdings, entries)
+    return entries, Scraped(life, scrape, flow, holdings, entries, layout.is_outdated)
 
 
 def _merge(entries: Iterable[Entry]) -> list[Entry]:

@@ -65,7 +65,28 @@ def list_discarded(life: Life, layout: Layout, subject: Subject) -> list[Failure
     if subject.role == "exporter" and layout.find_queueing(subject) in BUFFERED:
         counter = read_counter(life, "send_failed", subject)
         failures += _reconcile(life, "dropped", subject, counter, _guess_unsent(layout, subject))
+    for cause in ("stream_limit", "out_of_order"):
+        if (counter := read_counter(life, cause, subject)) and counter.value:
+            failures.append(Failure(cause, count_items(counter.value, subject.signal), (counter,)))
     return failures
+
+
+def reduce_to_parts(life: Life, subject: Subject, failure: Failure) -> Failure:
+    """With wait_for_result, a request that was split is rejected whole if one part of it fails."""
+    counter = read_counter(life, "send_failed", subject)
+    for part in _reconcile(life, "dropped", subject, counter, UNSENT):
+        if part.cause == failure.cause and part.amount.n < failure.amount.n:
+            is_exact = part.cause != UNSENT  # otherwise the rest may have met a full queue
+            return (
+                part if is_exact else part._replace(amount=part.amount._replace(bound="at_least"))
+            )
+    return failure
+
+
+def list_given_up(life: Life, receiver: Subject) -> list[Failure]:
+    """What a reader of logs lost, with or without retries."""
+    kind: MessageKind = "dropped" if life.find("dropped", receiver) else "unsent"
+    return _reconcile(life, kind, receiver, read_counter(life, "refused", receiver), "other")
 
 
 def list_returned(life: Life, layout: Layout, subject: Subject) -> list[Failure]:
@@ -157,7 +178,8 @@ def _reconcile(
     life: Life, kind: MessageKind, subject: Subject, counter: Counted | None, guess: str
 ) -> list[Failure]:
     """What the log says, and what the counter has beyond that."""
-    logged = read_log(life, kind, subject)
+    # A request can be empty, but a holder's message never has a number.
+    logged = [one for one in read_log(life, kind, subject) if one.amount.n or kind == "unsent"]
     if not (counter and counter.value):
         return logged
     later = [one for one in logged if one.n_later == one.amount.n > 0]

@@ -7,8 +7,8 @@ from typing import Final
 
 from spanproof.findings.durations import plural
 from spanproof.topics.processes.collector.balance.messages import OLDEST, is_timeout
-from spanproof.topics.processes.collector.balance.result import UNITS, Gap
-from spanproof.topics.processes.collector.balance.telemetry import Life, Subject
+from spanproof.topics.processes.collector.balance.result import UNITS, Entry, Gap, Logged
+from spanproof.topics.processes.collector.balance.telemetry import Life, Mark, Subject
 from spanproof.topics.processes.collector.catalogue import parse_release
 from spanproof.topics.processes.collector.configuration import Component, Configuration
 from spanproof.topics.processes.collector.problems import listed
@@ -23,11 +23,14 @@ _UNCOUNTED: Final[dict[str, Callable[[Component], object]]] = {  # with the comp
 }
 
 
-def list_gaps(config: Configuration | None, lives: Sequence[Life]) -> Iterator[Gap]:
+def list_gaps(
+    config: Configuration | None, lives: Sequence[Life], entries: Sequence[Entry]
+) -> Iterator[Gap]:
     yield from _of_scrapes(lives)
     yield from _of_logs(lives)
     yield from _of_releases(lives)
-    yield from _of_messages(lives)
+    yield from _of_timeouts(lives)
+    yield from _of_other_errors(lives, entries)
     yield from _of_printed_spans(config, lives)
     yield Gap(
         "a request that is too large or malformed for its receiver is in no counter and no log",
@@ -37,7 +40,8 @@ def list_gaps(config: Configuration | None, lives: Sequence[Life]) -> Iterator[G
     if config:
         yield from _of_unused(config)
         yield from _of_uncounted(config)
-        yield from _of_strangers(config, lives)
+        yield from _of_strangers(config, [life for life in lives if not life.reloaded])
+        yield from _of_reloads(lives)
     else:
         yield Gap("without the configuration, the pipelines are not known, and the help is general")
         yield from _of_hidden_holders(lives)
@@ -72,20 +76,25 @@ def _of_logs(lives: Sequence[Life]) -> Iterator[Gap]:
         yield Gap(f"{lack} shows partial successes, items too large for a batch, and a full disk")
     if any(life.is_logged and not life.has_start for life in lives):
         yield Gap("the log lacks the Collector's start, so its numbers are lower bounds")
-    if any(life.sampled - {"retried", "answered", "printed"} for life in lives):
+    if any(life.sampled - {"retried", "answered", "repeated", "printed"} for life in lives):
         yield Gap(
             "the log is sampled, so its numbers are lower bounds",
             "set service.telemetry.logs.sampling.enabled: false",
         )
 
 
-def _of_messages(lives: Sequence[Life]) -> Iterator[Gap]:
+def _of_timeouts(lives: Sequence[Life]) -> Iterator[Gap]:
     retried = (topic for life in lives for topic in life.find("retried"))
     if late := listed(topic.subject.name for topic in retried if topic.cause == "timeout"):
         yield Gap(f"whether the backend of {late} stored requests that timed out and were repeated")
     if late := listed(subject.name for subject in _list_abandoning(lives)):
         yield Gap(f"whether the backend of {late} stored requests that failed by a timeout")
-    if others := [said for life in lives for said in life.find("unknown").values()]:
+
+
+def _of_other_errors(lives: Sequence[Life], entries: Sequence[Entry]) -> Iterator[Gap]:
+    cited = {one.first for entry in entries for one in entry.evidence if isinstance(one, Logged)}
+    errors = (said for life in lives for said in life.find("unknown").values())
+    if others := [said for said in errors if Mark(said.path, said.line) not in cited]:
         n_lines, first = sum(said.n_lines for said in others), others[0]
         place = f"{first.path}:{first.line}"
         yield Gap(f"the effect of {plural(n_lines, 'other error')}, such as {place}: {first.error}")
@@ -139,6 +148,12 @@ def _of_uncounted(config: Configuration) -> Iterator[Gap]:
     for text, has in _UNCOUNTED.items():
         if names := listed(one.name for one in config.components.values() if has(one)):
             yield Gap(text.format(names))
+
+
+def _of_reloads(lives: Sequence[Life]) -> Iterator[Gap]:
+    if marks := [life.reloaded for life in lives if life.reloaded]:
+        place = f"{marks[-1].path}:{marks[-1].line}"
+        yield Gap(f"the configuration before the reload at {place}; the help is for the given one")
 
 
 def _of_strangers(config: Configuration, lives: Sequence[Life]) -> Iterator[Gap]:

@@ -47,6 +47,7 @@ class Holdings:
         for processor in self._layout.list_subjects("processor"):
             yield from self._of_selection(processor)
             yield from self._of_evictions(processor)
+            yield from self._of_groups(processor)
         for exporter in self._layout.list_subjects("exporter"):
             yield from self._of_disk(exporter)
             yield from self._of_translation(exporter)
@@ -72,7 +73,15 @@ class Holdings:
 
     def count_undecided(self, sampler: Subject) -> Amount:
         n_seen, n_decided, n_evicted = self._count_traces(sampler)
-        return Amount(max(n_seen - n_decided - n_evicted, 0), "trace")
+        n_grouped = self._scrape.count("groups_held", sampler)
+        return Amount(max(n_seen - n_decided - n_evicted, 0) + n_grouped, "trace")
+
+    def has_uncounted_holder(self, exporter: Subject) -> bool:
+        """Whether data can wait before it in a component that does not say how much it holds."""
+        return not all(
+            self._scrape.has("traces_seen", one) or self._scrape.has("groups_held", one)
+            for one in self._layout.list_holders(exporter)
+        )
 
     def _count_traces(self, sampler: Subject) -> list[int]:
         names = ("traces_seen", "traces_decided", "traces_evicted")
@@ -106,6 +115,16 @@ class Holdings:
             )
         else:
             yield Entry("lost", sampler, "evicted", Amount(n_evicted, "trace"), evidence)
+
+    def _of_groups(self, grouper: Subject) -> Iterator[Entry]:
+        """With `emit_strategy: service`, it passes on what it evicts (contrib, processor.go)."""
+        if not (n := self._scrape.count("groups_evicted", grouper)):
+            return
+        component, evidence = self._layout.find(grouper), self._cite(grouper, "groups_evicted")
+        if not component:
+            yield Entry("doubtful", grouper, "evicted", Amount(n, "trace", "at_most"), evidence)
+        elif component.body.at("emit_strategy").word != "service":
+            yield Entry("lost", grouper, "evicted", Amount(n, "trace"), evidence)
 
     def _of_disk(self, exporter: Subject) -> Iterator[Entry]:
         """A queue that cannot write skips requests. Once it is empty, they are what is missing."""

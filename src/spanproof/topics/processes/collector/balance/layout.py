@@ -1,20 +1,20 @@
 """Where an error ends: in a buffer that has acknowledged the data, or with whoever sent it.
 
-The configuration says so exactly. For a component that it lacks, the layout is what the log and the
-counters of one process give away.
+The configuration says so exactly. For a component that it lacks, and for a process that may have
+run with an earlier configuration, the layout is what the log and the counters give away.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 
 from spanproof.topics.processes.collector import flows
-from spanproof.topics.processes.collector.balance.telemetry import Life, Scrape, Subject
+from spanproof.topics.processes.collector.balance.telemetry import Life, Scrape, Subject, Topic
 from spanproof.topics.processes.collector.catalogue import facts_of
 from spanproof.topics.processes.collector.configuration import Component, Configuration, Pipeline
 from spanproof.topics.processes.collector.folding import fold
-from spanproof.topics.processes.collector.queueing import holds_data
+from spanproof.topics.processes.collector.queueing import holds_data, list_callers
 
 Queueing = Literal[
     "none",  # its caller gets the backend's error
@@ -26,7 +26,7 @@ Queueing = Literal[
 BUFFERED: Final = ("memory", "stored", "unseen")
 _QUEUE_CAUSES: Final = ("queue_full", "too_large")
 _BACKEND_CAUSES: Final = ("permanent", "oversized", "retry_exhausted", "not_retried")
-_OF_HOLDERS: Final = ("batchers", "batched", "traces_seen", "queue_capacity")
+_OF_HOLDERS: Final = ("batchers", "batched", "traces_seen", "groups_held", "queue_capacity")
 
 
 class Ends(NamedTuple):
@@ -44,6 +44,7 @@ class Layout:
         self._uses: dict[tuple[str, str], list[flows.Stage]] = {}  # by role and name
         for stage in flows.stages(config) if config else ():
             self._uses.setdefault((stage.component.role, stage.component.name), []).append(stage)
+        self.is_outdated = bool(config) and (bool(life.reloaded) or self._contradicts_log())
 
     def find(self, subject: Subject) -> Component | None:
         """The component, if the configuration uses it for that signal."""
@@ -64,7 +65,7 @@ class Layout:
 
     def find_queueing(self, subject: Subject) -> Queueing:
         component = self.find(subject)
-        if not component or component.assumed:
+        if not component or component.assumed or self.is_outdated:
             return self._guess_queueing(subject)
         if not (queue := component.front or component.queue):
             return self._guess_queueing(subject)  # "none", unless the file is not the one that ran
@@ -73,15 +74,56 @@ class Layout:
         return "stored" if queue.storage else "memory"
 
     def keeps_refused(self, receiver: Subject) -> bool | None:
-        """Whether its client or source still has the data after an error; None if not known."""
-        if component := self.find(receiver):
-            return _keeps(component)
+        """Whether its client or source still has what it counts as refused; None if not known."""
         facts = facts_of("receiver", receiver.name)
         if not facts or facts.behaviour in ("", "push"):
             return True
-        return None if facts.retry else False
+        return None if facts.retry and not self.counts_after_retries(receiver) else False
+
+    def counts_after_retries(self, receiver: Subject) -> bool:
+        """The readers of logs count a refusal when they give up (contrib, pkg/stanza/adapter)."""
+        facts = facts_of("receiver", receiver.name) if receiver.role == "receiver" else None
+        return bool(facts and facts.retry and facts.behaviour in ("tail", "listen"))
+
+    def list_holders(self, subject: Subject) -> list[Subject]:
+        """All processors and connectors before it that hold data, and not only the nearest."""
+        if not (self.config and (stages := list(self._stages(subject)))):
+            return [one for one in self._guess_holders(subject) if one.role != "receiver"]
+        passed = {one for stage in stages for one in list_callers(self.config, stage)}
+        holders = (one for one in sorted(passed) if holds_data(one, subject.signal))
+        return [Subject(one.role, one.name, subject.signal) for one in holders]
 
     def find_ends(self, subject: Subject) -> Ends:
+        return (
+            self._guess_ends(subject) if self.is_outdated else self._find_configured_ends(subject)
+        )
+
+    def find_reports(self, origin: Subject, holders: Sequence[Subject], cause: str) -> list[Topic]:
+        """What those holders have logged of the origin's errors."""
+        return [
+            topic
+            for topic in (*self._life.find("unsent"), *self._life.find("dropped"))
+            if topic.cause == cause and topic.subject._replace(signal=origin.signal) in holders
+            if self._may_call(topic.subject, origin)
+        ]
+
+    def _contradicts_log(self) -> bool:
+        """A holder is missing, or batch has not logged the errors that would have reached it."""
+        life = self._life
+        reporting = {topic.subject for topic in life.find("unsent")}
+        if any(one.role == "processor" and not self.find(one) for one in reporting):
+            return True
+        if reporting or not (life.has_start and life.has_stopped):
+            return False
+        failing = (topic.subject for topic in life.find("rejected") if self.find(topic.subject))
+        return any(self._is_behind_batch(one) for one in failing)
+
+    def _is_behind_batch(self, subject: Subject) -> bool:
+        ends = self._find_configured_ends(subject)
+        holders = filter(None, map(self.find, ends.losers))
+        return not ends.keepers and any(one.batch for one in holders)
+
+    def _find_configured_ends(self, subject: Subject) -> Ends:
         if not (self.config and (stages := list(self._stages(subject)))):
             return self._guess_ends(subject)
         config = self.config
@@ -123,7 +165,7 @@ class Layout:
 
     def _may_have_queue(self, subject: Subject) -> bool:
         """The file exporter has none, so a full disk is that of its output."""
-        facts = facts_of(subject.role, subject.name)
+        facts = facts_of("exporter", subject.name)
         return not facts or bool(facts.queue)
 
     def _has_each_failure_twice(self, subject: Subject) -> bool:
@@ -152,8 +194,20 @@ class Layout:
         if self._life.scrape and not found:
             counted = (one.subject for one in self._life.scrape.values if one.name in _OF_HOLDERS)
             found = list(filter(self._can_hold, counted))
-        fitting = (one for one in found if one.signal in ("", subject.signal))
+        # A receiver that says how much it dropped has retries, so an error is not yet its loss.
+        found = [one for one in found if one.role != "receiver" or self._life.find("unsent", one)]
+        fitting = (one for one in found if self._may_call(one, subject))
         return tuple(sorted({one._replace(signal=subject.signal) for one in fitting} - {subject}))
+
+    def _may_call(self, holder: Subject, subject: Subject) -> bool:
+        """A connector can bring it an error of another signal."""
+        if holder.signal in ("", subject.signal):
+            return True
+        rejected = self._life.find("rejected")
+        if any(topic.subject.signal == holder.signal for topic in rejected):
+            return False
+        errors = {said.error for said in self._life.find("rejected", subject).values()}
+        return any(said.error in errors for said in self._life.find("unsent", holder).values())
 
     def _can_hold(self, subject: Subject) -> bool:
         """With wait_for_result, a queue logs that it drops data, but returns the error."""

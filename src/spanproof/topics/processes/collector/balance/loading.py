@@ -11,7 +11,7 @@ from spanproof.topics.processes.collector.balance.account import draw_up
 from spanproof.topics.processes.collector.balance.log import LogReader
 from spanproof.topics.processes.collector.balance.result import Balance, Gap
 from spanproof.topics.processes.collector.balance.scrape import ScrapeReader, group_by_process
-from spanproof.topics.processes.collector.balance.telemetry import TAIL_SAMPLER, Life, Scrape
+from spanproof.topics.processes.collector.balance.telemetry import NAMELESS, Life, Scrape, Subject
 from spanproof.topics.processes.collector.catalogue import parse_release
 from spanproof.topics.processes.collector.configuration import Configuration
 from spanproof.topics.processes.collector.loading import load
@@ -34,7 +34,8 @@ def read_balance(files: Sequence[File], told: Callable[[str], None]) -> Balance:
     )
     if config:
         _apply_settings(config, lives)
-        _name_tail_sampler(config, scrapes)
+        for processor in NAMELESS:
+            _name_processor(processor, config, scrapes)
     balance = draw_up([file.name for file in files], config, lives)
     balance.gaps = sorted([*gaps, *balance.gaps], key=lambda gap: not gap.uncertain)
     return balance
@@ -135,12 +136,12 @@ def _apply_settings(config: Configuration, lives: Sequence[Life]) -> None:
             life.sampled |= {topic.kind for topic in life.messages}
 
 
-def _name_tail_sampler(config: Configuration, scrapes: Sequence[Scrape]) -> None:
-    """Its metrics have no label for that, so several samplers stay one."""
+def _name_processor(nameless: Subject, config: Configuration, scrapes: Sequence[Scrape]) -> None:
+    """Its metrics have no label for that, so several of one type stay one."""
     processors = config.used("processor").values()
-    names = [one.name for one in processors if one.facts.type == TAIL_SAMPLER.name]
+    names = [one.name for one in processors if one.facts.type == nameless.name]
     for scrape in scrapes if len(names) == 1 else ():
-        for series in [one for one in scrape.values if one.subject == TAIL_SAMPLER]:
-            named = series._replace(subject=TAIL_SAMPLER._replace(name=names[0]))
+        for series in [one for one in scrape.values if one.subject == nameless]:
+            named = series._replace(subject=nameless._replace(name=names[0]))
             scrape.values[named] = scrape.values.pop(series)
             scrape.spellings[named] = scrape.spellings.pop(series)

@@ -185,6 +185,8 @@ class LogReader:
         match line.kind:
             case "start":
                 self._start(process, line)
+            case "reloading":
+                life.reloaded = self._here
             case "stopping":
                 life.stopping = self._here
             case "stopped":
@@ -304,7 +306,7 @@ def _classify(fields: _Fields) -> LineKind | None:
     kind = BEGINNINGS[known[0]]
     if kind == "start":
         return kind if fields.version and (fields.n_processors or is_ours) else None
-    return kind if is_ours or kind in ("stopping", "stopped") else None
+    return kind if is_ours or kind in ("reloading", "stopping", "stopped") else None
 
 
 def _parse_time(written: str | float) -> float:

@@ -1,8 +1,9 @@
 """The Collector's messages about data, and the causes in their errors.
 
 In core: exporter/exporterhelper/internal, the two OTLP exporters, processor/batchprocessor,
-internal/memorylimiter and service/service.go. In contrib: processor/tailsamplingprocessor,
-exporter/prometheusremotewriteexporter and internal/coreinternal/consumerretry.
+internal/memorylimiter, otelcol/collector.go and service/service.go. In contrib:
+processor/tailsamplingprocessor, exporter/prometheusremotewriteexporter, pkg/stanza/adapter and
+internal/coreinternal/consumerretry.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from typing import Final, Literal
 
 from spanproof.topics.processes.collector.balance.telemetry import MessageKind
 
-LineKind = MessageKind | Literal["start", "stopping", "stopped"]
+LineKind = MessageKind | Literal["start", "reloading", "stopping", "stopped"]
 
 OLDEST: Final = 100  # earlier releases have other messages, and another sampler of them
 
@@ -24,6 +25,8 @@ BEGINNINGS: Final[dict[str, LineKind]] = {
     "Max elapsed time expired. Dropping data": "dropped",  # these two: a receiver's own retries
     "ConsumeLogs() failed. The error is not retryable. Dropping data": "dropped",
     "failed to send WriteRequest to remote endpoint": "answered",
+    "ConsumeLogs() failed. Enable retry_on_failure": "unsent",
+    "ConsumeLogs() failed": "repeated",
     "Sender failed": "unsent",
     "Error sending spans to destination": "unsent",
     "Partial success response": "partial",
@@ -32,6 +35,7 @@ BEGINNINGS: Final[dict[str, LineKind]] = {
     "Error deleting item from queue": "undeleted",
     "Loaded queue metadata": "stored",
     "Initializing new persistent queue": "stored",
+    "Config updated, restart service": "reloading",
     "Starting shutdown...": "stopping",
     "Shutdown complete.": "stopped",
     "Starting ": "start",  # only with a version; the name of the program follows

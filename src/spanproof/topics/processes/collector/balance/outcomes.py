@@ -12,10 +12,12 @@ from spanproof.topics.processes.collector.balance.failures import (
     UNSENT,
     Failure,
     list_discarded,
+    list_given_up,
     list_returned,
     quote_log,
     read_counter,
     read_log,
+    reduce_to_parts,
 )
 from spanproof.topics.processes.collector.balance.layout import Ends, Layout, Queueing
 from spanproof.topics.processes.collector.balance.result import Amount, Entry, Fate, count_items
@@ -36,14 +38,31 @@ def list_failures(life: Life, layout: Layout) -> list[Entry]:
 
 
 def _of_origin(life: Life, layout: Layout, subject: Subject) -> Iterator[Entry]:
-    queueing, ends = layout.find_queueing(subject), layout.find_ends(subject)
+    queueing = layout.find_queueing(subject)
     for failure in list_discarded(life, layout, subject):
         if fate := _judge_discarded(failure, queueing):
             yield _make_entry(fate, subject, failure)
     for failure in list_returned(life, layout, subject):
-        entry = _follow(life, failure, subject, ends)
-        is_uncertain = entry.fate == "lost" and failure.amount.bound == "at_most"
-        yield replace(entry, fate="doubtful") if is_uncertain else entry
+        entry = _follow(life, layout, failure, subject)
+        if entry.fate == "lost" and queueing == "waits":
+            entry = _follow(life, layout, reduce_to_parts(life, subject, failure), subject)
+        yield _confirm(entry, life) if entry.fate == "lost" else entry
+
+
+def _confirm(entry: Entry, life: Life) -> Entry:
+    """An upper bound proves no loss, unless receivers have counted one."""
+    if entry.amount.bound != "at_most":
+        return entry
+    if n_lost := min(_count_receivers_losses(life, entry.holders), entry.amount.n):
+        return replace(entry, amount=Amount(n_lost, entry.amount.unit))
+    return replace(entry, fate="doubtful")
+
+
+def _count_receivers_losses(life: Life, losers: Sequence[Subject]) -> int:
+    """0 if a processor is among them, since that has no such counter."""
+    if not life.scrape or any(one.role != "receiver" for one in losers):
+        return 0
+    return sum(life.scrape.count("refused", one) for one in losers)
 
 
 def _make_entry(fate: Fate, origin: Subject, failure: Failure) -> Entry:
@@ -61,20 +80,24 @@ def _judge_discarded(failure: Failure, queueing: Queueing) -> Fate | None:
     return "doubtful" if queueing == "unseen" else "lost"
 
 
-def _follow(life: Life, failure: Failure, origin: Subject, ends: Ends) -> Entry:
+def _follow(life: Life, layout: Layout, failure: Failure, origin: Subject) -> Entry:
+    ends = layout.find_ends(origin)
     if ends.has_failover:
         return _make_entry("rerouted", origin, failure)
     if not ends.losers:
         return _make_entry("refused", origin, failure)
     if ends.keepers or ends.is_guessed:
-        return _divide(life, failure, origin, ends)
+        reports = layout.find_reports(origin, ends.losers, failure.cause)
+        return _divide(life, failure, origin, ends, reports)
     return replace(_make_entry("lost", origin, failure), holders=ends.losers)
 
 
-def _divide(life: Life, failure: Failure, origin: Subject, ends: Ends) -> Entry:
+def _divide(
+    life: Life, failure: Failure, origin: Subject, ends: Ends, reports: Sequence[Topic]
+) -> Entry:
     """An error that can reach both a buffer and a client, by what each of them has reported."""
-    reports = _find_reports(life, ends.losers, failure.cause)
-    holders = tuple(dict.fromkeys(topic.subject for topic in reports)) or ends.losers
+    reporting = (topic.subject._replace(signal=origin.signal) for topic in reports)
+    holders = tuple(dict.fromkeys(reporting)) or ends.losers
     lost = replace(_make_entry("lost", origin, failure), holders=holders)
     refused, unit = _make_entry("refused", origin, failure), failure.amount.unit
     if not (life.scrape and life.scrape.is_whole):
@@ -85,16 +108,11 @@ def _divide(life: Life, failure: Failure, origin: Subject, ends: Ends) -> Entry:
     n_unheard = max(failure.amount.n - failure.n_later - n_refused, 0)
     if not n_refused and (reports or not failure.n_later):  # no client has heard of any
         return lost
-    if reports:
+    if reports or _count_receivers_losses(life, ends.losers):
         return replace(lost, amount=Amount(n_unheard, unit, "at_least"), n_later=0)
     if life.has_start or not n_unheard:  # a whole log would have the buffer's warning
         return refused
     return replace(lost, fate="doubtful", amount=Amount(n_unheard, unit, "at_most"), n_later=0)
-
-
-def _find_reports(life: Life, holders: Sequence[Subject], cause: str) -> list[Topic]:
-    topics = (*life.find("unsent"), *life.find("dropped"))
-    return [topic for topic in topics if topic.subject in holders and topic.cause == cause]
 
 
 def _check_retries(entry: Entry, layout: Layout) -> Entry:
@@ -130,14 +148,27 @@ def _of_holders(life: Life, layout: Layout, entries: Sequence[Entry]) -> Iterato
     explained = {holder for entry in entries if entry.fate == "lost" for holder in entry.holders}
     causes = {(holder, entry.cause) for entry in entries for holder in entry.holders}
     for holder in layout.list_reporting_holders():
+        if layout.counts_after_retries(holder) or _only_relays(life, holder, entries):
+            continue
         for failure in (*read_log(life, "unsent", holder), *read_log(life, "dropped", holder)):
             has_own_origin = failure.cause in ("limiter", "other")  # not that of an exporter
             if (holder, failure.cause) in causes or (holder in explained and not has_own_origin):
                 continue
-            amount = (
-                failure.amount if failure.amount.n else failure.amount._replace(bound="at_least")
-            )
-            yield _make_entry("lost", holder, failure._replace(amount=amount))
+            yield _make_loss(holder, failure)
+
+
+def _make_loss(holder: Subject, failure: Failure) -> Entry:
+    """A message without a number shows that some data was lost."""
+    amount = failure.amount if failure.amount.n else failure.amount._replace(bound="at_least")
+    return _make_entry("lost", holder, failure._replace(amount=amount))
+
+
+def _only_relays(life: Life, holder: Subject, entries: Sequence[Entry]) -> bool:
+    """Whether its errors are those of another signal, which a connector made from its data."""
+    behind = [one for one in entries if one.origin.signal != holder.signal]
+    own = [one for one in behind if holder._replace(signal=one.origin.signal) in one.holders]
+    errors = {said.error for one in own for said in life.find("rejected", one.origin).values()}
+    return bool(errors) and {said.error for said in life.find("unsent", holder).values()} <= errors
 
 
 def _of_receivers(life: Life, layout: Layout, entries: Sequence[Entry]) -> Iterator[Entry]:
@@ -146,8 +177,13 @@ def _of_receivers(life: Life, layout: Layout, entries: Sequence[Entry]) -> Itera
     losers = {one for entry in lost for one in entry.holders or [entry.origin]}
     signals = {entry.origin.signal for entry in entries if entry.fate in ("refused", "doubtful")}
     for receiver in layout.list_subjects("receiver"):
+        if receiver in losers:
+            continue
+        if layout.counts_after_retries(receiver):
+            yield from (_make_loss(receiver, one) for one in list_given_up(life, receiver))
+            continue
         counter, keeps = read_counter(life, "refused", receiver), layout.keeps_refused(receiver)
-        if not (counter and counter.value) or receiver in losers:
+        if not (counter and counter.value):
             continue
         amount = count_items(counter.value, receiver.signal)
         if keeps is None:

@@ -8,10 +8,11 @@ from dataclasses import replace
 from typing import Final
 
 from spanproof.topics.processes.collector import advice
-from spanproof.topics.processes.collector.balance.failures import UNSENT
+from spanproof.topics.processes.collector.balance.failures import UNQUEUED, UNSENT
 from spanproof.topics.processes.collector.balance.messages import is_timeout
 from spanproof.topics.processes.collector.balance.result import Entry, Logged
-from spanproof.topics.processes.collector.balance.telemetry import Subject
+from spanproof.topics.processes.collector.balance.telemetry import TRACE_GROUPER, Subject
+from spanproof.topics.processes.collector.catalogue import facts_of
 from spanproof.topics.processes.collector.configuration import Component, Configuration
 from spanproof.topics.processes.collector.hazards.excluded import bounding_queue
 from spanproof.topics.processes.collector.hazards.sizes import find_batch_bytes
@@ -26,6 +27,7 @@ _BELOW_DISK: Final = (
     "free disk space, and set sending_queue: {sizer: bytes, queue_size: …} well below it"
 )
 _ENDLESS: Final = "set retry_on_failure: {enabled: true, max_elapsed_time: 0}"
+_RECEIVER_RETRIES: Final = f"{_ENDLESS} on the receiver"
 _GIVE_LOG: Final = "the errors in the log of that time name the cause, unless sampling hides them"
 _GENERAL: Final = {  # by cause; they need no configuration
     "queue_full": f"{_IN_QUEUE}, so that clients hear of a full queue; raise queue_size",
@@ -55,6 +57,8 @@ _GENERAL: Final = {  # by cause; they need no configuration
     "unsplit": "shorten values with truncate_all in a transform processor, or raise batch.max_size",
     "partial": "no setting prevents this; fix what the backend's message names",
     "evicted": "raise num_traces above the number of traces that arrive during decision_wait",
+    "stream_limit": "raise max_streams, or shorten max_stale",
+    "out_of_order": "give each sender its own resource attributes, and send its points in order",
     "resent": "give the refusing exporter a large queue with storage, which does not block",
     "retrying": "if the backend is still down, restore it before the queue fills or retries end",
     "behind": "send larger batches or more at once (num_consumers), or make the backend faster",
@@ -88,6 +92,13 @@ _MODELLED: Final = (
 )  # fmt: skip
 
 
+def _needs_receivers_retries(entry: Entry) -> bool:
+    loser = entry.holders[0] if entry.holders else entry.origin
+    facts = facts_of("receiver", loser.name)
+    can_retry = loser.role == "receiver" and bool(facts and facts.retry)
+    return can_retry and entry.cause in ("queue_full", "limiter", UNQUEUED)
+
+
 def _choose_by_error(entry: Entry) -> str:
     """What comes first where more retries would only repeat the error."""
     errors = [one.error for one in entry.evidence if isinstance(one, Logged)]
@@ -115,10 +126,14 @@ class Remedies:
             return ""
         if entry.cause == "other" and entry.origin.name.startswith(("filter", "transform")):
             return "fix the statement or condition that the error names, or set error_mode: ignore"
+        if entry.cause == "evicted" and entry.origin.name.startswith(TRACE_GROUPER.name):
+            return general.replace("decision_wait", "wait_duration")
         if entry.fate == "refused":
             return _OF_REFUSALS.get(entry.cause, general)
         origin = self._find(entry.origin)
-        return (self._advise(entry, origin) if origin and origin.known else "") or general
+        if not (origin and origin.known):
+            return _RECEIVER_RETRIES if _needs_receivers_retries(entry) else general
+        return self._advise(entry, origin) or general
 
     def _advise(self, entry: Entry, origin: Component) -> str:
         assert self._config

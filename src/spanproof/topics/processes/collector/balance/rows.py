@@ -23,7 +23,7 @@ from spanproof.topics.processes.collector.balance.result import (
     count_items,
 )
 from spanproof.topics.processes.collector.balance.telemetry import (
-    TAIL_SAMPLER,
+    NAMELESS,
     Life,
     Scrape,
     Subject,
@@ -39,6 +39,7 @@ class Scraped(NamedTuple):
     flow: Flow
     holdings: Holdings
     entries: Sequence[Entry]
+    is_outdated: bool  # whether it may have run with an earlier configuration
 
 
 class Sources(NamedTuple):
@@ -56,7 +57,7 @@ class _Way(NamedTuple):
     outlet: Subject
     processors: frozenset[Subject]
     receivers: frozenset[Subject]
-    shared: frozenset[Subject] = frozenset()  # processors whose counts may be of other pipelines
+    shared: frozenset[Subject] = frozenset()  # those whose counts may be of other rows
 
 
 def make_rows(
@@ -72,6 +73,7 @@ def make_rows(
     uses = Counter(
         one for _, own in {(way.pipeline or way, way.processors) for way in ways} for one in own
     )
+    uses.update(one for way in ways for one in way.receivers)
     shared = frozenset(one for one, n in uses.items() if n > 1)
     return [_make_row(way._replace(shared=shared), ways, sources) for way in ways]
 
@@ -83,8 +85,8 @@ def _having(subjects: Iterable[Subject], role: str) -> frozenset[Subject]:
 def _list_ways(config: Configuration) -> Iterator[_Way]:
     for pipeline in config.pipelines:
         members = [Subject(one.role, one.name, pipeline.signal) for one in config.members(pipeline)]
-        if any(one.facts.type == TAIL_SAMPLER.name for one in config.members(pipeline)):
-            members.append(TAIL_SAMPLER)
+        types = {one.facts.type for one in config.members(pipeline)}
+        members += (one for one in NAMELESS if one.name in types)
         processors, receivers = _having(members, "processor"), _having(members, "receiver")
         for name, _ in pipeline.exporters:
             role = "connector" if ("connector", name) in config.components else "exporter"
@@ -92,7 +94,7 @@ def _list_ways(config: Configuration) -> Iterator[_Way]:
 
 
 def _make_row(way: _Way, ways: Sequence[_Way], sources: Sources) -> Row:
-    scraped = sources.scraped
+    scraped = [one for one in sources.scraped if sources.is_whole or _may_have_run(way, one)]
     others = [one.pipeline for one in ways if one.outlet == way.outlet]
     is_exporter = way.outlet.role == "exporter"
     running = [one for one in scraped if not (one.life.has_ended and one.life.has_successor)]
@@ -119,6 +121,12 @@ def _make_row(way: _Way, ways: Sequence[_Way], sources: Sources) -> Row:
         lost=_count_lost(way, sources),
         lost_later=_count_lost_later(way, sources),
     )
+
+
+def _may_have_run(way: _Way, process: Scraped) -> bool:
+    """Another configuration may have added or removed the exporter."""
+    is_configured = way.pipeline and not process.is_outdated
+    return bool(is_configured) or any(one.subject == way.outlet for one in process.scrape.values)
 
 
 def _add(cells: Iterable[Cell]) -> Cell:
@@ -153,6 +161,7 @@ def _select(way: _Way, entries: Iterable[Entry], fate: Fate) -> list[Entry]:
     """An entry without a signal concerns its component in every pipeline, or the whole process."""
     passed = {way.outlet, *way.processors}
     passed |= {one._replace(signal="") for one in passed}
+    passed |= way.receivers if fate == "lost" else set()
     return [
         entry
         for entry in entries
@@ -198,8 +207,9 @@ def _count_refused(way: _Way, process: Scraped) -> Cell:
     if not process.scrape.is_whole:
         return None
     n_refused = sum(process.scrape.count("refused", one) for one in way.receivers)
-    lost = (one for one in process.entries if one.fate == "lost" and way.receivers & {*one.holders})
-    return _as_cell(max(n_refused - max((one.amount.n for one in lost), default=0), 0), way)
+    lost = [one for one in process.entries if one.fate == "lost"]
+    losers = way.receivers & {loser for one in lost for loser in one.holders or [one.origin]}
+    return _as_cell(n_refused - sum(process.scrape.count("refused", one) for one in losers), way)
 
 
 def _count_delivered(way: _Way, process: Scraped) -> Cell:
@@ -232,7 +242,9 @@ def _count_held(way: _Way, process: Scraped) -> Cell:
     n_pending = flow.count_pending(outlet)
     if n_pending is None or flow.has_refusals(outlet):
         undecided = (process.holdings.count_undecided(one) for one in sorted(way.processors))
-        return tuple(one for one in (*undecided, flow.measure_queue(outlet)) if one and one.n)
+        known = tuple(one for one in (*undecided, flow.measure_queue(outlet)) if one and one.n)
+        is_partial = process.holdings.has_uncounted_holder(outlet)
+        return _as_lower_bound(known) or None if is_partial else known
     own = [one for one in process.entries if one.origin == outlet]
     n_held = max(n_pending - sum(one.amount.n for one in own if one.cause == "skipped"), 0)
     is_exact = flow.is_exact(outlet) and not any(map(_may_pass_for_held, own))

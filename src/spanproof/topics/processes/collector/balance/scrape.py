@@ -12,7 +12,9 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from spanproof.topics.processes.collector.balance.telemetry import (
+    DELTA_CONVERTER,
     TAIL_SAMPLER,
+    TRACE_GROUPER,
     Life,
     Scrape,
     Series,
@@ -55,6 +57,8 @@ _NAMES: Final = {  # after otelcol_, and without the signal
     "processor_tail_sampling_new_trace_id_received": "traces_seen",
     "processor_tail_sampling_global_count_traces_sampled": "traces_decided",
     "processor_tail_sampling_sampling_trace_dropped_too_early": "traces_evicted",
+    "processor_groupbytrace_traces_evicted": "groups_evicted",
+    "processor_groupbytrace_num_traces_in_memory": "groups_held",
     "exporter_sent": "sent",
     "exporter_send_failed": "send_failed",
     "exporter_enqueue_failed": "enqueue_failed",
@@ -67,7 +71,9 @@ _OF_SAMPLER: Final = {  # it has no label for its name
     "processor_probabilistic_sampler_count_logs_sampled": "logs",
     "processor_probabilistic_sampler_count_traces_sampled": "traces",
 }
-_GAUGES: Final = ("queue_size", "queue_capacity", "in_flight", "batchers")
+_OF_CONVERTER: Final = "deltatocumulative_datapoints"
+_BY_PREFIX: Final = {"traces": TAIL_SAMPLER, "groups": TRACE_GROUPER}
+_GAUGES: Final = ("queue_size", "queue_capacity", "in_flight", "batchers", "groups_held")
 _COUNT_MAX: Final = 2**63
 
 
@@ -133,11 +139,8 @@ def _parse_count(text: str) -> float | None:
 
 def _name_series(name: str, labels: dict[str, str]) -> Iterator[Series]:
     """None for a metric that says nothing about the way of the data."""
-    if name in _OF_SAMPLER:
-        if labels.get("policy") == "missing_randomness" and labels.get("sampled") == "false":
-            yield Series(
-                "unhashable", Subject("processor", "probabilistic_sampler", _OF_SAMPLER[name])
-            )
+    if name in _OF_SAMPLER or name == _OF_CONVERTER:
+        yield from _name_by_label(name, labels)
         return
     signal = labels.get("data_type") or labels.get("otel_signal", "")
     if name not in _NAMES and (counted := _OF_SIGNAL.fullmatch(name)):
@@ -147,10 +150,19 @@ def _name_series(name: str, labels: dict[str, str]) -> Iterator[Series]:
     role = name.partition("_")[0]
     signal = "metrics" if short == "untranslated" else signal
     component = labels.get(role) or labels.get("filter", "")
-    subject = TAIL_SAMPLER if short.startswith("traces_") else Subject(role, component, signal)
+    subject = _BY_PREFIX.get(short.partition("_")[0]) or Subject(role, component, signal)
     yield Series(short, subject)
     if short == "traces_decided" and labels.get("sampled") == "false":
         yield Series("traces_unsampled", subject)
+
+
+def _name_by_label(name: str, labels: dict[str, str]) -> Iterator[Series]:
+    """These count all data, and a label gives the reason for discarding some."""
+    if name == _OF_CONVERTER:
+        if error := labels.get("error"):
+            yield Series("stream_limit" if error == "limit" else "out_of_order", DELTA_CONVERTER)
+    elif labels.get("policy") == "missing_randomness" and labels.get("sampled") == "false":
+        yield Series("unhashable", Subject("processor", "probabilistic_sampler", _OF_SAMPLER[name]))
 
 
 def group_by_process(scrapes: Iterable[Scrape]) -> list[Life]:

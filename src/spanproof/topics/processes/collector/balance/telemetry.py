@@ -13,7 +13,8 @@ MessageKind = Literal[
     "rejected",  # a component returned an error to its caller
     "retried",
     "answered",  # the status of a failed remote write, which that exporter's errors leave out
-    "unsent",  # a processor that holds data could not pass it on
+    "unsent",  # a processor that holds data, or a receiver without retries, could not pass it on
+    "repeated",  # it says again what the message before it has said
     "partial",  # the backend discarded a part of a request
     "unsplit",  # an item is larger than a batch may be
     "limited",  # a memory limiter began to refuse data
@@ -35,7 +36,10 @@ class Subject(NamedTuple):
         return f"{self.role} {self.name}"
 
 
-TAIL_SAMPLER: Final = Subject("processor", "tail_sampling", "traces")  # its metrics have no name
+TAIL_SAMPLER: Final = Subject("processor", "tail_sampling", "traces")
+TRACE_GROUPER: Final = Subject("processor", "groupbytrace", "traces")
+DELTA_CONVERTER: Final = Subject("processor", "delta_to_cumulative", "metrics")
+NAMELESS: Final = (TAIL_SAMPLER, TRACE_GROUPER, DELTA_CONVERTER)  # no label gives their names
 
 
 class Topic(NamedTuple):
@@ -107,6 +111,7 @@ class Life:
     has_start: bool = False
     stopping: Mark | None = None  # where a shutdown began that has not ended
     has_stopped: bool = False
+    reloaded: Mark | None = None  # where it begins to give way to a new configuration
     panic: Mark | None = None
     replaced: Mark | None = None  # where the next process starts, although this one had not stopped
     has_successor: bool = False  # whether a later scrape may be of the process that replaced it
@@ -138,6 +143,7 @@ class Life:
         self.version = self.version or other.version
         self.stopping = self.stopping or other.stopping
         self.replaced = self.replaced or other.replaced
+        self.reloaded = self.reloaded or other.reloaded
         self.panic = self.panic or other.panic
         for topic, messages in other.messages.items():
             if topic in self.messages:
