@@ -143,5 +143,12 @@ RARE = [  # what a seed might not draw
         "outage",
         settings={"queue_batch": {"wait_for_result": True}},
     ),
+    compose(
+        "late-in-part",
+        "",
+        {"otlp_grpc": exporter("off", "off", timeout=LATE_TIMEOUT)},
+        "late",
+        "partial",
+    ),
     compose("repeated", "", {"otlp_http": exporter(timeout=LATE_TIMEOUT)}, "late"),
 ]

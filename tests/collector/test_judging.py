@@ -36,6 +36,18 @@ def test_a_fate_needs_its_fault(tmp_path, stages, size, faults, name, n_copies, 
     assert (judging.list_excluded(run) == []) == is_allowed
 
 
+@pytest.mark.parametrize(
+    ("faults", "is_allowed"),
+    [(("late",), False), (("partial",), False), (("late", "partial"), True)],
+)
+def test_a_late_answer_can_hide_that_the_backend_discarded_a_unit(tmp_path, faults, is_allowed):
+    scenario = scenarios.compose("a", "", {"otlp_grpc": exporter("off", "off")}, *faults)
+    (tmp_path / "collector.yaml").write_text(yaml.safe_dump(scenario.config))
+    attempts = [Attempt(1, 0, WANTED, "refused")]
+    run = Run(scenario, tmp_path, attempts, {"otlp_grpc": Counter()}, {}, hung=False)
+    assert (judging.list_excluded(run) == []) == is_allowed
+
+
 def test_unknown_advice_is_not_skipped():
     entry = {"component": "otlp_grpc", "help": "set timeout: 0; turn it off and on again"}
     with pytest.raises(AssertionError, match="unknown advice: turn it off"):

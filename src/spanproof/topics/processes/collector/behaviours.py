@@ -314,8 +314,9 @@ class Instance:
         def answer(kind: FaultKind, what: str) -> Action:
             return _hidden(what, peer, me)._replace(fault=Fault(kind, self.component))
 
+        rejection = answer("rejection", "permanent error")
         answers = [
-            (answer("rejection", "permanent error"), self._fails("permanent")),
+            (rejection, self._fails("permanent")),
             (answer("outage", "unavailable"), Return(_TRANSIENT)),
         ]
         if gateway is None:
@@ -324,16 +325,21 @@ class Instance:
             passed = on_error(self.calls(gateway), lambda _: Return(_TRANSIENT))
             answers.insert(0, (_hidden("connected", peer, me), passed))
         if self.every_fault and gateway is None:
-            answers += self._abandons(answer("late", "accepted after the timeout"))
-            if self.component.facts.type in OTLP:
-                discards = self._shows("lost", Result("partial"))
-                answers.append((answer("partial", "partial success"), discards))
+            partial = answer("partial", "partial success")
+            is_otlp = self.component.facts.type in OTLP
+            late = answer("late", "answer after the timeout")
+            answers += self._abandons(late, [rejection, partial] if is_otlp else [rejection])
+            if is_otlp:
+                answers.append((partial, self._shows("lost", Result("partial"))))
         return do(_hidden("export", me, peer), Choice(*answers, backend=self.component))
 
-    def _abandons(self, late: Action) -> list[Branch]:
-        """An export is abandoned, before or after the backend has stored the unit."""
+    def _abandons(self, late: Action, discards: Sequence[Action]) -> list[Branch]:
+        """An export is abandoned, and whatever the backend did with the unit goes unheard."""
         stored = self._shows("out")
-        branches: list[Branch] = [(late, Bind(stored, lambda _: Return(_TRANSIENT)))]
+        unheard = Choice(
+            (self._does("the backend has stored it"), stored), *((one, DONE) for one in discards)
+        )
+        branches: list[Branch] = [(late, Bind(unheard, lambda _: Return(_TRANSIENT)))]
         for action, fails in self._escapes():
             kept = self._does("the backend has stored it"), on_error(stored, Return, fails)
             branches.append((action, Choice((self._does("the backend has nothing"), fails), kept)))

@@ -44,7 +44,7 @@ FaultKind = Literal[
     "outage",  # a backend does not answer, or asks for a retry
     "rejection",  # it answers with a permanent error
     "partial",  # it discards a part of a request, and reports success
-    "late",  # it stores a request, but answers after the exporter's timeout
+    "late",  # it answers after the exporter's timeout
     "deadline",  # a client stops waiting; only the thread of a client's own call can meet this
     "overflow",  # a queue has no room
     "disk",  # the disk of a stored queue is full
