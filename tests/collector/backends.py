@@ -21,6 +21,7 @@ class Backend:
         self.faults, self.is_down = faults, "outage" in faults
         self.copies, self.refusals = Counter(), Counter()  # by unit
         self.unanswered = set()  # the units of the calls that it answered too late
+        self.rejected = set()
         self.n_answered = 0  # calls outside the outage
         self.port = 0
 
@@ -32,6 +33,7 @@ class Backend:
             return 503, b""
         self.n_answered += 1
         if "rejection" in self.faults and self.n_answered % 3 == 1:
+            self.rejected.update(numbers)
             return 400, b""
         kept = [n for n in numbers if "partial" not in self.faults or n % 3 != 1]
         self.copies.update(kept)

@@ -26,6 +26,15 @@ def list_faults(run, attempt=None):
     return frozenset(faults)
 
 
+def list_outcomes(config, faults, outcomes):
+    """A filter can drop one unit of a batch whose callers all get the answer to the others."""
+    shares_answer = list_queues(config).get("queue_batch", {}).get("wait_for_result")
+    if not (shares_answer and "filter" in config["processors"] and ("selection", None) in faults):
+        return outcomes
+    none = tuple((name, 0) for name in sorted(config["exporters"]))
+    return outcomes | {Outcome(one.acknowledged, none) for one in outcomes}
+
+
 def list_excluded(run):
     """What happened in the run although the model excludes it."""
     ask = cache(lambda faults: allowed(run.folder / "collector.yaml", faults))
@@ -33,7 +42,7 @@ def list_excluded(run):
     excluded = [
         f"{n} × {outcome} with the faults {sorted(faults, key=str)}"
         for (outcome, faults), n in seen.items()
-        if outcome not in ask(faults).outcomes
+        if outcome not in list_outcomes(run.scenario.config, faults, ask(faults).outcomes)
     ]
     if run.hung and not ask(list_faults(run)).hangs:
         excluded.append("the shutdown hangs")

@@ -27,13 +27,13 @@ _RETRIES_OF_A_HANG = 50  # they take five seconds, more than twice the longest w
 
 
 class Run(NamedTuple):
-    """`copies` and `unanswered` are those of the backend of each exporter."""
+    """`copies` and `given_up` are by exporter. A unit that it gave up may still have a copy."""
 
     scenario: Scenario
     folder: Path
     attempts: list
     copies: dict
-    unanswered: dict
+    given_up: dict
     hung: bool
 
 
@@ -79,10 +79,19 @@ async def _play(scenario, program, folder):
             if "slow trace" in scenario.kinds:
                 await _send_slow_trace(clients, backends.values())
             hung = await _inject(scenario.kinds, collector, clients, backends.values())
-        await _drain(scenario.config, collector, make_room)
+        await _stop(collector, is_disk_full=bool(make_room))
+        given_up = {name: _list_given_up(one, scenario.kinds) for name, one in backends.items()}
+        if make_room:
+            make_room()
+        await _drain_disk(scenario.config, collector)
     copies = {name: backend.copies for name, backend in backends.items()}
-    unanswered = {name: backend.unanswered for name, backend in backends.items()}
-    return Run(scenario, folder, clients.attempts, copies, unanswered, hung)
+    return Run(scenario, folder, clients.attempts, copies, given_up, hung)
+
+
+def _list_given_up(backend, kinds):
+    """A kill or a full disk can leave a failed unit in a stored queue, for the next start."""
+    failed = {*backend.refusals, *backend.rejected} if kinds & {"crash", "disk"} else set()
+    return backend.unanswered | {unit for unit in failed if not backend.copies[unit]}
 
 
 async def _send(scenario, collector, clients):
@@ -162,14 +171,17 @@ async def _is_hanging(collector, backends):
     return not collector.has_ended()
 
 
-async def _drain(config, collector, make_room):
-    """A stop flushes what is in memory. A stored queue keeps that until the next start."""
+async def _stop(collector, *, is_disk_full):
+    """A stop flushes what is in memory."""
     if not collector.has_ended():
         # On a full disk, a queue's size also counts the writes that failed, until its next start.
-        await collector.wait_for_empty_queues("in_flight_requests" if make_room else "queue_size")
+        gauge = "in_flight_requests" if is_disk_full else "queue_size"
+        await collector.wait_for_empty_queues(gauge)
         await collector.stop()
-    if make_room:
-        make_room()
+
+
+async def _drain_disk(config, collector):
+    """A stored queue keeps its data until the next start."""
     stored = [name for name, q in configurations.list_queues(config).items() if "storage" in q]
     for _ in {name == "queue_batch" for name in stored}:  # once for each of two queues in a row
         await collector.start()

@@ -108,7 +108,9 @@ def _draw_exporter(dice, name, faults):
     queue = dice.choice(["off", "plain", *QUEUES])
     size = SMALL if "blocking" in queue or _is_slow(name, faults) else LARGE
     if ("disk", None) in faults and ("outage", name) in faults:
-        queue, size = dice.choice(["stored", "stored and blocking"]), LARGE
+        queue = dice.choice(["stored", "stored and blocking"])
+    if ("disk", None) in faults and "stored" in queue:
+        size = LARGE  # failed writes would fill a small one until its next start
     return exporter(
         queue,
         dice.choice(["off", "finite", "endless", "endless"]),
@@ -122,7 +124,8 @@ def _draw_queue_batch(dice, exporters, faults):
     slow = [body["sending_queue"] for name, body in exporters.items() if _is_slow(name, faults)]
     can_fill = any(q.keys() & {"enabled", "block_on_overflow", "wait_for_result"} for q in slow)
     refuses = {"block_on_overflow": False, "queue_size": SMALL if can_fill else LARGE}
-    return dice.choice([{}, refuses, {"wait_for_result": True}, STORED])
+    stored = STORED | {"queue_size": LARGE if ("disk", None) in faults else SMALL}
+    return dice.choice([{}, refuses, {"wait_for_result": True}, stored])
 
 
 _BLOCKING = {"otlp_grpc": exporter("stored and blocking", size=SMALL)}

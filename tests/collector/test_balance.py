@@ -25,8 +25,8 @@ def count_missing(run, component):
     hides_entry = len(run.copies) > 1 or "crash" in run.scenario.kinds
     entered = [one.number for one in run.attempts if hides_entry or one.answer != "refused"]
 
-    def is_missing(unit, name):  # the Collector cannot know that a late backend has stored it
-        return not run.copies[name][unit] or unit in run.unanswered[name]
+    def is_missing(unit, name):  # no file shows whether a unit that was given up has a copy
+        return not run.copies[name][unit] or unit in run.given_up[name]
 
     return sum(any(is_missing(unit, name) for name in names) for unit in entered)
 

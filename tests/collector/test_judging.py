@@ -15,6 +15,14 @@ from spanproof.topics.processes.collector.catalogue import TYPES
 pytestmark = pytest.mark.every_case
 
 
+def allows(folder, scenario, name, answer, n_copies):
+    """Whether one unit can get that answer, and that many copies at each backend."""
+    (folder / "collector.yaml").write_text(yaml.safe_dump(scenario.config))
+    copies = {one: Counter({1: n_copies}) for one in scenario.config["exporters"]}
+    run = Run(scenario, folder, [Attempt(1, 0, name, answer)], copies, {}, hung=False)
+    return judging.list_excluded(run) == []
+
+
 @pytest.mark.parametrize(
     ("stages", "size", "faults", "name", "n_copies", "is_allowed"),
     [
@@ -30,10 +38,24 @@ pytestmark = pytest.mark.every_case
 )
 def test_a_fate_needs_its_fault(tmp_path, stages, size, faults, name, n_copies, is_allowed):
     scenario = scenarios.compose("a", stages, {"otlp_grpc": exporter(size=size)}, *faults)
-    (tmp_path / "collector.yaml").write_text(yaml.safe_dump(scenario.config))
-    attempts, copies = [Attempt(1, 0, name, "acknowledged")], {"otlp_grpc": Counter({1: n_copies})}
-    run = Run(scenario, tmp_path, attempts, copies, {}, hung=False)
-    assert (judging.list_excluded(run) == []) == is_allowed
+    assert allows(tmp_path, scenario, name, "acknowledged", n_copies) == is_allowed
+
+
+@pytest.mark.parametrize(
+    ("queue", "faults", "is_allowed"),
+    [("stored", ("disk",), True), ("stored", (), False), ("plain", ("disk",), False)],
+)
+def test_a_queue_that_cannot_delete_sends_again(tmp_path, queue, faults, is_allowed):
+    scenario = scenarios.compose("a", "", {"otlp_grpc": exporter(queue)}, *faults)
+    assert allows(tmp_path, scenario, WANTED, "acknowledged", 2) == is_allowed
+
+
+@pytest.mark.parametrize(("name", "is_allowed"), [(NOISE, True), (WANTED, False)])
+def test_a_filtered_unit_gets_the_answer_to_its_batch(tmp_path, name, is_allowed):
+    exporters = {"otlp_grpc": exporter("off", "off"), "otlp_http": exporter()}
+    waits = {"queue_batch": {"wait_for_result": True}}
+    scenario = scenarios.compose("a", "queue_batch filter", exporters, "outage", settings=waits)
+    assert allows(tmp_path, scenario, name, "refused", 0) == is_allowed
 
 
 @pytest.mark.parametrize(
@@ -42,10 +64,7 @@ def test_a_fate_needs_its_fault(tmp_path, stages, size, faults, name, n_copies, 
 )
 def test_a_late_answer_can_hide_that_the_backend_discarded_a_unit(tmp_path, faults, is_allowed):
     scenario = scenarios.compose("a", "", {"otlp_grpc": exporter("off", "off")}, *faults)
-    (tmp_path / "collector.yaml").write_text(yaml.safe_dump(scenario.config))
-    attempts = [Attempt(1, 0, WANTED, "refused")]
-    run = Run(scenario, tmp_path, attempts, {"otlp_grpc": Counter()}, {}, hung=False)
-    assert (judging.list_excluded(run) == []) == is_allowed
+    assert allows(tmp_path, scenario, WANTED, "refused", 0) == is_allowed
 
 
 def test_unknown_advice_is_not_skipped():

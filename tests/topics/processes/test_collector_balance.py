@@ -632,6 +632,7 @@ def test_what_a_full_disk_skips_has_a_number_once_the_queue_is_empty(check, n_qu
         scrape(*exporter(40, queued=n_queued)),
     )
     assert got.said == [f"{said} skipped at otlp_grpc"]
+    assert any("otlp_grpc" in gap["message"] for gap in got.document["not_shown"])
 
 
 def test_a_branch_delivers_what_another_refuses(check):

@@ -296,12 +296,15 @@ class Instance:
         if not self.every_fault:
             return do(dequeue, self._unheard(send, Choice(delete, (restart, self._shows("dup")))))
 
+        undeleted = self._meets("disk", "the disk is too full to delete; send at the next start")
+        sent = Choice(delete, (restart, Return(AGAIN)), (undeleted, Return(AGAIN)))
+
         def settles(result: Result) -> Term:
             if result.cause == "shutdown":
                 return do(self._does("keep on disk"))
             if result.cause == "crash":
                 return do(restart, Return(AGAIN))
-            return self._unheard(Return(result), Choice(delete, (restart, Return(AGAIN))))
+            return self._unheard(Return(result), sent)
 
         # To take a unit out, the queue writes to the disk; if that fails, it skips the unit.
         unwritable = self._meets("disk", "the disk is too full to dequeue")

@@ -30,6 +30,7 @@ def list_gaps(
     yield from _of_logs(lives)
     yield from _of_releases(lives)
     yield from _of_timeouts(lives)
+    yield from _of_undeleted(lives)
     yield from _of_other_errors(lives, entries)
     yield from _of_printed_spans(config, lives)
     yield Gap(
@@ -89,6 +90,15 @@ def _of_timeouts(lives: Sequence[Life]) -> Iterator[Gap]:
         yield Gap(f"whether the backend of {late} stored requests that timed out and were repeated")
     if late := listed(subject.name for subject in _list_abandoning(lives)):
         yield Gap(f"whether the backend of {late} stored requests that failed by a timeout")
+
+
+def _of_undeleted(lives: Sequence[Life]) -> Iterator[Gap]:
+    topics = (topic for life in lives for topic in life.find("undeleted"))
+    if names := listed(topic.subject.name for topic in topics):
+        yield Gap(
+            f"which requests {names} could not remove on a full disk; the next start sends them "
+            "again, even if they were delivered or count as lost"
+        )
 
 
 def _of_other_errors(lives: Sequence[Life], entries: Sequence[Entry]) -> Iterator[Gap]:
