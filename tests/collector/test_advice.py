@@ -59,6 +59,8 @@ def list_foretold(trial, kinds, folder):
             continue
         if kind in ("note", "lost", "dropped", "duplicates"):
             harms.add("duplicate" if cause in _DUPLICATING else "loss")
+        if (kind, cause) == ("note", "disk_full"):
+            harms.add("duplicate")
         if (kind, cause) == ("note", "shutdown"):
             harms.add("hang")
     return harms

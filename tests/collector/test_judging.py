@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 import yaml
-from tests.collector import components, following, judging, scenarios
+from tests.collector import components, following, judging, scenarios, trials
 from tests.collector.clients import Attempt
 from tests.collector.configurations import LARGE, SMALL, exporter
 from tests.collector.playing import Run
@@ -65,6 +65,20 @@ def test_a_filtered_unit_gets_the_answer_to_its_batch(tmp_path, name, is_allowed
 def test_a_late_answer_can_hide_that_the_backend_discarded_a_unit(tmp_path, faults, is_allowed):
     scenario = scenarios.compose("a", "", {"otlp_grpc": exporter("off", "off")}, *faults)
     assert allows(tmp_path, scenario, WANTED, "refused", 0) == is_allowed
+
+
+@pytest.mark.parametrize("queue", ["off", "waiting"])
+@pytest.mark.parametrize("retries", ["off", "finite", "endless"])
+def test_a_branch_that_stops_refusing_keeps_the_data(tmp_path, queue, retries):
+    exporters = {"otlp_grpc": exporter(queue, retries), "otlp_http": exporter("stored")}
+    config = scenarios.compose("a", "", exporters).config
+    before = trials.list_entries(config, tmp_path)
+    resent = [one for one in before if (one["cause"], one["component"]) == ("resent", "otlp_http")]
+    for entry in resent:
+        config = following.follow(config, entry)
+    causes = {one["cause"] for one in trials.list_entries(config, tmp_path) if one.get("kind")}
+    assert bool(resent) == ((queue, retries) != ("off", "endless"))
+    assert not causes & {"not_retried", "retry_exhausted", "shutdown"}
 
 
 def test_unknown_advice_is_not_skipped():

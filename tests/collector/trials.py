@@ -115,6 +115,8 @@ CASES = [
     _case("queue_full.batch", "batch", exporter(size=SMALL)),
     _case("queue_full.tail_sampling", "tail_sampling", exporter(size=SMALL)),
     _case("resent.otlp_http", "", _FAN_OUT),
+    _case("resent.otlp_http.2", "", _FAN_OUT | {"otlp_grpc": exporter("waiting", "finite")}),
+    _case("resent.otlp_http.3", "", _FAN_OUT | {"otlp_grpc": exporter("off", "off")}),
     _case("deadline.batch", "batch", exporter("blocking", size=SMALL)),
     _case("deadline.otlp_grpc", "", _FAN_OUT | {"otlp_grpc": exporter("off")}),
     _case("shutdown.otlp_grpc", "", exporter()),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
 from spanproof.topics.processes.collector import limits, queueing
@@ -67,20 +67,38 @@ def message(event: Event) -> str:
     return f"{event.component} {_VERBS[event.kind]} data {when}"
 
 
-def remedy(event: Event, exporters: Iterable[Component], sites: Mapping[Component, Site]) -> str:
+def remedy(event: Event, exporters: Collection[Component], sites: Mapping[Component, Site]) -> str:
     """What prevents it; "" if it is intended or no setting does. The data reaches `exporters`."""
     component, cause = event.component, event.cause
     are_standard = all(one.known and _has_sending_queue(one) for one in exporters)
     if event.kind == "resent" and are_standard:
-        return (
-            "make refusals rare with a large queue on every branch, after any memory_limiter; "
-            "blocking queues do not help, because clients give up and send again"
-        )
+        return _against_refusals(component, exporters, sites)
     if event.kind == "dup" and component.role == "receiver":
         return _STORAGE
     if event.kind != "lost" or cause == "permanent":
         return _DROPS.get(cause, "")
     return _against_loss(event, sites, are_standard=are_standard)
+
+
+def _against_refusals(
+    about: Component, exporters: Iterable[Component], sites: Mapping[Component, Site]
+) -> str:
+    """A branch that stops refusing must keep the data, since the client no longer does."""
+    others = (one for one in sorted(exporters) if one != about and one in sites)
+    direct = [one for one in others if not sites[one].holders and _returns_backends_errors(one)]
+    giving_up = [one for one in direct if one.retry != "endless"]
+    cause = "not_retried" if any(one.retry == "off" for one in giving_up) else "retry_exhausted"
+    steps = (
+        "make refusals rare with a large queue on every branch, after any memory_limiter",
+        "blocking queues do not help, because clients give up and send again",
+        preventing(cause, giving_up, sites, about),
+        ending_waits(direct, sites, about),
+    )
+    return "; ".join(filter(None, steps))
+
+
+def _returns_backends_errors(exporter: Component) -> bool:
+    return queueing.is_standard(exporter) and (not exporter.queue or exporter.queue.waits)
 
 
 def _against_loss(event: Event, sites: Mapping[Component, Site], *, are_standard: bool) -> str:

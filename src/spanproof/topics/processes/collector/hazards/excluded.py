@@ -129,7 +129,7 @@ def _note_deadline(
 
 
 def _note_disk(one: Component, sites: Mapping[Component, Site]) -> Hazard:
-    what = "loses acknowledged data from its queue if the disk is full, and no counter shows that"
+    what = "loses or repeats acknowledged data if its disk is full, and no counter shows that"
     return Hazard(one, "disk_full", "other", what, bounding_queue(one, sites, about=one))
 
 
