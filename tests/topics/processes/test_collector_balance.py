@@ -470,6 +470,13 @@ def test_a_log_that_contradicts_the_configuration_outweighs_it(check):
     ]
 
 
+@pytest.mark.parametrize(("given", "status"), [(PLAIN, 0), (BATCHED, 3)])
+def test_a_configuration_that_is_set_aside_prevents_a_pass(check, given, status):
+    lines = log(start(), rejected(30), stopping(), stopped())
+    counts = scrape(*exporter(70, unqueued=30), accepted=70, refused=30)
+    assert check(given, lines, counts).status == status
+
+
 def test_a_split_request_that_is_rejected_whole_loses_only_the_part_that_failed(check):
     waits = config("otlp > batch > out", out={"sending_queue": {"wait_for_result": True}})
     lines = log(start(), dropped(10), rejected(40, PERMANENT), unsent(PERMANENT))

@@ -29,8 +29,8 @@ def draw_up(paths: Sequence[str], config: Configuration | None, lives: Sequence[
     entries: list[Entry] = []
     scraped: list[Scraped] = []
     subjects: set[Subject] = set()
-    for life in lives:
-        layout = Layout(config, life)
+    layouts = [Layout(config, life) for life in lives]
+    for life, layout in zip(lives, layouts, strict=True):
         own, process = _account_for(life, layout)
         entries += [replace(one, n_later=0) for one in own] if life.has_successor else own
         scraped += filter(None, [process])
@@ -38,6 +38,7 @@ def draw_up(paths: Sequence[str], config: Configuration | None, lives: Sequence[
     remedies = Remedies(config, find_own_sites(config) if config and entries else {})
     entries = [replace(one, help=remedies.choose(one)) for one in _merge(entries)]
     is_whole = all(life.scrape and not life.has_successor for life in lives)
+    is_contradicted = any(layout.is_contradicted for layout in layouts)
     return Balance(
         list(paths),
         config,
@@ -45,7 +46,7 @@ def draw_up(paths: Sequence[str], config: Configuration | None, lives: Sequence[
         sum(life.n_processes for life in lives),
         make_rows(config, sorted(subjects), Sources(scraped, entries, is_whole)),
         entries,
-        list(list_gaps(config, lives, entries)),
+        list(list_gaps(config, lives, entries, is_contradicted=is_contradicted)),
     )
 
 

@@ -24,8 +24,18 @@ _UNCOUNTED: Final[dict[str, Callable[[Component], object]]] = {  # with the comp
 
 
 def list_gaps(
-    config: Configuration | None, lives: Sequence[Life], entries: Sequence[Entry]
+    config: Configuration | None,
+    lives: Sequence[Life],
+    entries: Sequence[Entry],
+    *,
+    is_contradicted: bool,
 ) -> Iterator[Gap]:
+    if is_contradicted:
+        yield Gap(
+            "the real pipelines: the log's warnings do not fit the configured processors",
+            "give the configuration that this Collector ran with, and its unfiltered log",
+            uncertain=True,
+        )
     yield from _of_scrapes(lives)
     yield from _of_logs(lives)
     yield from _of_releases(lives)

@@ -44,7 +44,8 @@ class Layout:
         self._uses: dict[tuple[str, str], list[flows.Stage]] = {}  # by role and name
         for stage in flows.stages(config) if config else ():
             self._uses.setdefault((stage.component.role, stage.component.name), []).append(stage)
-        self.is_outdated = bool(config) and (bool(life.reloaded) or self._contradicts_log())
+        self.is_contradicted = bool(config) and not life.reloaded and self._contradicts_log()
+        self.is_outdated = self.is_contradicted or bool(config and life.reloaded)
 
     def find(self, subject: Subject) -> Component | None:
         """The component, if the configuration uses it for that signal."""
