@@ -69,8 +69,9 @@ def test_a_late_answer_can_hide_that_the_backend_discarded_a_unit(tmp_path, faul
 
 @pytest.mark.parametrize("queue", ["off", "waiting"])
 @pytest.mark.parametrize("retries", ["off", "finite", "endless"])
-def test_a_branch_that_stops_refusing_keeps_the_data(tmp_path, queue, retries):
-    exporters = {"otlp_grpc": exporter(queue, retries), "otlp_http": exporter("stored")}
+@pytest.mark.parametrize("other", ["stored", "off"])
+def test_a_branch_that_stops_refusing_keeps_the_data(tmp_path, queue, retries, other):
+    exporters = {"otlp_grpc": exporter(queue, retries), "otlp_http": exporter(other)}
     config = scenarios.compose("a", "", exporters).config
     before = trials.list_entries(config, tmp_path)
     resent = [one for one in before if (one["cause"], one["component"]) == ("resent", "otlp_http")]

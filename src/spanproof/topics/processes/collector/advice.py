@@ -84,8 +84,8 @@ def _against_refusals(
     about: Component, exporters: Iterable[Component], sites: Mapping[Component, Site]
 ) -> str:
     """A branch that stops refusing must keep the data, since the client no longer does."""
-    others = (one for one in sorted(exporters) if one != about and one in sites)
-    direct = [one for one in others if not sites[one].holders and _returns_backends_errors(one)]
+    called = (one for one in sorted(exporters) if one in sites and not sites[one].holders)
+    direct = list(filter(_returns_backends_errors, called))
     giving_up = [one for one in direct if one.retry != "endless"]
     cause = "not_retried" if any(one.retry == "off" for one in giving_up) else "retry_exhausted"
     steps = (
