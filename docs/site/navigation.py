@@ -96,6 +96,7 @@ GROUPS: Final = {
         "docs/reference/probe": "The probe of dev",
         "docs/reference/node-probe": "The probe for Node",
         "docs/reference/replay": "Replays of races",
+        "docs/reference/replay-dev": "Replays under dev",
         "docs/reference/record": "What record sees",
         "docs/reference/why": "The evidence of why",
         "docs/reference/requests": "Requests and calls",

@@ -97,10 +97,11 @@ class World:
         is_symmetric = self._functions["A"] is self._functions["B"]
         return searching.find_race(self.play, is_symmetric=is_symmetric, clock=self.clock)
 
-    def find_races(self, n_max=60, seconds=120):
+    def find_races(self, n_max=60, seconds=120, **options):
         """Yield all, as under `dev`."""
-        search = searching.Search(self.play, self.clock)
-        return search.find_races(searching.list_schedules(search.serial, NAMES), n_max, seconds)
+        search = searching.Search(self.play, self.clock, **options)
+        names = NAMES[:1] if options.get("is_symmetric") else NAMES
+        return search.find_races(searching.list_schedules(search.serial, names), n_max, seconds)
 
     def play(self, schedule, repetition=0, _serial=()):
         self.rows, self.effects = copy.deepcopy(self._rows), []
@@ -112,7 +113,9 @@ class World:
         alone = self._read_outcome() if schedule.pause is None else None
         list(second), list(first)
         self.seconds += self._seconds_per_run
-        return Run(schedule, tuple(self._steps), self._read_outcome(), alone, False, 0.0)
+        return Run(
+            schedule, tuple(self._steps), self._read_outcome(), alone, False, self._seconds_per_run
+        )
 
     def _sleep(self, seconds):
         self.seconds += max(seconds, 0)

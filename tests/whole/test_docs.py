@@ -140,7 +140,13 @@ def test_generated_pages_are_fresh() -> None:
         "node-probe.md",
         *("consensus-events.md", "limits.md", "record.md", "why.md"),
         *("requests.md", "server.md", "live-checks.md", "page.md", "backends.md"),
-        *("lost-spans.md", "collector-model.md", "replay.md", "accuracy-methods.md"),
+        *(
+            "lost-spans.md",
+            "collector-model.md",
+            "replay.md",
+            "replay-dev.md",
+            "accuracy-methods.md",
+        ),
         "collector-balance.md",
         *("upgrading.md", "changed-verdicts.md"),
     }

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import signal
 import sys
 import time
@@ -34,7 +35,8 @@ class ProgressLines:
         if self._is_shown and is_due and progress != self._last:
             self._last, self._last_s = progress, time.monotonic()
             done = f"{plural(progress.n_requests, 'request')} in {plural(progress.n_pairs, 'pair')}"
-            rest = f"at least {progress.n_left:,} to go" if progress.n_left else "none is left"
+            rest = f"at least {progress.n_left:,} to go{_describe_time(progress)}"
+            rest = rest if progress.n_left else "none is left"
             self._write([Line(0, (f"… raced {done}; {rest}", "dim"))])
 
     def wait(self, coordinator: Coordinator) -> None:
@@ -44,9 +46,18 @@ class ProgressLines:
                 if (before := signal.getsignal(number)) != signal.SIG_IGN:
                     restore.callback(signal.signal, number, before)
                     signal.signal(number, lambda _number, _frame: coordinator.skip())
-            if not coordinator.wait(_TICK_S) and (n_left := coordinator.read_progress().n_left):
-                pairs = plural(n_left, "pair")
-                self._write([Line(0, f"racing {pairs} and their partners; Ctrl-C skips the rest")])
+            if not coordinator.wait(_TICK_S) and (progress := coordinator.read_progress()).n_left:
+                pairs = f"{plural(progress.n_left, 'pair')} and their partners"
+                text = f"racing {pairs}{_describe_time(progress)}; Ctrl-C skips the rest"
+                self._write([Line(0, text)])
                 self._is_shown, self._last_s = True, time.monotonic()
             while not coordinator.wait(_TICK_S):
                 pass
+
+
+def _describe_time(progress: Progress) -> str:
+    """It rounds up, to 5 s or to a minute."""
+    if not (seconds := progress.seconds_left):
+        return ""
+    length = f"{math.ceil(seconds / 5) * 5} s" if seconds < 60 else f"{math.ceil(seconds / 60)} min"
+    return f", for about {length}"

@@ -22,6 +22,10 @@ BY_HARM: Final = (
 )  # fmt: skip
 
 Verdict = Literal["fixed", "replaced", "unconfirmed"]
+Extent = Literal["", "part", "pair"]
+
+_NAMED_MAX: Final = 8  # routes that were skipped for one reason
+_SKIPPED: Final = {"": "not raced", "part": "raced only in part", "pair": "not tried together"}
 
 
 class Row(Struct, frozen=True, omit_defaults=True):
@@ -71,6 +75,7 @@ class Record(Struct, frozen=True, omit_defaults=True):
 
     decided  a code, a key, what the newer code does with that race, and why
     skipped  why something was not raced
+    extent   what that concerns: all of the route, a "part" of it, or only a "pair" of two routes
     tried    how many requests, pairs and schedules; only the run's last record has it
     """
 
@@ -80,12 +85,23 @@ class Record(Struct, frozen=True, omit_defaults=True):
     decided: tuple[str, str, Verdict, str] | None = None
     skipped: str = ""
     tried: tuple[int, int, int] | None = None
+    extent: Extent = ""
 
 
 class Format(Struct, frozen=True):
     """The field of a record's JSON that says how to read the others. The first records lack it."""
 
     format: int = 1
+
+
+def describe_skip(routes: list[str], extent: Extent, reason: str) -> str:
+    """Return one sentence. Without any route, the reason is about the whole run."""
+    if not routes:
+        return reason
+    n_more = len(routes) - _NAMED_MAX
+    more = f" and {n_more:,} more" if n_more > 0 else ""
+    verb = "were" if len(routes) > 1 or extent == "pair" else "was"
+    return f"{', '.join(routes[:_NAMED_MAX])}{more} {verb} {_SKIPPED[extent]}: {reason}"
 
 
 def encode_record(record: Record) -> str:

@@ -22,7 +22,7 @@ class Held:
     open, write, close, urandom, getpid = os.open, os.write, os.close, os.urandom, os.getpid
     read, unlink, utime, getcwd = os.read, os.unlink, os.utime, os.getcwd
     start_thread, make_lock = _thread.start_new_thread, _thread.allocate_lock
-    wall_clock, counter = time.time_ns, time.perf_counter_ns
+    wall_clock, wall_seconds, counter = time.time_ns, time.time, time.perf_counter_ns
     clock = getattr(time, "clock_gettime_ns", None)
 
 

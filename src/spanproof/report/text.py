@@ -198,7 +198,11 @@ def _list_unknown(report: Report) -> Iterator[Line]:
     reasons: dict[str, list[str]] = {}
     for result in report.checks:
         if result.verdict is Verdict.UNKNOWN:
-            reasons.setdefault(result.reason, []).append(printable(result.check))
+            # Each reason of a replay is about other routes, and has a remedy of its own.
+            for reason in (
+                result.reason.split("; ") if result.check == "replay" else [result.reason]
+            ):
+                reasons.setdefault(reason, []).append(printable(result.check))
     for reason, checks in reasons.items():
         unknown = ("unknown", VERDICT_STYLE[Verdict.UNKNOWN])
         yield Line(0, unknown, f": {', '.join(checks)}: {printable(reason, MESSAGE_MAX)}")

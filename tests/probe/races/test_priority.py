@@ -67,12 +67,11 @@ def test_a_request_is_answered_when_dev_is_gone(tmp_path):
 
 
 @pytest.mark.parametrize(("claimed_s", "waited_s"), [(0, 0), (0.2, 0.2), (1, 0.5)])
-def test_a_run_waits_up_to_a_limit_and_does_not_count_that_time(clock, claimed_s, waited_s):
-    worker = Handle("A", None, None, [])
+def test_a_run_waits_up_to_a_limit(clock, claimed_s, waited_s):
+    worker = Handle("A", None, None)
     worker.list_readers = dict
     monitor, start = monitoring.Monitor([worker], [], -1, -1, are_processors_claimed), clock.ns
     priority.claim_processors(start + int(claimed_s * 1e9))
     for _ in range(3):
         monitor.serve(worker, 0)
     assert (clock.ns - start) / 1e9 == pytest.approx(waited_s, abs=0.01)
-    assert monitor.measure_seconds() == pytest.approx(0, abs=0.001)

@@ -12,7 +12,7 @@ A program is a text of words, each of which is a step:
 import pytest
 from tests.support.race_worlds import make_answer, make_step
 
-from spanproof.probe.races.model import DEADLOCK, Change, Schedule, name_other
+from spanproof.probe.races.model import DEADLOCK, Change, Schedule, Start, name_other
 from spanproof.probe.races.scheduling import Scheduler
 
 pytestmark = pytest.mark.every_case
@@ -27,7 +27,8 @@ class Worker:
         self.name = self.process = name
         self.words, self.machine, self.steps = program.split(), machine, machine.steps
         self.is_at_gate = self.has_begun = False
-        self.next_step = self.answer = self.news = self.word = None
+        self.next_step = self.answer = self.word = None
+        self.order, self.is_kept = Start(), False
         self.locks, self.running, self.sleeps, self.effects = set(), set(), [], []
         self.idle_seconds = self.n_ticks = 0
 
@@ -233,10 +234,10 @@ def test_the_second_learns_what_the_first_has_done_to_the_objects_of_the_test():
         machine = Machine()
         run = machine.play("w", "w", Schedule("A"), serial, has_outdated=has_outdated)
         assert run.has_outdated is has_outdated
-        return machine.workers[1].news
+        return machine.workers[1].order.changes, machine.workers[1].order.is_request
 
     serial = [Machine().play("w", "w", Schedule(name)) for name in "AB"]
-    assert find_news(serial, has_outdated=False) is None
+    assert find_news(serial, has_outdated=False) == ((), False)
     assert find_news(serial, has_outdated=True) == (CHANGES, True)
     assert find_news([], has_outdated=True) == (CHANGES, False)
 

@@ -173,7 +173,7 @@ def test_the_limit_on_time_gives_no_pass():
 def test_a_race_that_is_proven_before_a_limit_is_kept():
     races = World(ACCOUNT, deposit).find_races(n_max=1)
     assert next(races)
-    with pytest.raises(NotReplayedError, match="were tried; the limits"):
+    with pytest.raises(NotReplayedError, match="only 1 of 2"):
         next(races)
 
 

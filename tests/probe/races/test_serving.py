@@ -97,14 +97,14 @@ def test_what_was_not_raced_is_named_and_no_pass(dev):
     line = find_line("socket.create_connection")
     reason = f"it connects to 127.0.0.1:{session.port} at served_club.py:{line}"
     assert f"POST /announcements was not raced: {reason}" in session.out
-    assert "POST /directly was not raced: it writes without Django's ORM or" in session.out
+    assert "POST /directly could not be raced: it writes without Django's ORM or" in session.out
     assert "raced: 1 different request," in session.out
 
 
 def test_a_run_without_writes_is_no_pass(dev):
     with dev(*CLUB) as session:
         session.end()
-    assert session.check["reason"] == "no request wrote to a database, so nothing was raced"
+    assert session.check["reason"].startswith("nothing was raced")
 
 
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="it needs redis-server")

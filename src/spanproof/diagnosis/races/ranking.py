@@ -4,7 +4,7 @@ SQL does not say what a column means: a balance looks like a view counter. So th
 a sign of harm that the application itself gives, such as a refusal that the race gets around.
 
 `drop_incidental` first removes the changes that nobody would miss, which are called *incidental*.
-`rank` then has the six steps of "Ranks" in docs/reference/replay.md, in their order.
+`rank` then has the six steps of "Ranks" in docs/reference/replay-dev.md, in their order.
 """
 
 from __future__ import annotations

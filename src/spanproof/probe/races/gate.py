@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import _thread
 import os
+import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from functools import wraps
+from itertools import chain, compress, count
 from typing import Any, Final, NoReturn
 
 from .answers import read_line
@@ -14,8 +17,10 @@ from .copies.base import Route
 from .copies.folder import describe_full_disk
 from .model import LOCK, WRITE, Frame, NotReplayedError
 from .processes import Channel
-from .steps import choose_place, name_error, read_stack
+from .reasons import LEAVES_REPLAY
+from .steps import Stacks, choose_place, name_error, read_stack
 
+_IS_OWNED: Final = vars(_thread.RLock)["_is_owned"]  # by the calling thread
 MOCK_IT: Final = "replace that call by a mock in this test; nothing may leave a replay"
 
 
@@ -24,16 +29,25 @@ class Gate:
 
     def __init__(self, name: str, channel: Channel, scratch: str, locks: list[Any]) -> None:
         self.name, self.scratch = name, scratch
+        self.has_temporary_role = False
+        self.connections: set[int] = set()  # for `warming.connect_early`
+        self.before_run: list[Callable[[], None]] = []  # by which hooks forget the last one
+        self.locks = Locks(locks)
+        self._channel, self._stacks, self._talking = channel, Stacks(), threading.RLock()
+        self.begin_run(0)
+
+    def begin_run(self, shift_ns: int) -> None:
+        self.shift_ns = shift_ns  # of the wall clock
         self.effects: list[str] = []
         self.crash: BaseException | None = None  # behind a 500
-        self.has_request = self.has_written = self.has_temporary_role = False
+        self.has_request = self.has_written = False
         self.n_steps = 0
         # Steps, by their place in the log: its last, and the one that loaded what it now saves.
         self.last_step: int | None = None
         self.loading_step: int | None = None
-        self.connections: set[int] = set()  # for `warming.connect_early`
         self.before_request: list[Callable[[], None]] = []  # called once, if there is one
-        self._channel, self._locks, self._talking = channel, locks, threading.RLock()
+        for forget in self.before_run:
+            forget()
 
     def send(self, *message: object) -> None:
         with self._talking:
@@ -43,9 +57,13 @@ class Gate:
         with self._talking:
             return self._channel.ask(*message)
 
-    def refuse(self, deed: str, hint: str = "", *, test_hint: str = MOCK_IT) -> NoReturn:
+    def refuse(
+        self, deed: str, hint: str = "", *, test_hint: str = MOCK_IT, kind: str = LEAVES_REPLAY
+    ) -> NoReturn:
         """End the replay for what the function does. A `hint` takes the place of `test_hint`."""
-        self.end(make_refusal(self.name, deed, read_stack(), hint, "" if hint else test_hint))
+        self.end(
+            make_refusal(self.name, deed, read_stack(), hint, "" if hint else test_hint, kind=kind)
+        )
 
     def end(self, reason: NotReplayedError) -> NoReturn:
         """End the replay. Raising it would not do, since the application could catch that."""
@@ -86,8 +104,9 @@ class Gate:
     @contextmanager
     def _run(self, *what: object) -> Iterator[None]:
         """The supervisor makes a step of it, since its caches outlast a run."""
-        held = {number for number, lock in enumerate(self._locks) if is_locked(lock)}
-        (number, action), error = self.ask(*what, read_stack(), held), ""
+        with self._talking:  # a stack must arrive before its number is used again
+            number, action = self.ask(*what, self._stacks.read(), self.locks.list_held())
+        error = ""
         self.n_steps += 1
         self.last_step = number
         self.has_written |= action in (WRITE, LOCK)
@@ -103,17 +122,47 @@ class Gate:
             self.send("done", number, error, max(loaded_before, 0))
 
 
+class Locks:
+    """A large application has hundreds, and they are looked at before each step."""
+
+    def __init__(self, locks: list[Any]) -> None:
+        self._plain = [lock for lock in locks if type(lock) is _thread.LockType]
+        self._reentrant = [lock for lock in locks if type(lock) is _thread.RLock]
+        self._others = [
+            lock for lock in locks if type(lock) not in (_thread.LockType, _thread.RLock)
+        ]
+        self.idle: set[int] = set()  # the threads that are known to hold none
+
+    def list_held(self) -> set[int]:
+        """Return their numbers, which are the same in each worker."""
+        is_alone = sys._current_frames().keys() <= {threading.get_ident()} | self.idle
+        states = chain(
+            map(_thread.LockType.locked, self._plain),
+            map(_IS_OWNED if is_alone else is_locked, self._reentrant),
+            map(is_locked, self._others),
+        )
+        return set(compress(count(), states))
+
+
 def is_locked(lock: Any) -> bool:
     """An RLock has `locked` only since Python 3.14."""
     return lock.locked() if hasattr(lock, "locked") else repr(lock).startswith("<locked")
 
 
 def make_refusal(
-    worker: str, deed: str, stack: tuple[Frame, ...], hint: str = "", test_hint: str = ""
+    worker: str,
+    deed: str,
+    stack: tuple[Frame, ...],
+    hint: str = "",
+    test_hint: str = "",
+    *,
+    kind: str = LEAVES_REPLAY,
 ) -> NotReplayedError:
     path, line, _function = choose_place(stack)
     lines = (read_line(path, line),) if path else ()
-    return NotReplayedError(deed, hint, test_hint=test_hint, workers=(worker,), lines=lines)
+    return NotReplayedError(
+        deed, hint, test_hint=test_hint, kind=kind, workers=(worker,), lines=lines
+    )
 
 
 def replace(owner: Any, *names: str) -> Callable[[Callable[..., Any]], None]:

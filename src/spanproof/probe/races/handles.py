@@ -8,7 +8,7 @@ import re
 import signal
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from .copies.base import Route
 from .copies.collection import Copies
@@ -20,13 +20,13 @@ from .model import (
     SQLITE,
     WRITE,
     Answer,
-    Change,
     Frame,
     NotReplayedError,
+    Start,
     Step,
     Store,
 )
-from .processes import Channel, fork, kill, read_file, read_seconds, wait_for_input
+from .processes import Channel, fork, kill, read_file, wait_for_input
 from .sandbox.supervising import ForbiddenError, Guard, HeldCall
 from .sandbox.system_calls import call_kernel
 from .steps import choose_place, cut_stack, is_mocked, list_callers, read_sql
@@ -34,27 +34,42 @@ from .worker import STACK_SIGNAL, Setting, work
 
 _FRAME: Final = r'File "(.*)", line (\d+) in (.*)'  # as faulthandler writes it
 _USE_THE_ORM: Final = "only connections that Django or SQLAlchemy open themselves reach the copy"
+_STACK_SECONDS_MAX: Final = 30  # a worker ends as soon as it has written its stack
 _DRIVERS: Final = r"/(psycopg2?|asyncpg|pg8000|aiosqlite)/"
 
 
-class Handle:
-    """`steps` is the log of the run, which both workers share."""
+class _Origin(NamedTuple):
+    """The fields of a `Step` that come from its stack."""
 
-    def __init__(self, name: str, setting: Setting, copies: Copies, steps: list[Step]) -> None:
-        self.name, self._setting, self._copies, self.steps = name, setting, copies, steps
-        self.is_at_gate = self.has_begun = False
+    place: Frame
+    is_mocked: bool
+    callers: tuple[Frame, ...]
+
+
+class Handle:
+    """A worker that `is_kept` has answered, holds no lock, and waits for another run."""
+
+    def __init__(self, name: str, setting: Setting, copies: Copies) -> None:
+        self.name, self._setting, self._copies = name, setting, copies
+        self.is_at_gate = self.is_kept = False
+        self.process = self._thread = 0  # the thread calls the function
+        self._guard: Guard | None = None
+        self._routes: dict[str, Route] = {}  # by name
+        self._origins: dict[int, _Origin] = {}  # by the number of a stack
+        self.prepare([], Start())
+
+    def prepare(self, steps: list[Step], order: Start) -> None:
+        """Make it ready for a run. `steps` is the log of that, which both workers share."""
+        self.steps, self.order = steps, order
+        self.is_at_gate |= self.is_kept
+        self.has_begun = self.is_kept = False
         self.next_step: Step | None = None
         self.locks: set[int] = set()  # in memory, as of `next_step`
         self.running: set[int] = set()  # its steps that have not ended, by their place in the log
         self.sleeps: list[HeldCall] = []  # SQLite's, while it waits for a lock
-        self.idle_seconds = self.copying_seconds = 0.0
+        self.idle_seconds = 0.0
         self.answer: Answer | None = None
         self.effects: list[str] = []
-        self.seed = 0
-        self.news: tuple[tuple[Change, ...], bool] = (), False  # for `instances.refresh`
-        self.process = 0
-        self._guard: Guard | None = None
-        self._routes: dict[str, Route] = {}  # by name
 
     def start(self, function: Callable[[], object]) -> None:
         self._channel, theirs = Channel.make_pair()
@@ -83,7 +98,7 @@ class Handle:
     def release(self) -> None:
         """Let it pass the gate."""
         if not self.next_step:
-            self._reply((self.seed, *self.news))
+            self._reply(self.order)
         else:
             self._reply((len(self.steps), self.next_step.action))
             self.running.add(len(self.steps))
@@ -99,10 +114,11 @@ class Handle:
         return self._uses(POSTGRESQL) and bool(self.running or self.idle_seconds)
 
     def interrupt(self, thread: int = 0) -> tuple[Frame, ...]:
-        """End it, and return the stack of this thread, or of its main thread."""
+        """End it, and return the stack of this thread, or of the one that calls its function."""
         with suppress(OSError):
-            call_kernel("tgkill", self.process, thread or self.process, STACK_SIGNAL)
-            wait_for_input([self._channel.descriptor], 2)
+            thread = thread or self._thread or self.process
+            call_kernel("tgkill", self.process, thread, STACK_SIGNAL)
+            wait_for_input([self._channel.descriptor], _STACK_SECONDS_MAX)
             text = read_file(self._setting.name_stack_file(self.process)).decode("unicode_escape")
             return cut_stack((path, int(n), name) for path, n, name in re.findall(_FRAME, text))
         return ()
@@ -147,10 +163,11 @@ class Handle:
         if kind == "refusal":
             raise values[0]
         if kind == "ready":
-            self.is_at_gate = True
+            self.is_at_gate, self._thread = True, values[0]
         elif kind in ("statement", "command"):
             describe = self._describe_statement if kind == "statement" else self._describe_command
             self.is_at_gate, self.locks = True, values.pop()
+            values[-1] = self._find_origin(*values[-1])
             self.next_step = describe(*values)
         elif kind == "loaded":
             values[0].load()
@@ -164,9 +181,22 @@ class Handle:
         elif kind == "connected" and self._guard and values[0]:
             self._guard.permits.remove(values[0])
         elif kind == "answer":
-            (self.answer, self.effects), self.locks = values, set()
-            self.sleeps.clear()
+            self._take_answer(*values)
+
+    def _take_answer(self, answer: Answer, effects: list[str], can_go_on: bool) -> None:
+        """Its end frees the locks that it has left behind."""
+        self.answer, self.effects, self.locks = answer, effects, set()
+        self.sleeps.clear()
+        self.is_kept = can_go_on and not self._copies.has_locks(self.process)
+        if not self.is_kept:
             os.kill(self.process, signal.SIGKILL)
+
+    def _find_origin(self, number: int, stack: tuple[Frame, ...] | None) -> _Origin:
+        if stack is not None:
+            self._origins[number] = _Origin(
+                choose_place(stack), is_mocked(stack), list_callers(stack)
+            )
+        return self._origins[number]
 
     def _describe_statement(
         self,
@@ -175,7 +205,7 @@ class Handle:
         sql: str,
         is_in_transaction: bool,
         has_begun: bool,
-        stack: tuple[Frame, ...],
+        origin: _Origin,
     ) -> Step:
         route = self._routes[copy]
         return Step(
@@ -183,27 +213,23 @@ class Handle:
             route.system,
             orm,
             *read_sql(sql, route),
-            *choose_place(stack),
+            *origin.place,
             is_in_transaction,
-            is_mocked(stack),
-            callers=list_callers(stack),
+            origin.is_mocked,
+            callers=origin.callers,
             has_begun=has_begun,
         )
 
-    def _describe_command(
-        self, verb: str, key: str, is_read: bool, stack: tuple[Frame, ...]
-    ) -> Step:
+    def _describe_command(self, verb: str, key: str, is_read: bool, origin: _Origin) -> Step:
         """The keys of a cache count as its tables."""
         what = CACHE, "", READ if is_read else WRITE, verb, (key,) if key else (), verb
-        return Step(self.name, *what, *choose_place(stack), is_in_transaction=False)
+        return Step(self.name, *what, *origin.place, is_in_transaction=False)
 
     def _uses(self, system: str) -> bool:
         return any(route.system == system for route in self._routes.values())
 
     def _connect(self, system: str, driver: str, parameters: Any) -> None:
-        start = read_seconds()
         route = self._copies.find_route(Store(system, driver, parameters))
-        self.copying_seconds += read_seconds() - start
         self._routes[route.name] = route
         if self._guard and route.address:
             self._guard.permits.append(route.address)

@@ -5,7 +5,16 @@ from __future__ import annotations
 import gc
 import sys
 from collections import defaultdict
-from typing import Any
+from itertools import compress
+from operator import not_
+from types import BuiltinFunctionType, CellType, FunctionType, MethodType
+from typing import Any, Final
+from weakref import ref
+
+# Most objects are of these classes, which nobody looks for.
+_PLAIN: Final = frozenset(
+    map(id, (dict, list, set, tuple, ref, BuiltinFunctionType, CellType, FunctionType, MethodType))
+)
 
 
 class Heap:
@@ -21,7 +30,9 @@ class Heap:
             if not any(one is sys.modules for one in objects):  # the program has called `gc.freeze`
                 objects = _list_reachable([sys.modules, *objects])
         self._by_class: dict[int, list[Any]] = defaultdict(list)  # by id: a class may hash itself
-        for one in objects:
+        self._objects = objects
+        is_plain = map(_PLAIN.__contains__, map(id, map(type, objects)))
+        for one in compress(objects, map(not_, is_plain)):
             self._by_class[id(type(one))].append(one)
 
     def find(self, module: str, name: str) -> list[Any]:
@@ -34,7 +45,7 @@ class Heap:
         return [one for key in keys for one in self._by_class.get(key, ())]
 
     def clear(self) -> None:
-        self._by_class.clear()
+        self._by_class, self._objects = {}, []
 
 
 def _list_reachable(roots: list[Any]) -> list[Any]:

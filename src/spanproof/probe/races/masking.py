@@ -42,7 +42,7 @@ def choose_mask(groups: Groups) -> Mask | None:
 
 def _list_masks(groups: Groups) -> Iterator[Mask]:
     yield str
-    blur = partial(_blur_times, [])
+    blur = partial(blur_times, [])
     yield blur
     if levels := _find_levels(groups):
         yield partial(_round_to_level, levels)
@@ -62,7 +62,7 @@ def _find_stable(groups: Groups, split: Callable[[str], Iterable[str]]) -> set[s
     return stable
 
 
-def _blur_times(known: list[datetime], value: str) -> str:
+def blur_times(known: list[datetime], value: str) -> str:
     """Times that are near each other become the same text, without seconds."""
 
     def blur(match: re.Match[str]) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple, Optional
 
 NAMES: Final = ("A", "B")
@@ -47,7 +47,7 @@ class NotReplayedError(Exception):
     text       the reason; if there are `workers`, only what is said of them, such as "uses MySQL"
     hint       what to do, wherever the replay runs
     test_hint  what to do in a test; it means nothing under `dev`
-    kind       one of those in `reasons.py`, if it is about the functions and not their surroundings
+    kind       one of those in `reasons.py`, by which `dev` chooses a remedy if there is no hint
     lines      where the application stood
     error      what the application raised there
     traceback  of a failure of spanproof itself
@@ -198,10 +198,27 @@ class Schedule(NamedTuple):
     pause: int | None = None
 
 
+class Start(NamedTuple):
+    """What a worker is told when it may begin.
+
+    shift_ns    what it adds to the wall clock
+    changes     those of the other worker so far, with which it updates the test's objects
+    is_request  whether it is going to send a request
+    function    what it calls this time, in place of its own function
+    """
+
+    seed: int = 0
+    shift_ns: int = 0
+    changes: tuple[Change, ...] = ()
+    is_request: bool = False
+    function: Callable[[], object] | None = None
+
+
 class Run(NamedTuple):
     """A serial run has `alone`: the outcome before the second function began.
 
     `has_outdated` says whether the first one changed the row of an object that the test had loaded.
+    `seconds` is the workers' own time, as a `Stopwatch` measures it.
     """
 
     schedule: Schedule

@@ -9,9 +9,11 @@ from ..system import Held
 from .gate import MOCK_IT, make_refusal
 from .handles import Handle
 from .model import NAMES, NotReplayedError
-from .processes import is_asleep, read_seconds, wait_for_input
+from .processes import read_seconds, wait_for_input
+from .reasons import LEAVES_REPLAY, TOO_SLOW
+from .stopwatch import Stopwatch, is_asleep
 
-RUN_SECONDS_MAX = 30
+RUN_SECONDS_MAX = 30  # of the workers' own time, and of waiting for one statement
 STEPS_MAX: Final = 5000
 _YIELD_SECONDS: Final = 0.006
 _YIELD_SECONDS_MAX: Final = 0.5  # in one run, so that a busy program cannot stop its replays
@@ -36,7 +38,8 @@ class Monitor:
     ) -> None:
         self._workers, self._spares = workers, spares
         self._program, self._trapped, self._should_yield = program, trapped, should_yield
-        self._start, self._yielded_seconds = read_seconds(), 0.0
+        self._watches = {worker.name: Stopwatch(worker.process) for worker in workers}
+        self._yielded_seconds = self._silent_seconds = 0.0
 
     def serve(self, active: Handle, seconds: float) -> bool:
         """Answer what the workers send within that time. Return whether there was anything.
@@ -53,27 +56,40 @@ class Monitor:
         if self._trapped in ready:
             self._drain_trapped()
             deed = "uses a connection that was open before the replay"
-            raise NotReplayedError(deed, test_hint=MOCK_IT, workers=(active.name,))
+            raise NotReplayedError(
+                deed, test_hint=MOCK_IT, kind=LEAVES_REPLAY, workers=(active.name,)
+            )
+        self._count_time(active, 0 if ready else seconds)
         self._check_limits(active)
         for descriptor in ready:
             readers[descriptor]()
         return bool(ready)
 
     def measure_seconds(self) -> float:
-        """Return how long the run has taken, without the time that was not the workers' own."""
-        copying_seconds = sum(worker.copying_seconds for worker in self._workers)
-        return read_seconds() - self._start - copying_seconds - self._yielded_seconds
+        """Return the own time of the run's workers, without their waits for statements."""
+        return sum(watch.read_seconds() for watch in self._watches.values())
 
     def is_asleep(self, worker: Handle) -> bool:
         """Return whether its process waits for something, and not just for a processor."""
         return is_asleep(worker.process)
 
+    def _count_time(self, active: Handle, quiet_seconds: float) -> None:
+        """A server may be starved too, so the waits for statements do not add up."""
+        if not quiet_seconds:
+            self._silent_seconds = 0
+        elif not active.running:
+            self._watches[active.name].note_tick(quiet_seconds)
+        elif self.is_asleep(active):
+            self._silent_seconds += quiet_seconds
+
     def _check_limits(self, active: Handle) -> None:
         if len(active.steps) > STEPS_MAX:
-            raise NotReplayedError(f"send more than {STEPS_MAX:,} statements", workers=NAMES)
-        if self.measure_seconds() > RUN_SECONDS_MAX:
+            deed = f"send more than {STEPS_MAX:,} statements"
+            raise NotReplayedError(deed, kind=TOO_SLOW, workers=NAMES)
+        if max(self.measure_seconds(), self._silent_seconds) > RUN_SECONDS_MAX:
             deed = f"did not end within {RUN_SECONDS_MAX} s"
-            raise make_refusal(active.name, deed, active.interrupt(), test_hint=_USE_A_CLIENT)
+            stack = active.interrupt()
+            raise make_refusal(active.name, deed, stack, test_hint=_USE_A_CLIENT, kind=TOO_SLOW)
 
     def _drain_trapped(self) -> None:
         """Discard what was sent on inherited sockets, so that it does not end a later run too."""

@@ -127,13 +127,3 @@ def write_file(path: str, data: bytes, mode: int = os.O_TRUNC) -> None:
             rest = rest[Held.write(file, rest) :]
     finally:
         Held.close(file)
-
-
-def is_asleep(process: int) -> bool:
-    """Whether all its threads wait for something other than a processor or a disk."""
-    threads = f"/proc/{process}/task"
-    try:
-        states = [read_file(f"{threads}/{thread}/stat") for thread in os.listdir(threads)]
-    except OSError:  # a thread has just ended
-        return False
-    return all(state.rpartition(b") ")[2].startswith(b"S") for state in states)

@@ -11,26 +11,33 @@ from .comparing import ANSWERS, ROWS, Disagreement
 from .model import Answer, NotReplayedError
 
 TOO_MANY_SCHEDULES: Final = "too many schedules"
+OUT_OF_TIME: Final = "out of time"
 NOT_REPEATED: Final = "not repeated"
 SERIAL_RUNS_DIFFER: Final = "serial runs differ"
 FAILS_ALONE: Final = "fails alone"
 NO_QUERY: Final = "no query"
 NO_CHANGE: Final = "no change"
 NO_WRITE: Final = "no write"
+# These are worded where they happen.
+TOO_SLOW: Final = "too slow"  # a single run
+TOO_LARGE: Final = "too large"  # the data
+LEAVES_REPLAY: Final = "leaves the replay"
+NOT_AS_SENT: Final = "not as sent"  # on the copy, a request of `dev` does something else
 
 _CHECK_THE_CALL: Final = "call it once in the test, and check its URL, its login and its data"
 
 
 def describe_limit(
-    n_tried: int, n_schedules: int, n_max: int, seconds: int, *, has_race: bool
+    n_covered: int, n_schedules: int, limit: int, *, is_time: bool, has_race: bool
 ) -> NotReplayedError:
-    tried = f"only {n_tried} of {n_schedules} schedules were tried"
+    """`limit` is a number of runs, or of seconds."""
+    tried = f"only {n_covered} of {n_schedules} schedules were tried"
     if not has_race:
         tried += ", without a race"
     return NotReplayedError(
-        f"{tried}; the limits are {n_max} schedules and {seconds} s",
+        f"{tried}; the limit is {limit} {'s' if is_time else 'runs'}",
         test_hint="use less data, or race the functions that the requests call",
-        kind=TOO_MANY_SCHEDULES,
+        kind=OUT_OF_TIME if is_time else TOO_MANY_SCHEDULES,
     )
 
 

@@ -33,6 +33,7 @@ from .processes import Channel, fork
 from .sandbox.inheritance import SharedMemory, replace_descriptors
 from .searching import find_race
 from .staging import Stage
+from .timeline import Timeline
 from .worker import Setting, describe_own_failure
 
 Function = Callable[[], object]
@@ -122,7 +123,7 @@ def open_stage(
         copies, locks = Copies(cleanup, ask_program, snapshots), threads.list_free_locks(heap)
         aliases, folders = files.find_aliases(heap), (copies.folder, copies.scratch)
         setting = Setting(heap, locks, mocks, aliases, *folders, trap.descriptor, set())
-        stage = Stage({}, setting, copies, memory, owner, trapped.descriptor, [])
+        stage = Stage({}, setting, copies, memory, owner, trapped.descriptor, [], Timeline())
         try:
             yield stage
         finally:

@@ -30,9 +30,12 @@ from .copies.collection import Copies
 from .handles import Handle
 from .model import NAMES, Answer, Change, Outcome, Run, Schedule, Step
 from .monitoring import Monitor
+from .stopwatch import TICK_SECONDS
 
 _TICK_SECONDS: Final = 0.003  # between two questions to the database
-_LONG_TICK_SECONDS: Final = 1  # between two looks at the limits, if nobody can block the worker
+_LONG_TICK_SECONDS: Final = (
+    TICK_SECONDS  # between two looks at the limits, if nobody can block the worker
+)
 
 
 class Scheduler:
@@ -89,7 +92,7 @@ class Scheduler:
     def _announce_changes(self, alone: Outcome) -> None:
         """Have the second worker bring the test's objects up to date with the first one's changes.
 
-        In production it would load its own. `news` reaches it when it is first released. If it will
+        In production it would load its own. It learns of them when it is first released. If it will
         send a request, it updates them only when that begins, so that its URL stays the same.
         """
         first, second = self._workers
@@ -97,7 +100,7 @@ class Scheduler:
             answer = self._serial[NAMES.index(second.name)].outcome.answers[second.name]
         else:  # until it has run, we assume that both send a request, or that neither does
             answer = alone.answers[first.name]
-        second.news = alone.changes, answer.has_request
+        second.order = second.order._replace(changes=alone.changes, is_request=answer.has_request)
 
     def _take_turn(self, worker: Handle, pause: int | None = None) -> None:
         """Let it run until it ends, has to wait for the other, or has taken `pause` steps."""
@@ -156,7 +159,7 @@ class Scheduler:
                 self._mark_as_blocked(worker)
                 return False
         # The locks of a process that has ended last until the database server notices.
-        while worker.answer and self._copies.is_connected(worker.process):
+        while worker.answer and not worker.is_kept and self._copies.is_connected(worker.process):
             self._monitor.serve(worker, _TICK_SECONDS / 3)
         return True
 
@@ -171,13 +174,14 @@ class Scheduler:
             return False
         if not worker.has_begun:  # its process is still starting
             return False
-        if worker.may_wait_in_postgres() and self._copies.is_blocking(worker.process):
+        is_asleep = self._monitor.is_asleep(worker)
+        if is_asleep and worker.may_wait_in_postgres() and self._copies.is_blocking(worker.process):
             return True
         if worker.sleeps:  # SQLite sleeps between its tries for a lock, and we hold that call
             return True
         # For a wait that nothing reports, such as for a file's lock, only time can tell. A
         # statement that is merely slow does not count, and neither does work in Python.
-        if not self._is_in_statement(worker) and self._monitor.is_asleep(worker):
+        if not self._is_in_statement(worker) and is_asleep:
             worker.idle_seconds += _TICK_SECONDS
         return worker.idle_seconds > self._patience_seconds
 

@@ -27,6 +27,7 @@ from .model import (
     Answer,
     Change,
     NotReplayedError,
+    Outcome,
     Race,
     Run,
     Schedule,
@@ -72,25 +73,37 @@ class Search:
     """Runs both serial orders when it is made, and then the schedules that it is given.
 
     `serial` has the run in which A begins, that in which B begins, and then their repetitions.
+
+    is_symmetric   the functions are equal, so a run in which A begins stands for B's too
+    repeats_first  the first repetition runs before all else, to warm workers that are kept
     """
 
-    def __init__(self, play: Play, clock: Clock = _REAL_CLOCK) -> None:
-        self._play, self._clock = play, clock
-        self._start = clock.read_seconds()
-        self.n_tried = 0
-        self.serial = [play(Schedule(name), 0, []) for name in NAMES]
+    def __init__(
+        self,
+        play: Play,
+        clock: Clock = _REAL_CLOCK,
+        *,
+        is_symmetric: bool = False,
+        repeats_first: bool = False,
+    ) -> None:
+        self._play, self._clock, self._is_symmetric = play, clock, is_symmetric
+        self.n_tried = self.n_covered = 0  # schedules; a run may cover several
+        self._seconds, self._is_repeated_later = 0.0, False
+        self._repeated = self._run_serial(1, []) if repeats_first else []
+        self.serial = self._run_serial(0, self._repeated)
         # These runs had to assume that both functions send a request, or that neither does (see
         # `Scheduler._announce_changes`). If that was wrong, they are done again.
         if len({_get_first_answer(run).has_request for run in self.serial}) > 1:
-            self.serial = [play(Schedule(name), 0, self.serial) for name in NAMES]
+            self.serial = self._run_serial(0, self.serial)
         self._next_tick = clock.read_seconds() + _TICK_SECONDS
         self._oracle = Oracle(self.serial)
 
     def find_races(self, schedules: list[Schedule], n_max: int, seconds: int) -> Iterator[Race]:
         """Yield a race for each wrong outcome. Raise NotReplayedError if there may be others.
 
-        It tries at most `n_max` schedules, and begins none after so many `seconds`. Each repetition
-        of the serial orders gives a new oracle that masks more, so a run is judged again after it.
+        It tries at most `n_max` schedules, and begins none after so many `seconds` of the workers'
+        own time. Each repetition of the serial orders gives a new oracle that masks more, so a run
+        is judged again after it. When a race is yielded, the data are as its schedule leaves them.
         """
         covered: set[Schedule] = set()  # they would end as one that has been tried
         proven: list[Run] = []
@@ -98,20 +111,19 @@ class Search:
         for schedule in schedules:
             if schedule in covered:
                 continue
-            is_late = self._clock.read_seconds() - self._start > seconds
-            if is_late or self.n_tried == n_max:
-                figures = self.n_tried, len(schedules), n_max, seconds
-                raise reasons.describe_limit(*figures, has_race=bool(proven))
-            run = self._play(schedule, 0, self.serial)
-            self.n_tried += 1
-            covered.update(_list_equivalents(run))
+            if (is_late := self._seconds > seconds) or self.n_tried == n_max:
+                figures = self.n_covered, len(schedules), seconds if is_late else n_max
+                raise reasons.describe_limit(*figures, is_time=is_late, has_race=bool(proven))
+            run = self._run(schedule, 0, self.serial)
+            covered.update((schedule, *_list_equivalents(run)))
+            self.n_tried, self.n_covered = self.n_tried + 1, len(covered.intersection(schedules))
             if not self._is_suspect(run, proven):
                 continue
-            again = self._play(schedule, 0, self.serial)
             self._repeat_serial_later()
             # A clock that has ticked since the first serial runs explains it.
             if self._oracle.allows(run):
                 continue
+            again = self._run(schedule, 0, self.serial)
             # A race is reported only after it has been reproduced. But this is no pass either.
             if self._oracle.allows(again):
                 has_unrepeated = True
@@ -137,19 +149,56 @@ class Search:
             self._repeat_serial()
         return not self._oracle.allows(run)
 
+    def _run(self, schedule: Schedule, repetition: int, serial: list[Run]) -> Run:
+        run = self._play(schedule, repetition, serial)
+        self._seconds += run.seconds
+        return run
+
+    def _run_serial(self, repetition: int, serial: list[Run]) -> list[Run]:
+        first = self._run(Schedule(NAMES[0]), repetition, serial)
+        if self._is_symmetric:
+            return [first, _swap_names(first)]
+        return [first, self._run(Schedule(NAMES[1]), repetition, serial)]
+
     def _repeat_serial_later(self) -> None:
-        """Repeat them at a later second than their first runs, so that the masks hide the clock."""
+        """Repeat them at a later second than their first runs, so that the masks hide the clock.
+
+        Once is enough for all races of a pair.
+        """
+        if self._is_repeated_later:
+            return
+        self._is_repeated_later = True
+        if self._is_symmetric:  # B has other random numbers than A, which may explain the run
+            self.serial[1] = self._run(Schedule(NAMES[1]), 0, self.serial)
         self._clock.sleep(self._next_tick - self._clock.read_seconds())
         self._repeat_serial()
 
     def _repeat_serial(self) -> None:
         """Run both orders again, with other keys and random numbers, to learn what varies."""
-        repetition = len(self.serial) // len(NAMES)
-        self.serial += [self._play(Schedule(name), repetition, self.serial) for name in NAMES]
+        self.serial += self._repeated or self._run_serial(
+            len(self.serial) // len(NAMES), self.serial
+        )
+        self._repeated = []
         self._oracle = Oracle(self.serial)
         # If a serial order has no one outcome, nothing can be compared with it.
         if disagreement := self._oracle.find_disagreement():
             raise reasons.describe_disagreement(disagreement)
+
+
+def _swap_names(run: Run) -> Run:
+    """Return the serial run of two equal functions in which the other one begins."""
+
+    def swap(outcome: Outcome) -> Outcome:
+        answers = {name_other(name): answer for name, answer in outcome.answers.items()}
+        return outcome._replace(answers=answers)
+
+    assert run.alone
+    return run._replace(
+        schedule=Schedule(name_other(run.schedule.first)),
+        steps=tuple(step._replace(worker=name_other(step.worker)) for step in run.steps),
+        outcome=swap(run.outcome),
+        alone=swap(run.alone),
+    )
 
 
 def list_schedules(serial: list[Run], names: tuple[str, ...]) -> list[Schedule]:

@@ -9,10 +9,11 @@ from typing import Final, NamedTuple, TypeVar
 from .copies.collection import Copies
 from .handles import Handle
 from .hooks.instances import list_refreshes
-from .model import THIRD, Answer, Change, OwnRoleNeededError, Run, Schedule, Step
+from .model import THIRD, Answer, Change, OwnRoleNeededError, Run, Schedule, Start, Step
 from .monitoring import Monitor
 from .sandbox.inheritance import SharedMemory
 from .scheduling import Scheduler
+from .timeline import Timeline
 from .worker import Setting
 
 _KEY_OFFSET: Final = 7920  # between repetitions; few fixtures have such ids
@@ -29,7 +30,8 @@ class Stage(NamedTuple):
     memory: SharedMemory
     program: int
     trapped: int  # has what was sent on inherited sockets
-    spares: list[Handle]  # the workers of the next run, which start during this one
+    spares: list[Handle]  # the workers of the next run, which start during this one or stay
+    timeline: Timeline
     should_yield: Callable[[], bool] | None = None  # whether the program needs the processors now
 
     def play(self, schedule: Schedule, repetition: int, serial: list[Run]) -> Run:
@@ -45,22 +47,51 @@ class Stage(NamedTuple):
         with ExitStack() as cleanup:
             for worker in workers:
                 cleanup.callback(worker.stop)
-                worker.seed = repetition
             self.spares.clear()
-            if serial:
+            if serial and not self.setting.is_kept:
                 self._start_spares(is_warm=True)
-            self.copies.restore(repetition * _KEY_OFFSET)
-            return self._make_scheduler(workers, serial).run(schedule)
+            self.restore(repetition)
+            order = Start(repetition, self.timeline.shift_ns)
+            run = self._make_scheduler(workers, order, serial).run(schedule)
+            self.timeline.note_end()
+            if all(worker.is_kept for worker in workers):
+                cleanup.pop_all()
+                self.spares.extend(workers)
+            return run
+
+    def restore(self, repetition: int) -> None:
+        """Put the data and the clock back to the start."""
+        self.copies.restore(repetition * _KEY_OFFSET)
+        self.timeline.rewind(repetition)
+
+    def keep(self) -> None:
+        """From now on, `restore` returns to what the last run has left."""
+        self.copies.keep()
+        self.timeline.keep()
+
+    def keep_workers(self, *, is_kept: bool = True) -> Stage:
+        """Return the same stage with workers that stay for the next run, if they can."""
+        return self._replace(setting=self.setting._replace(is_kept=is_kept))
 
     def go_on(self, function: Callable[[], object]) -> Answer:
         """Call a third function alone, on the data as the last run has left them."""
-        worker = Handle(THIRD, self.setting._replace(is_warm=True), self.copies, [])
+        worker = Handle(THIRD, self.setting._replace(is_warm=True, is_kept=False), self.copies)
         worker.start(function)
+        return self._run_alone(worker, None)
+
+    def go_on_quickly(self, function: Callable[[], object]) -> Answer | None:
+        """The same on a worker that was kept, which may remember earlier runs. None without one.
+
+        The function is sent to it, and so must be one that `pickle` knows.
+        """
+        worker = next((spare for spare in self.spares if spare.is_kept), None)
+        if not worker:
+            return None
         try:
-            return self._make_scheduler([worker], []).run_alone()
+            return self._run_alone(worker, function)
         finally:
-            worker.stop()
-            self.copies.read_changes()  # by which they learn what to restore
+            if not worker.is_kept:
+                self.stop_spares()
 
     def attempt(self, work: Callable[[], Result]) -> Result:
         """Return the result of some runs. They begin again if they need the application's role."""
@@ -76,8 +107,21 @@ class Stage(NamedTuple):
         while self.spares:
             self.spares.pop().stop()
 
-    def _make_scheduler(self, workers: list[Handle], serial: list[Run]) -> Scheduler:
-        monitor = Monitor(workers, self.spares, self.program, self.trapped, self.should_yield)
+    def _run_alone(self, worker: Handle, function: Callable[[], object] | None) -> Answer:
+        order = Start(shift_ns=self.timeline.shift_ns, function=function)
+        try:
+            return self._make_scheduler([worker], order, []).run_alone()
+        finally:
+            if not worker.is_kept:
+                worker.stop()
+            self.copies.read_changes()  # by which they learn what to restore
+
+    def _make_scheduler(self, workers: list[Handle], order: Start, serial: list[Run]) -> Scheduler:
+        steps: list[Step] = []
+        for worker in workers:
+            worker.prepare(steps, order)
+        others = [spare for spare in self.spares if spare not in workers]
+        monitor = Monitor(workers, others, self.program, self.trapped, self.should_yield)
         return Scheduler(workers, monitor, self.copies, self._has_outdated_objects, serial)
 
     def _has_outdated_objects(self, changes: tuple[Change, ...]) -> bool:
@@ -85,9 +129,8 @@ class Stage(NamedTuple):
         return self.setting.has_test_objects and bool(list_refreshes(self.setting.heap, changes))
 
     def _start_spares(self, *, is_warm: bool) -> None:
-        steps: list[Step] = []
+        """Workers that are kept need not warm the supervisor, since none comes after them."""
+        setting = self.setting._replace(is_warm=is_warm or self.setting.is_kept)
         for name, function in self.functions.items():
-            self.spares.append(
-                Handle(name, self.setting._replace(is_warm=is_warm), self.copies, steps)
-            )
+            self.spares.append(Handle(name, setting, self.copies))
             self.spares[-1].start(function)

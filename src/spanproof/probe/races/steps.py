@@ -72,9 +72,14 @@ def read_sql(statement: str, route: Route) -> Statement:
     has_routine = not {name.lower() for name in route.routines}.isdisjoint(words)
     if action == READ and has_routine:  # a view or a function may read any table
         return Statement(action, verb, (), text)
-    named = {table.rpartition(".")[2].lower(): table for table in sorted(route.tables)}
+    named = _index_tables(route.tables)
     tables = tuple(dict.fromkeys(named[word] for word in words if word in named))
     return Statement(action, verb, tables, text)
+
+
+@lru_cache(4)
+def _index_tables(tables: frozenset[str]) -> dict[str, str]:
+    return {table.rpartition(".")[2].lower(): table for table in sorted(tables)}
 
 
 def _choose_action(verb: str, text: str) -> str:
@@ -109,6 +114,23 @@ def read_stack() -> tuple[Frame, ...]:
         for frame in walk_frames(sys._getframe(1))
     )
     return cut_stack(frames) + waiting.get()
+
+
+class Stacks:
+    """Numbers the stacks of a worker. To describe and send a deep one costs more than a query."""
+
+    def __init__(self) -> None:
+        self._numbers: dict[object, int] = {}
+        self._codes: list[object] = []  # so that no other gets one of their ids
+
+    def read(self) -> tuple[int, tuple[Frame, ...] | None]:
+        """Return the number of the caller's stack and, the first time, that of `read_stack`."""
+        frames = [*walk_frames(sys._getframe(1))]
+        key = waiting.get(), *[(id(frame.f_code), frame.f_lasti) for frame in frames]
+        if (number := self._numbers.get(key)) is not None:
+            return number, None
+        self._codes += (frame.f_code for frame in frames)
+        return self._numbers.setdefault(key, len(self._numbers)), read_stack()
 
 
 def cut_stack(frames: Iterable[Frame]) -> tuple[Frame, ...]:

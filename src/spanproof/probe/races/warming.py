@@ -22,6 +22,22 @@ class Loaded(NamedTuple):
     modules: list[str]
     patterns: list[tuple[str, int]]
 
+    @classmethod
+    def begin(cls) -> Loaded:
+        """Return as much of what is there now as `list_later` needs."""
+        return cls([next(reversed(sys.modules))], _list_patterns())
+
+    def list_later(self) -> Loaded:
+        """Return what has come since `begin`. Older patterns would push it out of the cache."""
+        modules, known = [], set(self.patterns)
+        for name, module in reversed(sys.modules.copy().items()):
+            if name in self.modules:
+                break
+            path = vars(module).get("__file__") if type(module) is type(sys) else None
+            if path and rank_path(path) > APPLICATION:
+                modules.append(name)
+        return Loaded(modules, [pattern for pattern in _list_patterns() if pattern not in known])
+
     def load(self) -> None:
         for name in self.modules:
             with suppress(Exception):
@@ -44,13 +60,5 @@ def connect_early(heap: Heap, connections: set[int]) -> None:
             engine.raw_connection().close()
 
 
-def list_loaded(last_module: str) -> Loaded:
-    """The modules are those that came after this one."""
-    modules = []
-    for name, module in reversed(sys.modules.copy().items()):
-        if name == last_module:
-            break
-        path = vars(module).get("__file__") if type(module) is type(sys) else None
-        if path and rank_path(path) > APPLICATION:
-            modules.append(name)
-    return Loaded(modules, [key[1:] for key in [*vars(re)["_cache"]] if key[0] is str])
+def _list_patterns() -> list[tuple[str, int]]:
+    return [key[1:] for key in [*vars(re)["_cache"]] if key[0] is str]

@@ -1,10 +1,11 @@
-"""The life of a worker: it confines itself, installs the hooks, and calls one function."""
+"""The life of a worker: it confines itself, installs the hooks, and calls its function."""
 
 from __future__ import annotations
 
 import _socket
 import asyncio
 import faulthandler
+import fcntl
 import inspect
 import os
 import posix
@@ -15,7 +16,8 @@ import sys
 import tempfile
 import threading
 import traceback
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any, Final, NamedTuple
 
@@ -26,6 +28,7 @@ from .gate import Gate
 from .heap import Heap
 from .hooks import (
     caches,
+    clocks,
     django,
     effects,
     files,
@@ -36,12 +39,12 @@ from .hooks import (
     threads,
 )
 from .mocks import Attributes, set_attributes
-from .model import Answer, NotReplayedError
-from .processes import Channel
+from .model import Answer, NotReplayedError, Start
+from .processes import Channel, read_file
 from .sandbox.confining import confine
 from .sandbox.inheritance import replace_descriptors
 from .sandbox.system_calls import end_with_parent
-from .warming import connect_early, list_loaded
+from .warming import Loaded, connect_early
 
 STACK_SIGNAL: Final = signal.SIGUSR2  # the thread that gets it writes its stack, and all end
 _HOOKS: Final = {
@@ -64,49 +67,100 @@ class Setting(NamedTuple):
     connections: set[int]  # for `connect_early`; the first workers fill it
     is_warm: bool = False
     has_test_objects: bool = True  # which `instances` keeps current
+    is_kept: bool = False  # whether a worker stays for further runs, if it can
+    needs_thread: bool = False  # the forking one is within a request, with its session and context
 
     def name_stack_file(self, process: int) -> str:
         return f"{self.folder}/stack-{process}"
 
 
 def work(name: str, function: Callable[[], object], channel: Channel, setting: Setting) -> None:
-    """The function begins with the reply to "ready"."""
+    """It calls the function whenever the supervisor replies with a `Start`."""
     gate = Gate(name, channel, setting.scratch, setting.locks)
-    last_module = next(reversed(sys.modules))
-    try:
+    loaded = None if setting.is_warm else Loaded.begin()
+    with _report_errors(gate):
         _enter_sandbox(channel, setting)
         stack_file = os.open(setting.name_stack_file(os.getpid()), os.O_WRONLY | os.O_CREAT, 0o600)
         faulthandler.register(STACK_SIGNAL, stack_file, all_threads=False, chain=True)
         tempfile.tempdir = os.environ["TMPDIR"] = f"{setting.scratch}/temporary"
-        ImportWatcher(_HOOKS, lambda module, loaded: _HOOKS[module](loaded, gate)).start()
+        ImportWatcher(_HOOKS, lambda library, module: _HOOKS[library](module, gate)).start()
         threads.restart(setting.heap)
         connect_early(setting.heap, setting.connections)
-        seed, changes, is_request = gate.ask("ready")  # until now, another run may be going on
-        files.redirect_files(gate, setting.folder, setting.aliases)
-        set_attributes(setting.mocks)
-        random.seed(f"{name} {seed}")
-        if numpy := sys.modules.get("numpy.random"):
-            numpy.seed(random.getrandbits(32))
-        gate.before_request += [partial(sqlalchemy.end_reading, setting.heap, gate)]
-        if is_request:  # not yet, so that its URL and its data stay the same
-            gate.before_request += [partial(instances.refresh, setting.heap, changes)]
+        serve = partial(_serve, function, gate, channel, setting, loaded)
+        if setting.needs_thread:
+            gate.locks.idle.add(threading.get_ident())
+            thread = threading.Thread(target=serve, daemon=False)
+            thread.start()
+            thread.join()
         else:
-            instances.refresh(setting.heap, changes)
-        before = set(threading.enumerate())
-        answer = _call(function, gate)._replace(has_request=gate.has_request)
-        if full := describe_full_disk(gate.crash):
-            raise full  # noqa: TRY301 - as any refusal
-        if gate.crash and answer.is_failure:
-            answer = answer._replace(error=read_error(gate.crash).error)
-        threads.finish(set(threading.enumerate()) - before)
-        if not setting.is_warm:
-            gate.send("loaded", list_loaded(last_module), gate.connections)
-        _release_locks(channel)
-        gate.ask("answer", answer, gate.effects)
+            serve()
+
+
+@contextmanager
+def _report_errors(gate: Gate) -> Iterator[None]:
+    try:
+        yield
     except NotReplayedError as error:
         gate.send("refusal", error)
     except Exception:  # noqa: BLE001 - the program shows it
         gate.send("refusal", describe_own_failure())
+
+
+def _serve(
+    function: Callable[[], object],
+    gate: Gate,
+    channel: Channel,
+    setting: Setting,
+    loaded: Loaded | None,
+) -> None:
+    with _report_errors(gate):
+        start = gate.ask("ready", threading.get_native_id())  # another run may have been going on
+        files.redirect_files(gate, setting.folder, setting.aliases)
+        set_attributes(setting.mocks)
+        if start.shift_ns:
+            clocks.shift_clock(gate)
+        own_threads, own_files = set(threading.enumerate()), _list_open_files()
+        while True:
+            _begin_run(gate, setting, start)
+            answer = _call(start.function or function, gate)
+            has_ended = threads.finish(set(threading.enumerate()) - own_threads)
+            if loaded:
+                gate.send("loaded", loaded.list_later(), gate.connections)
+            # What it has left behind would belong to the data of this run, or hold up the other.
+            can_go_on = setting.is_kept and has_ended and not gate.locks.list_held()
+            if not (can_go_on := can_go_on and _list_open_files() <= own_files):
+                _release_locks(channel)
+            start = gate.ask("answer", answer, gate.effects, can_go_on)
+
+
+def _begin_run(gate: Gate, setting: Setting, start: Start) -> None:
+    gate.begin_run(start.shift_ns)
+    random.seed(f"{gate.name} {start.seed}")
+    if numpy := sys.modules.get("numpy.random"):
+        numpy.seed(random.getrandbits(32))
+    gate.before_request += [partial(sqlalchemy.end_reading, setting.heap, gate)]
+    if start.is_request:  # not yet, so that its URL and its data stay the same
+        gate.before_request += [partial(instances.refresh, setting.heap, start.changes)]
+    else:
+        instances.refresh(setting.heap, start.changes)
+
+
+def _list_open_files() -> set[str]:
+    """Return those that have a path, unlike sockets and pipes. A log does not count."""
+    paths = set()
+    for descriptor in posix.listdir("/proc/self/fd"):
+        with suppress(OSError):  # that of the listing itself is closed
+            path = posix.readlink(f"/proc/self/fd/{descriptor}")
+            if path.startswith("/") and not path.startswith("/dev/") and not _is_log(descriptor):
+                paths.add(path)
+    return paths
+
+
+def _is_log(descriptor: str) -> bool:
+    """Return whether it can only append, and holds no lock. Source: proc_pid_fdinfo(5)."""
+    flags = fcntl.fcntl(int(descriptor), fcntl.F_GETFL) & (os.O_ACCMODE | os.O_APPEND)
+    is_locked = b"\nlock:" in read_file(f"/proc/self/fdinfo/{descriptor}")
+    return flags == os.O_WRONLY | os.O_APPEND and not is_locked
 
 
 def describe_own_failure() -> NotReplayedError:
@@ -127,9 +181,7 @@ def _enter_sandbox(channel: Channel, setting: Setting) -> None:
         send()
         raise NotReplayedError(
             f"this system cannot confine a replay ({error.strerror})",
-            test_hint=(
-                "run the test on Linux 5.7 or later, where seccomp's user notifications are allowed"
-            ),
+            "use Linux 5.7 or later, where seccomp's user notifications are allowed",
         ) from None
     send([(_socket.SOL_SOCKET, _socket.SCM_RIGHTS, struct.pack("i", listener))])
     os.close(listener)
@@ -143,6 +195,15 @@ def _release_locks(channel: Channel) -> None:
 
 
 def _call(function: Callable[[], object], gate: Gate) -> Answer:
+    answer = _read_answer(function, gate)._replace(has_request=gate.has_request)
+    if full := describe_full_disk(gate.crash):
+        raise full
+    if gate.crash and answer.is_failure:
+        return answer._replace(error=read_error(gate.crash).error)
+    return answer
+
+
+def _read_answer(function: Callable[[], object], gate: Gate) -> Answer:
     async def wait(work: Awaitable[object]) -> object:
         result = await work
         await threads.finish_tasks()

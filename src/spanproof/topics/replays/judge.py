@@ -13,15 +13,14 @@ from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.durations import plural
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.harm import Impact
-from spanproof.findings.replays import BY_HARM, FORMAT, HARMLESS, Proof
+from spanproof.findings.replays import BY_HARM, FORMAT, HARMLESS, Extent, Proof, describe_skip
 from spanproof.probe.files import find_installed, rank_file
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
 from spanproof.topics.replays.codes import CODES
 from spanproof.topics.replays.records import Stored, list_records
 
-_NAMED_MAX: Final = 3  # routes that were skipped for one reason
-_REASONS_MAX: Final = 8
+_REASONS_MAX: Final = 12
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
@@ -32,16 +31,19 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
 def analyse(limit: int | None) -> Steps[Judgement]:
     stored: list[Stored] = yield from collect(_read_part, add)
     best: dict[tuple[str, str, bool], tuple[tuple[int, int], Finding]] = {}
-    skipped: dict[str, dict[str, None]] = {}
+    skipped: dict[tuple[str, Extent], dict[str, None]] = {}
+    proofs = [one.record.proof for one in stored if one.record and one.record.proof]
+    proven = {route for proof in proofs for route in proof.routes}
     tried = [one.record.tried for one in stored if one.record and one.record.tried]
     for position, service, record, number in sorted(stored, key=lambda one: one.row):
         if number != FORMAT:
             reason = f"its record has format {number}, which needs a later version of spanproof"
-            skipped.setdefault(reason, {})["a replay"] = None
+            skipped.setdefault((reason, ""), {})["a replay"] = None
         elif record is None:
-            skipped.setdefault("its record cannot be read", {})["a replay"] = None
+            skipped.setdefault(("its record cannot be read", ""), {})["a replay"] = None
         elif record.skipped:
-            skipped.setdefault(record.skipped, {})[record.route] = None
+            extent: Extent = "part" if record.route in proven else record.extent
+            skipped.setdefault((record.skipped, extent), {})[record.route] = None
         elif proof := record.proof:
             rank = record.version, -BY_HARM.index(proof.code)
             key = service, proof.key, proof.code == HARMLESS
@@ -68,14 +70,11 @@ def _read_part(part: Recording) -> list[Stored]:
     return [one._replace(row=int(part.positions[one.row])) for one in list_records(part)]
 
 
-def _list_gaps(skipped: dict[str, dict[str, None]]) -> Iterator[str]:
-    for reason, routes in [*skipped.items()][:_REASONS_MAX]:
-        names = [*filter(None, routes)]
-        more = f" and {len(names) - _NAMED_MAX:,} more" * (len(names) > _NAMED_MAX)
-        verb = "were" if len(names) > 1 else "was"
-        yield f"{', '.join(names[:_NAMED_MAX])}{more} {verb} not raced: " * bool(names) + reason
+def _list_gaps(skipped: dict[tuple[str, Extent], dict[str, None]]) -> Iterator[str]:
+    for (reason, extent), routes in [*skipped.items()][:_REASONS_MAX]:
+        yield describe_skip([*filter(None, routes)], extent, reason)
     if n := sum(map(len, [*skipped.values()][_REASONS_MAX:])):
-        yield f"not raced for other reasons: {plural(n, 'more route')}"
+        yield f"not fully raced for other reasons: {plural(n, 'more route')}"
 
 
 def _describe(proof: Proof, service: str, position: int) -> Finding:

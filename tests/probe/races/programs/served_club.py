@@ -6,6 +6,8 @@ Each `# fix:` has the text that replaces its line.
 import os
 import socket
 import sys
+import time
+from types import SimpleNamespace
 
 import django
 from django.conf import settings
@@ -209,7 +211,42 @@ def rename_locker(request, pk):
     return answer()
 
 
+_remembered = {"calls": 0, "vouchers": {}}
+
+
+def visit_often(request, pk):
+    """A limit in memory, which one run of a replay does not reach."""
+    _remembered["calls"] += 1
+    return answer(429) if _remembered["calls"] > 2 else visit(request, pk)
+
+
+def redeem_once(request, pk):
+    """What it remembers would be untrue after the data are restored."""
+    if pk not in _remembered["vouchers"]:
+        _remembered["vouchers"][pk] = redeem(request, pk)
+        return _remembered["vouchers"][pk]
+    return answer(409)
+
+
+def redeem_in_time(request, pk):
+    """Its link lives for a minute."""
+    if time.time() > float(request.POST["sent"]) + 60:
+        return answer(410)
+    return redeem(request, pk)
+
+
+def let_an_hour_pass_in_forks():
+    """As if each fork had waited so long for its turn."""
+    from _spanproof_probe.races.hooks.clocks import shift_clock
+
+    shift_clock(clock := SimpleNamespace(shift_ns=0))
+    os.register_at_fork(after_in_child=lambda: setattr(clock, "shift_ns", 3600 * 10**9))
+
+
 urlpatterns = [
+    path("members/<int:pk>/often", visit_often),
+    path("vouchers/<int:pk>/once", redeem_once),
+    path("vouchers/<int:pk>/soon", redeem_in_time),
     path("vouchers/<int:pk>/redeem", redeem),
     path("vouchers/<int:pk>", withdraw),
     path("seats", book),
@@ -235,4 +272,6 @@ if __name__ == "__main__":
         make_tables()
         make_rows()
     connection.close()
+    if os.environ.get("SLOW_FORKS"):
+        let_an_hour_pass_in_forks()
     execute_from_command_line(sys.argv)

@@ -15,11 +15,13 @@ import msgspec
 import pytest
 from tests.support.race_plans import make_proof, make_result, make_visit, update
 
-from spanproof.findings.replays import Record
+from spanproof.findings.replays import Record, describe_skip
 from spanproof.probe.races.model import NotReplayedError
 from spanproof.probe.races.serving.messages import DevChannel, Result
 from spanproof.serve.dev.races import coordinating, following
 from spanproof.serve.dev.races.coordinating import Coordinator, Progress
+from spanproof.serve.dev.races.explaining import KILLED, OBSTACLES, SKIPPED
+from spanproof.serve.dev.races.planning import Obstacle
 
 pytestmark = pytest.mark.every_case
 
@@ -27,6 +29,7 @@ PAY, RENAME, CLOSE = "POST /pay", "POST /rename", "POST /close"
 FEE, NAME = update(fee="35"), update(name="new")
 RACE, PROOF = "any race", make_proof((PAY, PAY))
 CLEAN, END = "remove the copies", "end"
+FAILS = OBSTACLES[Obstacle.SERVER_ERROR]
 NOW_NS = 10**18
 wait_for = coordinating._wait_for
 
@@ -183,14 +186,51 @@ def test_the_fork_of_a_request_that_only_reads_ends_at_once(dev):
 
 
 def test_a_fork_keeps_its_copies_only_for_jobs_in_a_row_on_the_same_data(dev):
-    pay, rename = dev.send(PAY), dev.send(RENAME)
+    pay = dev.send(PAY)
     dev.send(PAY, 2, writes=(), status=409)
     dev.answer(pay, changes=[FEE], n_places=3)
     assert pay.hear_briefly() == ["/pay/1 /pay/1", CLEAN, "/pay/1 /pay/1"]  # for the last place
     dev.answer(pay)
+    rename = dev.send(RENAME)
     assert (pay.hear_briefly(), rename.hear()) == (["/pay/1 /pay/2"], [])
     dev.answer(pay)
     assert (pay.hear(), rename.hear_briefly()) == ([CLEAN], ["/rename/1 /rename/1"])
+
+
+def test_a_pair_gets_the_time_of_its_later_request(dev):
+    pay = dev.send(PAY, time_ns=5)
+    dev.send(PAY, 2, writes=(), status=409, time_ns=8)
+    dev.answer(pay)
+    assert [job.time_ns for job in pay.hear()] == [5, 8]
+
+
+def test_a_refused_request_waits_for_an_earlier_one_whose_fork_is_still_reading(dev):
+    slow, visit = dev.connect(), make_visit(PAY)
+    dev.send(PAY, 2, writes=(), status=409, previous=visit.span_id)
+    dev.tell(slow, visit)
+    dev.answer(slow)
+    assert slow.hear_briefly() == ["/pay/1 /pay/1", "/pay/1 /pay/2"]
+
+
+def test_nothing_waits_for_a_request_that_is_still_running_or_for_a_dead_fork(dev):
+    stream, pay = dev.connect(), dev.send(PAY)
+    dev.answer(pay)
+    assert len(dev.send(RENAME, previous=pay.visit.span_id).hear()) == 1
+    dev.answer(dev.forks[-1])
+    close = dev.send(CLOSE, previous="lost")
+    assert close.hear() == []
+    stream.close()
+    dev.settle()
+    assert len(close.hear()) == 1
+
+
+def test_the_rest_will_take_as_long_as_the_jobs_so_far(start):
+    dev = start(2)
+    forks = [dev.send(f"POST /{number}") for number in range(6)]
+    assert dev.coordinator.read_progress().seconds_left == 0
+    dev.seconds = 10
+    dev.answer(forks[0])
+    assert dev.shown[-1][3:] == (5, 30)  # three rounds
 
 
 @pytest.mark.parametrize(("n_cores", "n_busy", "n_quiet"), [(1, 1, 1), (2, 1, 2), (8, 3, 4)])
@@ -249,7 +289,17 @@ def test_a_proof_is_stored_with_the_service_and_the_time_of_its_request(start):
 
 def test_a_race_that_was_proven_before_an_error_is_stored_too(dev):
     dev.answer(dev.send(PAY), RACE, error=NotReplayedError("it is slow"))
-    assert dev.list_records() == [Record(PAY, 1, PROOF), Record(PAY, skipped="it is slow")]
+    assert dev.list_records() == [
+        Record(PAY, 1, PROOF),
+        Record(PAY, skipped="it is slow", extent="part"),
+    ]
+    assert dev.shown[-1].n_requests == 1
+
+
+def test_a_route_that_was_raced_is_not_called_unraced_for_another_request(dev):
+    dev.answer(dev.send(PAY))
+    dev.send(PAY, status=500)
+    assert [record.extent for record in dev.list_records()] == ["part"]
 
 
 @pytest.mark.parametrize(
@@ -272,7 +322,7 @@ def test_after_an_edit_the_proven_pair_runs_first_in_the_new_fork(dev, error, ve
 def test_each_reason_is_stored_and_shown_once_for_each_route(dev):
     for route in (PAY, PAY, RENAME):
         dev.send(route, status=500)
-    reason = "it fails even without a race"
+    reason = FAILS
     assert dev.list_skips() == [(PAY, reason), (RENAME, reason)]
     assert dev.warnings == [f"{route} was not raced: {reason}" for route in (PAY, RENAME)]
 
@@ -288,7 +338,7 @@ def test_a_pair_that_cannot_be_raced_is_named_by_both_routes(dev):
     dev.answer(pay, changes=[FEE])
     dev.answer(dev.send(RENAME), changes=[NAME])
     dev.answer(pay, error=NotReplayedError("uses MySQL", workers=("B",)))
-    assert dev.warnings == [f"{PAY} with {RENAME} was not raced: it uses MySQL"]
+    assert dev.warnings == [describe_skip([f"{PAY} with {RENAME}"], "pair", "it uses MySQL")]
 
 
 @pytest.mark.parametrize(("free_bytes", "n_skips"), [(500, 0), (499, 1), (None, 1)])
@@ -296,7 +346,7 @@ def test_no_fork_is_added_once_half_of_the_free_memory_is_gone(dev, free_bytes, 
     dev.send(PAY)
     dev.free_bytes = free_bytes
     assert dev.send(RENAME).hear() == [END] * n_skips
-    reason = "too many others were waiting, so send it again later"
+    reason = OBSTACLES[Obstacle.TOO_MANY_FORKS]
     assert dev.list_skips() == [(RENAME, reason)] * n_skips
 
 
@@ -313,7 +363,7 @@ def test_a_fork_that_is_killed_or_talks_nonsense_costs_only_its_own_jobs(dev, ha
     pay, rename = dev.send(PAY), dev.send(RENAME)
     harm(pay)
     dev.settle()
-    assert dev.warnings == [f"{PAY} was not raced: the process that was to replay it was killed"]
+    assert dev.warnings == [describe_skip([PAY], "", KILLED)]
     assert rename.hear_briefly() == ["/rename/1 /rename/1"]
 
 
@@ -328,7 +378,7 @@ def test_a_result_that_cannot_be_stored_costs_only_its_pair(dev):
     dev.is_store_broken = True
     dev.answer(pay, RACE)
     (warning,) = dev.warnings
-    assert f"{PAY} was not raced: spanproof failed (please report this): KeyError" in warning
+    assert "spanproof failed (please report this): KeyError" in warning
     assert len(rename.hear()) == 1
 
 
@@ -366,7 +416,7 @@ def test_a_fork_that_connects_just_at_the_end_is_heard(dev):
     gone.close()
     late.send(make_visit(PAY, status=500))
     dev.end({1: late.close})
-    assert dev.list_skips() == [(PAY, "it fails even without a race")]
+    assert dev.list_skips() == [(PAY, FAILS)]
 
 
 def test_it_goes_on_without_work_while_the_application_runs(dev):
@@ -386,7 +436,7 @@ def test_a_fork_that_does_not_end_is_left_after_20_seconds(dev):
 def test_ctrl_c_skips_the_rest_which_is_stored_without_a_warning(dev):
     forks = dev.send(PAY), dev.send(RENAME)
     dev.end({1: dev.coordinator.skip, 2: forks[0].close, 3: forks[1].close})
-    assert dev.list_skips() == [(PAY, "you skipped it"), (RENAME, "you skipped it")]
+    assert dev.list_skips() == [(PAY, SKIPPED), (RENAME, SKIPPED)]
     assert dev.warnings == []
 
 
@@ -400,6 +450,6 @@ def test_its_own_failure_is_reported_and_ends_the_forks(dev):
 
 def test_a_run_without_writes_says_so(dev):
     dev.end()
-    nothing = Record(skipped="no request wrote to a database, so nothing was raced")
+    nothing = Record(skipped=coordinating._NOTHING_RACED)
     assert dev.list_records() == [nothing, Record(tried=(0, 0, 0))]
     assert dev.spans[0]["service"] == "default"

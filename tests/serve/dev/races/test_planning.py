@@ -6,6 +6,7 @@ from hypothesis import strategies as st
 from tests.support.race_plans import LATER, delete, insert, make_visit, update
 
 from spanproof.probe.races.model import NotReplayedError
+from spanproof.probe.races.reasons import TOO_SLOW
 from spanproof.probe.races.serving.messages import Job, Result
 from spanproof.serve.dev.races import planning
 from spanproof.serve.dev.races.planning import Candidate, Obstacle, Planner, Purpose, Task
@@ -177,11 +178,35 @@ def test_two_more_of_a_kind_look_for_partners(app):
     assert app.list_purposes()[4:] == [DOUBLE, PAIR, ALONE, PAIR, ALONE, PAIR]
 
 
-def test_a_repeated_request_looks_for_partners_only_while_its_rows_are_unknown(app):
+def test_a_repeated_request_is_examined_once_however_soon_it_comes(app):
     app.send("charge", CHARGE)
-    assert app.use("charge", CHARGE) == []  # and it is no partner of itself
+    assert app.use("charge", CHARGE) == []
     app.use("charge", CHARGE)
-    assert app.list_purposes() == [DOUBLE, ALONE]
+    assert app.list_purposes() == [DOUBLE]
+
+
+@given(st.permutations(range(6)))
+def test_the_pairs_do_not_depend_on_the_order_in_which_the_tasks_end(order):
+    changes = [update(**{("name", "fee", "plan")[n % 3]: "new"}) for n in range(6)]
+    patient, hasty = Application(), Application()
+    expected = [pair for n in range(6) for pair in patient.use(f"route{n}", changes[n])]
+    for n in range(6):
+        hasty.send(f"route{n}", changes[n])
+    doubles = [hasty.planner.take(None, []) for _ in range(6)]
+    for n in order:
+        hasty.planner.finish(doubles[n], Result(changes=(changes[n],)))
+        hasty._release()
+    assert sorted(hasty.work()) == sorted(expected)
+    assert len(expected) == 12
+
+
+def test_a_killed_fork_does_not_hold_up_the_pairs_of_later_ones(app):
+    for route, change in ("lost", RENAME), ("rename", RENAME), ("charge", CHARGE):
+        app.send(route, change)
+    lost = app.planner.take(None, [])
+    assert app.work() == []
+    app.planner.drop(lost.host)
+    assert app.work() == ["rename/1 charge/1"]
 
 
 def test_in_a_suite_only_the_first_of_a_kind_looks_for_partners(app):
@@ -228,11 +253,22 @@ def test_then_come_those_with_few_partners_and_those_that_change_more(app):
     assert list_chosen(app) == ["wide", "narrow", "chooser"]
 
 
-def test_a_request_whose_replay_fails_gets_no_partners_and_no_limit(app):
+@pytest.mark.parametrize(
+    ("result", "purposes"),
+    [
+        (Result(error=NotReplayedError("uses MySQL", workers=("A",))), []),
+        (Result(changes=(CHARGE,), does_apply=False, error=NotReplayedError("answers 403")), []),
+        (Result(changes=(CHARGE,), error=NotReplayedError("only 3 of 9")), [PAIR]),
+        (Result(error=NotReplayedError("connects", workers=("B",))), [ALONE, PAIR]),
+        (Result(error=NotReplayedError("hangs", workers=("A",), kind=TOO_SLOW)), [ALONE, PAIR]),
+    ],
+)
+def test_a_failed_double_click_costs_its_pairs_only_if_they_would_fail_too(app, result, purposes):
     app.use("rename", RENAME)
     app.send("charge", CHARGE)
-    app.work(error=NotReplayedError("uses MySQL"), n_places=3)
-    assert app.list_purposes() == [DOUBLE, DOUBLE]
+    app.planner.finish(app.planner.take(None, []), result)
+    app.work()
+    assert app.list_purposes() == [DOUBLE, *purposes]
 
 
 def test_a_pair_that_does_not_apply_moves_to_the_later_fork_once(app):
@@ -380,9 +416,10 @@ def make_task(purpose, host=None, version=1, **fields):
     return Task(purpose, host, host, Candidate(make_visit("second"), version), **fields)
 
 
-def test_new_code_runs_first_then_the_last_fork_and_then_tasks_by_purpose(app):
+def test_new_code_runs_first_then_every_double_click_and_then_the_last_fork(app):
     last = make_task(PAIR)
-    tasks = [make_task(PAIR, version=2), last, *map(make_task, Purpose), make_task(PAIR)]
+    others = [*map(make_task, Purpose)]
+    tasks = [make_task(PAIR, version=2), *others[:2], last, *others[2:], make_task(PAIR)]
     app.planner.waiting += [*reversed(tasks[:-1]), tasks[-1]]
     assert [app.planner.take(last.host, []) for _ in range(9)] == [*tasks, None]
 

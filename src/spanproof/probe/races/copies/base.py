@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from ..model import Change, NotReplayedError, Row, Value
+from ..reasons import TOO_LARGE
 from ..sandbox.supervising import Address
 
 ROWS_MAX: Final = 100_000
@@ -62,6 +63,10 @@ class Copy:
     def is_connected(self, _worker: int, /) -> bool:
         return False
 
+    def has_locks(self, _worker: int, /) -> bool:
+        """Whether a session of that worker holds a lock, as every open transaction does."""
+        return False
+
 
 class Table(NamedTuple):
     """`key` has the columns of the primary key, if there is one."""
@@ -96,6 +101,7 @@ def check_size(name: str, n_rows: int = 0, n_bytes: int = 0) -> None:
         raise NotReplayedError(
             f"the database {name} is too large to copy: it has more than {limit}",
             test_hint="use a test database with only the rows that the requests need",
+            kind=TOO_LARGE,
         )
 
 

@@ -17,8 +17,8 @@ from .base import Copy, Route, subtract
 from .postgres_clients import ServerError, quote
 from .postgres_reach import find_in_definition, find_in_routine
 from .postgres_schema import FUNCTIONS, RELATIONS, SCHEMAS
-from .postgres_server import Original
-from .postgres_snapshot import Relation, Snapshot, evaluate, read_sequences
+from .postgres_server import EmptyCopy, Original
+from .postgres_snapshot import Relation, Snapshot, evaluate, list_used, read_sequences
 
 DISARMED: Final = "spanproof_disarmed"  # as the name of a constraint, it marks our own error
 GIVE_CREATEROLE: Final = (
@@ -30,18 +30,18 @@ _TRIGGERS: Final = """SELECT json_build_array(tgrelid::regclass::text, quote_ide
     FROM pg_trigger WHERE tgenabled IN ('O', 'A') AND (NOT tgisinternal OR tgconstraint = 0)"""
 _REFRESHES: Final = f"""SELECT 'REFRESH MATERIALIZED VIEW ' || oid::regclass v
     FROM {RELATIONS} c WHERE relkind = 'm' ORDER BY oid"""
+_OBJECTS: Final = f"SELECT oid v FROM {RELATIONS} c ORDER BY oid"
 _CONSTRAINTS: Final = f"""SELECT json_build_array(
         (SELECT oid::regclass::text FROM pg_class WHERE oid = conrelid AND NOT relhassubclass),
         format('ALTER %s DROP CONSTRAINT %I', owner, conname),
         format('ALTER %s ADD CONSTRAINT %I %s NOT VALID',
-            owner, conname, pg_get_constraintdef(oid)),
-        convalidated) v
+            owner, conname, pg_get_constraintdef(oid))) v
     FROM pg_constraint, coalesce('TABLE ' || nullif(conrelid, 0)::regclass,
         'DOMAIN ' || contypid::regtype) owner
     WHERE connamespace IN ({SCHEMAS}) AND coninhcount = 0 AND conparentid = 0
         AND (conrelid IN (SELECT oid FROM {RELATIONS} c WHERE relkind = 'r' OR contype <> 'f')
             OR contypid IN (SELECT oid FROM pg_type WHERE typowner = current_user::regrole))
-        AND (contype IN ('c', 'f') OR NOT convalidated) ORDER BY oid"""
+        AND (contype IN ({{}}) OR NOT convalidated) ORDER BY oid"""
 # Each with its language, its body, and the start of a statement that replaces that.
 _ROUTINES: Final = f"""SELECT json_build_array(pronamespace::regnamespace || '.' || proname,
         lanname, coalesce(nullif(prosrc, ''), substring(pg_get_functiondef(f.oid) FROM '\\n.*')),
@@ -58,7 +58,6 @@ class _Constraint(NamedTuple):
     table: str | None
     dropping: str
     adding: str
-    is_valid: bool
 
 
 def label_session(worker: int) -> str:
@@ -68,15 +67,15 @@ def label_session(worker: int) -> str:
 class PostgresCopy(Copy):
     """It reads and restores only the tables that a run has written."""
 
-    def __init__(self, original: Original, snapshot: Snapshot) -> None:
-        client, login, self._schema = original.create_copy(snapshot)
+    def __init__(self, original: Original, empty: EmptyCopy, snapshot: Snapshot) -> None:
+        client, login, self._schema = self._empty = empty
         self._client, self._sequences = client, snapshot.sequences
         self._relations = {relation.name: relation for relation in snapshot.relations}
         self._rows = dict(zip(self._relations, snapshot.rows))
         client.execute("SET search_path = ''")  # for names as the snapshot has them
         self._triggers, refreshes = client.fetch(_TRIGGERS), client.fetch(_REFRESHES)
-        self._constraints = [_Constraint(*row) for row in client.fetch(_CONSTRAINTS)]
-        client.execute(f"SET search_path = {snapshot.path}")
+        self._path = snapshot.path
+        self._constraints = self._read_constraints("NULL")
         if not login:
             self._disarm_routines()
         self._logs = [table.name for table in snapshot.hidden if not table.has_any_right]
@@ -85,7 +84,8 @@ class PostgresCopy(Copy):
             client.execute(f"REVOKE {rights} ON {name} FROM PUBLIC, CURRENT_USER")
         self._refreshes: list[str] = []
         self._breaks_valid_constraint = False
-        self._load([name for name, rows in self._rows.items() if rows])
+        present = self._read_rows(list(self._relations))  # an earlier owner's, if it has had one
+        self._reload([name for name, rows in self._rows.items() if rows != present[name]])
         for refresh in refreshes:
             with suppress(ServerError):  # it stays unpopulated, so a request that reads it fails
                 client.execute(refresh)
@@ -93,9 +93,17 @@ class PostgresCopy(Copy):
         self._rows = self._read_rows(list(self._relations))  # as this connection writes them
         self._versions = self._read_versions(list(self._relations))
         self._written: list[str] = []
+        self._objects = client.fetch(_OBJECTS)
         tables = frozenset(relation.table.name for relation in snapshot.relations)
         names = tables, frozenset(snapshot.routines)
         self.route = Route(POSTGRESQL, original.copy_name, original.address, *names, login)
+
+    def leave(self) -> EmptyCopy | None:
+        """End our session. Return None if the copy no longer has the definitions that it got."""
+        is_intact = self.route.login == self._empty.login
+        is_intact &= self._client.fetch(_OBJECTS) == self._objects  # a request may create a table
+        self._client.close()
+        return self._empty if is_intact else None
 
     def use_own_role(self) -> None:
         if self.route.login:
@@ -109,14 +117,7 @@ class PostgresCopy(Copy):
 
     def restore(self, key_offset: int) -> None:
         names, self._written = self._written, []
-        for name in names:  # it grows: rows that refer to deleted ones must go too
-            referrers = dict.fromkeys(self._relations[name].referrers)
-            names.extend(own for own in referrers if own not in names and own in self._rows)
-        if names:
-            versions = self._read_versions([name for name in names if not self._rows[name]])
-            names = [name for name in names if self._rows[name] or versions[name]]
-            self._load(names)
-            self._versions.update(self._read_versions(names))
+        self._versions.update(self._read_versions(self._reload(names)))
         settings = (
             f"setval({quote(name)}, {last + key_offset * (last + 2 * key_offset < most)}, {used})"
             for name, most, last, used in self._sequences
@@ -146,14 +147,31 @@ class PostgresCopy(Copy):
     def is_connected(self, worker: int) -> bool:
         return bool(self._client.fetch(_select_sessions(worker)))
 
+    def has_locks(self, worker: int) -> bool:
+        query = f"{_select_sessions(worker)} AND pid IN (SELECT pid FROM pg_lock_status())"
+        return bool(self._client.fetch(query))
+
     def _read_rows(self, names: list[str]) -> dict[str, list[str]]:
-        expressions = (self._relations[name].select_rows() for name in names)
-        return dict(zip(names, evaluate(self._client, expressions)))
+        used = list_used(self._client, names) if names else []
+        expressions = (self._relations[name].select_rows() for name in used)
+        return {name: [] for name in names} | dict(zip(used, evaluate(self._client, expressions)))
 
     def _read_versions(self, names: list[str]) -> dict[str, str | None]:
         """A write changes a table's count or its rows' transaction ids. None means no rows."""
+        used = list_used(self._client, names) if names else []
         version = "(SELECT count(*) || ' ' || sum(xmin::text::bigint) FROM ONLY {})"
-        return dict(zip(names, evaluate(self._client, map(version.format, names))))
+        versions = evaluate(self._client, map(version.format, used))
+        return dict.fromkeys(names) | dict(zip(used, versions))
+
+    def _reload(self, names: list[str]) -> list[str]:
+        """Give these tables their first rows again. Return all that have got them."""
+        for name in names:  # it grows: rows that refer to deleted ones must go too
+            referrers = dict.fromkeys(self._relations[name].referrers)
+            names.extend(own for own in referrers if own not in names and own in self._rows)
+        versions = self._read_versions([name for name in names if not self._rows[name]])
+        if names := [name for name in names if self._rows[name] or versions[name]]:
+            self._load(names)
+        return names
 
     def _disarm_routines(self) -> None:
         """Let each routine that could reach beyond the copy raise an error instead.
@@ -175,15 +193,21 @@ class PostgresCopy(Copy):
 
         Those are added after the rows, and then hold for new ones as they do in the original.
         """
-        constraints = [own for own in self._constraints if own.table in (None, *names)]
-        late = [own for own in constraints if self._breaks_valid_constraint or not own.is_valid]
         try:
-            self._replace_rows(names, late)
+            self._replace_rows(names, [c for c in self._constraints if c.table in (None, *names)])
         except ServerError:
-            if late == constraints:
+            if self._breaks_valid_constraint:
                 raise
             self._breaks_valid_constraint = True
+            self._constraints = self._read_constraints("'c', 'f'")
             self._load(names)
+
+    def _read_constraints(self, kinds: str) -> list[_Constraint]:
+        """Return those that are not valid, and all of these kinds, which take long to read."""
+        self._client.execute("SET search_path = ''")
+        rows = self._client.fetch(_CONSTRAINTS.replace("{}", kinds))
+        self._client.execute(f"SET search_path = {self._path}")
+        return [_Constraint(*row) for row in rows]
 
     def _replace_rows(self, names: list[str], late: list[_Constraint]) -> None:
         """Foreign keys cannot be switched off, but are checked only at the end of a statement.

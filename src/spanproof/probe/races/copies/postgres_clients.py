@@ -18,6 +18,7 @@ from .base import check_local
 
 DISK_FULL, LOCKED = "53100", "55P03"  # Source: PostgreSQL, "Error Codes"
 _STATE_FIELD: Final = ord("C")  # libpq's PG_DIAG_SQLSTATE
+_LOGIN_SECONDS_MAX: Final = 60
 
 
 class ServerError(Exception):
@@ -170,10 +171,12 @@ def connect(driver: str, parameters: dict[str, Any], label: str, database: str =
     try:
         if driver == "asyncpg":
             loop = asyncio.SelectorEventLoop()
-            opening = module.connect(**parameters, timeout=10, statement_cache_size=0)
+            opening = module.connect(
+                **parameters, timeout=_LOGIN_SECONDS_MAX, statement_cache_size=0
+            )
             client = Asyncpg(loop.run_until_complete(opening))
         else:
-            connection = module.connect(**{**parameters, "connect_timeout": 10})
+            connection = module.connect(**{**parameters, "connect_timeout": _LOGIN_SECONDS_MAX})
             connection.autocommit = True
             client = Psycopg(connection) if driver == "psycopg" else Psycopg2(connection)
     except Exception as error:  # noqa: BLE001 - each driver has its own classes

@@ -10,15 +10,15 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final, TypeVar
 
-from ..processes import read_seconds, wait_for_input
+from ..processes import wait_for_input
 from .postgres_clients import LOCKED, Client, ServerError
 from .postgres_schema import HIDDEN, RELATIONS
 
-_PATIENCE_SECONDS: Final = 5
+_TRIES_MAX: Final = 100
 _PAUSE_SECONDS: Final = 0.05
 _LIMITS: Final = (
     "lock_timeout = '1ms'",  # for indexes and views, which LOCK does not cover
-    "statement_timeout = '60s'",
+    "statement_timeout = '300s'",
     "idle_in_transaction_session_timeout = 0",
     "jit = off",
 )
@@ -37,11 +37,11 @@ def lock_tables(client: Client) -> None:
 
 def repeat_while_locked(work: Callable[[], Result]) -> Result:
     """`work` must have released its locks when it raises an error."""
-    deadline = read_seconds() + _PATIENCE_SECONDS
-    while True:
+    for _ in range(_TRIES_MAX - 1):
         try:
             return work()
         except ServerError as error:
-            if error.state != LOCKED or read_seconds() > deadline:
+            if error.state != LOCKED:
                 raise
         wait_for_input([], _PAUSE_SECONDS)
+    return work()

@@ -9,6 +9,7 @@ Functions" and "System Catalogs".
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 from typing import Final
 
 _TOKEN: Final = re.compile(
@@ -66,6 +67,7 @@ _CATALOG_WRITE: Final = re.compile(
 )
 
 
+@lru_cache(1024)
 def find_in_statements(sql: str) -> str:
     """Return the first command, function or catalog by which it could, or ""."""
     return _find(sql, _OF_STATEMENTS, _CALL, _CATALOG_WRITE)

@@ -109,6 +109,14 @@ _REACHING_OUT: Final = f"""
     UNION ALL SELECT format('the function %s in the language %s', proname, lanname)
         FROM {FUNCTIONS} f JOIN pg_language l ON l.oid = prolang
         WHERE NOT lanpltrusted AND lanname <> 'internal'"""
+# Any change of a row gives it another transaction id or another place. Source: "System Columns".
+_CATALOGS: Final = """namespace class attribute attrdef constraint index inherits trigger rewrite
+    policy proc type enum sequence extension foreign_server collation operator auth_members"""
+_STAMP: Final = """(SELECT count(*) || ':' || coalesce(sum(hashtext(xmin::text || ctid::text)), 0)
+    FROM pg_catalog.pg_{})"""
+_VERSION: Final = f"""SELECT concat_ws(' ', pg_postmaster_start_time(), current_database(),
+    current_user, current_setting('is_superuser'),
+    {", ".join(map(_STAMP.format, _CATALOGS.split()))}) v"""
 _ENTRY: Final = r"(?m)^--\n-- Name: .*?; Type: ([A-Z ]+); Schema: .*\n--$"  # as `pg_dump` heads one
 # The first two exist already. An event trigger needs a superuser, and rows never fire it.
 _UNWANTED_ENTRIES: Final = ("SCHEMA", "EXTENSION", "EVENT TRIGGER")
@@ -130,6 +138,11 @@ def list_hidden(client: Client) -> list[HiddenTable]:
     return [HiddenTable(*row) for row in client.fetch(_HIDDEN_TABLES)]
 
 
+def read_version(client: Client) -> str:
+    """Return a text that is the same for as long as the schema and the rights on it are."""
+    return client.fetch(_VERSION)[0]
+
+
 def read_extensions(client: Client) -> list[str]:
     """Return the statements that come first, and need the application's own rights."""
     return [statement for query in _EXTENSIONS for statement in client.fetch(query)]
@@ -140,7 +153,7 @@ def read_schema(client: Client) -> tuple[list[str], str]:
     if found := client.fetch(_REACHING_OUT):
         raise NotReplayedError(
             f"the database has {found[0]}, through which a copy could reach other systems",
-            test_hint="leave that out of the test database",
+            "leave that out of the database for tests and development",
         )
     if found := client.fetch(_NOT_COVERED):
         return [], f"it has the {found[0]}"
@@ -160,7 +173,7 @@ def dump_schema(environment: dict[str, str], hidden: list[HiddenTable]) -> list[
     command += [f"--no-{part}" for part in (*left_out.split(), "password")]
     command += [f"--exclude-table={table.name}" for table in hidden]
     result = subprocess.run(  # noqa: S603 - no text of the user's is run
-        command, env={**os.environ, **environment}, capture_output=True, timeout=60, check=False
+        command, env={**os.environ, **environment}, capture_output=True, timeout=600, check=False
     )
     if result.returncode:
         is_locked = b"LOCK TABLE" in result.stderr  # it quotes the statement that has failed

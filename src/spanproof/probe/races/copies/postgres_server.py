@@ -22,6 +22,7 @@ from .postgres_clients import Client, ServerError, connect, quote, split_address
 from .postgres_locks import lock_tables, repeat_while_locked
 from .postgres_schema import RELATIONS, SCHEMAS, DumpError, dump_schema, leave_out_keys
 from .postgres_snapshot import SETTINGS, Snapshot, begin_reading
+from .shelf import Shelf
 
 _PREFIX: Final = "spanproof_race_"
 # The owner of a copy keeps a session open under the copy's name, from before it creates the copy.
@@ -50,7 +51,7 @@ _ORIGINAL: Final = """SELECT to_jsonb(d) || jsonb_build_object(
                 current_setting('search_path'), '"$user"', quote_ident(current_user)))) v
     FROM pg_database d, pg_roles WHERE datname = current_database() AND rolname = current_user"""
 _SESSION_SETTINGS: Final = (
-    "SET statement_timeout = '60s'",
+    "SET statement_timeout = '300s'",
     "SET lock_timeout = 0",
     "SET idle_in_transaction_session_timeout = 0",
     "SET default_transaction_read_only = off",
@@ -80,33 +81,47 @@ class EmptyCopy(NamedTuple):
     schema: list[str]
 
 
+class Offer(NamedTuple):
+    """What another supervisor needs to go on with a copy. The last two are as in `EmptyCopy`."""
+
+    name: str
+    has_role: bool
+    login: Login | None
+    schema: list[str]
+
+
 class Original:
     """A connection to the application's server, by which a copy is created and dropped.
 
     With the `facts` of an earlier one, it stays out of the application's database if it can. That
     may be gone by now, and a test runner cannot drop it while a session is open.
+    With an `offer`, it is for that copy, whose name its session has from the start.
     """
 
-    def __init__(self, store: Store, facts: dict[str, Any] | None = None) -> None:
+    def __init__(
+        self, store: Store, facts: dict[str, Any] | None = None, offer: Offer | None = None
+    ) -> None:
         _, self._driver, self._parameters = store
-        self.copy_name = _PREFIX + make_id(8)  # and that of the role
+        self.copy_name = offer.name if offer else _PREFIX + make_id(8)  # and that of the role
         self._log_in = partial(connect, self._driver, self._parameters, self.copy_name)
+        self._is_inside = not facts  # the application's database
         try:
             self._client = self._log_in("postgres" if facts else "")
         except ServerError:
             if not facts:
                 raise
-            self._client = self._log_in()
+            self._client, self._is_inside = self._log_in(), True
         self.address = self._client.find_address()
         self.facts = facts or self._client.fetch(_ORIGINAL)[0]
         self.name: str = self.facts["datname"]
-        self.identity = self.facts["started"], self.name  # however the server was addressed
-        self._has_role = False
+        self._has_role = bool(offer and offer.has_role)
 
     def close(self) -> None:
         self._client.close()
 
-    def begin_snapshot(self, ask_program: Callable[..., Snapshot | None]) -> Callable[[], Snapshot]:
+    def begin_snapshot(
+        self, ask_program: Callable[..., Snapshot | None], shelf: Shelf | None = None
+    ) -> Callable[[], Snapshot]:
         """Return a function that reads the data as they are now, whatever is written meanwhile.
 
         If a connection of the program has uncommitted writes, only that one can read them.
@@ -122,7 +137,7 @@ class Original:
         if writers and (snapshot := ask_program(POSTGRESQL, self.name, writers)):
             return lambda: snapshot
         self._client.execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", "SELECT 1")
-        finish_reading = begin_reading(self._client, self.name)
+        finish_reading = begin_reading(self._client, self.name, shelf)
 
         def read() -> Snapshot:
             try:
@@ -134,8 +149,7 @@ class Original:
 
     def create_copy(self, snapshot: Snapshot) -> EmptyCopy:
         """Some definitions need a superuser, so the last attempts do without the temporary role."""
-        if not self._client.is_pooled():  # or the application would get these settings
-            self._client.execute(*_SESSION_SETTINGS)
+        self._prepare_session()
         self._drop_abandoned()
         readers: list[Callable[[], list[str]]] = [partial(self._dump_schema, snapshot)]
         if not snapshot.obstacle:
@@ -154,10 +168,28 @@ class Original:
         reason = f"the schema of the database {self.name} cannot be copied: {cause}"
         raise NotReplayedError(reason, hint)
 
+    def make_offer(self, copy: EmptyCopy) -> Offer | None:
+        """Return None if our session would keep a test runner from dropping its database."""
+        offer = Offer(self.copy_name, self._has_role, copy.login, copy.schema)
+        return None if self._is_inside else offer
+
+    def resume_copy(self, offer: Offer, snapshot: Snapshot) -> EmptyCopy:
+        """Log in to a copy that another supervisor has made. It still has that one's rows."""
+        self._prepare_session()
+        parameters = {**self._parameters, **(offer.login._asdict() if offer.login else {})}
+        client = connect(self._driver, parameters, offer.name, offer.name)
+        _check_database(client, offer.name)
+        client.execute(*_SESSION_SETTINGS, *_list_settings(snapshot))
+        return EmptyCopy(client, offer.login, offer.schema)
+
     def drop_copy(self) -> None:
         self._drop_database(self.copy_name, has_role=self._has_role)
         if self._has_role:
             self._client.execute(f"DROP ROLE IF EXISTS {self.copy_name}")
+
+    def _prepare_session(self) -> None:
+        if not self._client.is_pooled():  # or the application would get these settings
+            self._client.execute(*_SESSION_SETTINGS)
 
     def _drop_abandoned(self) -> None:
         """Remove what killed runs have left. Another start may be doing that too."""
@@ -205,8 +237,7 @@ class Original:
             client = weaker
         else:
             login = None
-        settings = *SETTINGS, "check_function_bodies = off", f"search_path = {snapshot.path}"
-        client.execute(*(f"SET {own}" for own in settings))
+        client.execute(*_list_settings(snapshot))
         for start in range(0, len(schema), 200):  # a transaction can hold only so many locks
             client.execute(*schema[start : start + 200])
         client.execute(*client.fetch(_GRANTS), *client.fetch(_EXEMPTIONS))
@@ -229,11 +260,7 @@ class Original:
             f"ALTER DATABASE {name} ALLOW_CONNECTIONS true",
         )
         client = self._log_in(name)
-        if client.fetch("SELECT current_database() v") != [name]:
-            raise NotReplayedError(
-                "a connection to the copy leads to another database",
-                test_hint="connect to PostgreSQL itself in the tests, not through a pooler",
-            )
+        _check_database(client, name)
         client.execute(*_SESSION_SETTINGS)
         for key, _, value in (setting.partition("=") for setting in facts["settings"]):
             with suppress(ServerError):  # those that need a superuser, such as logging
@@ -275,3 +302,16 @@ class Original:
 
         with closing(self._log_in()) as client:
             return repeat_while_locked(partial(dump, client))
+
+
+def _list_settings(snapshot: Snapshot) -> list[str]:
+    settings = *SETTINGS, "check_function_bodies = off", f"search_path = {snapshot.path}"
+    return [f"SET {setting}" for setting in settings]
+
+
+def _check_database(client: Client, name: str) -> None:
+    if client.fetch("SELECT current_database() v") != [name]:
+        raise NotReplayedError(
+            "a connection to the copy leads to another database",
+            "connect to PostgreSQL itself, not through a pooler",
+        )

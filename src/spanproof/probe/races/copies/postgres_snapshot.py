@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 from .base import ROWS_MAX, Table, check_size
@@ -18,7 +19,9 @@ from .postgres_schema import (
     list_hidden,
     read_extensions,
     read_schema,
+    read_version,
 )
+from .shelf import Shelf
 
 # With these, the text of a value means the same on another connection.
 SETTINGS: Final = (
@@ -76,8 +79,12 @@ class Relation(NamedTuple):
 
 
 class Snapshot(NamedTuple):
-    """`schema` is empty if it needs `pg_dump`, for the reason in `obstacle`."""
+    """`schema` is empty if it needs `pg_dump`, for the reason in `obstacle`.
 
+    `version` changes with any change to the schema, and with some other statements too.
+    """
+
+    version: str
     extensions: list[str]
     schema: list[str]
     obstacle: str
@@ -89,7 +96,7 @@ class Snapshot(NamedTuple):
     sequences: list[SequenceState]
 
 
-def begin_reading(client: Client, name: str) -> Callable[[], Snapshot]:
+def begin_reading(client: Client, name: str, shelf: Shelf | None = None) -> Callable[[], Snapshot]:
     """Lock the tables if they are free, and return a function that reads them.
 
     The locks keep a TRUNCATE from emptying the snapshot meanwhile. The connection is in a
@@ -108,7 +115,7 @@ def begin_reading(client: Client, name: str) -> Callable[[], Snapshot]:
         try:
             if not is_held:
                 lock_tables(client)
-            return _read(client, name)
+            return _read(client, name, shelf)
         finally:
             is_held = False
             client.execute("ROLLBACK TO SAVEPOINT spanproof")
@@ -122,17 +129,37 @@ def begin_reading(client: Client, name: str) -> Callable[[], Snapshot]:
     return finish
 
 
-def _read(client: Client, name: str) -> Snapshot:
-    path = ", ".join(client.fetch(_PATH)) or "''"
-    # Without a path, the server qualifies each name that it prints.
-    client.execute(*(f"SET LOCAL {setting}" for setting in (*SETTINGS, "search_path = ''")))
+def _read(client: Client, name: str, shelf: Shelf | None) -> Snapshot:
+    """The definitions of a large schema take much longer to read than its rows."""
+    path, version = ", ".join(client.fetch(_PATH)) or "''", read_version(client)
+    client.execute(*(f"SET LOCAL {setting}" for setting in SETTINGS))
+    read = partial(_read_definitions, client, version, path)
+    empty, sequences = shelf.remember((version, path), read) if shelf else read()
+    client.execute(f"SET LOCAL search_path = {path}")
+    used = list_used(client, [relation.name for relation in empty.relations])
+    relations = [relation for relation in empty.relations if relation.name in used]
+    _check_size(client, name, relations)
+    rows = dict(zip(used, evaluate(client, (relation.select_rows() for relation in relations))))
+    return empty._replace(
+        rows=[rows.get(relation.name, []) for relation in empty.relations],
+        sequences=_read_states(client, sequences),
+    )
+
+
+def _read_definitions(client: Client, version: str, path: str) -> tuple[Snapshot, list[Any]]:
+    """Return a snapshot without any data, and the expressions for the states of its sequences."""
+    client.execute("SET LOCAL search_path = ''")  # then the server qualifies each name
     relations = [_read_relation(*row) for row in client.fetch(_TABLES) if row[2]]
     definitions = read_extensions(client), *read_schema(client), list_hidden(client)
     routines, sequences = client.fetch(_ROUTINES), client.fetch(_SEQUENCES)
-    client.execute(f"SET LOCAL search_path = {path}")
-    _check_size(client, name, relations)
-    rows = evaluate(client, (relation.select_rows() for relation in relations))
-    return Snapshot(*definitions, path, relations, routines, rows, _read_states(client, sequences))
+    return Snapshot(version, *definitions, path, relations, routines, [], []), sequences
+
+
+def list_used(client: Client, tables: list[str]) -> list[str]:
+    """Return those that have any page. Most of a large schema have none, and need no query."""
+    names = f"unnest(ARRAY[{', '.join(map(quote, tables))}]::text[]) v"
+    used = set(client.fetch(f"SELECT v FROM {names} WHERE pg_relation_size(v::regclass) > 0"))
+    return [table for table in tables if table in used]
 
 
 def read_sequences(client: Client) -> list[SequenceState]:

@@ -12,12 +12,14 @@ from importlib import import_module
 from typing import Any, Final
 
 from ..model import CACHE, NotReplayedError, Store
-from ..processes import fork, kill, read_seconds, wait_for_input
+from ..processes import fork, kill
+from ..reasons import TOO_LARGE
 from ..sandbox.system_calls import end_with_parent
+from ..stopwatch import Stopwatch
 from .base import BYTES_MAX, Copy, Route, check_local
 
 KEYS_MAX: Final = 10_000
-_START_SECONDS_MAX: Final = 10
+_START_SECONDS_MAX: Final = 10  # of the server's own time
 _REACHING_OUT: Final = ("MIGRATE", "REPLICAOF", "SLAVEOF", "CONFIG", "MODULE", "DEBUG")
 
 
@@ -29,7 +31,7 @@ def read_keys(store: Store) -> Keys:
     library = import_module(store.driver)
     check_local("Redis", store.parameters.get("host", ""))
     try:
-        with library.Redis(**store.parameters, socket_timeout=10) as client:
+        with library.Redis(**store.parameters, socket_timeout=60) as client:
             return _dump(client)
     except library.RedisError as error:
         raise NotReplayedError(f"Redis cannot be copied: {error}") from None
@@ -47,13 +49,12 @@ class RedisCopy(Copy):
                 "the requests use Redis, and no redis-server for a private copy is on the path",
                 "install redis-server, in the version of your server or a later one",
             )
-        cleanup.callback(kill, fork(lambda: _run_server(program, path, number)))
-        deadline = read_seconds() + _START_SECONDS_MAX
+        cleanup.callback(kill, server := fork(lambda: _run_server(program, path, number)))
+        watch = Stopwatch(server)
         self._client = self._library.Redis(unix_socket_path=path, db=number)
         while not self._is_ready(path):
-            if read_seconds() > deadline:
+            if not watch.pause(_START_SECONDS_MAX, 0.005):
                 raise NotReplayedError(f"{program} did not start")
-            wait_for_input([], 0.005)
         self.route = Route(CACHE, path, path)
 
     def restore(self, _key_offset: int) -> None:
@@ -85,6 +86,7 @@ def _dump(client: Any) -> Keys:
             f"Redis is too large to copy: the limits are {KEYS_MAX:,} keys and "
             f"{BYTES_MAX // 10**6} MB",
             test_hint="give the tests a Redis of their own",
+            kind=TOO_LARGE,
         )
     keys, batch = sorted(set(client.scan_iter(count=1000))), client.pipeline(transaction=False)
     for key in keys:

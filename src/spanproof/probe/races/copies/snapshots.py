@@ -17,6 +17,7 @@ from .migrating import migrate_postgres, migrate_sqlite
 from .postgres_clients import ServerError
 from .postgres_server import Original
 from .redis import read_keys
+from .shelf import Shelf
 from .sqlite import read_committed_image
 
 Identity = tuple[object, ...]
@@ -43,14 +44,16 @@ def ask_nobody(*_question: object) -> None:
 class Snapshots:
     """A store that cannot be read is an error only for the replays that use it."""
 
-    def __init__(self) -> None:
+    def __init__(self, shelf: Shelf | None = None) -> None:
+        self.shelf = shelf
         self._contents: dict[Identity, Any] = {}
         self._unread: dict[Identity, Callable[[], Any]] = {}
 
     def begin(self, store: Store, ask_program: Ask, *, has_uncommitted: bool = False) -> None:
         """Afterwards the program may write to it. It may change its schema only after `finish`."""
         if (identity := identify_store(store)) not in {*self._contents, *self._unread}:
-            read = _attempt(lambda: _begin(store, ask_program, has_uncommitted=has_uncommitted))
+            begin = partial(_begin, store, ask_program, self.shelf, has_uncommitted=has_uncommitted)
+            read = _attempt(begin)
             self._unread[identity] = read if callable(read) else lambda: read
 
     def finish(self) -> None:
@@ -109,7 +112,7 @@ def _attempt(work: Callable[[], Any]) -> Any:
         return error
 
 
-def _begin(store: Store, ask_program: Ask, *, has_uncommitted: bool) -> Any:
+def _begin(store: Store, ask_program: Ask, shelf: Shelf | None, *, has_uncommitted: bool) -> Any:
     """Return its content, or a function that reads it."""
     if store.system == SQLITE:
         return _read_sqlite(store.parameters, ask_program, has_uncommitted=has_uncommitted)
@@ -117,7 +120,7 @@ def _begin(store: Store, ask_program: Ask, *, has_uncommitted: bool) -> Any:
         return read_keys(store)
     original = Original(store)
     try:
-        read = original.begin_snapshot(ask_program if has_uncommitted else ask_nobody)
+        read = original.begin_snapshot(ask_program if has_uncommitted else ask_nobody, shelf)
     except BaseException:
         original.close()
         raise

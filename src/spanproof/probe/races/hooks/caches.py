@@ -87,6 +87,7 @@ def _run(gate: Gate, method: str, client: Any, args: Any) -> AbstractContextMana
 
 def _share_local_cache(module: Any, gate: Gate) -> None:
     """Its content passes between the workers in a file, so that `cache.add` works as a lock."""
+    at_start: dict[str, bytes] = {}  # by file: the content with which each run begins
 
     @replace(module.LocMemCache, "add", "get", "set", "touch", "incr", "has_key", "delete", "clear")
     def use(original: Callable[..., Any], cache: Any, *args: Any, **kwargs: Any) -> Any:
@@ -94,10 +95,14 @@ def _share_local_cache(module: Any, gate: Gate) -> None:
         name = next((own for own, keys in module._caches.items() if keys is cache._cache), "")
         path = f"{gate.scratch}/cache{hash(name)}"
         with gate.run_command(verb, str(args[0]) if args else "", is_read=verb in _READS):
+            if path not in at_start:
+                at_start[path] = pickle.dumps(parts)
+            shared = at_start[path]
             with suppress(FileNotFoundError):
-                for part, content in zip(parts, pickle.loads(read_file(path))):  # noqa: S301 - ours
-                    part.clear()
-                    part.update(content)
+                shared = read_file(path)
+            for part, content in zip(parts, pickle.loads(shared)):  # noqa: S301 - ours
+                part.clear()
+                part.update(content)
             result = original(cache, *args, **kwargs)
             if verb not in _READS:
                 write_file(path, pickle.dumps(parts))

@@ -13,16 +13,21 @@ from ..copies.base import Route
 from ..gate import Gate, replace
 from ..heap import Heap
 from ..model import DJANGO
+from .clocks import shift_statement
 from .drivers import connect_to_copy
 
 _BASE: Final = "django.db.backends.base.base"
 
 
-def warm_up() -> None:
-    """Import what the first request would, so that not every worker has to."""
+def warm_up(*, has_many_workers: bool = True) -> None:
+    """Import what the first request would, so that not every worker has to.
+
+    To prepare `reverse` takes long, and few requests need it.
+    """
     if _BASE in sys.modules:
         with suppress(Exception):  # the request will raise it again, if it matters
-            _ = import_module("django.urls").get_resolver().reverse_dict
+            resolver = import_module("django.urls").get_resolver()
+            _ = resolver.reverse_dict if has_many_workers else resolver.url_patterns
             for middleware in import_module("django.conf").settings.MIDDLEWARE:
                 import_module(middleware.rpartition(".")[0])
             import_module("django.template").engines.all()
@@ -71,7 +76,8 @@ def _hook_databases(module: Any, gate: Gate) -> None:
     @replace(module.utils.CursorWrapper, "_execute", "_executemany", "callproc")
     def execute(original: Callable[..., Any], cursor: Any, sql: Any, *args: Any, **kw: Any) -> Any:
         with run(cursor.db, sql, is_atomic=not cursor.db.autocommit):
-            return original(cursor, sql, *args, **kw)
+            shifted = shift_statement(sql, routes.get(cursor.db), gate.shift_ns)
+            return original(cursor, shifted, *args, **kw)
 
     @replace(module.BaseDatabaseWrapper, "_commit", "_rollback")
     def end(original: Callable[..., Any], wrapper: Any) -> None:
@@ -83,6 +89,7 @@ def _hook_databases(module: Any, gate: Gate) -> None:
 def _hook_models(module: Any, gate: Gate) -> None:
     """A request may read a row several times. A lock helps only at the read that is then saved."""
     loadings: WeakKeyDictionary[object, int | None] = WeakKeyDictionary()  # by an object's `_state`
+    gate.before_run.append(loadings.clear)
 
     @replace(module.ModelState, "__init__")
     def load(original: Callable[..., Any], state: object) -> None:

@@ -20,6 +20,7 @@ from ..copies.folder import describe_full_disk
 from ..gate import Gate, replace
 from ..heap import Heap
 from ..processes import read_file, write_file
+from ..reasons import TOO_LARGE
 
 FILES_MAX, BYTES_MAX = 2000, 50 * 10**6
 _READ, _LIST, _WRITE, _CREATE = range(4)
@@ -41,8 +42,12 @@ class _Mirror:
         self._gate, self._untouched = gate, (f"{private}/", "/dev/", "/proc/", "/sys/")
         self._root, self._list = f"{gate.scratch}/files", f"{gate.scratch}/claims"
         self._claims: set[str] = set()
-        self._n_files = self._n_bytes = 0
         self._inside = threading.local()  # our own calls are not redirected
+        self._begin_run()
+        gate.before_run.append(self._begin_run)
+
+    def _begin_run(self) -> None:
+        self._n_files = self._n_bytes = 0
         write_file(self._list, b"", os.O_APPEND)
 
     def find(self, path: Any, use: int, folder: int | None = None, *, follows: bool = True) -> Any:
@@ -90,6 +95,7 @@ class _Mirror:
                 f"changes {claimed}, which is too large to copy: the limits are "
                 f"{FILES_MAX:,} files and {BYTES_MAX // 10**6} MB",
                 test_hint="let the application write to an empty folder in this test",
+                kind=TOO_LARGE,
             )
         if os.path.islink(path):
             os.symlink(os.readlink(path), self._root + path)

@@ -13,6 +13,7 @@ from ..gate import Gate, replace
 from ..heap import Heap
 from ..model import SQLALCHEMY
 from ..steps import read_stack
+from .clocks import shift_statement
 from .drivers import connect_to_copy
 
 _unflushed: Final[list[Any]] = []  # the sessions whose changes no copy has
@@ -97,7 +98,7 @@ def _hook_dialect(dialect: Any, gate: Gate) -> None:
     @replace(dialect, "do_execute", "do_executemany", "do_execute_no_params")
     def execute(original: Callable[..., Any], cursor: Any, sql: str, *args: Any, **kw: Any) -> Any:
         with run(sql, kw.get("context") or args[-1]):
-            return original(cursor, sql, *args, **kw)
+            return original(cursor, shift_statement(sql, route, gate.shift_ns), *args, **kw)
 
     @replace(dialect, "do_commit", "do_rollback")
     def end(original: Callable[..., Any], connection: Any) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import io
+import os
 import queue
 import sys
 import threading
@@ -16,14 +17,16 @@ from ...files import USER
 from ...places import rank_path
 from ..gate import Gate, is_locked, replace
 from ..heap import Heap
-from ..processes import read_seconds
 from ..steps import read_stack, waiting
+from ..stopwatch import Stopwatch
 
 _LOCKS: Final = (("_thread", "LockType"), ("_thread", "RLock"), ("asyncio", "Lock"))
 _IDLE_FOR_EVER: Final = ("aiosqlite", "anyio", "asgiref", "concurrent")  # by their libraries
-_BACKGROUND_SECONDS_MAX: Final = 2
+_BACKGROUND_SECONDS_MAX: Final = 2  # of the worker's own time
+_TICK_SECONDS: Final = 0.002
 _portals: Final = ExitStack()
 _futures: Final[list[Future[Any]]] = []
+_unfinished: Final[set[asyncio.Task[Any]]] = set()
 
 
 def list_free_locks(heap: Heap) -> list[Any]:
@@ -54,26 +57,36 @@ def restart(heap: Heap) -> None:
             client.portal = _portals.enter_context(start(**client.async_backend))
 
 
-def finish(started: set[threading.Thread]) -> None:
-    """Wait for the threads of the function, and briefly for daemons that are at work."""
-    deadline = read_seconds() + _BACKGROUND_SECONDS_MAX
-    for thread in started:
-        owner = getattr(getattr(thread, "_target", None) or thread, "__module__", None) or ""
-        if owner.startswith(_IDLE_FOR_EVER):
-            continue
-        thread.join(0.002 if thread.daemon else None)
-        while thread.is_alive() and not _is_idle(thread) and read_seconds() < deadline:
-            thread.join(0.002)
+def finish(started: set[threading.Thread]) -> bool:
+    """Wait for the threads of the function, and briefly for daemons that are at work.
+
+    Return whether all that it has started has ended, its tasks too.
+    """
+    watch = Stopwatch(os.getpid())
+    own = [thread for thread in started if not _name_owner(thread).startswith(_IDLE_FOR_EVER)]
+    for thread in own:
+        thread.join(_TICK_SECONDS if thread.daemon else None)
+        while thread.is_alive() and not _is_idle(thread):
+            if not watch.pause(_BACKGROUND_SECONDS_MAX, _TICK_SECONDS):
+                break
     wait(_futures)
+    _futures.clear()
+    return not (_unfinished or any(thread.is_alive() for thread in own))
 
 
 async def finish_tasks() -> None:
     """The same for the tasks that the user's code has created."""
     codes = {task: getattr(task.get_coro(), "cr_code", None) for task in asyncio.all_tasks()}
-    if own := [
-        task for task, code in codes.items() if code and rank_path(code.co_filename) == USER
-    ]:
-        await asyncio.wait(own, timeout=_BACKGROUND_SECONDS_MAX)
+    own = {task for task, code in codes.items() if code and rank_path(code.co_filename) == USER}
+    watch = Stopwatch(os.getpid())
+    while own and watch.read_seconds() < _BACKGROUND_SECONDS_MAX:
+        _done, own = await asyncio.wait(own, timeout=_TICK_SECONDS)
+        watch.note_tick(_TICK_SECONDS)
+    _unfinished.update(asyncio.all_tasks() - {asyncio.current_task()})
+
+
+def _name_owner(thread: threading.Thread) -> str:
+    return getattr(getattr(thread, "_target", None) or thread, "__module__", None) or ""
 
 
 def _is_idle(thread: threading.Thread) -> bool:

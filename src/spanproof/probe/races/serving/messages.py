@@ -1,7 +1,7 @@
 """What a parked fork and `dev` tell each other.
 
 The fork sends one `Visit`. From then on `dev` sends a `Job` and gets its `Result`, or sends None,
-after which the fork removes its copies until the next job. It ends when the connection does.
+after which the fork gives up its copies until the next job. It ends when the connection does.
 """
 
 from __future__ import annotations
@@ -40,6 +40,8 @@ class Visit(NamedTuple):
     writer    its process, as in the names of the spool's files
     test      the name of the test that has sent it, if any
     handler   the path and the line of its view, if that is known
+    time_ns   when it began, by the application's wall clock, which a test may have set
+    previous  the `span_id` of the last visit of that process that has written
     """
 
     request: Request
@@ -56,6 +58,8 @@ class Visit(NamedTuple):
     span_id: str
     test: str = ""
     handler: tuple[str, int] = ("", 0)
+    time_ns: int = 0
+    previous: str = ""
 
 
 class Job(NamedTuple):
@@ -66,6 +70,7 @@ class Job(NamedTuple):
     n_before      how often to send the first before they race
     data          a file with older data to race on
     save_as       where to save the data if a race is found
+    time_ns       what the wall clock shows when a run begins; with 0, the time is the real one
     """
 
     first: Request
@@ -76,6 +81,11 @@ class Job(NamedTuple):
     n_before: int = 0
     data: str = ""
     save_as: str = ""
+    time_ns: int = 0
+
+    @property
+    def is_symmetric(self) -> bool:
+        return self.first == self.second
 
     @property
     def is_separate(self) -> bool:
@@ -95,6 +105,7 @@ class Result(NamedTuple):
 
     changes         those of the first request alone
     changes_second  those of the second request alone
+    n_schedules     how many were run. They have covered `n_covered` of the `n_listed` ones
     does_apply      whether both requests get as far as their writes on this data
     has_guard       whether the second of a serial order gets another answer than the first
     n_places        how often the first succeeds in a row, if it is then refused; or else 0
@@ -108,6 +119,8 @@ class Result(NamedTuple):
     has_guard: bool = False
     n_places: int = 0
     error: NotReplayedError | None = None
+    n_covered: int = 0
+    n_listed: int = 0
 
 
 class _Reader(pickle.Unpickler):

@@ -11,7 +11,6 @@ import asyncio
 import gc
 import io
 import os
-import select
 import signal
 import sys
 from contextlib import suppress
@@ -21,24 +20,34 @@ from typing import TYPE_CHECKING, Any, Final
 from ... import guard, spool
 from ...objects import peek
 from ...system import Held
+from ..copies.shelf import Shelf
 from ..copies.snapshots import Snapshots
 from ..copies.uncommitted import read_uncommitted
 from ..heap import Heap
 from ..model import NotReplayedError, Store
-from ..processes import Channel, fork, kill, read_seconds, wait_for_input
+from ..processes import Channel, fork, kill, wait_for_input
 from ..replaying import leave_program
 from ..sandbox.system_calls import call_kernel
-from .messages import PROCESS_NAME, DevChannel, Result, Visit
+from ..stopwatch import Stopwatch
+from .messages import PROCESS_NAME, DevChannel, Job, Result, Visit
 from .racing import Site, do_jobs
+from .sending import Origin
 
 if TYPE_CHECKING:
     from .watching import Recording
 
-_SECONDS_MAX: Final = 5  # that a request waits for its fork
+_SECONDS_MAX: Final = 10  # of a fork's own time, for which a request waits
+_SENDING_SECONDS_MAX: Final = 25  # for a large body; gunicorn ends a worker after 30 s
+_TICK_SECONDS: Final = 0.001
 _READING_MAX: Final = 4  # forks that may be reading data at once, each with a connection
 _PR_SET_NAME: Final = 15
+_AGAIN: Final = "send it again while no other request runs"
+_KILLED: Final = (
+    "the process that runs the replay was killed",
+    "free some memory, and send it again",
+)
 
-_reading: Final[list[Channel]] = []  # each is closed by its fork when that has the data
+_reading: Final[list[Fork]] = []  # each closes its channel when it has the data
 
 
 class Fork:
@@ -46,13 +55,11 @@ class Fork:
 
     def __init__(self, recording: Recording) -> None:
         self.stores: list[Store] = []  # that it has
+        self._process = 0
         if peek(sys.modules.get("gevent.monkey"), "saved") or "eventlet.wsgi" in sys.modules:
-            raise NotReplayedError("a fork would go on with all greenlets of gevent or eventlet")
-        for channel in [one for one in _reading if wait_for_input([one.descriptor], 0)]:
-            _reading.remove(channel)
-            channel.close()
-        if len(_reading) >= _READING_MAX:
-            raise NotReplayedError("requests came faster than their data could be copied")
+            reason = "a fork would go on with all greenlets of gevent or eventlet"
+            raise NotReplayedError(reason, "use threads for development")
+        _wait_for_readers()
         collects = gc.isenabled()
         gc.disable()  # the fork must finalise nothing, such as a connection of another thread
         try:
@@ -62,42 +69,68 @@ class Fork:
             finally:
                 theirs.close()
         except OSError as error:
-            raise NotReplayedError(f"the application cannot fork: {error.strerror}") from None
+            reason = f"the application cannot fork: {error.strerror}"
+            raise NotReplayedError(reason, "free some memory, or allow more processes") from None
         finally:
             if collects:
                 gc.enable()
+        with suppress(EOFError):  # the first child has said which process stays, unless it failed
+            self._process = self._channel.receive() if self.has_input() else 0
+        if not self._process:
+            self.close()
+            raise NotReplayedError("its fork did not start", _AGAIN)
 
     def copy(self, stores: list[Store], holders: list[Any]) -> None:
         """Return when the request may write to these. `holders` lead to its connections."""
         self.stores += stores
         with suppress(EOFError):
             self._channel.send(("copy", stores))
-            while wait_for_input([self._channel.descriptor], _SECONDS_MAX):
+            while self.wait():
                 if (message := self._channel.receive()) is None:
                     return
                 self._channel.send(read_uncommitted(Heap(holders), *message))
+        self.close()
+        raise NotReplayedError(f"its data were not copied within {_SECONDS_MAX} s", _AGAIN)
+
+    def wait(self) -> bool:
+        """Return False if it neither sends anything nor ends within the limit."""
+        return Stopwatch(self._process).wait([self._channel.descriptor], _SECONDS_MAX)
+
+    def has_input(self) -> bool:
+        return bool(wait_for_input([self._channel.descriptor], 0))
+
+    def close(self) -> None:
         self._channel.close()
-        raise NotReplayedError(f"its data were not copied within {_SECONDS_MAX} s")
 
     def end(self, visit: Visit | None, stores: list[Store]) -> None:
         """Without a visit, the fork ends."""
-        self._channel.socket.settimeout(_SECONDS_MAX)
+        self._channel.socket.settimeout(_SENDING_SECONDS_MAX)
         with suppress(EOFError, OSError):
             self._channel.send(("end", visit, stores))
             if self.stores:
-                _reading.append(self._channel)
+                _reading.append(self)
                 return
         self._channel.close()
 
 
+def _wait_for_readers() -> None:
+    """If requests come faster than their data are read, they wait. So none is left out."""
+    for reader in [one for one in _reading if one.has_input()]:
+        _reading.remove(reader)
+        reader.close()
+    if len(_reading) >= _READING_MAX:
+        oldest = _reading.pop(0)
+        oldest.wait()
+        oldest.close()
+
+
 def _wait_for_end(child: int) -> None:
-    deadline = read_seconds() + _SECONDS_MAX
+    watch = Stopwatch(child)
     with suppress(ChildProcessError):  # the application may collect all its children
         while not os.waitpid(child, os.WNOHANG)[0]:
-            if read_seconds() > deadline:
+            if not watch.pause(_SECONDS_MAX, _TICK_SECONDS):
                 kill(child)
                 return
-            select.poll().poll(1)
 
 
 def _detach(recording: Recording, program: Channel) -> None:
@@ -107,7 +140,7 @@ def _detach(recording: Recording, program: Channel) -> None:
     folder, name = os.path.split(spool.races)
     socket = _socket.socket(_socket.AF_UNIX)
     socket.connect(f"/proc/self/fd/{Held.open(folder, os.O_PATH)}/{name}")  # its path may be long
-    fork(partial(_stay, recording, program, DevChannel(socket)))
+    program.send(fork(partial(_stay, recording, program, DevChannel(socket))))
 
 
 def _stay(recording: Recording, program: Channel, dev: DevChannel) -> None:
@@ -116,7 +149,8 @@ def _stay(recording: Recording, program: Channel, dev: DevChannel) -> None:
     guard.switch_all_off()
     asyncio._set_running_loop(None)
     sys.stdout = sys.stderr = io.TextIOWrapper(io.FileIO(os.devnull, "w"), errors="replace")
-    snapshots = Snapshots()
+    Origin.recording, shelf = recording, Shelf(os.path.dirname(spool.races))
+    snapshots = Snapshots(shelf)
     while (message := program.receive())[0] == "copy":
         for store in message[1]:
             snapshots.begin(store, program.ask, has_uncommitted=recording.is_test)
@@ -129,8 +163,36 @@ def _stay(recording: Recording, program: Channel, dev: DevChannel) -> None:
     if visit is None:
         return
     dev.send(visit)
-    site = Site(recording, isolation, snapshots, stores, dev)
+    site = Site(isolation, snapshots, stores, dev)
     while True:
-        # A supervisor touches every object, and so would leave this process with a whole heap.
-        if (job := dev.receive()) and os.waitpid(fork(partial(do_jobs, site, job)), 0)[1]:
-            dev.send(Result(error=NotReplayedError("the process that runs the replay was killed")))
+        if (job := dev.receive()) and not _delegate(site, shelf, job):
+            dev.send(Result(error=NotReplayedError(*_KILLED)))
+
+
+def _delegate(site: Site, shelf: Shelf, job: Job) -> bool:
+    """Let a supervisor do this job and the next ones. Return False if it is killed.
+
+    It touches every object, and so would leave this process with a whole heap.
+    """
+    ours, theirs = Channel.make_pair()
+
+    def supervise() -> None:
+        try:
+            with suppress(EOFError):
+                do_jobs(site, job)
+        finally:
+            with suppress(EOFError):
+                theirs.send(None)
+            shelf.wait()
+
+    with suppress(ChildProcessError):
+        while os.waitpid(-1, os.WNOHANG)[0]:  # earlier ones, which have stayed for their offers
+            pass
+    fork(supervise)
+    theirs.close()
+    try:
+        return ours.receive() is None
+    except EOFError:
+        return False
+    finally:
+        ours.close()

@@ -1,7 +1,8 @@
 """Replays stand still while the application answers a request.
 
-A low priority is not enough. Linux weighs priorities on each core apart, so a replay can keep a
-whole core while the request shares another with the checks of `dev`.
+A low priority would not do. Linux weighs priorities on each core apart, so a replay can keep a
+whole core while the request shares another with the checks of `dev`. And beside a compiler, a
+replay would get next to nothing, with no right to raise its priority again.
 
 The signal is the modification time of `dev`'s socket, which the application sets to the end of its
 claim. That needs no descriptor, and the claim of a process that is killed runs out by itself. One

@@ -1,15 +1,13 @@
-"""Does the jobs of `dev` in a parked fork: a pair's races, their aftermath, and a route's limit."""
+"""Does the jobs of `dev` in a fork of a parked fork: it races each pair on copies of the data."""
 
 from __future__ import annotations
 
 import gc
 import os
-from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from functools import partial
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
-from ..comparing import list_differences
 from ..copies.postgres_clients import ServerError
 from ..copies.snapshots import Snapshots, ask_nobody
 from ..heap import Heap
@@ -19,53 +17,43 @@ from ..model import (
     NAMES,
     READ,
     WRITE,
-    Answer,
     NotReplayedError,
-    Race,
+    OwnRoleNeededError,
     Run,
     Schedule,
     Store,
 )
-from ..processes import write_file
+from ..reasons import NOT_AS_SENT, NOT_REPEATED, OUT_OF_TIME, TOO_MANY_SCHEDULES
 from ..replaying import Isolation, add_setup, explain_failure, open_stage
-from ..searching import Search, list_schedules
+from ..reusing import MemoryMattersError, ReusingPlay
+from ..searching import Play, Search, list_schedules
 from ..staging import Stage
-from .messages import DevChannel, Failure, Job, Request, Result
+from ..timeline import Timeline
+from .messages import DevChannel, Job, Result
 from .priority import are_processors_claimed
-from .sending import prepare, send
+from .repeating import count_places, find_lasting_failure, repeat
+from .sending import Origin, send
 
-if TYPE_CHECKING:
-    from .watching import Recording
-
-SCHEDULES_MAX, SECONDS_MAX = 60, 120  # of one pair
-REPEATS_MAX: Final = 50  # of a request, in search of its limit
-_REPEATED_STEPS_MAX: Final = 400
-_PAGES_MAX: Final = 3
-_TOO_MANY_REQUESTS: Final = 429
-_NICENESS: Final = 10  # with more, a busy machine would starve a run until its time limit
+SCHEDULES_MAX, SECONDS_MAX = 60, 120  # of one pair; the seconds are the workers' own
+_BETWEEN_RUNS: Final = (TOO_MANY_SCHEDULES, OUT_OF_TIME, NOT_REPEATED)  # they cut no run short
+_GARBAGE_MAX: Final = 20_000  # new objects between two collections
 
 
 class Site(NamedTuple):
     """What a parked fork has. `stores` are those that its request has used."""
 
-    recording: Recording
     isolation: Isolation
     snapshots: Snapshots
     stores: list[Store]
     dev: DevChannel
 
-    def prepare(self, work: Callable[..., Answer], *arguments: object) -> Callable[[], object]:
-        return prepare(self.recording, partial(work, self.recording, *arguments))
-
 
 def do_jobs(site: Site, job: Job) -> None:
     """This one, and those that follow it for as long as they can use the same copies."""
-    with suppress(OSError):  # the user's own requests come first
-        os.nice(_NICENESS)
-        write_file("/proc/self/autogroup", b"%d" % _NICENESS)  # between sessions; see sched(7)
-    django.warm_up()
+    django.warm_up(has_many_workers=Origin.recording.is_test)
     heap, stage = Heap(), None
     gc.freeze()
+    gc.set_threshold(_GARBAGE_MAX)
     gc.enable()
     with ExitStack() as cleanup:
         while job:
@@ -75,11 +63,12 @@ def do_jobs(site: Site, job: Job) -> None:
                     opening = open_stage(
                         heap, site.isolation, site.dev.descriptor, ask_nobody, snapshots
                     )
-                    stage = cleanup.enter_context(opening)
-                    setting = stage.setting._replace(has_test_objects=site.recording.is_test)
-                    stage = stage._replace(setting=setting, should_yield=are_processors_claimed)
+                    stage = _adapt_stage(cleanup.enter_context(opening))
                 if stage:
-                    result = stage.attempt(partial(_do_job, site, stage, job))
+                    stage.copies.is_settled = False
+                    result = stage.attempt(partial(_do_job, stage, job))
+                    stage.copies.is_settled = not result.error
+                    stage.stop_spares()
                 else:
                     result = Result(does_apply=False)
                 if result.races and job.save_as and not os.path.exists(job.save_as):
@@ -96,6 +85,14 @@ def do_jobs(site: Site, job: Job) -> None:
             job = site.dev.receive()
 
 
+def _adapt_stage(stage: Stage) -> Stage:
+    """A test's thread has its fixtures. Any other is in the middle of a request."""
+    is_test, is_under_way = Origin.recording.is_test, Origin.recording.is_under_way
+    needs_thread = not is_test or is_under_way
+    setting = stage.setting._replace(has_test_objects=is_test, needs_thread=needs_thread)
+    return stage._replace(setting=setting, should_yield=are_processors_claimed)
+
+
 def _choose_data(site: Site, job: Job) -> Snapshots | None:
     """Return None if the older data do not fit today's schema."""
     if not job.data:
@@ -108,23 +105,28 @@ def _choose_data(site: Site, job: Job) -> Snapshots | None:
     return site.snapshots.load_older(job.data)
 
 
-def _do_job(site: Site, stage: Stage, job: Job) -> Result:
-    stage.stop_spares()
+def _do_job(stage: Stage, job: Job) -> Result:
+    stage = stage._replace(timeline=Timeline(job.time_ns))
     for name, request in zip(NAMES, (job.first, job.second)):
-        stage.functions[name] = site.prepare(send, request)
+        stage.functions[name] = partial(send, request)
     if job.is_alone or job.n_before:
-        stage.copies.restore(0)
-        answer = stage.go_on(site.prepare(_repeat, job.first, job.n_before or 1))
+        stage.restore(0)
+        answer = stage.go_on(partial(repeat, job.first, job.n_before or 1))
         if job.is_alone:
             return Result(changes=stage.copies.read_changes())
         if answer.n_sent != job.n_before:
             return Result(does_apply=False)
-        stage.copies.keep()
-    return _race(site, stage, job)
+        stage.keep()
+    if not stage.setting.has_test_objects:  # a worker would keep their values of the last run
+        with suppress(MemoryMattersError):
+            return _race(stage, ReusingPlay(stage, is_symmetric=job.is_symmetric), job)
+        stage.stop_spares()
+    return _race(stage, stage.play, job)
 
 
-def _race(site: Site, stage: Stage, job: Job) -> Result:
-    search = Search(stage.play)
+def _race(stage: Stage, play: Play, job: Job) -> Result:
+    reusing = play if isinstance(play, ReusingPlay) else None
+    search = Search(play, is_symmetric=job.is_symmetric, repeats_first=bool(reusing))
     first, second = search.serial[:2]
     assert first.alone
     assert second.alone
@@ -133,23 +135,28 @@ def _race(site: Site, stage: Stage, job: Job) -> Result:
         changes_second=second.alone.changes,
         has_guard=first.outcome.answers["A"].visible != second.outcome.answers["A"].visible,
     )
-    is_symmetric = job.first == job.second
-    is_as_recorded = is_symmetric and not job.is_separate  # one request, on its own data
+    is_as_recorded = job.is_symmetric and not job.is_separate  # one request, on its own data
     if obstacle := _find_obstacle(job, first, second):
         return result._replace(does_apply=False, error=obstacle if is_as_recorded else None)
-    schedules = list_schedules(search.serial, NAMES[:1] if is_symmetric else NAMES)
+    schedules = list_schedules(search.serial, NAMES[:1] if job.is_symmetric else NAMES)
     schedules = [schedule for schedule in schedules if _is_before_write(search, schedule)]
     races, error = [], None
     try:
         for race in search.find_races(schedules, SCHEDULES_MAX, SECONDS_MAX):
             if not any(step.is_mocked for step in race.run.steps):
-                failure = _find_lasting_failure(site, stage, job, race)
+                failure = find_lasting_failure(stage, play, job, race)
                 races.append((add_setup(stage, race), failure))
+    except OwnRoleNeededError:
+        raise
     except NotReplayedError as raised:
         error = raised
-    result = result._replace(races=tuple(races), n_schedules=search.n_tried, error=error)
-    if is_as_recorded and not error and not result.has_guard:
-        result = result._replace(n_places=_count_places(site, stage, job.first, first))
+    is_intact = not error or error.kind in _BETWEEN_RUNS
+    if reusing and is_intact:
+        reusing.check_last_runs()
+    result = result._replace(races=tuple(races), error=error, n_schedules=search.n_tried)
+    result = result._replace(n_covered=search.n_covered, n_listed=len(schedules))
+    if is_as_recorded and is_intact and not result.has_guard:
+        result = result._replace(n_places=count_places(stage, job.first, first))
     return result
 
 
@@ -163,11 +170,11 @@ def _find_obstacle(job: Job, first: Run, second: Run) -> NotReplayedError | None
             deed += f" ({answer.error.name})"
         elif not _does_write(first, "A"):
             deed += ", and writes nothing"
-        return NotReplayedError(f"on the copy, it {deed}")
+        return NotReplayedError(f"on the copy, it {deed}", kind=NOT_AS_SENT)
     if second.outcome.answers["B"].is_failure or not _does_write(second, "B"):
-        return NotReplayedError("on the copy, it does not always write")
+        return NotReplayedError("on the copy, it does not always write", kind=NOT_AS_SENT)
     if job.needs_change and not (second.alone and second.alone.changes):
-        return NotReplayedError("it changes nothing")
+        return NotReplayedError("it changes nothing", kind=NOT_AS_SENT)
     return None
 
 
@@ -181,68 +188,3 @@ def _is_before_write(search: Search, schedule: Schedule) -> bool:
     run = search.serial[NAMES.index(schedule.first)]
     step = run.list_steps(schedule.first)[schedule.pause or 0]
     return not schedule.pause or (step.action != READ and step.system != CACHE)
-
-
-def _count_places(site: Site, stage: Stage, request: Request, twice: Run) -> int:
-    """A race against a limit shows only at the last place. Return how many there are, or 0."""
-    assert twice.alone
-    steps = [step for step in twice.list_steps("A") if step.system != CACHE]
-    read = {table for step in steps if step.action != WRITE for table in step.tables}
-    firsts = {change.row: change for change in twice.alone.changes}
-    grown = {change.table for change in twice.outcome.changes if firsts.get(change.row) != change}
-    if read.isdisjoint(grown):  # no check of it can come to fail
-        return 0
-    n_max = max(3, min(REPEATS_MAX, _REPEATED_STEPS_MAX // len(steps)))
-    stage.copies.restore(0)
-    try:
-        answer = stage.go_on(site.prepare(_repeat, request, n_max))
-    except NotReplayedError:
-        return 0
-    return answer.n_sent if answer.is_refusal else 0
-
-
-def _repeat(recording: Recording, request: Request, n_max: int) -> Answer:
-    """Return how often it got its first answer, and whether it was then refused.
-
-    A limit on the rate of requests is none on the data.
-    """
-    first = send(recording, request)
-    for n_sent in range(1, n_max):
-        answer = send(recording, request)
-        if answer.visible != first.visible:
-            is_refusal = not answer.is_failure and answer.status != _TOO_MANY_REQUESTS
-            return Answer((), is_refusal=is_refusal, n_sent=n_sent)
-    return Answer((), n_sent=n_max)
-
-
-def _find_lasting_failure(site: Site, stage: Stage, job: Job, race: Race) -> Failure | None:
-    """Try the pages that read the damaged tables, and then both requests once more."""
-    orders = [list_differences(race.run.outcome, run.outcome) for run in race.serial.values()]
-    if not all(orders):
-        return None
-    tables = {change.table for changes in orders for change in changes}
-    pages = [page for page, read in site.recording.pages.values() if not read.isdisjoint(tables)]
-    requests = [*dict.fromkeys((*pages[-_PAGES_MAX:], job.first, job.second))]
-
-    def try_after(schedule: Schedule, requests: list[Request]) -> Answer:
-        stage.play(schedule, 0, [*race.serial.values()])
-        return stage.go_on(site.prepare(_send_until_failure, requests))
-
-    try:
-        if not (answer := try_after(race.run.schedule, requests)).is_failure:
-            return None
-        requests = requests[: answer.n_sent]
-        if any(try_after(Schedule(name), requests).is_failure for name in NAMES):
-            return None
-    except NotReplayedError:  # a page may call another service; the race stands without it
-        stage.copies.read_changes()
-        return None
-    return Failure(requests[-1], answer.error)
-
-
-def _send_until_failure(recording: Recording, requests: list[Request]) -> Answer:
-    """Return the first failure, with the number of requests that were sent."""
-    for n_sent, request in enumerate(requests, 1):
-        if (answer := send(recording, request)).is_failure:
-            return answer._replace(n_sent=n_sent)
-    return Answer(())

@@ -10,7 +10,6 @@ import io
 import sys
 from collections.abc import Callable
 from functools import cache
-from threading import Thread
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from urllib.parse import quote
 
@@ -34,27 +33,14 @@ class _Reply(NamedTuple):
     headers: dict[str, str]
 
 
-def prepare(recording: Recording, work: Callable[[], Answer]) -> Callable[[], object]:
-    """Return the function of a worker.
+class Origin:
+    """A parked fork has one recording, with the application and all that its server adds."""
 
-    A test's thread has its fixtures. Any other is in the middle of a request, with its session and
-    its context, so the work gets a new one.
-    """
-    if recording.is_test and not recording.is_under_way:
-        return work
-
-    def run() -> Answer:
-        answers: list[Answer] = []
-        thread = Thread(target=lambda: answers.append(work()), daemon=False)
-        thread.start()
-        thread.join()
-        return answers[0]
-
-    return run
+    recording: Recording
 
 
-def send(recording: Recording, request: Request) -> Answer:
-    """`recording` has the application, and all that its server adds to any request."""
+def send(request: Request) -> Answer:
+    recording = Origin.recording
     is_sized = request.body or request.find_header("content-length")
     headers = [pair for pair in request.headers if pair[0] not in _OF_TRANSFER]
     headers += [("content-length", str(len(request.body)))] if is_sized else []

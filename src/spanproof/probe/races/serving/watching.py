@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import re
 import sys
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
@@ -23,7 +23,7 @@ from ...spans import CLIENT, INTERNAL, SERVER, Span, current, recorded
 from ...statements import drop_comments, read_statement
 from ...system import Held, read_clock
 from ..model import NotReplayedError, Store
-from ..processes import read_seconds, wait_for_input
+from ..stopwatch import Stopwatch
 from .bodies import BYTES_MAX, Body, read_head
 from .messages import ASGI, WSGI, Request, Visit
 from .priority import CLAIM_NS, claim_processors
@@ -40,7 +40,8 @@ _STATEMENTS_MAX: Final = 300
 _REMEMBERED_MAX: Final = 5000
 _STORES_MAX: Final = 4
 _PAGES_MAX: Final = 30
-_QUIET_SECONDS_MAX: Final = 0.05
+_QUIET_SECONDS_MAX: Final = 0.05  # of the application's own time
+_UNKNOWN_SERVER: Final = "its server cannot be replayed (use a WSGI or an ASGI server)"
 _NOTICEABLE_NS: Final = 2 * 10**7
 
 _forking: Final = Held.make_lock()
@@ -49,6 +50,7 @@ _repeats: Final[Counter[tuple[str, str]]] = Counter()  # by method and path
 _seen: Final[set[object]] = set()  # requests and writes, by what they do
 _stores: Final[dict[str, Store]] = {}  # those that requests have used lately
 _pages: Final[dict[str, tuple[Request, frozenset[str]]]] = {}  # by route: a GET, and its tables
+_last_writer: Final[deque[str]] = deque([""], maxlen=1)  # the id of its span
 
 
 class Recording:
@@ -61,7 +63,7 @@ class Recording:
         self.request, self.body = read_head(self.head, protocol), Body()
         self.key = self.request.method, re.sub(r"[^/]*\d[^/]*", "", self.request.path)
         self.test = _name_test() if is_test else ""
-        self.pages = _pages
+        self.pages, self.time_ns = _pages, Held.wall_clock()
         self.span: Span | None = None  # until its end: the span refers to it in turn
         self.has_ended = False
         self.fork: Fork | None = None
@@ -132,7 +134,7 @@ def note_statement(database: Database, statement: str, owner: object) -> None:
     is_write = writes.is_write(drop_comments(text))
     if (recording := work.recording) not in _running:
         if is_write and recording is None and work.root.kind == SERVER:
-            _report(work.root.name, "its server is not among those that can be replayed")
+            _report(work.root.name, _UNKNOWN_SERVER)
         return
     store = _note_database(recording, database, owner)
     _note_text(recording, text, is_write=is_write)
@@ -161,8 +163,9 @@ def _note_text(recording: Recording, text: str, *, is_write: bool) -> None:
 
 def _describe_unknown_store(database: Database) -> str:
     if ORM in database:
-        return f"it writes to {database['db.system.name']} with a driver that replays lack"
-    return "it writes without Django's ORM or SQLAlchemy"
+        reason = f"it writes to {database['db.system.name']} with a driver that replays lack"
+        return f"{reason} (use sqlite3, aiosqlite, psycopg or asyncpg)"
+    return "it writes without Django's ORM or SQLAlchemy (send the write through one of them)"
 
 
 def _park_if_new(recording: Recording, span: Span, write: str, route: str) -> None:
@@ -218,13 +221,13 @@ def _park(recording: Recording) -> None:
     """
     from .parking import Fork
 
-    deadline = read_seconds() + _QUIET_SECONDS_MAX * (recording.protocol == WSGI)
-    while _running - {recording} and read_seconds() < deadline:
-        wait_for_input([], 0.002)
+    watch, limit = Stopwatch(Held.getpid()), _QUIET_SECONDS_MAX * (recording.protocol == WSGI)
+    while _running - {recording} and watch.pause(limit, 0.002):
+        pass
     try:
         recording.fork = Fork(recording)
     except NotReplayedError as error:
-        recording.obstacle = error.reason
+        recording.obstacle = _explain(error)
 
 
 def _copy(recording: Recording, span: Span, stores: list[Store]) -> None:
@@ -235,7 +238,7 @@ def _copy(recording: Recording, span: Span, stores: list[Store]) -> None:
             try:
                 recording.fork.copy(stores, recording.holders)
             except NotReplayedError as error:
-                recording.fork, recording.obstacle = None, error.reason
+                recording.fork, recording.obstacle = None, _explain(error)
 
 
 @contextmanager
@@ -257,6 +260,19 @@ def _end(recording: Recording) -> None:
     recording.holders, recording.fork, recording.span, recording.has_ended = [], None, None, True
     route = span.name if span else ""
     status = span.attributes.get(_STATUS, 0) if span else 0
+    _remember_request(recording, route, status)
+    if len(recording.body.data) > BYTES_MAX:
+        recording.obstacle = f"its body has more than {BYTES_MAX // 10**6} MB (send a smaller one)"
+    if recording.obstacle and recording.writes:
+        _report(route or f"{request.method} {request.path}", recording.obstacle)
+    if fork:
+        _hand_over(recording, fork, span, status)
+    claim_processors(max((other.urgent_until_ns for other in _running.copy()), default=0))
+
+
+def _remember_request(recording: Recording, route: str, status: int) -> None:
+    """Count how often it has shown nothing new, or keep it as a page to try after a race."""
+    request = recording.request
     if len(_repeats) > _REMEMBERED_MAX:
         _repeats.clear()
     if request.method not in _SAFE:
@@ -267,15 +283,14 @@ def _end(recording: Recording) -> None:
         _pages[route] = request, frozenset(_list_tables(recording.reads))
         if len(_pages) > _PAGES_MAX:
             _pages.pop(next(iter(_pages)), None)
-    if len(recording.body.data) > BYTES_MAX:
-        recording.obstacle = f"its body has more than {BYTES_MAX // 10**6} MB"
-    if recording.obstacle and recording.writes:
-        _report(route or f"{request.method} {request.path}", recording.obstacle)
-    if fork:
-        is_wanted = (recording.reads or recording.writes) and not recording.obstacle
-        visit = _describe(recording, span, status) if span and is_wanted else None
-        fork.end(visit, [*filter(None, recording.stores.values())])
-    claim_processors(max((other.urgent_until_ns for other in _running.copy()), default=0))
+
+
+def _hand_over(recording: Recording, fork: Fork, span: Span | None, status: int) -> None:
+    is_wanted = (recording.reads or recording.writes) and not recording.obstacle
+    visit = _describe(recording, span, status) if span and is_wanted else None
+    if visit and visit.writes:
+        _last_writer.append(visit.span_id)
+    fork.end(visit, [*filter(None, recording.stores.values())])
 
 
 def _describe(recording: Recording, span: Span, status: int) -> Visit:
@@ -296,6 +311,8 @@ def _describe(recording: Recording, span: Span, status: int) -> Visit:
         span.span_id,
         recording.test,
         span.work.handler[1:3],
+        recording.time_ns,
+        _last_writer[0],
     )
 
 
@@ -312,5 +329,9 @@ def _name_test() -> str:
     return next((f"{code.co_filename}::{code.co_name}" for code in tests), "a test")
 
 
+def _explain(error: NotReplayedError) -> str:
+    return f"{error.reason} ({error.hint})"
+
+
 def _report(route: str, reason: str) -> None:
-    spool.notify("unseen", f"{route} was not raced: {reason}")
+    spool.notify("unseen", f"a request to {route} could not be raced: {reason}")

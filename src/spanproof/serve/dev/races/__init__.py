@@ -3,5 +3,5 @@
 `planning` decides what to race, and where. `following` turns the results into records, and knows
 which races newer code has to be tried for; `footprints` says whether such a try counts.
 `coordinating` talks to the forks, and stores the records as spans, of which the check `replay`
-makes its findings. `explaining` words why a request was not raced.
+makes its findings. `skipping` notes what was not raced, and `explaining` words why.
 """

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import fcntl
+import math
 import os
 import pickle
 import select
 import socket
+import statistics
 import threading
 import time
 import traceback
+from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -20,25 +24,39 @@ from spanproof.findings.replays import RECORD, SPAN, Record, encode_record
 from spanproof.probe.races.serving.messages import DevChannel, Job, Result, Visit
 from spanproof.probe.races.worker import describe_own_failure
 from spanproof.scale.machine import count_cores, measure_free_memory
-from spanproof.serve.dev.races.explaining import OBSTACLES, explain_error
+from spanproof.serve.dev.races.explaining import (
+    KILLED,
+    OBSTACLES,
+    SKIPPED,
+    explain_error,
+    explain_result,
+)
 from spanproof.serve.dev.races.following import Follower
 from spanproof.serve.dev.races.planning import Candidate, Planner, Purpose, Task
+from spanproof.serve.dev.races.skipping import Skips
 from spanproof.vocabulary.otlp import SpanKind
 
 _JOBS_MAX: Final = 4  # at once; each has a database, and connections to it
 _QUIET_S: Final = 2  # the user counts as busy for so long after a request
 _TICK_S: Final = 0.1
 _CLEANING_S: Final = 20  # that the forks get to remove their copies, at the end
-_SKIPS_MAX: Final = 200
+# A request may well have written, in a way that the probe names as not checked.
+_NOTHING_RACED: Final = "nothing was raced (send a request that writes with Django or SQLAlchemy)"
+_ADMITTED_MAX: Final = 1000
+_TIMED_MAX: Final = 20  # the last jobs say how long the next will take
 
 
 class Progress(NamedTuple):
-    """What has been raced, and how many jobs have not ended."""
+    """What has been raced, how many jobs have not ended, and how long those will take.
+
+    `seconds_left` is 0 until a job has ended. Each job may still lead to further ones.
+    """
 
     n_requests: int = 0
     n_pairs: int = 0
     n_schedules: int = 0
     n_left: int = 0
+    seconds_left: float = 0
 
 
 class Coordinator:
@@ -63,16 +81,20 @@ class Coordinator:
         self._planner = Planner(lambda: (measure_free_memory() or 0) >= reserve)
         self._follower = Follower(folder)
         self._listener = socket.socket(socket.AF_UNIX)
-        inside = os.open(folder, os.O_PATH)  # the path of a socket may have only 107 bytes
-        self._listener.bind(f"/proc/self/fd/{inside}/socket")
-        os.close(inside)
+        self._folder = os.open(folder, os.O_RDONLY)  # the path of a socket may have only 107 bytes
+        fcntl.flock(self._folder, fcntl.LOCK_EX)  # for so long, forks offer their copies to others
+        self._listener.bind(f"/proc/self/fd/{self._folder}/socket")
         self._listener.listen(socket.SOMAXCONN)
         self._forks: dict[DevChannel, Candidate | None] = {}  # None until its request has ended
+        self._early: dict[DevChannel, Visit] = {}  # they have overtaken an earlier request's fork
+        self._admitted: deque[str] = deque(maxlen=_ADMITTED_MAX)  # the ids of their spans
         self._leaving: list[DevChannel] = []  # they remove their copies
         # A slot runs one job at a time. Each has the host of its last job, which keeps its copies.
         self._slots: list[Candidate | None] = [None] * min(count_cores(), _JOBS_MAX)
         self._progress, self._service, self._quiet_at = Progress(), "", 0.0
-        self._skips: set[tuple[str, str]] = set()
+        self._starts: dict[Task, float] = {}  # of those that run
+        self._durations: deque[float] = deque(maxlen=_TIMED_MAX)
+        self._skips = Skips(self._save, warn)
         self._is_last, self._is_skipped = threading.Event(), threading.Event()
         self._thread = threading.Thread(target=self._run, name="races", daemon=True)
 
@@ -84,10 +106,16 @@ class Coordinator:
         self.skip()
         self._thread.join()
         self._listener.close()
+        os.close(self._folder)
 
     def read_progress(self) -> Progress:
-        planner = self._planner
-        return self._progress._replace(n_left=len(planner.waiting) + len(planner.running))
+        n_left, durations = (
+            len(self._planner.waiting) + len(self._planner.running),
+            [*self._durations],
+        )
+        n_rounds = math.ceil(n_left / len(self._slots))
+        seconds = n_rounds * statistics.fmean(durations) if durations else 0
+        return self._progress._replace(n_left=n_left, seconds_left=seconds)
 
     def wait(self, seconds: float) -> bool:
         """Return whether all is done within that time. Call it once the application has ended."""
@@ -104,11 +132,11 @@ class Coordinator:
         self._service = self._service or service
         progress = self._progress
         if not (progress.n_requests or self._skips):
-            self._save(Record(skipped="no request wrote to a database, so nothing was raced"))
+            self._save(Record(skipped=_NOTHING_RACED))
         self._save(Record(tried=(progress.n_requests, progress.n_pairs, progress.n_schedules)))
 
     def _run(self) -> None:
-        reason = "you skipped it"
+        reason = SKIPPED
         try:
             while not self._is_skipped.is_set():
                 is_last = self._is_last.is_set()  # then every fork has connected already
@@ -118,6 +146,7 @@ class Coordinator:
             reason = "spanproof failed"
             self._warn(f"--races has failed; please report this: {traceback.format_exc()}")
         self._listener.shutdown(socket.SHUT_RDWR)
+        fcntl.flock(self._folder, fcntl.LOCK_UN)
         for channel in [*self._forks]:
             self._release(channel, reason)
         deadline = time.monotonic() + _CLEANING_S
@@ -136,6 +165,7 @@ class Coordinator:
                 self._forks[DevChannel(self._listener.accept()[0])] = None
             elif channel in self._forks:
                 self._read(channel)
+        self._admit_in_order()
         self._start_jobs()
         unneeded = self._planner.list_unneeded() if ready else []
         for channel, candidate in [*self._forks.items()]:
@@ -147,19 +177,33 @@ class Coordinator:
         try:
             message = channel.receive()
         except (EOFError, pickle.UnpicklingError):
-            self._release(channel, "the process that was to replay it was killed")
+            self._release(channel, KILLED)
             return
         if isinstance(message, Visit):
-            self._admit(channel, message)
+            self._early[channel] = message
         elif task := self._find_running(self._forks[channel]):
             self._finish(task, message)
+
+    def _admit_in_order(self) -> None:
+        """A fork that reads its data reports late. The pairs must not depend on how late."""
+        is_any_missing = False
+        for channel, candidate in [*self._forks.items()]:  # in the order of their requests
+            visit = self._early.get(channel)
+            if visit and not (is_any_missing and self._has_overtaken(visit)):
+                self._admit(channel, self._early.pop(channel))
+            else:
+                is_any_missing |= candidate is None
+
+    def _has_overtaken(self, visit: Visit) -> bool:
+        return bool(visit.previous) and visit.previous not in self._admitted
 
     def _admit(self, channel: DevChannel, visit: Visit) -> None:
         """Plan the tasks for the request that this fork was made for."""
         candidate = self._forks[channel] = Candidate(visit, self._find_version(visit.writer))
         self._service, self._quiet_at = visit.service, time.monotonic() + _QUIET_S
+        self._admitted.append(visit.span_id)
         if obstacle := self._planner.add(candidate):
-            self._skip(visit.route, OBSTACLES[obstacle])
+            self._skips.add_route(visit.route, OBSTACLES[obstacle])
         self._planner.waiting += self._follower.list_confirmations(candidate)
 
     def _find_running(self, host: Candidate | None) -> Task | None:
@@ -179,7 +223,7 @@ class Coordinator:
             self._slots[slot] = None
             self._send(last_host, None)
             return
-        self._slots[slot] = task.host
+        self._slots[slot], self._starts[task] = task.host, time.monotonic()
         job = task.make_job(self._follower.choose_file(task.host))
         if task.host is not last_host or job.is_separate:  # the last job's copies are of no use
             self._send(last_host, None)
@@ -199,29 +243,38 @@ class Coordinator:
 
     def _finish(self, task: Task, result: Result) -> None:
         self._planner.finish(task, result)
+        self._durations.append(time.monotonic() - self._starts.pop(task))
+        is_raced = result.does_apply and bool(
+            result.n_schedules or result.races or not result.error
+        )
+        if is_raced and task.purpose is not Purpose.ALONE:
+            self._count(task, result)
         try:
             for record in self._follower.list_records(task, result):
                 self._save(record, task.host.visit)
         except Exception:  # noqa: BLE001 - it costs only this pair
-            self._skip(_name_task(task), explain_error(describe_own_failure()))
+            self._skips.add_task(task, explain_error(describe_own_failure()))
         if result.error and task.purpose is not Purpose.CONFIRM:  # whose record has the reason
-            self._skip(_name_task(task), explain_error(result.error))
-        elif result.does_apply and task.purpose is not Purpose.ALONE:
-            self._count(task, result)
+            requests = tuple(visit.request for visit in task.visits)
+            self._skips.add_task(task, explain_result(result, requests))
         self._show(self.read_progress())
 
     def _count(self, task: Task, result: Result) -> None:
         """Add a pair that was raced to the progress. Each different request has one DOUBLE."""
-        n_requests, n_pairs, n_schedules, _n_left = self._progress
+        self._skips.note_raced(task)
+        n_requests, n_pairs, n_schedules, *_left = self._progress
         if task.purpose is Purpose.DOUBLE:
             n_requests += 1
         self._progress = Progress(n_requests, n_pairs + 1, n_schedules + result.n_schedules)
 
     def _release(self, channel: DevChannel, reason: str) -> None:
         """Let a fork end. `reason` is for the jobs that it has not done."""
+        if visit := self._early.pop(channel, None):
+            self._admit(channel, visit)  # so that it is named
         candidate = self._forks.pop(channel)
         for task in self._planner.drop(candidate) if candidate else ():
-            self._skip(_name_task(task), reason, is_news=not self._is_skipped.is_set())
+            self._starts.pop(task, None)
+            self._skips.add_task(task, reason, is_news=not self._is_skipped.is_set())
         with suppress(OSError):
             channel.socket.shutdown(socket.SHUT_WR)
         self._leaving.append(channel)
@@ -234,14 +287,6 @@ class Coordinator:
                     continue
             self._leaving.remove(channel)
             channel.close()
-
-    def _skip(self, route: str, reason: str, *, is_news: bool = True) -> None:
-        """Store that a route was not raced, once for each reason. Warn of it if that is news."""
-        if (route, reason) not in self._skips and len(self._skips) < _SKIPS_MAX:
-            self._skips.add((route, reason))
-            self._save(Record(route, skipped=reason))
-            if is_news:
-                self._warn(f"{route} was not raced: {reason}")
 
     def _save(self, record: Record, visit: Visit | None = None) -> None:
         """Store a record as a span."""
@@ -270,8 +315,3 @@ def _wait_for(channels: list[DevChannel], seconds: float) -> list[DevChannel]:
         poll.register(channel.descriptor, select.POLLIN)
     ready = dict(poll.poll(seconds * 1000))
     return [channel for channel in channels if channel.descriptor in ready]
-
-
-def _name_task(task: Task) -> str:
-    first, second = task.first.visit.route, task.second.visit.route
-    return first if first == second else f"{first} with {second}"

@@ -21,6 +21,9 @@ Tasks are planned when a request arrives, in `add`, and when a task ends, in `fi
     a DOUBLE has met a limit                LIMIT   that candidate
 
 A candidate with a status from 500 gets none of these, nor does one for whose fork there is no room.
+Candidates choose their partners in the order in which they came, whichever task ends first. So the
+pairs do not depend on the speed of the machine. If a DOUBLE fails only with its second request,
+an ALONE shows the rows instead.
 Each version begins the counts again. `following` adds the tasks that CONFIRM a fix.
 `take` says in which order the tasks run, and `list_unneeded` which forks can end.
 """
@@ -35,7 +38,8 @@ from enum import Enum, IntEnum, auto
 from typing import Final, NamedTuple
 
 from spanproof.diagnosis.races.ranking import is_incidental, is_session
-from spanproof.probe.races.model import Change, Value
+from spanproof.probe.races.model import NAMES, Change, Value
+from spanproof.probe.races.reasons import TOO_SLOW
 from spanproof.probe.races.serving.messages import Job, Result, Visit
 
 PARTNERS_MAX: Final = 3  # that a candidate chooses; others may still choose it
@@ -49,7 +53,7 @@ _WHOLE_ROW: Final = "*"  # stands for the columns of a deleted row
 
 
 class Purpose(IntEnum):
-    """Why a task is run. Those of one fork run in this order."""
+    """Why a task is run. Tasks run in this order, but from ALONE on, a fork does all of its own."""
 
     CONFIRM = auto()  # try a proven race with newer code
     DOUBLE = auto()  # race a request against itself, which also shows the rows that it changes
@@ -82,13 +86,14 @@ class Candidate:
     """A request that the user has sent, and what is known of it.
 
     `rows` has the rows that it updates or deletes, each with the columns that get a new value,
-    apart from times of use. It is empty until a DOUBLE or an ALONE of this candidate has ended.
+    apart from times of use. It is empty until its turn has come to choose partners.
     """
 
     visit: Visit
     version: int
     is_parked: bool = True
     is_doubled: bool = False  # a DOUBLE has been planned for it
+    is_examined: bool = False  # a DOUBLE or an ALONE has
     rows: dict[RowId, frozenset[str]] = field(default_factory=dict)
     n_partners: int = 0  # that it has chosen, or that have chosen it
 
@@ -130,6 +135,7 @@ class Task:
             n_before=self.n_before,
             data=self.data,
             save_as=self.data or save_as,
+            time_ns=max(visit.time_ns for visit in self.visits),  # by then, both had been sent
         )
 
     def _needs_change(self) -> bool:
@@ -150,6 +156,8 @@ class Planner:
         self._has_memory = has_memory
         self._candidates: list[Candidate] = []  # the oldest first
         self._spares: dict[Kind, Candidate] = {}
+        # The candidates that are yet to choose partners, each with its changes once they are known.
+        self._unpaired: dict[Candidate, tuple[Change, ...] | None] = {}
         # By version and kind: how many candidates have got a DOUBLE or an ALONE.
         self._n_examined: Counter[tuple[int, Kind]] = Counter()
         # By version, the suspect's kind, and the refused route and status: how many PAIRs.
@@ -178,9 +186,10 @@ class Planner:
         `last_host` is the host of the task that has just run in the caller's slot.
         """
 
-        def rank(task: Task) -> tuple[int, bool, Purpose]:
+        def rank(task: Task) -> tuple[int, Purpose, bool, Purpose]:
             return (
                 -task.host.version,  # the newest code, since the user is working on that
+                min(task.purpose, Purpose.ALONE),  # every double click before any further pair
                 task.host is not last_host,  # a fork makes its copies once for tasks in a row
                 task.purpose,  # and among equals, the task that has waited longest
             )
@@ -202,11 +211,13 @@ class Planner:
             return
         if task.purpose not in (Purpose.DOUBLE, Purpose.ALONE):
             return  # only those are run to learn about their candidate
-        if result.error:
-            return  # its pairs would meet the same error
         candidate = task.first
-        candidate.rows = _read_rows(result.changes)
-        self._plan_partners(candidate)
+        if task.purpose is Purpose.DOUBLE and _may_work_alone(result):
+            self.waiting.append(Task(Purpose.ALONE, candidate, candidate, candidate))
+            return
+        # A request that does not do on the copy what it has done would fail in its pairs too.
+        self._unpaired[candidate] = result.changes if result.does_apply else ()
+        self._pair_in_order()
         # `n_places` says how often the request succeeds before it is refused, or is 0.
         if result.n_places > 1:  # with a single place, the DOUBLE has raced for the last one
             n_before = result.n_places - 1
@@ -218,6 +229,9 @@ class Planner:
         lost = [task for task in (*self.waiting, *self.running) if task.host is candidate]
         self.waiting = [task for task in self.waiting if task not in lost]
         self.running = [task for task in self.running if task not in lost]
+        if self._unpaired.get(candidate, ()) is None:
+            del self._unpaired[candidate]
+            self._pair_in_order()
         return lost
 
     def list_unneeded(self) -> list[Candidate]:
@@ -250,6 +264,7 @@ class Planner:
             self._spares[candidate.kind] = candidate
             return
         self._n_examined[candidate.version, candidate.kind] += 1
+        candidate.is_examined, self._unpaired[candidate] = True, None
         self.waiting.append(Task(purpose, candidate, candidate, candidate))
 
     def _may_show_other_rows(self, candidate: Candidate) -> bool:
@@ -259,8 +274,9 @@ class Planner:
         if self._n_examined[candidate.version, candidate.kind] >= 1 + VARIANTS_MAX:
             return False  # the DOUBLE counts as one
         # The very same request would change the same rows again.
-        with_known_rows = [other.visit.request for other in self._candidates if other.rows]
-        return candidate.visit.request not in with_known_rows
+        examined = [other for other in self._candidates if other.is_examined]
+        own = candidate.version, candidate.kind, candidate.visit.request
+        return own not in [(other.version, other.kind, other.visit.request) for other in examined]
 
     # A request that is refused
 
@@ -294,6 +310,18 @@ class Planner:
 
     # Requests that change the same rows
 
+    def _pair_in_order(self) -> None:
+        """Let each candidate choose whose rows are known, as are those of all before it."""
+        waiting_versions = set()
+        for candidate, changes in [*self._unpaired.items()]:
+            if changes is None or candidate.version in waiting_versions:
+                waiting_versions.add(candidate.version)
+                continue
+            del self._unpaired[candidate]
+            if candidate.is_parked:  # it may have been killed
+                candidate.rows = _read_rows(changes)
+                self._plan_partners(candidate)
+
     def _plan_partners(self, candidate: Candidate) -> None:
         """Pair a candidate, whose rows have just become known, with its best partners."""
         newest_first = reversed(self._candidates)  # which decides among partners of equal rank
@@ -315,10 +343,10 @@ class Planner:
     # Forks
 
     def _list_busy(self) -> set[Candidate]:
-        """Return the hosts of all tasks that have not ended, and those of their fallbacks."""
+        """Return the hosts of all unfinished tasks and their fallbacks, and the unpaired."""
         tasks = [*self.waiting, *self.running]
         fallbacks = [task.fallback for task in tasks if task.fallback]
-        return {task.host for task in tasks + fallbacks}
+        return {task.host for task in tasks + fallbacks} | self._unpaired.keys()
 
     def _is_full(self) -> bool:
         """Return whether no further fork may wait for its turn."""
@@ -351,6 +379,13 @@ class Planner:
 
         self._candidates = [candidate for candidate in self._candidates if is_kept(candidate)]
         self._spares = {kind: spare for kind, spare in self._spares.items() if spare.is_parked}
+
+
+def _may_work_alone(result: Result) -> bool:
+    """Return whether a DOUBLE has shown no rows, for a reason that an ALONE may not meet."""
+    if not result.error or result.changes or not result.does_apply:
+        return False
+    return result.error.kind == TOO_SLOW or NAMES[1] in result.error.workers
 
 
 def _share_data(first: Candidate, second: Candidate) -> bool:

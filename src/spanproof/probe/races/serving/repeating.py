@@ -1,0 +1,137 @@
+"""What one worker alone finds out: a route's limit, and the requests that fail after a race.
+
+A worker that was kept tries first. It seldom finds anything, and only then a new one must confirm
+that, since the cause could be in its memory.
+"""
+
+from __future__ import annotations
+
+import re
+from functools import partial
+from typing import Final
+
+from ..comparing import list_differences
+from ..masking import blur_times
+from ..model import (
+    CACHE,
+    COMMIT,
+    NAMES,
+    WRITE,
+    Answer,
+    Change,
+    NotReplayedError,
+    Race,
+    Run,
+    Schedule,
+    Value,
+)
+from ..searching import Play
+from ..staging import Stage
+from .messages import Failure, Job, Request
+from .sending import Origin, send
+
+REPEATS_MAX: Final = 50  # of a request, in search of its limit
+_REPEATED_STEPS_MAX: Final = 400
+_COUNTING: Final = re.compile(r"(?i)\b(?:COUNT|SUM)\(")
+_PAGES_MAX: Final = 3
+_TOO_MANY_REQUESTS: Final = 429
+
+
+def count_places(stage: Stage, request: Request, twice: Run) -> int:
+    """A race against a limit shows only at the last place. Return how many there are, or 0."""
+    if not may_have_limit(twice):
+        return 0
+    n_steps = sum(step.system != CACHE for step in twice.list_steps("A"))
+    n_max = max(3, min(REPEATS_MAX, _REPEATED_STEPS_MAX // n_steps))
+    function = partial(repeat, request, n_max)
+    try:
+        stage.restore(0)
+        if answer := stage.go_on_quickly(function):
+            if answer.n_sent == n_max:
+                return 0
+            stage.restore(0)
+        answer = stage.go_on(function)
+    except NotReplayedError:
+        return 0
+    return answer.n_sent if answer.is_refusal else 0
+
+
+def may_have_limit(twice: Run) -> bool:
+    """Return whether a check can come to fail, since it reads what each request adds to."""
+    assert twice.alone
+    firsts = {change.row: change for change in twice.alone.changes}
+    grown = {one.table for one in twice.outcome.changes if _has_grown(firsts.get(one.row), one)}
+    steps = [step for step in twice.list_steps("A") if step.system != CACHE]
+    last = max((n for n, step in enumerate(steps) if step.action in (WRITE, COMMIT)), default=0)
+    # What follows the last write only fills the answer, unless it counts and may undo that write.
+    checks = [*steps[:last], *(step for step in steps[last:] if _COUNTING.search(step.text))]
+    return any(step.action != WRITE and not grown.isdisjoint(step.tables) for step in checks)
+
+
+def _has_grown(first: Change | None, second: Change) -> bool:
+    """Return whether the second request has changed more of this row than a time from the clock."""
+    if first is None or first.new.keys() != second.new.keys():
+        return True
+    values = ((first.new[column], value) for column, value in second.new.items())
+    return any(old != new and not _are_near(old, new) for old, new in values)
+
+
+def _are_near(first: Value, second: Value) -> bool:
+    """A date that each request extends is far from the one before."""
+    blur = partial(blur_times, [])
+    return first is not None and second is not None and blur(first) == blur(second)
+
+
+def repeat(request: Request, n_max: int) -> Answer:
+    """Return how often it got its first answer, and whether it was then refused.
+
+    A limit on the rate of requests is none on the data.
+    """
+    first = send(request)
+    for n_sent in range(1, n_max):
+        answer = send(request)
+        if answer.visible != first.visible:
+            is_refusal = not answer.is_failure and answer.status != _TOO_MANY_REQUESTS
+            return Answer((), is_refusal=is_refusal, n_sent=n_sent)
+    return Answer((), n_sent=n_max)
+
+
+def find_lasting_failure(stage: Stage, play: Play, job: Job, race: Race) -> Failure | None:
+    """Try the pages that read the damaged tables, and then both requests once more.
+
+    The data must be as the race has left them.
+    """
+    orders = [list_differences(race.run.outcome, run.outcome) for run in race.serial.values()]
+    if not all(orders):
+        return None
+    tables = {change.table for changes in orders for change in changes}
+    pages = [page for page, read in Origin.recording.pages.values() if not read.isdisjoint(tables)]
+    requests = [*dict.fromkeys((*pages[-_PAGES_MAX:], job.first, job.second))]
+    sending = partial(_send_until_failure, requests)
+
+    def try_after(schedule: Schedule, requests: list[Request]) -> Answer:
+        play(schedule, 0, [*race.serial.values()])
+        return stage.go_on(partial(_send_until_failure, requests))
+
+    try:
+        if not (answer := stage.go_on_quickly(sending)):
+            answer = stage.go_on(sending)
+        elif answer.is_failure:
+            answer = try_after(race.run.schedule, requests)
+        if not answer.is_failure:
+            return None
+        requests = requests[: answer.n_sent]
+        if any(try_after(Schedule(name), requests).is_failure for name in NAMES):
+            return None
+    except NotReplayedError:  # a page may call another service; the race stands without it
+        stage.copies.read_changes()
+        return None
+    return Failure(requests[-1], answer.error)
+
+
+def _send_until_failure(requests: list[Request]) -> Answer:
+    """Return the first failure, with the number of requests that were sent."""
+    for n_sent, request in enumerate(requests, 1):
+        if (answer := send(request)).is_failure:
+            return answer._replace(n_sent=n_sent)
+    return Answer(())
