@@ -57,6 +57,7 @@ class Job(Work):
 
     def add(self, span: Span, _state: str) -> None:
         self.open_calls.discard(id(span))
+        self.note_end(span)
         root = self.root
         root.end = max(root.end, span.end)
         otlp.write_with_open_root(span, root)

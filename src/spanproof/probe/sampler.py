@@ -35,9 +35,10 @@ from .system import Held, Interpreter
 
 Marks = tuple[Optional[str], ...]  # for each frame of a stack, outwards: its value in `marks`
 Frames = tuple[Any, ...]  # for each frame, outwards: three items, its file, line and function
-Sample = tuple[int, tuple[tuple[Marks, Frames], ...]]  # `Held.counter`, and the stacks with a mark
+# `Held.counter`, `Held.process_clock`, and the stacks with a mark
+Sample = tuple[int, int, tuple[tuple[Marks, Frames], ...]]
 
-_PERIOD_S: Final = 0.04
+PERIOD_S: Final = 0.04
 _IDLE_TURNS: Final = 12  # without a mark, after which the thread ends
 _SIGNALS: Final = _signal.valid_signals()
 _FUNCTION: Final = "f_code.co_qualname" if sys.version_info >= (3, 11) else "f_code.co_name"
@@ -77,12 +78,16 @@ def _take_samples() -> Iterator[Sample]:
     describe = partial(map, attrgetter("f_code.co_filename", "f_lineno", _FUNCTION))
     frames = _map_stacks(tuple, _map_stacks(chain.from_iterable, _map_stacks(describe, chosen)))
     stacks: Any = map(tuple, map(zip, map(partial(filter, any), marked), frames))
-    return zip(_call_forever(Held.counter), stacks)
+    return _add_clocks(stacks)
+
+
+def _add_clocks(stacks: Iterator[Any]) -> Iterator[Sample]:
+    return zip(_call_forever(Held.counter), _call_forever(Held.process_clock), stacks)
 
 
 def _take_due_samples() -> Iterator[Sample]:
     """While no frame is due, a sample is empty, and costs no walk."""
-    kinds = {True: _take_samples(), False: zip(_call_forever(Held.counter), repeat(()))}
+    kinds = {True: _take_samples(), False: _add_clocks(repeat(()))}
     is_due = map(gt, _call_forever(Held.counter), _call_forever(min, due.values()))
     return map(next, map(kinds.__getitem__, is_due))
 
@@ -99,7 +104,7 @@ def _chain_turns() -> Iterator[object]:
         _call_forever(gc.disable),
         map(samples.append, _take_due_samples()),
         map(next, map(restore.__getitem__, _call_forever(was_enabled.pop))),
-        takewhile(not_, _call_forever(_Thread.wake.acquire, True, _PERIOD_S)),
+        takewhile(not_, _call_forever(_Thread.wake.acquire, True, PERIOD_S)),
     )
     return chain(turns, starmap(_Thread.running.release, iter([()])))
 
@@ -110,9 +115,8 @@ def _is_safe() -> bool:
     Threads go on during a turn if there is no GIL, or if another interpreter has its own.
     """
     used = gc.isenabled, gc.disable, gc.enable, sys._current_frames, Held.counter, Held.start_thread
-    is_in_c = all(
-        type(function) is type(len) for function in (*used, any, getattr, id, len, min, next)
-    )
+    built_in = Held.process_clock, any, getattr, id, len, min, next
+    is_in_c = all(type(function) is type(len) for function in (*used, *built_in))
     return is_in_c and Interpreter.allows_sampling
 
 
@@ -123,7 +127,8 @@ def start() -> None:
     turns = _chain_turns()
     if not _Thread.running.acquire(False):
         return
-    samples.append((Held.counter(), ()))  # the first sample stands for the time since now
+    # The first sample stands for the time since now.
+    samples.append((Held.counter(), Held.process_clock(), ()))
     # The thread inherits a mask that blocks every signal, so it takes none from the program.
     set_mask = getattr(_signal, "pthread_sigmask", None)
     before = set_mask and set_mask(_signal.SIG_BLOCK, ())

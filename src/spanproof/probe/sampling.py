@@ -14,14 +14,16 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from types import CoroutineType, FrameType
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from . import sampler, spool
 from .files import LIBRARY, USER
 from .guard import Call, guarded
 from .import_hooks import hide_frame
 from .places import NOWHERE, Place, rank_path
+from .scheduler import UNCLEAR, Reading, measure_usage, read_thread
 from .system import Held, read_clock
+from .weights import BLOCKED_NS, Step, measure_block, measure_unclear, weigh_step
 
 if TYPE_CHECKING:
     from .spans import Span, Work
@@ -33,7 +35,7 @@ PASSWORD: Final = Place(USER, function="hash password")
 
 _YOUNG_NS: Final = 3 * 10**7  # most requests end before they are sampled
 _WAIT_NS: Final = 10**6  # a shorter wait is not looked at
-_BLOCKED_NS: Final = 10**8
+_WAITS_FOR_OTHERS: Final = ("selectors.py", "subprocess.py", "threading.py")
 _BLOCKED: Final = "spanproof.blocked_loop"
 _ON_LOOP: Final = " on a loop"  # a mark is the id of a request's span, perhaps followed by this
 
@@ -81,8 +83,16 @@ def stop_watching(work: Work) -> None:
         _unmark_frame(work, key)
 
 
-def weigh_places(mark: str, since: int, until: int) -> Iterator[tuple[Place, Place | None, int]]:
-    """Yield each sample's place, its expected work if any, and its nanoseconds in this period.
+class Seen(NamedTuple):
+    """A sample: its place, its expected work if any, and the time that it stands for."""
+
+    place: Place
+    expected: Place | None
+    step: Step
+
+
+def list_seen(mark: str, since: int, until: int) -> Iterator[Seen]:
+    """Yield the samples of a request in this period.
 
     A sample stands for the time since the one before it, because C code that holds the GIL allows
     only one, at its end.
@@ -90,14 +100,16 @@ def weigh_places(mark: str, since: int, until: int) -> Iterator[tuple[Place, Pla
     offset = read_clock() - Held.counter()
     samples: list[sampler.Sample] = []
     samples += sampler.samples  # in one step, which the sampler cannot interrupt
-    for (before, _), (taken, stacks) in zip(samples, samples[1:]):
-        weight = min(taken + offset, until) - max(before + offset, since)
-        for marks, items in stacks if weight > 0 else ():
+    for (before, ran_before, _), (taken, ran, stacks) in zip(samples, samples[1:]):
+        elapsed = min(taken + offset, until) - max(before + offset, since)
+        for marks, items in stacks if elapsed > 0 else ():
             depth, innermost = next((n, one) for n, one in enumerate(marks) if one)
             if innermost.startswith(mark):
                 paths, lines, functions = (items[at : 3 * depth : 3] for at in range(3))
                 if (place := _choose_place(zip(paths, lines, functions))).path:
-                    yield place, _find_expected_work(functions), weight
+                    running = (ran - ran_before) * elapsed // (taken - before)
+                    step = Step(elapsed, running, os.path.basename(paths[0]) in _WAITS_FOR_OTHERS)
+                    yield Seen(place, _find_expected_work(functions), step)
 
 
 def _choose_place(frames: Iterable[tuple[str, int, str]]) -> Place:
@@ -126,16 +138,16 @@ def _find_expected_work(functions: Iterable[str]) -> Place | None:
 def _make_step(resume: Callable[..., Any]) -> Callable[..., Any]:
     def step(driver: _Driver, *values: Any) -> Any:
         __tracebackhide__ = True
-        key, start = id(sys._getframe()), read_clock()
+        key, start, first = id(sys._getframe()), read_clock(), None
         try:
-            _begin_step(driver, key, start)
+            first = _begin_step(driver, key, start)
             return resume(driver.coroutine, *(values or (None,)))
         except BaseException as error:
             hide_frame(error)
             raise
         finally:
             del values  # the traceback of a thrown error may refer to this frame
-            _end_step(driver.work, key, start)
+            _end_step(driver.work, key, start, first)
 
     return step
 
@@ -159,7 +171,7 @@ class _Driver:
 
 
 @guarded
-def _begin_step(driver: _Driver, key: int, now: int) -> None:
+def _begin_step(driver: _Driver, key: int, now: int) -> Reading:
     """The wait counts from when any thread, task or call of the request was last active."""
     work = driver.work
     waited = now - max(work.ran_until, work.idle_since)
@@ -172,6 +184,7 @@ def _begin_step(driver: _Driver, key: int, now: int) -> None:
         if (place := _choose_place(frames)).path:
             work.waits[place] = work.waits.get(place, 0) + waited
     _mark_frame(work, key, _ON_LOOP)
+    return read_thread(now)
 
 
 def _list_awaited(awaited: Any) -> list[FrameType]:
@@ -185,21 +198,31 @@ def _list_awaited(awaited: Any) -> list[FrameType]:
 
 
 @guarded
-def _end_step(work: Work, key: int, start: int) -> None:
+def _end_step(work: Work, key: int, start: int, first: Reading | None) -> None:
     """The request gets one event for each step that keeps the loop from turning."""
     _unmark_frame(work, key)
-    start, end = max(start, work.blocked_until), work.ran_until  # an inner hook may have seen it
-    if end - start < _BLOCKED_NS:
+    if work.blocked_until > start:  # an inner hook has seen a part of it
+        start, first = work.blocked_until, work.blocked_reading
+    if (end := work.ran_until) - start < BLOCKED_NS:
         return
+    usage, seen = (
+        measure_usage(first, start, end),
+        [*list_seen(work.root.span_id + _ON_LOOP, start, end)],
+    )
     places: Counter[Place] = Counter()
-    blocked = end - start
-    for place, expected, weight in weigh_places(work.root.span_id + _ON_LOOP, start, end):
+    excused = 0
+    for place, expected, step in seen:
         if expected in (IMPORT, DEBUGGER):
-            blocked -= weight
+            excused += weigh_step(step, usage)
         else:
-            places[place] += weight
+            places[place] += weigh_step(step, usage)
+    steps = [one.step for one in seen]
+    unclear = measure_unclear(usage, steps, counts_other_threads=False)
+    blocked, unclear = measure_block(usage, unclear, excused)
     # Samples miss the step's last moments, and do not count the time in the framework alone.
-    if blocked >= _BLOCKED_NS and sum(places.values()) >= _BLOCKED_NS / 2:
+    if blocked and sum(places.values()) >= BLOCKED_NS / 2:
         attributes = {f"{_BLOCKED}.ms": blocked // 10**6, **places.most_common(1)[0][0].describe()}
+        if unclear:
+            attributes[UNCLEAR] = -(-unclear // 10**6)
         work.root.events += ((_BLOCKED, start, attributes),)
-        work.blocked_until = end
+        work.blocked_until, work.blocked_reading = end, read_thread(end)

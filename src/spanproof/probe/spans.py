@@ -15,9 +15,19 @@ from .exceptions import describe_error, is_reworded, unwrap_group
 from .objects import get_class_name, is_a
 from .places import NOWHERE, Place
 from .rows import RowCounts
-from .sampling import stop_watching, weigh_places
+from .sampling import list_seen, stop_watching
+from .scheduler import (
+    OF_PAUSE,
+    OF_SPAN,
+    PERIOD_NS,
+    Reading,
+    describe_delay,
+    measure_usage,
+    read_thread,
+)
 from .system import make_id, make_ids, read_clock
 from .tests import TEST_NAME, RunningTest
+from .weights import measure_unclear, weigh_step
 
 INTERNAL, SERVER, CLIENT, PRODUCER, CONSUMER = range(1, 6)
 
@@ -56,8 +66,8 @@ class Span:
 
     __slots__ = (
         "__weakref__", "attributes", "before", "end", "error", "events", "foreign", "is_finished",
-        "is_hooked", "kind", "logged_error", "name", "parent", "parent_id", "span_id", "start",
-        "trace_id", "work",
+        "is_hooked", "kind", "logged_error", "name", "parent", "parent_id", "reading", "span_id",
+        "start", "trace_id", "work",
     )  # fmt: skip
 
     def __init__(
@@ -80,6 +90,7 @@ class Span:
         self.logged_error = ""  # that message, if the span fails without an exception
         self.is_hooked, self.is_finished = foreign is None, False
         self.start, self.end = read_clock(), 0
+        self.reading: Reading | None = None  # of its thread, at its start
 
     def begin(self) -> Span:
         """Announce it, once its ids and its work are set."""
@@ -173,6 +184,12 @@ class Work:
         self.marked: set[int] = set()  # the ids of the frames that run for it
         self.waits: dict[Place, int] = {}  # the nanoseconds awaited since its last call
         self.idle_since = self.ran_until = self.blocked_until = root.start
+        self.blocked_reading: Reading | None = None
+
+        # For `scheduler`:
+        self._paused_at = root.start  # when a span last ended, or one that is no call began
+        self._reading: Reading | None = None  # from that time; none if a call has begun since
+        self._delay_ns = 0  # by which the machine may have delayed its work after its end
 
         if self.recording:
             self.recording.note_work(root)
@@ -184,17 +201,43 @@ class Work:
     def is_over(self) -> bool:
         """Return whether later calls no longer belong to it."""
         root: Span = self._root()
-        return root.is_finished and read_clock() > root.end + _LATE_NS
+        if not root.is_finished:
+            return False
+        now = read_clock()
+        if (late := now - root.end - self._delay_ns) > _LATE_NS and self._reading:
+            usage = measure_usage(self._reading, self._paused_at, now)
+            late -= usage.waiting + usage.measure_unclear()
+            if late > _LATE_NS:
+                self._reading = None  # later waits cannot bring it back
+        return late > _LATE_NS
 
     def note_start(self, span: Span) -> None:
         if span is not self._root():
             if self.waits or span.start - self.idle_since >= _SAMPLED_NS:
                 self.explain_time(span.start)
+            if span.start - self._paused_at >= PERIOD_NS and self._reading:
+                self._note_delay(span, self._reading, self._paused_at, span.start, OF_PAUSE)
             self.open_calls.add(id(span))
         if span.attributes.get("db.query.text") not in _quick:
             self.announce(span)
             if span.kind == CLIENT:
                 span.start = read_clock()  # the writing is no part of the call
+        span.reading = read_thread(span.start)
+        self._paused_at, self._reading = span.start, None if span.kind == CLIENT else span.reading
+
+    def note_end(self, span: Span) -> None:
+        if span.end - span.start >= PERIOD_NS:
+            self._note_delay(span, span.reading, span.start, span.end, OF_SPAN)
+        self._paused_at, self._reading = span.end, read_thread(span.end)
+
+    def _note_delay(
+        self, span: Span, first: Reading | None, since: int, until: int, keys: tuple[str, str]
+    ) -> None:
+        """Put on the span what the machine took of this period."""
+        usage = measure_usage(first, since, until)
+        span.attributes.update(describe_delay(usage, unclear := usage.measure_unclear(), keys))
+        if self.root.is_finished and span is not self.root:
+            self._delay_ns += usage.waiting + unclear
 
     def announce(self, span: Span) -> None:
         """Write what is known of a span that goes on."""
@@ -207,13 +250,19 @@ class Work:
         since, waits, self.waits = self.idle_since, self.waits, {}
         if until - since < _SAMPLED_NS or self.open_calls or self.is_answered:
             return
-        places = Counter(waits.copy())
-        for place, expected, weight in weigh_places(self.root.span_id, since, until):
-            places[expected or place] += weight
+        usage = measure_usage(self._reading, since, until)
+        seen = [*list_seen(self.root.span_id, since, until)]
+        # On a busy machine, only a part of a wait is surely the request's own.
+        share = usage.slowdown if usage.is_busy else 1
+        places = Counter({place: int(ns / share) for place, ns in waits.copy().items()})
+        for place, expected, step in seen:
+            places[expected or place] += weigh_step(step, usage)
         if places:
             place = places.most_common(1)[0][0]
             activity = "code" if place.path else "expected"
             attributes = {"spanproof.sampled": activity, **place.describe()}
+            unclear = measure_unclear(usage, [one.step for one in seen], counts_other_threads=True)
+            attributes.update(describe_delay(usage, unclear, OF_SPAN))
             span = Span(place.function, INTERNAL, attributes, self.root)
             span.start, span.end = since, until
             self._writer.write(span, "ended")
@@ -239,6 +288,7 @@ class Work:
             if self.recording:
                 self.recording.note_work(span)
         self.open_calls.discard(id(span))
+        self.note_end(span)
         if statement := span.attributes.get("db.query.text"):
             self.rows.last_statement = statement
             if n_rows := span.attributes.get(otlp.RETURNED_ROWS):

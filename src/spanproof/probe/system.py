@@ -24,6 +24,9 @@ class Held:
     start_thread, make_lock = _thread.start_new_thread, _thread.allocate_lock
     wall_clock, wall_seconds, counter = time.time_ns, time.time, time.perf_counter_ns
     clock = getattr(time, "clock_gettime_ns", None)
+    process_clock, make_local = time.process_time_ns, _thread._local
+    thread_clock = getattr(time, "thread_time_ns", time.process_time_ns)
+    load_average = getattr(os, "getloadavg", None)
 
 
 class Interpreter:

@@ -8,6 +8,7 @@ const path = require("node:path");
 const { clearInterval, setInterval } = require("node:timers");
 const vm = require("node:vm");
 const { Worker, isMainThread } = require("node:worker_threads");
+const { OF_SPAN, measureDelay, readRunning, readThread } = require("./scheduler.cjs");
 const { PROBE, describeCode, describeSite } = require("./scripts.cjs");
 const { MS, readTicks } = require("./spans.cjs");
 const { guarded } = require("./spool.cjs");
@@ -16,23 +17,24 @@ const { getContext, peek, wrap } = require("./wrapping.cjs");
 
 const PERIOD_MS = 20;
 const BLOCKED = 100n * MS;
+const ROUND_TRIP = 100n * MS; // which a child may wait for its turn before it answers
 const N_FRAMES = 100;
 const N_SAMPLES_MAX = 3000;
+const BLOCKED_MS = "spanproof.blocked_loop.ms";
 const SAMPLE = "__spanproofSample";
 // These wait without using the processor. Any other such time is a busy machine's, or a debugger's.
 const WAITING = /^node:(internal\/)?child_process$/;
 
 const [TURNS, N_REQUESTS, N_SAMPLES, N_PAUSES] = [0, 1, 2, 3];
 const shared = new Int32Array(new SharedArrayBuffer(16));
-const readUsage = (process.threadCpuUsage ?? process.cpuUsage).bind(process);
 let samples = [];
 let last; // the clocks at the last turn
+let reading; // of the scheduler, at that turn
 let timer;
 let isWatched = false;
 
 function readClocks() {
-  const { user, system } = readUsage();
-  return { ticks: readTicks(), cpu: BigInt(Math.round(user + system)) * 1000n };
+  return { ticks: readTicks(), cpu: BigInt(readRunning()) };
 }
 
 /** It runs in the middle of any code, so it only copies. */
@@ -48,7 +50,7 @@ function takeSample() {
   Atomics.add(shared, N_SAMPLES, 1);
 }
 
-/** `[place, time]` for the time up to a sample, or `[]` if the application did not spend it. */
+/** `[place, time, waited]` for the time up to a sample, or `[]` if it is not the application's. */
 function weigh(sample, before) {
   const { places, nRunning } = readStack(sample.holder);
   if (nRunning === 0) return [];
@@ -60,10 +62,23 @@ function weigh(sample, before) {
   const names = sample.holder.stack.map((site) => site.getFunctionName());
   if (inner.some(({ file }) => /bcryptjs/.test(file)) && !names.some((one) => /Sync$/.test(one)))
     return [];
-  const time = wall < cpu || inner.some(({ file }) => WAITING.test(file)) ? wall : cpu;
+  const isWait = inner.some(({ file }) => WAITING.test(file));
+  const time = wall < cpu || isWait ? wall : cpu;
   // The probe's own time does not count. But its hook is also the first code after a long query.
   if (time < BLOCKED && inner.some(({ rank }) => rank === PROBE)) return [];
-  return [places[0], time];
+  return [places[0], time, isWait ? time - cpu : 0n];
+}
+
+/** The attributes of a block of `total`, of which the thread `waited` for a child; or none. */
+function describeBlock(total, waited, delay) {
+  const least = (one, other) => (one < other ? one : other);
+  const lost = least(waited, BigInt(delay.lost));
+  const unclear = least(waited - lost, BigInt(Math.round(delay.unclear)));
+  const most = total - lost;
+  if (most - unclear >= BLOCKED) return { [BLOCKED_MS]: Number((most - unclear) / MS) };
+  // The child has waited for a processor about as long as this thread has.
+  if (most - least(unclear, lost + ROUND_TRIP) < BLOCKED) return undefined;
+  return { [BLOCKED_MS]: Number(most / MS), [OF_SPAN[1]]: Number(unclear / MS) + 1 };
 }
 
 /** Gives each request that has blocked this turn an event, with the line that took longest. */
@@ -74,17 +89,20 @@ function judgeSamples() {
   taken.forEach((sample, at) => {
     const [{ request }, before] = [sample, taken[at - 1] ?? last];
     if (!request || request.root.end) return;
-    const [place, time] = weigh(sample, before);
+    const [place, time, waited] = weigh(sample, before);
     if (!place) return;
-    if (!byRequest.has(request)) byRequest.set(request, { since: before.ticks, times: new Map() });
-    const { times } = byRequest.get(request);
-    times.set(place, (times.get(place) ?? 0n) + time);
+    const block = byRequest.get(request) ?? { since: before.ticks, times: new Map(), waited: 0n };
+    byRequest.set(request, block);
+    block.times.set(place, (block.times.get(place) ?? 0n) + time);
+    if (waited > 0n) block.waited += waited;
   });
-  for (const [{ root, epoch }, { since, times }] of byRequest) {
+  for (const [{ root, epoch }, { since, times, waited }] of byRequest) {
     const total = [...times.values()].reduce((sum, time) => sum + time);
     if (total < BLOCKED) continue;
+    const block = describeBlock(total, waited, measureDelay(reading, last.ticks, readTicks()));
+    if (!block) continue;
     const [place] = [...times].reduce((longest, one) => (one[1] > longest[1] ? one : longest));
-    const attributes = { "spanproof.blocked_loop.ms": Number(total / MS), ...describeCode(place) };
+    const attributes = { ...block, ...describeCode(place) };
     root.events.push({ name: "spanproof.blocked_loop", time: epoch + since, attributes });
   }
 }
@@ -92,6 +110,7 @@ function judgeSamples() {
 const noteTurn = guarded("watching the event loop", () => {
   if (samples.length > 0) judgeSamples();
   last = readClocks();
+  reading = readThread(last.ticks);
   Atomics.add(shared, TURNS, 1);
 });
 
@@ -136,4 +155,4 @@ function countRequests(change) {
   if (change > 0) Atomics.notify(shared, N_REQUESTS);
 }
 
-module.exports = { countRequests, startWatchdog };
+module.exports = { countRequests, describeBlock, startWatchdog };

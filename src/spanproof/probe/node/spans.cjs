@@ -7,6 +7,7 @@ const { setTimeout } = require("node:timers");
 const { isNativeError } = require("node:util").types;
 const { maskText } = require("./masks.cjs");
 const { encode } = require("./otlp.cjs");
+const scheduler = require("./scheduler.cjs");
 const { mapStack } = require("./source_maps.cjs");
 const { guarded, reportUnseen, writeLine } = require("./spool.cjs");
 const { getContext, isObject, peek, runIn } = require("./wrapping.cjs");
@@ -67,6 +68,7 @@ class Span {
   end = 0n;
   events = [];
   error = undefined; // a message, which may be empty
+  reading = undefined; // of the thread, at its start
 
   constructor(name, kind, attributes, parent) {
     this.name = name;
@@ -79,7 +81,9 @@ class Span {
 
   begin() {
     this.start = this.work.readClock();
+    this.work.notePause(this);
     this.work.open(this);
+    this.work.noteStart(this);
     return this;
   }
 
@@ -88,6 +92,7 @@ class Span {
     if (this.end) return;
     this.end = end;
     if (error) this.fail(error);
+    this.work.noteEnd(this);
     this.work.add(this);
   }
 
@@ -125,6 +130,9 @@ class Work {
   epoch = findEpoch();
   running = new Set();
   series = new Set(); // the places that have been given their callers
+  #pausedAt = 0n; // when a span last ended, or one that is no call began
+  #reading = undefined; // from that time; none if a call has begun since
+  lateDelay = 0n; // for which the thread has waited for a processor since the root ended
 
   constructor(root) {
     this.root = root;
@@ -133,6 +141,41 @@ class Work {
 
   readClock() {
     return this.epoch + readTicks();
+  }
+
+  #measure(first, since, until) {
+    return scheduler.measureDelay(first, since - this.epoch, until - this.epoch);
+  }
+
+  /** Puts on the span what the machine took of this period. */
+  #noteDelay(span, first, since, until, keys) {
+    if (!first || until - since < scheduler.PERIOD) return;
+    const delay = this.#measure(first, since, until);
+    Object.assign(span.attributes, scheduler.describeDelay(delay, keys));
+    if (this.root.end && span !== this.root) this.lateDelay += BigInt(delay.lost);
+  }
+
+  /** For how long the thread has waited for a processor since the last span ended. */
+  measurePause(now) {
+    return this.#reading ? BigInt(this.#measure(this.#reading, this.#pausedAt, now).lost) : 0n;
+  }
+
+  notePause(span) {
+    this.#noteDelay(span, this.#reading, this.#pausedAt, span.start, scheduler.OF_PAUSE);
+  }
+
+  noteStart(span) {
+    span.reading = scheduler.readThread(span.start - this.epoch);
+    this.#pausedAt = span.start;
+    this.#reading = span.kind === CLIENT ? undefined : span.reading;
+  }
+
+  noteEnd(span) {
+    // The wait for a pool gets its span only at its end.
+    const first = span.reading ?? this.#reading;
+    this.#noteDelay(span, first, span.start, span.end, scheduler.OF_SPAN);
+    this.#pausedAt = span.end;
+    this.#reading = scheduler.readThread(span.end - this.epoch);
   }
 
   noteRows(_table, _nRows) {}
@@ -145,14 +188,17 @@ class Request extends Work {
   #nSpans = 0;
   #idleSince = 0n;
   #hasLoaded = false;
+  #isOver = false; // later waits for a processor cannot bring it back
 
   /** What goes on right after the answer is still its work. A timer that it has set is not. */
   isOver() {
     if (!this.root.end) return false;
+    if (this.#isOver) return true;
     const now = this.readClock();
-    return (
-      now > this.root.end + LATE_MAX || (this.running.size === 0 && now > this.#idleSince + PAUSE)
-    );
+    if (now > this.root.end + this.lateDelay + LATE_MAX) return true;
+    if (this.running.size > 0 || now <= this.#idleSince + PAUSE) return false;
+    this.#isOver = now > this.#idleSince + PAUSE + this.measurePause(now);
+    return this.#isOver;
   }
 
   #format(span, state) {

@@ -1,0 +1,97 @@
+// Tells the thread's own time from the time that a busy machine takes from it.
+// probe/scheduler.py explains the method and names its sources. Times are nanoseconds,
+// and moments are ticks of `process.hrtime`.
+
+// Taken now, before a test can mock them.
+const { closeSync, openSync, readSync } = require("node:fs");
+const { cpus, loadavg } = require("node:os");
+
+const OF_SPAN = ["spanproof.busy.lost_ms", "spanproof.busy.unclear_ms"];
+const OF_PAUSE = ["spanproof.busy.lost_before_ms", "spanproof.busy.unclear_before_ms"];
+const PERIOD = 10_000_000n; // the thread is read at most once in it, so less is not measured
+const LOAD_PERIOD = 100_000_000n;
+const BUSY = 2; // the slowdown from which the time asleep is in doubt
+const SLICE = 3e6; // about as long as a thread runs when its turn comes
+const LONG_WAIT = 50e6; // a shorter one may be chance
+const [NOTABLE, NOTABLE_SHARE] = [5e6, 0.1];
+
+const readUsage = (process.threadCpuUsage ?? process.cpuUsage).bind(process);
+const buffer = Buffer.alloc(256);
+let last = { ticks: -PERIOD, running: 0, waiting: 0 };
+let load = { ticks: -LOAD_PERIOD, value: 0 };
+let nProcessors;
+
+/** The file is opened each time, since a program may count or close its descriptors. */
+function readFields(file) {
+  if (process.platform !== "linux" || process.permission) return [];
+  let descriptor;
+  try {
+    descriptor = openSync(file, "r");
+    return buffer.latin1Slice(0, readSync(descriptor, buffer, 0, buffer.length, null)).split(" ");
+  } catch {
+    return [];
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
+}
+
+function readRunning() {
+  const { user, system } = readUsage();
+  return Math.round(user + system) * 1000;
+}
+
+/** A reading of this thread that is younger than `PERIOD`. */
+function readThread(ticks) {
+  if (ticks - last.ticks >= PERIOD) {
+    const waiting = Number(readFields("/proc/thread-self/schedstat")[1] ?? last.waiting);
+    last = { ticks, running: readRunning(), waiting };
+  }
+  return last;
+}
+
+/** The number of other threads for each processor that run or wait to. */
+function readLoad(ticks) {
+  if (ticks - load.ticks >= LOAD_PERIOD) {
+    const count = readFields("/proc/loadavg")[3];
+    const nOthers = count ? Number.parseInt(count, 10) - 1 : loadavg()[0];
+    // Counting the processors is slow, and one of them is enough for so few threads.
+    load = { ticks, value: nOthers < BUSY ? 0 : nOthers / (nProcessors ??= cpus().length || 1) };
+  }
+  return load.value;
+}
+
+/** How long the thread waited for a processor, and how much of its sleep may be the machine's. */
+function compareReadings(first, second, since, until, load) {
+  const elapsed = Number(until - since);
+  const outside =
+    Math.max(Number(since - first.ticks), 0) + Math.max(Number(second.ticks - until), 0);
+  const running = Math.max(second.running - first.running - outside, 0);
+  const lost = Math.min(Math.max(second.waiting - first.waiting - outside, 0), elapsed);
+  // A quota, or a choice of processors, delays a thread although the machine has idle ones.
+  const slowdown = Math.max(load, lost >= LONG_WAIT ? 1 + lost / Math.max(running, SLICE) : 1);
+  const asleep = Math.max(elapsed - running - lost, 0);
+  return { elapsed, lost, unclear: slowdown >= BUSY ? asleep - asleep / slowdown : 0 };
+}
+
+/** The same for a period that has just ended. `first` is a reading from its start. */
+function measureDelay(first, since, until) {
+  return compareReadings(first, readThread(until), since, until, readLoad(until));
+}
+
+/** The attributes of a period, or none if the machine made little difference to it. */
+function describeDelay({ elapsed, lost, unclear }, keys) {
+  if (lost + unclear < Math.max(NOTABLE, NOTABLE_SHARE * elapsed)) return undefined;
+  const toMs = (time) => Math.floor(time / 1e6) || undefined;
+  return { [keys[0]]: toMs(lost), [keys[1]]: toMs(unclear) };
+}
+
+module.exports = {
+  OF_PAUSE,
+  OF_SPAN,
+  PERIOD,
+  compareReadings,
+  describeDelay,
+  measureDelay,
+  readRunning,
+  readThread,
+};

@@ -1,0 +1,135 @@
+"""Tells a thread's own time from the time that a busy machine takes from it.
+
+    elapsed = running + waiting for a processor + asleep
+
+The thread's processor clock gives the first part. Linux gives the second (the kernel's
+Documentation/scheduler/sched-stats.rst, "/proc/<pid>/schedstat"). A thread may be asleep because
+another one waits for a processor: the holder of the GIL, a child, or a database. So on a busy
+machine, only a part of the sleep is surely its own.
+
+`node/scheduler.cjs` does the same for Node, and `calls/delays.py` reads the results.
+"""
+
+from __future__ import annotations
+
+import os
+from typing import Any, Final, NamedTuple
+
+from .system import Held, Interpreter, is_from_signal_handler, read_clock
+
+UNCLEAR: Final = "spanproof.busy.unclear_ms"
+OF_SPAN: Final = "spanproof.busy.lost_ms", UNCLEAR
+OF_PAUSE: Final = "spanproof.busy.lost_before_ms", "spanproof.busy.unclear_before_ms"
+PERIOD_NS: Final = 10**7  # a thread is read at most once in it, so a shorter time is not measured
+
+_BUSY: Final = 2  # the slowdown from which the time asleep is in doubt
+_SLICE_NS: Final = 3 * 10**6  # about as long as a thread runs when its turn comes
+_LONG_WAIT_NS: Final = 5 * 10**7  # a shorter one may be chance
+_LOAD_PERIOD_NS: Final = 10**8
+_NOTABLE_SHARE: Final = 0.1
+_N_PROCESSORS: Final = os.cpu_count() or 1
+
+Reading = tuple[
+    int, int, int, object
+]  # the clock; a thread's time running and waiting; that thread
+
+
+class Usage(NamedTuple):
+    """Nanoseconds of a thread. Work takes `slowdown` times as long as on an idle machine."""
+
+    elapsed: int
+    running: int
+    waiting: int
+    slowdown: float
+
+    @property
+    def is_busy(self) -> bool:
+        return self.slowdown >= _BUSY
+
+    def measure_unclear(self, proven: int = 0) -> int:
+        """Return the time asleep that may be the machine's. `proven` of it is known not to be."""
+        asleep = max(self.elapsed - self.running - self.waiting, 0)
+        # Even work that did nothing but compute would need its share on an idle machine.
+        return max(asleep - max(proven, int(asleep / self.slowdown)), 0) if self.is_busy else 0
+
+
+class _State:
+    thread: Any = Held.make_local()  # its `last` reading
+    load = 0, 0.0  # the clock, and the load at that time
+
+
+def read_thread(now: int) -> Reading:
+    """Return a reading of this thread that is younger than `PERIOD_NS`."""
+    last: Reading | None = getattr(_State.thread, "last", None)
+    if last is None or now - last[0] >= PERIOD_NS:
+        fields, thread = _read_fields("/proc/thread-self/schedstat"), last[3] if last else object()
+        # Without a descriptor to spare, the count stands still.
+        waiting = int(fields[1]) if len(fields) > 1 else last[2] if last else 0
+        last = _State.thread.last = now, Held.thread_clock(), waiting, thread
+    return last
+
+
+def measure_usage(first: Reading | None, since: int, until: int) -> Usage:
+    """Return what this thread did in a period that has just ended. `first` is from its start."""
+    last = read_thread(read_clock())
+    return compare_readings(first, last, since, until, _read_load(last[0]))
+
+
+def compare_readings(
+    first: Reading | None, last: Reading, since: int, until: int, load: float
+) -> Usage:
+    """`load` is the number of other threads for each processor that run or wait to."""
+    running = waiting = 0
+    if first and first[3] is last[3]:  # else the work has moved to another thread
+        outside = max(since - first[0], 0) + max(last[0] - until, 0)
+        running, waiting = (max(last[at] - first[at] - outside, 0) for at in (1, 2))
+    waiting = min(waiting, until - since)
+    # A quota, or a choice of processors, delays a thread although the machine has idle ones.
+    own = 1 + waiting / max(running, _SLICE_NS) if waiting >= _LONG_WAIT_NS else 1
+    return Usage(until - since, running, waiting, max(load, own))
+
+
+def describe_delay(usage: Usage, unclear: int, keys: tuple[str, str]) -> dict[str, int]:
+    """Return the attributes of a period, or none if the machine made little difference to it."""
+    if usage.waiting + unclear < max(PERIOD_NS / 2, _NOTABLE_SHARE * usage.elapsed):
+        return {}
+    return {key: ns // 10**6 for key, ns in zip(keys, (usage.waiting, unclear)) if ns >= 10**6}
+
+
+def _read_load(now: int) -> float:
+    """Linux counts the threads that can run now (proc_loadavg(5)). Others have an average."""
+    if now - _State.load[0] >= _LOAD_PERIOD_NS:
+        if len(fields := _read_fields("/proc/loadavg")) > 3:
+            n_others: float = int(fields[3].partition(b"/")[0]) - 1
+        else:
+            n_others = _call_system(lambda: Held.load_average()[0], 0) if Held.load_average else 0
+        _State.load = now, n_others / _N_PROCESSORS
+    return _State.load[1]
+
+
+def _read_fields(path: str) -> list[bytes]:
+    """The file is opened each time, since a program may count or close its descriptors."""
+
+    def read() -> list[bytes]:
+        file = Held.open(path, os.O_RDONLY)
+        try:
+            return Held.read(file, 256).split()
+        finally:
+            Held.close(file)
+
+    # An audit hook, which ends sampling, would see the file.
+    fields: list[bytes] = _call_system(read, []) if Interpreter.allows_sampling else []
+    return fields
+
+
+def _call_system(function: Any, default: Any) -> Any:
+    try:
+        return function()
+    except OSError as error:
+        if is_from_signal_handler(error):
+            raise
+        return default
+
+
+if hasattr(os, "register_at_fork"):  # a child's counts begin at zero
+    os.register_at_fork(after_in_child=lambda: setattr(_State.thread, "last", None))
