@@ -58,6 +58,7 @@ class BlockedLoops(NamedTuple):
     function: Texts
     file: Texts
     line: Int64
+    is_unclear: Mask  # a busy machine may explain it
 
 
 class LazyLoads(NamedTuple):
@@ -302,7 +303,7 @@ class CallAttributes(QueryAttributes):
         )
         spans = self.table.numbers("events", "parent_id")[own]
         line = events.counts(names.SOURCE_LINE)[own].clip(0, _LINE_MAX)
-        return BlockedLoops(spans, ms[own], function, file, line)
+        return BlockedLoops(spans, ms[own], function, file, line, events.has(names.UNCLEAR_MS)[own])
 
     @property
     def has_orm(self) -> bool:

@@ -45,6 +45,13 @@ def are_idle(requests: Requests, rows: Int32) -> Mask:
     return requests.remember(_find_idle)[rows] if rows.size else np.zeros(0, np.bool_)
 
 
+def are_delayed(requests: Requests, rows: Int32) -> Mask:
+    """For these rows: whether a busy machine took most of the time of their request."""
+    if not requests.delays.has_any:
+        return np.zeros(rows.size, np.bool_)
+    return requests.delays.are_delayed[requests.entry[rows]]
+
+
 def are_long_polls(requests: Requests, rows: Int32) -> Mask:
     """For these rows: whether their names or routes say that they wait by design."""
     if not rows.size:

@@ -95,6 +95,7 @@ def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str
     scheduler   the position of that span, or −1; `sent_from` and `sent_until` are its times, and
                 `sender` is its process
     is_delayed  whether the message is known to wait for a given time
+    is_starved  whether a busy machine took most of the time of its work
     """
     rows, linked = requests.remember(find_deliveries), linked or requests
     attributes, scheduler = requests.attributes, linked.scheduler[rows]
@@ -121,6 +122,7 @@ def describe_deliveries(requests: Requests, linked: Requests | None) -> dict[str
         "sent_until": linked.end[scheduler],
         "sender": linked.hashes.of_processes(scheduler),
         "is_delayed": attributes.has(names.DELAYED)[rows],
+        "is_starved": requests.delays.are_delayed[rows],
     }
 
 

@@ -220,7 +220,8 @@ def _are_late(requests: Requests, rows: Int32) -> Mask:
     spans, end = groups.rows, requests.end
     # The arrays below are by place in `spans`. `busy_until` is the request's latest end so far.
     busy_until = np.maximum(end[groups.find_leaders(end[spans])], end[requests.entry[spans]])
-    follows_silence = requests.start[spans] > np.roll(busy_until, 1) + _SILENCE_NS
+    silence = requests.delays.time_pauses(spans, requests.start[spans] - np.roll(busy_until, 1))
+    follows_silence = silence.least > _SILENCE_NS
     follows_silence &= groups.position > 0
     # The count runs through all requests, so it is compared with that at a request's first span.
     n_silences = np.cumsum(follows_silence)

@@ -21,6 +21,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
 from spanproof.calls.attributes import CallAttributes
+from spanproof.calls.delays import Delays
 from spanproof.calls.hashes import SpanHashes
 from spanproof.calls.services import SERVICES, Service, name_services
 from spanproof.calls.timeline import Timeline
@@ -134,6 +135,10 @@ class Requests(Timeline, Remembering):
         rows, time = rows_where(self.connects & (self.parent >= 0)), np.zeros(len(self), np.int64)
         np.maximum.at(time, self.parent[rows], self.duration[rows])
         return time
+
+    @cached_property
+    def delays(self) -> Delays:
+        return Delays(self.attributes, self.duration)
 
     @cached_property
     def services(self) -> frozenset[Service]:

@@ -26,11 +26,13 @@ from spanproof.calls.routes import name_requests
 from spanproof.findings import ROWS_MAX, Code, Finding
 from spanproof.findings.cases import CaseColumns, Cases, add_cases
 from spanproof.findings.durations import plural
-from spanproof.findings.harm import Impact, Receiver, unite
+from spanproof.findings.harm import Harm, Impact, Receiver, unite
 from spanproof.findings.spans import SourceLine
 from spanproof.findings.templates import CASES, COST_NS, SPANS, Sums, Template
 from spanproof.table.grouping import Groups, number_keys
 
+UNCLEAR: Final = "machine_was_busy"  # in the evidence
+_WHY_UNCLEAR: Final = "The machine was busy, which alone can explain this time."
 _ADDRESS: Final = re.compile(r"\b\d{1,3}(?:\.\d{1,3}){3}\b|(?<=:)\d{4,5}\b")  # differs between runs
 _IPV6: Final = r"(?<!\S)\[?(?:[\da-f]{0,4}:){2,7}[\da-f]{0,4}\]?(?!\S)"
 _ROUTES_MAX: Final = 5  # in a sentence
@@ -73,7 +75,8 @@ class Total(NamedTuple):
     `partners` are keys of other groups that belong to the same finding. `requests` are those with a
     case, if the rule can count them. `n_expected` of the cases do no harm. `revision` is the first
     revision of the rule that finds any of them. `lines` has the cost of the cases at each line.
-    `entered` are the requests by which `requests` entered the system.
+    `entered` are the requests by which `requests` entered the system. A busy machine may explain
+    `n_unclear` of the cases.
     """
 
     n_cases: int
@@ -89,6 +92,7 @@ class Total(NamedTuple):
     revision: int = 1
     lines: Counter[SourceLine] = Counter()  # noqa: RUF012 - never changed
     entered: Counter[tuple[Receiver, str]] = Counter()  # noqa: RUF012 - never changed
+    n_unclear: int = 0
 
     @property
     def source(self) -> SourceLine | None:
@@ -109,6 +113,7 @@ class Total(NamedTuple):
             requests=self.requests + other.requests,
             entered=self.entered + other.entered,
             n_expected=self.n_expected + other.n_expected,
+            n_unclear=self.n_unclear + other.n_unclear,
             revision=min(self.revision, other.revision),
             lines=self.lines + other.lines,
         )
@@ -133,6 +138,9 @@ class Total(NamedTuple):
         )
         if worst.source and worst.source != self.source:
             more["details"] = *more.get("details", ()), f"The worst case is at {worst.source}."
+        if self.n_unclear >= self.n_cases:
+            impact, evidence = impact._replace(harm=Harm.MINOR), evidence | {UNCLEAR: True}
+            more["details"] = *more.get("details", ()), _WHY_UNCLEAR
         return Finding.of(
             codes,
             code,
@@ -254,6 +262,7 @@ def tally(
     cost_ns: Numbers | None = None,
     revisions: Integers | None = None,
     located: Integers | None = None,
+    unclear: Mask | None = None,
 ) -> Tally:
     """Of cases, each with a span where the fix belongs and a value in every other column.
 
@@ -261,6 +270,7 @@ def tally(
     `marked` has each case's span at fault and a second span, if not just that of `spans`.
     `revisions` has the first revision of the rule that finds each case (report/revisions.py).
     `located` has the span whose source line bears each case's cost, or −1.
+    `unclear` has the cases that a busy machine may explain; if all are, the finding is minor.
     """
     if not spans.size:
         return {}
@@ -283,6 +293,7 @@ def tally(
         n_spans=n_spans,
         cost_ns=cost_ns,
         revisions=revisions,
+        unclear=unclear,
         counter=RequestCounter(requests, spans),
         sum_lines=partial(_sum_lines, requests, located, cost_ns),
     )
@@ -322,6 +333,7 @@ def sum_cases(
     n_spans: Numbers | None = None,
     cost_ns: Numbers | None = None,
     revisions: Integers | None = None,
+    unclear: Mask | None = None,
     counter: RequestCounter | None = None,
     sum_lines: Callable[[Int32], Counter[SourceLine]] = lambda _members: Counter(),
 ) -> Tally:
@@ -344,6 +356,7 @@ def sum_cases(
             gather(groups.members(k)),
             revision=1 if revisions is None else int(revisions[groups.members(k)].min()),
             lines=sum_lines(groups.members(k)),
+            n_unclear=0 if unclear is None else int(unclear[groups.members(k)].sum()),
         )
         for k, case in enumerate(find_worst(groups, ranks).tolist())
     ]

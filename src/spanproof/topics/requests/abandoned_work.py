@@ -121,7 +121,7 @@ def _find_abandoned(requests: Requests, limits: Thresholds) -> tuple[Int32, Int6
         worked[hung_up] = find_real_ends(requests, own) - requests.start[own]
     least = np.maximum(limits[TIME] * MS, limits[SHARE] * waited).clip(1)
     remote = is_client[callers] | (requests.process[callers] != requests.process[servers])
-    chosen = (worked - waited >= least) & remote
+    chosen = (requests.delays.time_spans(servers, worked).most - waited >= least) & remote
     chosen[chosen] = ~are_long_polls(requests, servers[chosen])
     chosen[chosen] = ~are_answered(requests, callers[chosen], servers[chosen])
     return servers[chosen], worked[chosen]

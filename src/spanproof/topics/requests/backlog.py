@@ -63,7 +63,7 @@ def find_backlogs(limits: Thresholds, spans: Timeline, rows: Columns) -> Tally:
         return {}
     wait = np.zeros(len(spans), np.int64)
     wait[fresh] = _measure_waits(take_rows(rows, fresh), queue[fresh])
-    late = fresh[wait[fresh] >= limits[TIME] * MS]
+    late = fresh[(wait[fresh] >= limits[TIME] * MS) & ~rows["is_starved"][fresh]]
     waiting = spans.by_start(Groups.by(late, queue[late]))
     waiting = waiting.keep(waiting.sizes >= limits[MESSAGES])
     # Jobs that are enqueued at once are a batch. They do not show that the worker falls behind.

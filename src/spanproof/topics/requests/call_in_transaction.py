@@ -63,18 +63,22 @@ class _Enclosed(NamedTuple):
 def tally_enclosed(part: Recording) -> Tally:
     """By service, key and route. A case is a call; its cost, its duration."""
     requests = part.requests
-    is_slow = requests.duration >= part.thresholds[TIME] * MS
+    least = part.thresholds[TIME] * MS
+    is_slow = requests.duration >= least
+    is_slow[is_slow] = requests.delays.time_spans(rows_where(is_slow)).most >= least
     slow = rows_where(is_slow & requests.of_kind(SpanKind.CLIENT) & (requests.local_parent >= 0))
     if not (slow := slow[_are_remote(requests, slow)]).size:
         return {}
     if not (found := _find_enclosed(requests, slow)):
         return {}
     calls, begins, ends = (one[is_slow[found.calls]] for one in (found.calls, *found[2:]))
+    times = requests.delays.time_spans(calls)
+    time = times.choose(least)
 
     def describe(case: int) -> Example:
         call, begin = Operation(requests, calls[case]), Operation(requests, begins[case])
         facts: dict[str, object] = {
-            "call_ns": int(requests.duration[call.row]),
+            "call_ns": int(time[case]),
             "transaction_ns": int(requests.end[ends[case]] - requests.start[begin.row]),
         }
         if source := requests.attributes.read_source(begin.row):
@@ -82,8 +86,10 @@ def tally_enclosed(part: Recording) -> Tally:
         example = describe_outgoing(call, [begin.row, call.row, ends[case]], facts)
         return example._replace(culprit=2, roles=("", "begins", "remote call", "ends"))
 
-    keys, time = (number_operations(requests, calls),), requests.duration[calls]
-    return tally(requests, calls, keys, describe, sizes=(time,), cost_ns=time, located=calls)
+    keys, unclear = (number_operations(requests, calls),), times.least < least
+    return tally(
+        requests, calls, keys, describe, sizes=(time,), cost_ns=time, located=calls, unclear=unclear
+    )
 
 
 def _are_remote(requests: Requests, rows: Int32) -> Mask:

@@ -5,7 +5,8 @@
 
 Backoff, polling and the time after the last child are no gaps, and a long poll has none. A gap is
 minor if it is rare, or only in the first request that a process got for its route. Where a probe
-has sampled the function that ran, the time after the last child counts too.
+has sampled the function that ran, the time after the last child counts too. On a busy machine,
+only its own time counts (calls/delays.py).
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.calls.attributes import WEBSOCKET
 from spanproof.calls.costs import are_idle, are_long_polls, are_on_critical_path
+from spanproof.calls.delays import Times
 from spanproof.calls.keys import (
     number_targets,
 )
@@ -60,32 +62,49 @@ SHARE: Final = Threshold(
 
 def tally_inside(part: Recording) -> Tally:
     """By service and operation. A case is a time with nothing running before a child starts."""
-    requests, ((parent, _same, describe), gap, sampled) = part.requests, _find_inside(part)
+    requests, ((parent, _same, describe), gap, unclear, sampled) = part.requests, _find_inside(part)
     if not parent.size:
         return {}
     keys = (number_operations(requests, parent),)
     cost = gap * are_on_critical_path(requests, parent)
-    return tally(requests, parent, keys, describe, sizes=(gap,), cost_ns=cost, located=sampled)
+    return tally(
+        requests,
+        parent,
+        keys,
+        describe,
+        sizes=(gap,),
+        cost_ns=cost,
+        located=sampled,
+        unclear=unclear,
+    )
 
 
 def tally_between(part: Recording) -> Tally:
     """By calling service and operation called. A case is a call that outlasts its server span."""
-    requests, ((callers, servers, describe), gap) = part.requests, _find_between(part)
+    requests, ((callers, servers, describe), gap, unclear) = part.requests, _find_between(part)
     keys = requests.service.codes[callers], number_operations(requests, servers)
     cost = gap * are_on_critical_path(requests, callers)
     return tally(
-        requests, callers, keys, describe, marked=(callers, servers), sizes=(gap,), cost_ns=cost
+        requests,
+        callers,
+        keys,
+        describe,
+        marked=(callers, servers),
+        sizes=(gap,),
+        cost_ns=cost,
+        unclear=unclear,
     )
 
 
-def _find_inside(part: Recording) -> tuple[Suspects, Int64, Int32]:
-    """Return the gaps, their lengths, and the sampled span of each, or −1."""
+def _find_inside(part: Recording) -> tuple[Suspects, Int64, Mask, Int32]:
+    """Return the gaps, their lengths, which are in doubt, and the sampled span of each, or −1."""
     requests, limits = part.requests, part.thresholds
     children = _group_children(requests, limits)
     if not len(children):
         return (
             Suspects(children.rows, children.rows, [].__getitem__),
             np.zeros(0, np.int64),
+            np.zeros(0, np.bool_),
             children.rows,
         )
     after, parent = children.rows, requests.parent[children.rows]
@@ -96,12 +115,15 @@ def _find_inside(part: Recording) -> tuple[Suspects, Int64, Int32]:
     gap, entry = requests.start[after] - since, requests.entry[parent]
     # A probe's sampled span stands for the gap, also at the end of the request.
     sampled = np.where(requests.attributes.is_sampled[after], after, -1)
-    gap = np.where(sampled >= 0, requests.duration[after], gap)
+    both = zip(
+        requests.delays.time_spans(after), requests.delays.time_pauses(after, gap), strict=True
+    )
+    times = Times(*(np.where(sampled >= 0, own, pause) for own, pause in both))
     following = np.roll(after, -1)
     following[children.bounds[1:] - 1] = after[children.bounds[1:] - 1]
     first_after = np.where(sampled >= 0, following, after)
-    chosen = gap >= np.maximum(limits[TIME] * MS, limits[SHARE] * requests.duration[entry])
-    chosen &= (gap > 0) & (requests.start[after] <= np.minimum(*requests.end[[parent, entry]]))
+    chosen, gap, unclear = _judge_lengths(times, requests.delays.time_spans(entry), limits)
+    chosen &= requests.start[after] <= np.minimum(*requests.end[[parent, entry]])
     chosen[chosen] = ~requests.attributes.are_slow_by_design(after[chosen])
     chosen[chosen] = ~_are_pauses(requests, before[chosen], first_after[chosen])
     chosen[chosen] = ~are_idle(requests, parent[chosen]) & ~are_idle(requests, entry[chosen])
@@ -133,16 +155,17 @@ def _find_inside(part: Recording) -> tuple[Suspects, Int64, Int32]:
         )
         return example._replace(operations=frozenset({span.in_service, span.in_request, *around}))
 
-    return Suspects(parent, parent, describe), gap, sampled
+    return Suspects(parent, parent, describe), gap, unclear[chosen], sampled
 
 
-def _find_between(part: Recording) -> tuple[Suspects, Int64]:
+def _find_between(part: Recording) -> tuple[Suspects, Int64, Mask]:
     requests, limits = part.requests, part.thresholds
     servers = requests.only_servers
     callers = requests.parent[servers]
     gap = requests.duration[callers] - requests.duration[servers] - requests.connecting_ns[callers]
-    chosen = gap >= np.maximum(limits[TIME] * MS, limits[SHARE] * requests.duration[callers])
-    chosen &= (gap > 0) & ~requests.attributes.failed[callers] & requests.ordinary[callers]
+    times, whole = requests.delays.time_spans(callers, gap), requests.delays.time_spans(callers)
+    chosen, gap, unclear = _judge_lengths(times, whole, limits)
+    chosen &= ~requests.attributes.failed[callers] & requests.ordinary[callers]
     chosen[chosen] = ~are_idle(requests, callers[chosen])
     for spans in (callers, servers):
         chosen[chosen] = ~are_long_polls(requests, spans[chosen])
@@ -162,7 +185,13 @@ def _find_between(part: Recording) -> tuple[Suspects, Int64]:
             operations=frozenset({caller.in_service, caller.in_route, server.in_request, late})
         )
 
-    return Suspects(callers, servers, describe), gap
+    return Suspects(callers, servers, describe), gap, unclear[chosen]
+
+
+def _judge_lengths(gaps: Times, whole: Times, limits: Thresholds) -> tuple[Mask, Int64, Mask]:
+    """Return which gaps are long enough, their lengths, and which are in doubt."""
+    least = np.maximum(limits[TIME] * MS, limits[SHARE] * whole.least)
+    return (gaps.likely >= least) & (gaps.likely > 0), gaps.choose(least), gaps.least < least
 
 
 def _find_both(part: Recording) -> list[Suspects]:

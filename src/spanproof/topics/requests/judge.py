@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace
 from importlib import import_module
-from typing import Any
+from typing import Any, Final
 
 from spanproof.calls.services import Service, StableNames
 from spanproof.calls.unfinished import count_unfinished, describe_unfinished
@@ -22,10 +22,15 @@ from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect, together
 from spanproof.rules.searches import Rule, apply_rule
 from spanproof.rules.stretches import STRETCH_SPANS
+from spanproof.rules.tallies import UNCLEAR
 from spanproof.topics.requests.codes import CODES
 from spanproof.vocabulary.thresholds import Threshold, Thresholds
 
-_Overview = tuple[dict[str, int], Thresholds, frozenset[Service], Counter[str]]
+_Overview = tuple[dict[str, int], Thresholds, frozenset[Service], Counter[str], bool]
+_BUSY: Final = (
+    "the machine was busy, so waits for a processor do not count; a slow query, a gap or a "
+    "blocked event loop may be minor or missing; to see them, run it again with less load"
+)
 
 
 def load_rule(code: str) -> Rule:
@@ -46,14 +51,17 @@ def list_thresholds() -> dict[str, Threshold[Any]]:
 
 def analyse_rules(check: str, codes: Iterable[str], limit: int | None) -> Steps[Judgement]:
     """Worst first, and what may be minor last; at most `limit` findings of a code."""
-    covered, limits, services, unfinished = yield from collect(_look_over, _merge_overviews)
+    covered, limits, services, unfinished, is_busy = yield from collect(
+        _look_over, _merge_overviews
+    )
     if check == "status":  # it needs neither kinds nor times
         covered = {"spans": covered["spans"]}
     elif check == "convention":  # one trace shows names and kinds as well as many do
         covered.pop("selected_traces", None)
     results = yield from together(apply_rule(load_rule(code), limits) for code in codes)
     names = StableNames(services)
-    findings = (_rename(finding, names) for result in results for finding in result.findings)
+    findings = [_rename(finding, names) for result in results for finding in result.findings]
+    is_busy = is_busy or any(UNCLEAR in finding.evidence for finding in findings)
     lacking = [result.lacking for result in results if result.lacking]
     if unfinished and check == "pattern":
         lacking.append(describe_unfinished(unfinished))
@@ -63,6 +71,7 @@ def analyse_rules(check: str, codes: Iterable[str], limit: int | None) -> Steps[
         limit,
         covered=total([covered, *(result.covered for result in results)]),
         lacking="; ".join(lacking),
+        assumed=(_BUSY,) if is_busy and check == "pattern" else (),
     )
 
 
@@ -82,8 +91,10 @@ def _rename(finding: Finding, names: StableNames) -> Finding:
 
 def _look_over(part: Recording) -> _Overview:
     covered = part.requests.coverage() | ({"selected_traces": 1} if part.trace else {})
-    return covered, part.thresholds, part.requests.services, count_unfinished(part.requests)
+    services, is_busy = part.requests.services, bool(part.requests.delays.are_delayed.any())
+    return covered, part.thresholds, services, count_unfinished(part.requests), is_busy
 
 
 def _merge_overviews(first: _Overview, second: _Overview) -> _Overview:
-    return total((first[0], second[0])), first[1], first[2] | second[2], first[3] + second[3]
+    covered, services = total((first[0], second[0])), first[2] | second[2]
+    return covered, first[1], services, first[3] + second[3], first[4] or second[4]

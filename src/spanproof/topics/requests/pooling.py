@@ -7,6 +7,7 @@ from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
+from msgspec.structs import replace
 
 from spanproof.calls.operation import Operation
 from spanproof.calls.routes import name_requests
@@ -15,6 +16,7 @@ from spanproof.recording import Recording
 from spanproof.rules.tallies import Example, Tally, tally
 from spanproof.table.grouping import rows_where
 from spanproof.topics.requests.wording import name_holder
+from spanproof.vocabulary.thresholds import MS
 
 if TYPE_CHECKING:
     from spanproof.calls.checkouts import Checkout
@@ -35,6 +37,11 @@ def name_function(place: str, function: str) -> str:
     return f"{PurePath(place.rpartition(':')[0]).name} {function}"
 
 
+def _drop_delay(checkout: Checkout, lost_ns: int) -> Checkout:
+    """A response that waited for a processor may have done so after the connection's return."""
+    return replace(checkout, after_ms=max(checkout.after_ms - lost_ns // MS, 0))
+
+
 def tally_checkouts(
     part: Recording, field: str, judge: Callable[[Checkout], Misuse | None]
 ) -> Tally:
@@ -47,8 +54,9 @@ def tally_checkouts(
     texts = requests.attributes.checkouts
     cases: dict[tuple[int, str], tuple[Misuse, Checkout]] = {}
     for row in rows_where(texts.may_contain([f'"{field}"'.encode()]) & requests.timed).tolist():
+        lost_ns = int(requests.delays.time_spans(np.array([row])).lost[0])
         for checkout in decode_checkouts(texts.at(row)):
-            if misuse := judge(checkout):
+            if misuse := judge(_drop_delay(checkout, lost_ns)):
                 name = name_function(misuse.place, misuse.function)
                 cases.setdefault((row, name), (misuse, checkout))
     if not cases:

@@ -19,6 +19,7 @@ from spanproof.arrays import Int32, is_among, is_in, without
 from spanproof.calls.keys import Basis
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import find_calls
+from spanproof.calls.pauses import measure_pauses
 from spanproof.calls.requests import Requests
 from spanproof.findings import Finding
 from spanproof.findings.durations import roughly
@@ -91,7 +92,8 @@ def _find_followed(
     after = np.minimum(in_request.search(start, own, end - MS), in_request.bounds[own + 1] - 1)
     after = np.maximum(after, places + 1)
     chosen = after < in_request.bounds[own + 1]
-    chosen[chosen] = start[after[chosen]] - end[chosen] <= limits[DELAY] * MS
+    pauses = measure_pauses(requests, rows[places[chosen]], rows[after[chosen]])
+    chosen[chosen] = pauses <= limits[DELAY] * MS
     return rows[places[chosen]], rows[after[chosen]]
 
 

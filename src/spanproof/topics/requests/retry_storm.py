@@ -14,13 +14,14 @@ from typing import Any, Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Float64, Int32, Int64
+from spanproof.arrays import Float64, Int32
 from spanproof.calls.costs import are_on_critical_path
 from spanproof.calls.keys import (
     number_targets,
 )
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import LONG_POLL_NS, find_attempts
+from spanproof.calls.pauses import measure_pauses
 from spanproof.calls.requests import Requests, find_tops
 from spanproof.findings import ROWS_MAX, Finding
 from spanproof.findings.durations import roughly
@@ -172,7 +173,7 @@ def _sort_by_process(requests: Requests, groups: Groups) -> Groups:
 
 
 def _median_pauses(requests: Requests, runs: Groups) -> Float64:
-    pauses: Int64 = requests.start[runs.rows] - requests.end[np.roll(runs.rows, 1)]
+    pauses = measure_pauses(requests, np.roll(runs.rows, 1), runs.rows)
     pauses[runs.bounds[:-1]] = -1
     return runs.median(pauses, skip=1)
 

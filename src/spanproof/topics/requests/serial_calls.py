@@ -23,6 +23,7 @@ from spanproof.calls.keys import (
 )
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import find_calls
+from spanproof.calls.pauses import measure_pauses
 from spanproof.calls.requests import Requests
 from spanproof.findings import ROWS_MAX, Finding
 from spanproof.findings.durations import roughly
@@ -57,6 +58,7 @@ def tally_serial(part: Recording) -> Tally:
     requests, limits, attributes = part.requests, part.thresholds, part.requests.attributes
     calls = requests.is_call & (requests.local_parent >= 0) & requests.ordinary
     reads = rows_where(calls & (requests.duration >= limits[TIME] * MS))
+    reads = reads[requests.delays.time_spans(reads).likely >= limits[TIME] * MS]
     reads = reads[~attributes.failed[reads] & attributes.are_gets(reads)]
     if reads.size < limits[CALLS]:
         return {}
@@ -108,6 +110,7 @@ def tally_serial(part: Recording) -> Tally:
         marked=(runs.first, parents),
         sizes=(saving,),
         cost_ns=cost,
+        unclear=runs.sum(requests.delays.time_spans(runs.rows).least < limits[TIME] * MS) > 0,
     )
 
 
@@ -115,7 +118,7 @@ def _find_runs(requests: Requests, calls: Groups, shape: Int32, limits: Threshol
     """Among each group of calls. `shape` is by row, and −1 for a call that is no slow read."""
     calls = requests.by_start(calls)
     before, after = calls.rows[:-1], calls.rows[1:]
-    pause = requests.start[after] - requests.end[before]
+    pause = measure_pauses(requests, before, after)
     unlike = (shape[before] >= 0) & (shape[after] >= 0) & (shape[before] != shape[after])
     runs = calls.split(unlike & (pause >= 0) & (pause <= limits[PAUSE] * MS))
     runs = runs.keep(runs.count_distinct(shape[runs.rows]) >= limits[CALLS])
@@ -123,7 +126,7 @@ def _find_runs(requests: Requests, calls: Groups, shape: Int32, limits: Threshol
 
 
 def _measure_saving(requests: Requests, runs: Groups) -> Float64:
-    duration = requests.duration[runs.rows]
+    duration = requests.delays.time_spans(runs.rows).likely
     return runs.sum(duration) - runs.max(duration)
 
 

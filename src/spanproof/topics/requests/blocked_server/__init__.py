@@ -66,7 +66,15 @@ def tally_probed(part: Recording) -> Tally:
         return {}
     keys = number_operations(requests, rows), blocks.file.codes, blocks.line
     sizes = blocks.ms, blocks.line
-    return tally(requests, rows, keys, describe, sizes=sizes, cost_ns=blocks.ms * MS)
+    return tally(
+        requests,
+        rows,
+        keys,
+        describe,
+        sizes=sizes,
+        cost_ns=blocks.ms * MS,
+        unclear=blocks.is_unclear,
+    )
 
 
 def list_blockers(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[Finding]:
@@ -76,6 +84,7 @@ def list_blockers(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[F
         routes.setdefault(total.worst.key[:2], []).append(total)
     for key, totals in routes.items():
         probed = [one for one in totals if one.worst.facts["how"] == "probe"]
+        probed.sort(key=lambda one: one.n_unclear == one.n_cases)
         whole = reduce(Total.plus, probed or totals)
         if probed:  # the line that costs most comes first, and one request may block at several
             whole = unite_totals(probed)

@@ -7,7 +7,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Int64, Mask
+from spanproof.arrays import Int32, Int64, Mask, distinct
 from spanproof.calls.attributes import WEBSOCKET
 from spanproof.calls.costs import are_long_polls
 from spanproof.calls.operation import Operation
@@ -39,7 +39,13 @@ from spanproof.table.grouping import Groups, number_keys, rows_where
 from spanproof.table.hashes import hash_columns
 from spanproof.table.indexing import search_near, take
 from spanproof.topics.requests.blocked_server.bursts import find_bursts
-from spanproof.topics.requests.blocked_server.stalls import Process, Stalls, find_holds, join_holds
+from spanproof.topics.requests.blocked_server.stalls import (
+    Holds,
+    Process,
+    Stalls,
+    find_holds,
+    join_holds,
+)
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
@@ -145,6 +151,7 @@ def _send_spans(stretches: Stretches, find_members: partial[Members], part: Reco
         "is_untraced": take(_are_untraced(requests), rows),
         "lost_ns": take(requests.remember(_measure_losses, least), rows),
     }
+    columns["delay_ns"] = take(requests.duration, rows) - requests.delays.time_spans(rows).least
     return Sent(stretch, columns)
 
 
@@ -174,8 +181,9 @@ def _tally_stretch(limits: Thresholds, rows: Columns) -> Tally:
     bursts = find_bursts(process, stalls, route, rows["trace"], rows["is_untraced"], limits[HOLDS])
     # Waits that were measured say more than those that are estimated.
     others = (one for one in bursts if route[one.holder[0]] not in route[seen.holder])
-    holder, victim, lost, held = join_holds(seen, *others)
+    holder, victim, lost, held = holds = join_holds(seen, *others)
     order = np.lexsort((rows["id"][victim], holder))
+    order = order[_are_own(holds, rows, limits)[order]]
     holder, victim, lost, held = (column[order] for column in (holder, victim, lost, held))
     is_first, cases = np.diff(holder, prepend=-1) != 0, take_rows(rows, holder)
     columns = CaseColumns(cases["start"], cases["position"], position[victim])
@@ -196,6 +204,16 @@ def _tally_stretch(limits: Thresholds, rows: Columns) -> Tally:
         cost_ns=lost,
         revisions=1 + is_estimate,
     )
+
+
+def _are_own(holds: Holds, rows: Columns, limits: Thresholds) -> Mask:
+    """A busy machine stalls any request. Without its delays, enough holds must remain."""
+    delay, route = rows["delay_ns"][holds.holder], rows["route"][holds.holder]
+    is_own: Mask = (delay == 0) | (holds.held_ns - delay >= limits[TIME] * MS)
+    for doubted in distinct(route[~is_own]).tolist():
+        if distinct(holds.holder[is_own & (route == doubted)]).size < limits[HOLDS]:
+            is_own &= route != doubted
+    return is_own
 
 
 def _describe_holder(_requests: Requests, request: Operation, facts: Facts) -> Description:

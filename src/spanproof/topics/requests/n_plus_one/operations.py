@@ -89,16 +89,17 @@ def _are_above(requests: Requests, chosen: Mask) -> Mask:
 
 
 def _take_long(requests: Requests, groups: Groups, limits: Thresholds) -> Mask:
-    share = max(limits[SHARE], _SHARE_MIN) * requests.duration[requests.entry[groups.first]]
-    return groups.sum(requests.duration[groups.rows]) >= np.maximum(limits[TIME] * MS, share)
+    own, whole = map(requests.delays.time_spans, (groups.rows, requests.entry[groups.first]))
+    share = max(limits[SHARE], _SHARE_MIN) * whole.least
+    return groups.sum(own.least) >= np.maximum(limits[TIME] * MS, share)
 
 
 def _run_in_turn(requests: Requests, groups: Groups, _limits: Thresholds) -> Mask:
     """Neither parallel work, nor a few slow spans among many trivial ones of their name."""
-    durations = requests.duration[groups.rows]
+    times = requests.delays.time_spans(groups.rows)
     covered = groups.sum(requests.end[groups.rows] - requests.cover(groups)[0])
-    typical = groups.median(durations) * groups.sizes
-    return groups.sum(durations) <= np.minimum(_OVERLAP_MAX * covered, _UNEVEN_MAX * typical)
+    is_even = groups.sum(times.least) <= _UNEVEN_MAX * groups.median(times.least) * groups.sizes
+    return np.asarray((groups.sum(times.elapsed) <= _OVERLAP_MAX * covered) & is_even)
 
 
 def _are_items(requests: Requests, groups: Groups, limits: Thresholds) -> Mask:

@@ -13,6 +13,7 @@ from spanproof.arrays import Int64, Mask
 from spanproof.calls import statements
 from spanproof.calls.keys import Basis, Keys, find_keys
 from spanproof.calls.outgoing import LONG_POLL_NS, group_calls
+from spanproof.calls.pauses import are_loads_for_items, measure_pauses
 from spanproof.calls.prepared import FETCHES
 from spanproof.calls.requests import Requests
 from spanproof.calls.timeline import Timeline
@@ -98,9 +99,11 @@ def _are_many_or_slow(
     requests: Requests, series: Groups, n_in_turn: Int64, limits: Thresholds
 ) -> Mask:
     own_start, _ = requests.cover(series)
-    covered = series.sum(requests.end[series.rows] - own_start)
+    covered = series.sum(
+        requests.delays.time_spans(series.rows, requests.end[series.rows] - own_start).least
+    )
     covered += series.sum(requests.attributes.prepared.preparing_ns[series.rows])
-    share = limits[SHARE] * requests.duration[requests.entry[series.first]]
+    share = limits[SHARE] * requests.delays.time_spans(requests.entry[series.first]).least
     slow = covered >= np.maximum(limits[TIME] * MS, share)
     return np.asarray((n_in_turn >= limits[MANY]) | (slow & (n_in_turn >= limits[CALLS])))
 
@@ -210,11 +213,11 @@ def _ask_for_items(requests: Requests, series: Groups, limits: Thresholds) -> Ma
     rows, later = series.rows, series.position > 0
     urls = requests.attributes.read_urls(rows).codes
     n_urls, n_changes = series.count_distinct(urls), series.sum(later & (urls != np.roll(urls, 1)))
-    pauses = requests.start[rows] - requests.end[np.roll(rows, 1)]
+    pauses = measure_pauses(requests, np.roll(rows, 1), rows)
     n_pauses = series.sum(later & (pauses >= limits[PAUSE] * MS))
     # There are sizes / n_urls rounds, and a poller pauses before each one but the first.
     unpaused = 2 * n_pauses * n_urls < series.sizes - n_urls
-    brief = series.max(requests.duration[rows]) < LONG_POLL_NS
+    brief = series.max(requests.delays.time_spans(rows).most) < LONG_POLL_NS
     lookups = requests.attributes.are_gets(series.first) & (n_changes >= n_urls) & unpaused & brief
     return np.asarray((n_urls >= min(limits[CALLS], limits[MANY])) | lookups)
 
@@ -222,10 +225,9 @@ def _ask_for_items(requests: Requests, series: Groups, limits: Thresholds) -> Ma
 def _are_unpaused(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Mask:
     """Not polls: half of their calls follow a pause in which the request made no other call."""
     rows, before = series.rows, np.roll(series.rows, 1)
-    paused = (series.position > 0) & (
-        requests.start[rows] - requests.end[before] >= limits[POLL] * MS
-    )
+    paused = (series.position > 0) & (measure_pauses(requests, before, rows) >= limits[POLL] * MS)
     polls = (keys.basis != Basis.URL) & (2 * series.sum(paused) >= series.sizes)
+    polls &= 2 * series.sum(are_loads_for_items(requests, rows)) < series.sizes
     if not polls.any():
         return ~polls
     asked = mask_of(requests.entry[series.first[polls]], len(requests))
@@ -236,7 +238,8 @@ def _are_unpaused(requests: Requests, series: Groups, keys: Keys, limits: Thresh
     # A poll that returns its connection for each pause begins and ends a transaction each time.
     resets = requests.attributes.db_operation.take(calls).matches("RESET".__eq__)
     is_control = resets | (find_control(requests, calls) > 0)
-    calls = calls[~is_control | (2 * requests.duration[calls] >= limits[POLL] * MS)]
+    is_long = 2 * requests.delays.time_spans(calls).least >= limits[POLL] * MS
+    calls = calls[~is_control | is_long]
     calls = requests.by_start(Groups.by(calls, requests.entry[calls])).rows
     place = np.zeros(len(requests), np.int32)
     place[calls] = np.arange(calls.size)

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Mask
-from spanproof.calls.costs import are_idle, are_long_polls
+from spanproof.calls.costs import are_delayed, are_idle, are_long_polls
 from spanproof.calls.operation import Operation
 from spanproof.calls.requests import Requests
 from spanproof.calls.routes import name_requests
@@ -76,7 +76,8 @@ def search_handovers() -> Steps[tuple[Tally, dict[str, int]]]:
 
 def _send_long_waits(part: Recording) -> Sent:
     requests, demands, tables = part.requests, read_demands(part.thresholds), []
-    for turns in list_long_waits(requests, demands.wait_ns):
+    for waits in list_long_waits(requests, demands.wait_ns):
+        turns = waits.only(~are_delayed(requests, waits.rows))  # they queue for a processor
         process = requests.hashes.of_processes(turns.rows)
         columns: Columns = {
             "form": np.full(process.size, turns.form, np.int8),

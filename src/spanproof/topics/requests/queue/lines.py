@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Integers, Mask
-from spanproof.calls.costs import are_idle
+from spanproof.calls.costs import are_delayed, are_idle
 from spanproof.calls.operation import Operation
 from spanproof.calls.requests import Requests, subtree_maxima
 from spanproof.calls.timeline import Timeline
@@ -106,6 +106,8 @@ def _find_lines(requests: Requests) -> Members:
         return {"group": _hash_operations(requests, requests.hashes.of_processes(some), some)}
 
     rows = rows_where(requests.ordinary & (requests.duration > 0) & ~requests.is_wrapper)
+    if requests.delays.has_any:
+        rows = rows[~are_delayed(requests, rows)]  # they queue for a processor
     keys = requests.process[rows], requests.masked_name.codes[rows], _kinds(requests, rows)
     return Members.of(rows, number_keys(*keys), requests.end, survey)
 

@@ -7,7 +7,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Int64
-from spanproof.calls.costs import are_idle, are_on_critical_path
+from spanproof.calls.costs import are_delayed, are_idle, are_on_critical_path
 from spanproof.calls.operation import Operation
 from spanproof.calls.routes import name_requests
 from spanproof.recording import Recording
@@ -58,6 +58,7 @@ def tally_pools(part: Recording) -> Tally:
     chosen &= n_prompt >= limits[STEADY_SHARE] * (tasks.sizes - workers)
     chosen &= tasks.sum(busy.clip(0)) >= _AT_ONCE * (final - full)
     chosen[chosen] = ~are_idle(requests, requests.wrapped[tasks.first[chosen]])
+    chosen &= ~are_delayed(requests, tasks.first)  # they queue for a processor
     pooled = end > full[tasks.number]  # not an earlier call that has the same name
     for case in rows_where(chosen).tolist():
         own = slice(tasks.bounds[case], tasks.bounds[case + 1])

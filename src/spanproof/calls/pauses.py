@@ -1,0 +1,46 @@
+"""Whether a request pauses between two calls by itself, as one that polls does."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from spanproof.arrays import Int32, Int64, Mask
+from spanproof.calls.requests import Requests
+from spanproof.table.grouping import Groups, mask_of, rows_where
+
+
+def measure_pauses(requests: Requests, before: Int32, after: Int32) -> Int64:
+    """Return the time between each two spans of one request, without what the machine took.
+
+    That is the waits for a processor, and all that is in doubt of the calls between the two.
+    """
+    pauses, delays = requests.start[after] - requests.end[before], requests.delays
+    if not delays.has_any:
+        return pauses
+    rows = rows_where(mask_of(requests.entry[after], len(requests))[requests.entry])
+    rows = requests.by_start(Groups.by(rows, requests.entry[rows])).rows
+    ahead = delays.time_pauses(rows, requests.start[rows]).lost
+    within = (requests.duration[rows] - delays.time_spans(rows).least) * requests.is_call[rows]
+    until_end, until_start = np.zeros((2, len(requests)), np.int64)
+    until_end[rows] = np.cumsum(ahead + within)
+    until_start[rows] = until_end[rows] - within
+    return pauses - (until_start[after] - until_end[before]).clip(0, pauses.clip(0))
+
+
+def are_loads_for_items(requests: Requests, rows: Int32) -> Mask:
+    """Return which queries load a relation for one of several objects, and so are no polls.
+
+    The probe knows their origin. A poll may ask one object for its relation again and again.
+    """
+    if not requests.attributes.has_orm:
+        return np.zeros(rows.size, np.bool_)
+    loads = requests.attributes.lazy_loads
+    is_one_of_many = (loads.n_rows[rows] > 1) | loads.load.take(rows).matches(_passes_a_list)
+    return np.asarray(loads.origin.present[rows] & is_one_of_many)
+
+
+def _passes_a_list(text: str) -> bool:
+    from spanproof.calls.origins import decode_load  # only the probe's spans need it
+
+    load = decode_load(text)
+    return bool(load and any(step.kind == "many" for step in load.path[:-1]))
