@@ -19,8 +19,8 @@ def get_work():
 
 
 def is_sampled(work):
-    samples = sys.modules["_spanproof_probe.sampling"].weigh_places(work.root.span_id, work.idle_since, 2**63)
-    return sum(weight for *_, weight in samples) + sum(work.waits.values()) > 2e8
+    samples = sys.modules["_spanproof_probe.sampling"].list_seen(work.root.span_id, work.idle_since, 2**63)
+    return sum(one.step.elapsed for one in samples) + sum(work.waits.values()) > 2e8
 
 
 def compute():
