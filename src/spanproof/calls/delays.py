@@ -19,6 +19,7 @@ from spanproof.calls.attributes import CallAttributes
 from spanproof.vocabulary import calls as names
 from spanproof.vocabulary.thresholds import MS
 
+_KEYS: Final = *names.LOST_MS, *names.UNCLEAR_MS, *names.LOST_BEFORE_MS, *names.UNCLEAR_BEFORE_MS
 _MS_MAX: Final = 10**9
 _ROUND_TRIP_NS: Final = 100 * MS  # which the other side may wait for its turn before it answers
 _DELAYED_NS: Final = 100 * MS  # no finding about time needs less
@@ -66,7 +67,7 @@ class Delays:
 
     def __init__(self, attributes: CallAttributes, duration: Int64) -> None:
         self._attributes, self._duration = attributes, duration
-        self.has_any = bool(attributes.find_keys(lambda key: key.startswith(names.BUSY)))
+        self.has_any = bool(attributes.find_keys(_KEYS.__contains__))
 
     def time_spans(self, rows: Integers, elapsed: Int64 | None = None) -> Times:
         """`elapsed` is a part of each span that has all its delay; by default, the whole."""

@@ -85,7 +85,7 @@ TRANSACTION_MODE: Final = ("spanproof.db.transaction_mode",)
 UNFINISHED: Final = ("spanproof.unfinished",)
 SAMPLED: Final = ("spanproof.sampled",)
 BLOCKED_MS: Final = ("spanproof.blocked_loop.ms",)  # of an event
-BUSY: Final = "spanproof.busy."  # the prefix of the next four (calls/delays.py)
+# What a busy machine took (calls/delays.py).
 LOST_MS: Final = ("spanproof.busy.lost_ms",)
 UNCLEAR_MS: Final = ("spanproof.busy.unclear_ms",)  # also of that event
 LOST_BEFORE_MS: Final = ("spanproof.busy.lost_before_ms",)

@@ -85,7 +85,7 @@ def test_one_clear_case_is_enough():
 
 
 @pytest.mark.parametrize(
-    ("lost", "unclear", "expected"), [(200, 0, NAMED), (201, 0, NONE), (100, 190, MINOR)]
+    ("lost", "unclear", "expected"), [(200, 0, NAMED), (201, 0, MINOR), (100, 190, MINOR)]
 )
 def test_a_call_in_a_transaction_is_long_by_its_own_time(lost, unclear, expected):
     world = Script(0)

@@ -65,15 +65,16 @@ def tally_enclosed(part: Recording) -> Tally:
     requests = part.requests
     least = part.thresholds[TIME] * MS
     is_slow = requests.duration >= least
-    is_slow[is_slow] = requests.delays.time_spans(rows_where(is_slow)).most >= least
     slow = rows_where(is_slow & requests.of_kind(SpanKind.CLIENT) & (requests.local_parent >= 0))
     if not (slow := slow[_are_remote(requests, slow)]).size:
         return {}
     if not (found := _find_enclosed(requests, slow)):
         return {}
     calls, begins, ends = (one[is_slow[found.calls]] for one in (found.calls, *found[2:]))
+    # The callee works while its caller waits for a processor, so no delay proves that it is quick.
     times = requests.delays.time_spans(calls)
-    time = times.choose(least)
+    unclear = times.least < least
+    time = np.where(unclear, times.elapsed, times.least)
 
     def describe(case: int) -> Example:
         call, begin = Operation(requests, calls[case]), Operation(requests, begins[case])
@@ -86,7 +87,7 @@ def tally_enclosed(part: Recording) -> Tally:
         example = describe_outgoing(call, [begin.row, call.row, ends[case]], facts)
         return example._replace(culprit=2, roles=("", "begins", "remote call", "ends"))
 
-    keys, unclear = (number_operations(requests, calls),), times.least < least
+    keys = (number_operations(requests, calls),)
     return tally(
         requests, calls, keys, describe, sizes=(time,), cost_ns=time, located=calls, unclear=unclear
     )
