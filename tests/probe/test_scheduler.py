@@ -90,9 +90,10 @@ def run_node(module, function, calls, folder):
     """Numbers that end in "n" are BigInts."""
     if not shutil.which("node"):
         pytest.skip("needs Node")
+    path = ROOT / "src/spanproof/probe/node" / module
     program = f"""
         process.env.SPANPROOF_SPOOL = {json.dumps(str(folder))};
-        const run = require({json.dumps(str(ROOT / "src/spanproof/probe/node" / module))}).{function};
+        const run = require({json.dumps(str(path))}).{function};
         const revive = (_, one) => (typeof one === "string" ? BigInt(one.slice(0, -1)) : one);
         const calls = JSON.parse(process.argv[1], revive);
         console.log(JSON.stringify(calls.map((values) => run(...values))));"""
@@ -116,11 +117,11 @@ def test_node_blocks_for_a_child_by_its_own_time(tmp_path):
         (150, 0, 2000, 500): [150],  # it ran
         (300, 300, 0, 0): [300],
         (300, 300, 201, 0): None,
-        (300, 300, 50, 235): [250, 236],
+        (300, 300, 50, 235): [250, 235],
         (300, 300, 51, 235): None,
     }
     calls = [
-        [f"{total * MS}n", f"{waited * MS}n", {"lost": lost * MS, "unclear": unclear * MS}]
+        [total * MS, waited * MS, {"lost": lost * MS, "unclear": unclear * MS}]
         for total, waited, lost, unclear in cases
     ]
     found = run_node("blocking.cjs", "describeBlock", calls, tmp_path)

@@ -26,9 +26,10 @@ from .statements import hash_values, read_statement
 
 MODE: Final = "spanproof.db.transaction_mode"
 
+# Patterns are compiled when they are first used, since that would slow down every start.
 _LOCKING: Final = r"(?i)\s*BEGIN\s+(IMMEDIATE|EXCLUSIVE)\b"
-_URL: Final = re.compile(r"(\w+://)(?:[^/?#]*@)?(\[[^]]*]|[^/?#:]*)(?::(\d{1,5})\b)?([^#]*)")
-_THIS_MACHINE: Final = re.compile(r"127(\.\d+){3}|0\.0\.0\.0|\[?::1]?|(.*\.)?localhost")
+_URL: Final = r"(\w+://)(?:[^/?#]*@)?(\[[^]]*]|[^/?#:]*)(?::(\d{1,5})\b)?([^#]*)"
+_THIS_MACHINE: Final = r"127(\.\d+){3}|0\.0\.0\.0|\[?::1]?|(.*\.)?localhost"
 
 
 def is_nested() -> bool:
@@ -167,7 +168,7 @@ def start_http_call(method: str, url: str) -> Span:
 def describe_url(url: str) -> dict[str, Any]:
     """A user and a password are left out, and so are the credentials of a query."""
     url = mask_query(url)
-    if not (parts := _URL.match(url)):
+    if not (parts := re.match(_URL, url)):
         return {"url.full": url}
     scheme, host, port, rest = parts.groups()
     return {
@@ -182,7 +183,7 @@ def choose_traceparent(span: Span, *, has_one: bool) -> str:
 
     The header of the program's own SDK names a trace that our copy does not have.
     """
-    is_local = _THIS_MACHINE.fullmatch(span.attributes.get("server.address", ""))
+    is_local = re.fullmatch(_THIS_MACHINE, span.attributes.get("server.address", ""))
     is_wanted = is_local and span.work and (not has_one or Links.find_foreign)
     return span.traceparent if is_wanted else ""
 

@@ -48,7 +48,8 @@ def watch_cursor(cursor: object, span: Span | None) -> None:
     if span is None:
         _queries.pop(own)
         return
-    rows = peek(own, "_rows")  # SQLAlchemy's adapter for aiosqlite has fetched them already
+    # SQLAlchemy's adapter for aiosqlite has fetched them already.
+    rows = peek(own, "_rows") if inner is None else None
     if type(rows) is list or type(rows) is deque:
         _add_rows(span, len(rows))
     elif span.work and is_fetched_later(span) and not _skipped.get(cursor):
@@ -72,8 +73,8 @@ def _add_rows(span: Span, n_rows: int, *, is_in_loop: bool = False) -> None:
 
 
 def _count_many(cursor: object, rows: object, _keywords: object) -> None:
-    if span := _queries.get(cursor):
-        _add_rows(span, count_items(rows))
+    if (n_rows := count_items(rows)) and (span := _queries.get(cursor)):
+        _add_rows(span, n_rows)
 
 
 def _count_one(cursor: object, row: object, _keywords: object) -> None:

@@ -43,7 +43,8 @@ class Notes(Generic[T]):
         return value
 
     def get(self, owner: object) -> T | None:
-        return self.entries.get(id(owner), (None,))[0]
+        entry = self.entries.get(id(owner))
+        return entry[0] if entry else None
 
     def pop(self, owner: object) -> T | None:
         return self.entries.pop(id(owner), (None,))[0]
@@ -140,6 +141,8 @@ def read_number(value: object) -> int:
 
 def count_items(values: Any) -> int:
     """Return the length of a list or tuple, and 0 for anything else."""
-    if is_a(values, list):
+    if (kind := type(values)) is list or kind is tuple:  # the usual case
+        return len(values)
+    if issubclass(kind, list):
         return list.__len__(values)
-    return tuple.__len__(values) if is_a(values, tuple) else 0
+    return tuple.__len__(values) if issubclass(kind, tuple) else 0

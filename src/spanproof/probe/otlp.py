@@ -81,10 +81,12 @@ def is_fetched_later(span: Span) -> bool:
     """SQLite finds the rows of a query only as the program asks for them."""
     attributes = span.attributes
     is_sqlite = attributes.get("db.system.name") == "sqlite"
-    return is_sqlite and attributes.get("db.query.text", "").lstrip()[:4].upper() in (
-        "SELE",
-        "WITH",
-    )
+    return is_sqlite and _returns_rows(attributes.get("db.query.text", ""))
+
+
+@lru_cache(512)
+def _returns_rows(statement: str) -> bool:
+    return statement.lstrip()[:4].upper() in ("SELE", "WITH")
 
 
 def write_log(

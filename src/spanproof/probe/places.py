@@ -43,11 +43,15 @@ class Place(NamedTuple):
 
     def describe(self) -> dict[str, Any]:
         """Return it as attributes."""
-        if not self.path:
+        _rank, path, line, function, loop = self
+        if not path:
             return {}
-        named = {"code.function.name": self.function} if self.function else {}
-        named.update(self.loop)
-        return {"code.file.path": self.path, "code.line.number": self.line, **named}
+        attributes = {"code.file.path": path, "code.line.number": line}
+        if function:
+            attributes["code.function.name"] = function
+        if loop:
+            attributes.update(loop)
+        return attributes
 
 
 Reader = Callable[[FrameType, "dict[str, Any]"], Optional[Place]]

@@ -23,7 +23,7 @@ from .spans import CONSUMER, SERVER, Span, Work, adopt, current, find_parent
 from .system import read_clock
 
 # A parent that was not sampled has no span anywhere.
-_TRACEPARENT: Final = re.compile(r"00-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-.[13579bdf]")
+_TRACEPARENT: Final = r"00-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-.[13579bdf]"
 # A segment of a path with a digit, unless it is a word such as `v2`, `oauth2`, `i18n` or `2fa`.
 _ID: Final = r"(?i)(?<=/)(?!(?:[a-z]+\d\d?[a-z]*|v\d\.\d|2fa)(?:/|$))(?=[^/]*\d)[^/]+"
 _PATH_MAX: Final = 300
@@ -78,7 +78,7 @@ def start_task(name: str, attributes: dict[str, Any], traceparent: str) -> Span:
 
 def start_work(name: str, kind: int, attributes: dict[str, Any], traceparent: str) -> Span:
     span = Span(name, kind, attributes)
-    if ids := _TRACEPARENT.fullmatch(traceparent):
+    if traceparent and (ids := re.fullmatch(_TRACEPARENT, traceparent)):
         span.trace_id, span.parent_id = ids.groups()
     Work(span)
     return span.begin()
@@ -163,6 +163,7 @@ def restore_mounts(span: Span, path: str) -> str:
     return template + path[len(value) :] if path.startswith(value) else path
 
 
+@lru_cache(256)
 def _mask_ids(path: str) -> str:
     """`/books/7` becomes `/books/{id}`."""
     return re.sub(_ID, "{id}", path[:_PATH_MAX]) or "/"

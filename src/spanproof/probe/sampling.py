@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from types import CoroutineType, FrameType
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
 from . import sampler, spool
 from .files import LIBRARY, USER
@@ -83,16 +83,8 @@ def stop_watching(work: Work) -> None:
         _unmark_frame(work, key)
 
 
-class Seen(NamedTuple):
-    """A sample: its place, its expected work if any, and the time that it stands for."""
-
-    place: Place
-    expected: Place | None
-    step: Step
-
-
-def list_seen(mark: str, since: int, until: int) -> Iterator[Seen]:
-    """Yield the samples of a request in this period.
+def list_seen(mark: str, since: int, until: int) -> Iterator[tuple[Place, Place | None, Step]]:
+    """Yield each sample's place, its expected work if any, and its time in this period.
 
     A sample stands for the time since the one before it, because C code that holds the GIL allows
     only one, at its end.
@@ -109,7 +101,7 @@ def list_seen(mark: str, since: int, until: int) -> Iterator[Seen]:
                 if (place := _choose_place(zip(paths, lines, functions))).path:
                     running = (ran - ran_before) * elapsed // (taken - before)
                     step = Step(elapsed, running, os.path.basename(paths[0]) in _WAITS_FOR_OTHERS)
-                    yield Seen(place, _find_expected_work(functions), step)
+                    yield place, _find_expected_work(functions), step
 
 
 def _choose_place(frames: Iterable[tuple[str, int, str]]) -> Place:
@@ -205,10 +197,8 @@ def _end_step(work: Work, key: int, start: int, first: Reading | None) -> None:
         start, first = work.blocked_until, work.blocked_reading
     if (end := work.ran_until) - start < BLOCKED_NS:
         return
-    usage, seen = (
-        measure_usage(first, start, end),
-        [*list_seen(work.root.span_id + _ON_LOOP, start, end)],
-    )
+    usage = measure_usage(first, start, end)
+    seen = [*list_seen(work.root.span_id + _ON_LOOP, start, end)]
     places: Counter[Place] = Counter()
     excused = 0
     for place, expected, step in seen:
@@ -216,7 +206,7 @@ def _end_step(work: Work, key: int, start: int, first: Reading | None) -> None:
             excused += weigh_step(step, usage)
         else:
             places[place] += weigh_step(step, usage)
-    steps = [one.step for one in seen]
+    steps = [step for *_, step in seen]
     unclear = measure_unclear(usage, steps, counts_other_threads=False)
     blocked, unclear = measure_block(usage, unclear, excused)
     # Samples miss the step's last moments, and do not count the time in the framework alone.

@@ -228,7 +228,10 @@ class Work:
     def note_end(self, span: Span) -> None:
         if span.end - span.start >= PERIOD_NS:
             self._note_delay(span, span.reading, span.start, span.end, OF_SPAN)
-        self._paused_at, self._reading = span.end, read_thread(span.end)
+        reading = span.reading
+        if not reading or span.end - reading[0] >= PERIOD_NS:
+            reading = read_thread(span.end)
+        self._paused_at, self._reading = span.end, reading
 
     def _note_delay(
         self, span: Span, first: Reading | None, since: int, until: int, keys: tuple[str, str]
@@ -261,7 +264,7 @@ class Work:
             place = places.most_common(1)[0][0]
             activity = "code" if place.path else "expected"
             attributes = {"spanproof.sampled": activity, **place.describe()}
-            unclear = measure_unclear(usage, [one.step for one in seen], counts_other_threads=True)
+            unclear = measure_unclear(usage, [step for *_, step in seen], counts_other_threads=True)
             attributes.update(describe_delay(usage, unclear, OF_SPAN))
             span = Span(place.function, INTERNAL, attributes, self.root)
             span.start, span.end = since, until
@@ -270,23 +273,7 @@ class Work:
     def add(self, span: Span, state: str) -> None:
         """Take a span that has ended."""
         if span is self._root():
-            self.explain_time(span.end)
-            stop_watching(self)
-            self.former.describe(span.name, span.attributes)
-            if span.error is not None and (view := self.handler).path:  # its stack may lack it
-                span.attributes["spanproof.code.callers"] = (
-                    f"{view.path}:{view.line} {view.function}"
-                )
-            if sizes := self.rows.describe():
-                span.attributes["spanproof.request.rows"] = sizes
-            if self.checkouts:
-                span.attributes[CHECKOUTS] = self.checkouts.describe(span.end)
-            for held in self._held.copy():
-                self.release(held)
-            if self._fetched:
-                self._writer.write_row_counts(self._fetched.copy())
-            if self.recording:
-                self.recording.note_work(span)
+            self._close(span)
         self.open_calls.discard(id(span))
         self.note_end(span)
         if statement := span.attributes.get("db.query.text"):
@@ -304,6 +291,24 @@ class Work:
             self._held.add(span)
         else:
             self._writer.write(span, state)
+
+    def _close(self, root: Span) -> None:
+        """Add to the root what is known only at its end."""
+        self.explain_time(root.end)
+        stop_watching(self)
+        self.former.describe(root.name, root.attributes)
+        if root.error is not None and (view := self.handler).path:  # its stack may lack it
+            root.attributes["spanproof.code.callers"] = f"{view.path}:{view.line} {view.function}"
+        if sizes := self.rows.describe():
+            root.attributes["spanproof.request.rows"] = sizes
+        if self.checkouts:
+            root.attributes[CHECKOUTS] = self.checkouts.describe(root.end)
+        for held in self._held.copy():
+            self.release(held)
+        if self._fetched:
+            self._writer.write_row_counts(self._fetched.copy())
+        if self.recording:
+            self.recording.note_work(root)
 
     def note_fetched(self, span: Span, n_rows: int, *, is_in_loop: bool) -> None:  # noqa: ARG002 - jobs
         """A query that has been written already has returned so many rows by now."""

@@ -20,7 +20,7 @@ def get_work():
 
 def is_sampled(work):
     samples = sys.modules["_spanproof_probe.sampling"].list_seen(work.root.span_id, work.idle_since, 2**63)
-    return sum(one.step.elapsed for one in samples) + sum(work.waits.values()) > 2e8
+    return sum(step.elapsed for *_, step in samples) + sum(work.waits.values()) > 2e8
 
 
 def compute():

@@ -52,9 +52,9 @@ def follow_querysets(module: Any) -> None:
 
     @after(module.QuerySet, "__init__")
     def create(queryset: object, _result: None, keywords: dict[str, Any]) -> None:
-        if keywords.get("query") is not None or _is_for_saving():
+        if keywords.get("query") is not None:
             return
-        if peek_item(keywords.get("hints"), "instance") is None:
+        if peek_item(keywords.get("hints"), "instance") is None and not _is_for_saving():
             extend_chain(queryset, NO_CHAIN)
 
     @after(module.QuerySet, "_clone")

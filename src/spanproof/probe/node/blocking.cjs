@@ -10,14 +10,14 @@ const vm = require("node:vm");
 const { Worker, isMainThread } = require("node:worker_threads");
 const { OF_SPAN, measureDelay, readRunning, readThread } = require("./scheduler.cjs");
 const { PROBE, describeCode, describeSite } = require("./scripts.cjs");
-const { MS, readTicks } = require("./spans.cjs");
+const { readTicks } = require("./spans.cjs");
 const { guarded } = require("./spool.cjs");
 const { captureStack, readStack } = require("./stacks.cjs");
 const { getContext, peek, wrap } = require("./wrapping.cjs");
 
 const PERIOD_MS = 20;
-const BLOCKED = 100n * MS;
-const ROUND_TRIP = 100n * MS; // which a child may wait for its turn before it answers
+const BLOCKED = 100e6;
+const ROUND_TRIP = 100e6; // which a child may wait for its turn before it answers
 const N_FRAMES = 100;
 const N_SAMPLES_MAX = 3000;
 const BLOCKED_MS = "spanproof.blocked_loop.ms";
@@ -34,7 +34,7 @@ let timer;
 let isWatched = false;
 
 function readClocks() {
-  return { ticks: readTicks(), cpu: BigInt(readRunning()) };
+  return { ticks: readTicks(), cpu: readRunning() };
 }
 
 /** It runs in the middle of any code, so it only copies. */
@@ -56,7 +56,7 @@ function weigh(sample, before) {
   if (nRunning === 0) return [];
   const running = sample.holder.stack.filter((site) => !site.isAsync()).map(describeSite);
   if (running.some((code) => code.isLoader)) return [];
-  const [wall, cpu] = [sample.ticks - before.ticks, sample.cpu - before.cpu];
+  const [wall, cpu] = [Number(sample.ticks - before.ticks), sample.cpu - before.cpu];
   const inner = running.slice(0, running.indexOf(places[0]));
   // The asynchronous functions of bcrypt.js yield after 100 ms, so they would be found by chance.
   const names = sample.holder.stack.map((site) => site.getFunctionName());
@@ -66,19 +66,18 @@ function weigh(sample, before) {
   const time = wall < cpu || isWait ? wall : cpu;
   // The probe's own time does not count. But its hook is also the first code after a long query.
   if (time < BLOCKED && inner.some(({ rank }) => rank === PROBE)) return [];
-  return [places[0], time, isWait ? time - cpu : 0n];
+  return [places[0], time, isWait ? time - cpu : 0];
 }
 
 /** The attributes of a block of `total`, of which the thread `waited` for a child; or none. */
 function describeBlock(total, waited, delay) {
-  const least = (one, other) => (one < other ? one : other);
-  const lost = least(waited, BigInt(delay.lost));
-  const unclear = least(waited - lost, BigInt(Math.round(delay.unclear)));
+  const lost = Math.min(waited, delay.lost);
+  const unclear = Math.min(waited - lost, delay.unclear);
   const most = total - lost;
-  if (most - unclear >= BLOCKED) return { [BLOCKED_MS]: Number((most - unclear) / MS) };
+  if (most - unclear >= BLOCKED) return { [BLOCKED_MS]: Math.floor((most - unclear) / 1e6) };
   // The child has waited for a processor about as long as this thread has.
-  if (most - least(unclear, lost + ROUND_TRIP) < BLOCKED) return undefined;
-  return { [BLOCKED_MS]: Number(most / MS), [OF_SPAN[1]]: Number(unclear / MS) + 1 };
+  if (most - Math.min(unclear, lost + ROUND_TRIP) < BLOCKED) return undefined;
+  return { [BLOCKED_MS]: Math.floor(most / 1e6), [OF_SPAN[1]]: Math.ceil(unclear / 1e6) };
 }
 
 /** Gives each request that has blocked this turn an event, with the line that took longest. */
@@ -91,10 +90,10 @@ function judgeSamples() {
     if (!request || request.root.end) return;
     const [place, time, waited] = weigh(sample, before);
     if (!place) return;
-    const block = byRequest.get(request) ?? { since: before.ticks, times: new Map(), waited: 0n };
+    const block = byRequest.get(request) ?? { since: before.ticks, times: new Map(), waited: 0 };
     byRequest.set(request, block);
-    block.times.set(place, (block.times.get(place) ?? 0n) + time);
-    if (waited > 0n) block.waited += waited;
+    block.times.set(place, (block.times.get(place) ?? 0) + time);
+    block.waited += Math.max(waited, 0);
   });
   for (const [{ root, epoch }, { since, times, waited }] of byRequest) {
     const total = [...times.values()].reduce((sum, time) => sum + time);

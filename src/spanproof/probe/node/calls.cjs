@@ -71,9 +71,9 @@ function noteStatement(span, statement, values) {
 }
 
 function wasUnseen(driver, orm) {
-  const { JEST_WORKER_ID, NEXT_RUNTIME } = process.env;
-  if (JEST_WORKER_ID || (NEXT_RUNTIME && driver !== "pg")) return true;
-  return !FORMER_DRIVERS.has(driver) && !FORMER_DRIVERS.has(orm);
+  if (!FORMER_DRIVERS.has(driver) && !FORMER_DRIVERS.has(orm)) return true;
+  // Reading a variable is slow, so this comes last.
+  return Boolean(process.env.JEST_WORKER_ID || (driver !== "pg" && process.env.NEXT_RUNTIME));
 }
 
 function startQuery(driver, database, statement, values, entry) {

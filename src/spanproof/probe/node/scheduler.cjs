@@ -9,7 +9,8 @@ const { cpus, loadavg } = require("node:os");
 const OF_SPAN = ["spanproof.busy.lost_ms", "spanproof.busy.unclear_ms"];
 const OF_PAUSE = ["spanproof.busy.lost_before_ms", "spanproof.busy.unclear_before_ms"];
 const PERIOD = 10_000_000n; // the thread is read at most once in it, so less is not measured
-const LOAD_PERIOD = 100_000_000n;
+const LONG_PERIOD = 100_000_000n; // the same for the load, and for a thread that is not delayed
+const [DELAYED, DELAYED_FOR] = [20e6, 2_000_000_000n]; // a wait, and how long it counts as recent
 const BUSY = 2; // the slowdown from which the time asleep is in doubt
 const SLICE = 3e6; // about as long as a thread runs when its turn comes
 const LONG_WAIT = 50e6; // a shorter one may be chance
@@ -17,8 +18,10 @@ const [NOTABLE, NOTABLE_SHARE] = [5e6, 0.1];
 
 const readUsage = (process.threadCpuUsage ?? process.cpuUsage).bind(process);
 const buffer = Buffer.alloc(256);
-let last = { ticks: -PERIOD, running: 0, waiting: 0 };
-let load = { ticks: -LOAD_PERIOD, value: 0 };
+let last = { ticks: 0n, running: 0, waiting: 0 };
+let load = { ticks: -LONG_PERIOD, value: 0 };
+let dueAt = 0n; // the next reading
+let delayedUntil = 0n;
 let nProcessors;
 
 /** The file is opened each time, since a program may count or close its descriptors. */
@@ -40,10 +43,12 @@ function readRunning() {
   return Math.round(user + system) * 1000;
 }
 
-/** A reading of this thread that is younger than `PERIOD`. */
+/** A recent reading of this thread. Node's file functions are slow, so they are used sparingly. */
 function readThread(ticks) {
-  if (ticks - last.ticks >= PERIOD) {
+  if (ticks >= dueAt) {
     const waiting = Number(readFields("/proc/thread-self/schedstat")[1] ?? last.waiting);
+    if (dueAt && waiting - last.waiting >= DELAYED) delayedUntil = ticks + DELAYED_FOR;
+    dueAt = ticks + (ticks < delayedUntil ? PERIOD : LONG_PERIOD);
     last = { ticks, running: readRunning(), waiting };
   }
   return last;
@@ -51,11 +56,11 @@ function readThread(ticks) {
 
 /** The number of other threads for each processor that run or wait to. */
 function readLoad(ticks) {
-  if (ticks - load.ticks >= LOAD_PERIOD) {
+  if (ticks - load.ticks >= LONG_PERIOD) {
     const count = readFields("/proc/loadavg")[3];
     const nOthers = count ? Number.parseInt(count, 10) - 1 : loadavg()[0];
-    // Counting the processors is slow, and one of them is enough for so few threads.
-    load = { ticks, value: nOthers < BUSY ? 0 : nOthers / (nProcessors ??= cpus().length || 1) };
+    if (nOthers >= BUSY) nProcessors ??= cpus().length; // which is slow, and else does not matter
+    load = { ticks, value: nOthers / (nProcessors || 1) };
   }
   return load.value;
 }

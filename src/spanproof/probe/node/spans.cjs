@@ -18,6 +18,7 @@ const CLOCK_STEP_MIN = 100n * MS;
 const LOADING_MIN = 100n * MS;
 const [PAUSE, LATE_MAX] = [250n * MS, 10_000n * MS];
 const QUICK = 10n * MS;
+const [LOST_MS] = scheduler.OF_SPAN;
 const N_QUICK_MAX = 2000;
 const [HOLD_MS, N_HELD_MAX] = [50, 50];
 const N_SPANS_MAX = 50_000;
@@ -47,6 +48,10 @@ function findEpoch() {
   const step = BigInt(readDate()) * MS - readTicks() - epoch;
   if (step > CLOCK_STEP_MIN || -step > CLOCK_STEP_MIN) epoch += step;
   return epoch;
+}
+
+function isQuick({ start, end, attributes }) {
+  return end - start < QUICK || end - start < QUICK + BigInt(attributes[LOST_MS] ?? 0) * MS;
 }
 
 function makeId(nDigits) {
@@ -234,7 +239,7 @@ class Request extends Work {
   add(span) {
     const statement = span.attributes["db.query.text"];
     if (quick.size > N_QUICK_MAX) quick.clear();
-    if (statement) quick[span.end - span.start < QUICK ? "add" : "delete"](statement);
+    if (statement) quick[isQuick(span) ? "add" : "delete"](statement);
     if (span === this.root) {
       this.#explainTime(span.end);
       span.attributes["spanproof.request.rows"] = [...this.#sizes].sort().join(" ") || undefined;

@@ -7,8 +7,10 @@ const { isObject } = require("./wrapping.cjs");
 const TEXT_MAX = 16_000;
 const DEPTH_MAX = 4;
 const N_REMEMBERED_MAX = 1000;
+const SHORT_MAX = 100;
 const KEY = randomBytes(16).toString("hex"); // it never leaves the process, so no value is guessed
 const digest = hash ?? ((name, data) => createHash(name).update(data).digest("hex")); // before 20.12
+const hashes = new Map(); // of short values, since a developer repeats requests
 const { getTime } = Date.prototype;
 
 const COMMENT = /--.*|\/\*[\s\S]*?(?:\*\/|$)/.source;
@@ -87,7 +89,14 @@ function show(value, depth) {
 /** A text that is equal for equal values, or undefined if they cannot be compared. */
 function hashValues(literals, values) {
   const shown = show(values ?? [], DEPTH_MAX);
-  return shown && digest("sha256", `${KEY}${literals}\0${shown}`).slice(48);
+  if (!shown) return undefined;
+  const text = `${literals}\0${shown}`;
+  let hashed = hashes.get(text);
+  if (hashed) return hashed;
+  hashed = digest("sha256", KEY + text).slice(48);
+  if (hashes.size > N_REMEMBERED_MAX) hashes.clear();
+  if (text.length <= SHORT_MAX) hashes.set(text, hashed);
+  return hashed;
 }
 
 module.exports = { hashValues, readStatement };

@@ -35,7 +35,7 @@ function peekOne(object, key) {
 }
 
 function peek(object, ...keys) {
-  return keys.reduce(peekOne, object);
+  return keys.length === 1 ? peekOne(object, keys[0]) : keys.reduce(peekOne, object);
 }
 
 /**
