@@ -4,7 +4,8 @@ python benchmarks/run.py node_probe
 
 It needs `npm install --prefix tests/probe/node`, and runs the Node on the PATH. The baseline of the
 first rows is the official instrumentation of http, Express and pg, with its batch processor and
-OTLP exporter. No figure includes the process that receives the spans.
+OTLP exporter. No figure includes the process that receives the spans. The rows that compare with
+an earlier commit need the repository's history.
 """
 
 from __future__ import annotations
@@ -17,7 +18,9 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
 
+from earlier_probes import EARLIER, unpack_probe
 from measuring import Ratio, missing, row
 from tests.support import databases
 from tests.support.dev_runs import find_port, get
@@ -120,15 +123,19 @@ def _time_pages(port: int, n_requests: int = N_REQUESTS) -> float:
 def _compare_with_official(spool: NodeSpool, way: str, repeats: int) -> None:
     (spool.project / "timed.cjs").write_text(SERVER)
     _Discarding.n_queries = 0
+    kinds: list[dict[str, Any]] = [{"is_probed": False}, {}, {"is_probed": False}]
+    if earlier := unpack_probe(EARLIER, spool.folder.parent):
+        (folder := spool.project / "earlier").mkdir(exist_ok=True)
+        options = f'--require="{earlier / "node/register.cjs"}"'
+        kinds.append({"is_probed": False, "NODE_OPTIONS": options, "SPANPROOF_SPOOL": str(folder)})
     with ThreadingHTTPServer(("127.0.0.1", 0), _Discarding) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         endpoint = f"http://127.0.0.1:{server.server_port}/v1/traces"
-        rounds = [_time_servers(spool, way, endpoint) for _ in range(repeats + 1)]
+        rounds = [_time_servers(spool, way, endpoint, kinds) for _ in range(repeats + 1)]
         server.shutdown()
     n_queries = 21 * N_REQUESTS * N_TURNS * len(rounds)
     assert min(_take_queries(spool), _Discarding.n_queries) >= n_queries
-    own, usual = (iter([one[kind] - one[0] for one in rounds]) for kind in (1, 2))
-    r = Ratio(own.__next__, usual.__next__, repeats)
+    r = _compare(rounds, 2)
     row(
         f"processor time that the probe adds to an Express request of 21 queries by {way}",
         f"{r.piece * 1e3:.2f} ms; baseline {r.baseline * 1e3:.2f} ms; "
@@ -136,14 +143,30 @@ def _compare_with_official(spool: NodeSpool, way: str, repeats: int) -> None:
         f"{r.of(lambda a, b: a / b)} × the official instrumentation",
         "≤ 1",
     )
+    if earlier:
+        r = _compare(rounds, 3)
+        row(
+            f"processor time that the probe adds to that request by {way}, beside {EARLIER}",
+            f"{r.piece * 1e3:.2f} ms; baseline {r.baseline * 1e3:.2f} ms",
+            f"{r.of(lambda a, b: a / b)} × the probe of {EARLIER}",
+            "≤ 1",
+        )
 
 
-def _time_servers(spool: NodeSpool, way: str, endpoint: str) -> list[float]:
-    """Processor seconds for a request: alone, with the probe, and with the official packages."""
+def _compare(rounds: list[list[float]], other: int) -> Ratio:
+    """Of what the probe and the other kind add. `Ratio` drops its first pair."""
+    own, usual = (iter([one[kind] - one[0] for one in rounds]) for kind in (1, other))
+    return Ratio(own.__next__, usual.__next__, len(rounds) - 1)
+
+
+def _time_servers(
+    spool: NodeSpool, way: str, endpoint: str, kinds: list[dict[str, Any]]
+) -> list[float]:
+    """Processor seconds for a request: alone, with the probe, the official packages, `EARLIER`."""
     with ExitStack() as stack:
         ports = [
-            stack.enter_context(spool.serve("node", "timed.cjs", way, url, is_probed=is_probed))[1]
-            for url, is_probed in (("", False), ("", True), (endpoint, False))
+            stack.enter_context(spool.serve("node", "timed.cjs", way, url, **options))[1]
+            for url, options in zip(("", "", endpoint, ""), kinds, strict=False)
         ]
         for port in ports:
             _time_pages(port, N_WARMING)
