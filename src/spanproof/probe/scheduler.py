@@ -82,7 +82,8 @@ def compare_readings(
     running = waiting = 0
     if first and first[3] is last[3]:  # else the work has moved to another thread
         outside = max(since - first[0], 0) + max(last[0] - until, 0)
-        running, waiting = (max(last[at] - first[at] - outside, 0) for at in (1, 2))
+        running = max(last[1] - first[1] - outside, 0)
+        waiting = max(last[2] - first[2] - outside, 0)
     waiting = min(waiting, until - since)
     # A quota, or a choice of processors, delays a thread although the machine has idle ones.
     own = 1 + waiting / max(running, _SLICE_NS) if waiting >= _LONG_WAIT_NS else 1
@@ -97,7 +98,7 @@ def describe_delay(usage: Usage, unclear: int, keys: tuple[str, str]) -> dict[st
 
 
 def _read_load(now: int) -> float:
-    """Linux counts the threads that can run now (proc_loadavg(5)). Others have an average."""
+    """Linux counts the threads that can run now. Other systems have an average."""
     if now - _State.load[0] >= _LOAD_PERIOD_NS:
         if len(fields := _read_fields("/proc/loadavg")) > 3:
             n_others: float = int(fields[3].partition(b"/")[0]) - 1
