@@ -35,7 +35,7 @@ def are_loads_for_items(requests: Requests, rows: Int32) -> Mask:
     if not requests.attributes.has_orm:
         return np.zeros(rows.size, np.bool_)
     loads = requests.attributes.lazy_loads
-    is_one_of_many = (loads.n_rows[rows] > 1) | loads.load.take(rows).matches(_passes_a_list)
+    is_one_of_many = (loads.n_rows[rows] != 1) | loads.load.take(rows).matches(_passes_a_list)
     return np.asarray(loads.origin.present[rows] & is_one_of_many)
 
 
