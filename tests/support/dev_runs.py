@@ -10,21 +10,23 @@ from contextlib import contextmanager, suppress
 from http.client import HTTPConnection
 
 import pytest
+from tests.support.busy import BOUND_S, beside_busy_loops
 from tests.support.server import PATIENCE_S, clean_environment
 
 DEV = [sys.executable, "-m", "spanproof", "dev"]
 
 
 @contextmanager
-def running(*words, **variables):
-    """In a session of its own, whose standard error is a pipe."""
+def running(*words, is_busy=False, **variables):
+    """In a session of its own, whose standard error is a pipe. `busy.py` explains `is_busy`."""
+    command = beside_busy_loops([*DEV, *words]) if is_busy else [*DEV, *words]
     pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "stdin": subprocess.DEVNULL}
     environment = clean_environment() | variables
     with subprocess.Popen(
-        [*DEV, *words], env=environment, text=True, start_new_session=True, **pipes
+        command, env=environment, text=True, start_new_session=True, **pipes
     ) as process:
         signal.signal(signal.SIGALRM, lambda *_: os.killpg(process.pid, signal.SIGKILL))
-        signal.alarm(PATIENCE_S)
+        signal.alarm(BOUND_S if is_busy else PATIENCE_S)
         try:
             yield process
         finally:
