@@ -9,14 +9,13 @@ With a session of their own and one core, they leave parallel tests their share.
 command, even if that is killed, and at the latest after their bound in time.
 """
 
-import ctypes
 import os
+import select
 import signal
 import sys
 
-N_LOOPS = 16
+N_LOOPS = 7  # each adds the command's own processor time to that of its test
 BOUND_S = 600
-_PR_SET_PDEATHSIG = 1
 
 
 def beside_busy_loops(words, *, n_loops=N_LOOPS, seconds=BOUND_S):
@@ -28,23 +27,26 @@ def beside_busy_loops(words, *, n_loops=N_LOOPS, seconds=BOUND_S):
     return [sys.executable, "-I", "-S", __file__, str(n_loops), str(seconds), *map(str, words)]
 
 
-def _burn(parent, seconds):
-    ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL))
+def _burn(lifeline, seconds):
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # after Ctrl-C, the command ends under load too
     signal.signal(signal.SIGALRM, signal.SIG_DFL)
     signal.alarm(seconds)
     os.closerange(0, 3)  # whoever reads the command's output waits for no loop
-    while os.getppid() == parent:
+    while not select.select([lifeline], [], [], 0)[0]:
         sum(range(100_000))
-    os._exit(0)
 
 
 def _main(n_loops, seconds, *words):
-    cores, parent = sorted(os.sched_getaffinity(0)), os.getpid()
-    os.sched_setaffinity(0, {cores[parent % len(cores)]})
-    for _ in range(int(n_loops)):
-        if not os.fork():
-            _burn(parent, int(seconds))
+    cores = sorted(os.sched_getaffinity(0))
+    os.sched_setaffinity(0, {cores[os.getpid() % len(cores)]})
+    lifeline, held = os.pipe()
+    if not os.fork():  # it ends at once, so that the loops are no descendants of the command
+        os.close(held)
+        if any(not os.fork() for _ in range(int(n_loops))):
+            _burn(lifeline, int(seconds))
+        os._exit(0)
+    os.wait()
+    os.set_inheritable(held, True)  # the loops end when it is closed
     os.execvp(words[0], words)
 
 
