@@ -42,6 +42,18 @@ def test_the_earlier_of_two_limits_counts_and_none_outlasts_its_block():
 
 
 @pytest.mark.usefixtures("_ticking")
+def test_a_limit_on_a_slower_clock_ends_only_by_that_clock():
+    worked = [10.0]
+    with time_limit(3, lambda: worked[0]):
+        worked[0] = 12.9
+        for _ in range(100):
+            check_deadline()
+        worked[0] = 13
+        with pytest.raises(OutOfTimeError):
+            check_deadline()
+
+
+@pytest.mark.usefixtures("_ticking")
 def test_calls_share_an_allowance_also_in_another_process():
     allowance = Allowance(5)
     assert [allowance.spend(abs, -1), allowance.spend(abs, -2)] == [1, 2]

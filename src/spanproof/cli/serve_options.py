@@ -31,7 +31,6 @@ WITHOUT_COMMAND: Final = (  # the options that only a lasting server has
 )  # fmt: skip
 _MAX_BYTES: Final = 4 * 10**9
 _MAX_AGE_S: Final = 7 * 86400
-_BUDGET_S: Final = 10
 _TOKEN_BYTES_MAX: Final = 4096
 _SECONDS: Final = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 
@@ -207,11 +206,11 @@ def read_server_options(args: argparse.Namespace, directory: Path) -> ServerOpti
 
 def read_judge_options(args: argparse.Namespace) -> JudgeOptions:
     from spanproof.report.plan import make_plan
-    from spanproof.serve.judge.options import JudgeOptions
+    from spanproof.serve.judge.options import BUDGET, JudgeOptions
 
     with guard_output(args):
         plan = make_plan(args.config, **check.read_plan_options(args))
-    options = JudgeOptions(plan=plan, names=args.config, budget=args.budget or _BUDGET_S)
+    options = JudgeOptions(plan=plan, names=args.config, budget=args.budget or BUDGET)
     if args.quiet_time:
         rootless = max(options.rootless, args.quiet_time)
         options = replace(options, quiet=args.quiet_time, rootless=rootless)

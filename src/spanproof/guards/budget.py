@@ -4,6 +4,9 @@ Our code is not interrupted from outside, by a signal or another thread. So it w
 and on every system, and a computation ends only where it has said that it can: what it has cached
 by then is whole. The price is that it overruns by one step, such as one call of a kernel. Users'
 code does not look at the deadline, so `interrupting` stops it where signals allow that.
+
+A limit counts the time of the wall clock, unless it is given another clock, which must not be
+faster.
 """
 
 from __future__ import annotations
@@ -13,38 +16,64 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from math import inf
 from time import monotonic
-from typing import Any, Final, TypeVar
+from typing import Any, Final, NamedTuple, TypeVar
 
 T = TypeVar("T")
+Clock = Callable[[], float]
 _TIMER_S_MAX: Final = 1e8  # some systems refuse more
-_REPEAT_S: Final = 0.5  # the code may swallow the first alarm
+_REPEAT_S: Final = 0.5  # the code may swallow the first alarm, or a slower clock have time left
 
 
 class OutOfTimeError(Exception):
     """Internal: the time is up. It is no SpanproofError, since the input is not at fault."""
 
 
-_DEADLINE: Final[ContextVar[float]] = ContextVar("deadline", default=inf)
+class ProcessorTime(NamedTuple):
+    """A budget of which a busy machine uses up no more than an idle one."""
+
+    seconds: float
+
+
+Budget = float | ProcessorTime
+"""A plain number is in seconds on the wall clock."""
+
+
+class _Limit:
+    """`earliest` is the time on the wall clock before which it cannot be over."""
+
+    def __init__(self, seconds: float, clock: Clock | None) -> None:
+        self.earliest = monotonic() + seconds
+        self._clock, self._end = clock, clock() + seconds if clock else 0
+
+    def is_over(self) -> bool:
+        """Other clocks take longer to read, so they are read only when it matters."""
+        if (now := monotonic()) >= self.earliest and self._clock:
+            self.earliest = now + self._end - self._clock()
+        return now >= self.earliest
+
+
+_LIMITS: Final[ContextVar[tuple[_Limit, ...]]] = ContextVar("limits", default=())
 
 
 @contextmanager
-def time_limit(seconds: float | None) -> Iterator[None]:
+def time_limit(seconds: float | None, clock: Clock | None = None) -> Iterator[None]:
     """Within it, in this thread, `check_deadline` raises after so many seconds; never for None.
 
     Of nested limits, the one that ends first counts.
     """
-    deadline = inf if seconds is None else monotonic() + seconds
-    token = _DEADLINE.set(min(deadline, _DEADLINE.get()))
+    own = () if seconds is None else (_Limit(seconds, clock),)
+    token = _LIMITS.set((*_LIMITS.get(), *own))
     try:
         yield
     finally:
-        _DEADLINE.reset(token)
+        _LIMITS.reset(token)
 
 
 def check_deadline() -> None:
     """Raise OutOfTimeError if the time is up. It is cheap enough for every turn of a loop."""
-    if monotonic() >= _DEADLINE.get():
-        raise OutOfTimeError
+    for limit in _LIMITS.get():
+        if limit.is_over():
+            raise OutOfTimeError
 
 
 class _Alarm(BaseException):
@@ -60,7 +89,8 @@ def interrupting() -> Iterator[None]:
     import signal
     import threading
 
-    left = _DEADLINE.get() - monotonic()
+    limits = _LIMITS.get()
+    left = min((limit.earliest for limit in limits), default=inf) - monotonic()
     is_possible = (
         hasattr(signal, "setitimer") and threading.current_thread() is threading.main_thread()
     )
@@ -69,7 +99,8 @@ def interrupting() -> Iterator[None]:
         return
 
     def ring(_number: int, _frame: object) -> None:
-        raise _Alarm
+        if any(limit.is_over() for limit in limits):
+            raise _Alarm
 
     previous = signal.signal(signal.SIGALRM, ring)
     try:
@@ -88,15 +119,16 @@ def interrupting() -> Iterator[None]:
 class Allowance:
     """Seconds that several calls share; the time between them is free. It can be pickled."""
 
-    def __init__(self, seconds: float) -> None:
-        self._left = seconds
+    def __init__(self, seconds: float, clock: Clock | None = None) -> None:
+        self._left, self._clock = seconds, clock
 
     def spend(self, function: Callable[..., T], *arguments: Any) -> T:
         """Call it with what is left as its limit. Raises OutOfTimeError if nothing is."""
-        begun = monotonic()
+        clock = self._clock or monotonic
+        begun = clock()
         try:
-            with time_limit(self._left):
+            with time_limit(self._left, self._clock):
                 check_deadline()
                 return function(*arguments)
         finally:
-            self._left -= monotonic() - begun
+            self._left -= clock() - begun

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 import numpy.typing as npt
 
 from spanproof.arrays import Int64
-from spanproof.guards.budget import Allowance
+from spanproof.guards.budget import Allowance, Clock
 
 if TYPE_CHECKING:
     from spanproof.recording.recording import Recording
@@ -154,13 +154,13 @@ def together(analyses: Iterable[Steps[Any]]) -> Steps[list[Any]]:
         ready = [place for place, steps in waiting.items() if not answered.isdisjoint(steps)]
 
 
-def limit_time(analysis: Steps[T], seconds: float) -> Steps[T]:
+def limit_time(analysis: Steps[T], seconds: float, clock: Clock | None = None) -> Steps[T]:
     """The same analysis, which raises OutOfTimeError once it has taken so many seconds.
 
     Its own time counts, and that of its steps in this process. In another process, a step has
-    for each part what was left when it began.
+    for each part what was left when it began. Without a `clock`, that of the wall counts.
     """
-    allowance = Allowance(seconds)
+    allowance = Allowance(seconds, clock)
     limited: dict[Step, Step] = {}
     answers: Any = None
     while True:

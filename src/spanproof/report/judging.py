@@ -15,6 +15,7 @@ from spanproof.drawing.spans import SpanLines
 from spanproof.findings import FINDINGS_MAX, Harm, Judgement
 from spanproof.findings.harm import Receiver
 from spanproof.findings.spans import NamedSpan
+from spanproof.guards.budget import Budget
 from spanproof.order.clocks import clocks_of
 from spanproof.order.vouched import Vouched
 from spanproof.recording import Recording
@@ -136,12 +137,12 @@ def run_checks(
     recording: Recording | Parted,
     checks: Iterable[str],
     limit: int | None,
-    budget: float | None = None,
+    budget: Budget | None = None,
     registry: Registry = BUILT_IN,
     *,
     at_once: bool = False,
 ) -> Steps[list[Judgement]]:
-    """The answer of each of these checks, which has `budget` seconds.
+    """The answer of each of these checks, which has this `budget`.
 
     With one trace, a check that would take the absence of the others for a fault has no answer.
     """

@@ -10,6 +10,7 @@ from typing import Literal
 
 from spanproof.errors import UsageError
 from spanproof.findings.spans import SourceLine
+from spanproof.guards.budget import Budget
 from spanproof.order.vouched import Vouched
 from spanproof.recording.assumptions import Groups, Threads, assumptions, listed, vouched_for
 from spanproof.report.gate import FailOn, Gate
@@ -33,7 +34,7 @@ class Plan:
     thresholds: Thresholds
     gate: Gate
     limit: int | None
-    budget: float | None = None  # seconds for each check
+    budget: Budget | None = None  # for each check
     registry: Registry = BUILT_IN
     n_threads: int = 1  # that may run the checks of a large recording in memory
     project: Path | None = None  # the only folder whose source may be read

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Final, Literal
+
+from spanproof.guards.budget import Budget, ProcessorTime
 
 if TYPE_CHECKING:
     from spanproof.report.plan import Plan
+
+BUDGET: Final = ProcessorTime(10)
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +29,7 @@ class JudgeOptions:
     names: str | Literal[False] | None = None
     quiet: float = 7
     rootless: float = 60
-    budget: float = 10
+    budget: Budget = BUDGET
     bytes_max: int | None = None
     awaits_tests: bool = False
 
