@@ -12,6 +12,8 @@ from tests.support.stored import SECOND, make_store
 from spanproof.page import endpoints as listing
 from spanproof.page.documents.endpoints import Endpoint, Endpoints
 from spanproof.page.documents.findings import Location
+from spanproof.page.requests import RecordedEndpoints
+from spanproof.recording import Recording
 from spanproof.serve.views.endpoints.route import EndpointRoutes
 
 MS = 10**6
@@ -58,6 +60,29 @@ def route(tmp_path_factory):
 
 def ask_one(route, **query):
     return ask(route, urlencode(query), "/api/view/endpoint", Endpoint)
+
+
+def test_an_endpoint_counts_the_queries_of_its_own_service(route):
+    rows = ask(route, "", "/api/view/endpoints", Endpoints).endpoints
+    assert [row.queries_per_request for row in rows] == [2, 0, round(300 / 301, 3), 0, 0]
+
+
+@pytest.mark.parametrize(("n_queries", "is_waiting"), [(4, True), (5, False)])
+def test_a_slow_endpoint_with_many_queries_is_no_poll(tmp_path, n_queries, is_waiting):
+    query = {"db.system": "sqlite", "db.statement": "SELECT 1"}
+    spans = [
+        make("web", 1, 1, 0, "report", SERVER, at=NOW, lasts=30 * SECOND),
+        make("web", 1, 2, 1, "render", INTERNAL, at=NOW),
+        make("web", 1, 3, 1, "PRAGMA", CLIENT, query, at=NOW),
+        make("web", 1, 4, 10, "the driver's span of a query", CLIENT, query, at=NOW),
+        *(make("web", 1, 10 + n, 2, "SELECT", CLIENT, query, at=NOW) for n in range(n_queries)),
+    ]
+    make_store(tmp_path, batch(spans, 100))
+    routes = EndpointRoutes(*open_store(tmp_path), None)
+    [served] = ask(routes, "", "/api/view/endpoints", Endpoints).endpoints
+    [reported] = RecordedEndpoints(Recording(tmp_path), ()).describe().endpoints
+    for row in (served, reported):
+        assert (row.queries_per_request, row.is_waiting) == (n_queries, is_waiting)
 
 
 def test_entry_points_come_first_and_polls_last(route, monkeypatch):

@@ -193,7 +193,7 @@ def test_a_harmed_file_is_built_again(tmp_path, monkeypatch, harm):
         path.unlink()
         if harm == "newer":
             with monkeypatch.context() as patch:
-                patch.setattr(columns, "VERSION", 2)
+                patch.setattr(columns, "VERSION", columns.VERSION + 1)
                 columns.write_columns(path, held.source, {})
         elif harm != "deleted":
             flipped = intact[:-1] + bytes([intact[-1] ^ 1])

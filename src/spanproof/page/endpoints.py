@@ -21,6 +21,7 @@ FINDINGS_INCOMPLETE: Final = (
     "A finding may be missing, since not all of its cases are kept or were read."
 )
 _FAILING_MAX: Final = 100  # rows that are kept for their errors, whatever their place
+_WORKING_QUERIES: Final = 5  # a poll needs fewer for its session, its user and its news
 _KINDS: Final[tuple[Kind, ...]] = get_args(Kind)  # in the order of `SpanKind`, from 1
 _SECOND_US: Final = 10**6
 _STEPS_US: Final = (
@@ -34,14 +35,21 @@ Name = tuple[str, str]
 
 
 def describe_row(
-    name: Name, kinds: Counter[int], traffic: Traffic, roots: int, *, is_waiting: bool
+    name: Name,
+    kinds: Counter[int],
+    traffic: Traffic,
+    roots: int,
+    n_queries: int,
+    *,
+    is_waiting: bool,
 ) -> EndpointRow:
     """`kinds` counts its requests by `SpanKind`. It `is_waiting` if most of them are waits."""
     kind = min((-n, _KINDS[number - 1]) for number, n in kinds.items())[1]
-    # A request that is always held open is a poll, unless it ends by failing.
+    queries_per_request = round(n_queries / max(traffic.calls, 1), 3)
+    # A request that is always held open is a poll, unless it ends by failing, or is only slow.
     is_held = kind == "server" and (traffic.p50_ns or 0) >= STREAM_NS_MIN
-    is_held &= 2 * traffic.errors < traffic.calls
-    return EndpointRow(*name, kind, traffic, roots, is_held or is_waiting)
+    is_held &= 2 * traffic.errors < traffic.calls and queries_per_request < _WORKING_QUERIES
+    return EndpointRow(*name, kind, traffic, roots, is_held or is_waiting, queries_per_request)
 
 
 def list_endpoints(

@@ -23,6 +23,7 @@ from spanproof.page.breakdown import TimeShares, count_calls
 from spanproof.page.documents.endpoints import Endpoint, EndpointRow, Endpoints, Step
 from spanproof.page.documents.findings import Mark
 from spanproof.page.documents.services import Traffic
+from spanproof.page.queries import find_queries, list_askers
 from spanproof.page.services import measure_seconds, measure_traffic, write_label
 from spanproof.page.signals import read_kinds
 from spanproof.page.trace.selection import find_spans
@@ -52,7 +53,10 @@ class RecordedEndpoints:
         self._duration = np.where(has_end(table), end - self._start, -1)
         flags = _mark_requests(recording, self._kind, self._start, end)
         self._is_root = flags & k.IS_ANSWER == 0
-        self._requests = _group_requests(recording, np.flatnonzero(flags & k.IS_REQUEST))
+        is_request, is_query = flags & k.IS_REQUEST != 0, find_queries(recording.call_attributes)
+        self._requests = _group_requests(recording, np.flatnonzero(is_request))
+        askers = list_askers(recording.identity.parent, is_query, is_request)
+        self._n_queries = np.bincount(askers, minlength=is_request.size)
         self._kept = _choose_sample(recording, list(self._requests.values()))
         is_whole = self._kept.all()
         sample = (
@@ -70,7 +74,8 @@ class RecordedEndpoints:
             kinds = Counter(dict(enumerate(np.bincount(self._kind[requests]).tolist())))
             figures = +kinds, self._measure(requests, seconds), int(self._is_root[requests].sum())
             is_waiting = 2 * int(self._time.waits.idle[sampled].sum()) > sampled.size
-            rows.append(endpoints.describe_row(name, *figures, is_waiting=is_waiting))
+            n_queries = int(self._n_queries[requests].sum())
+            rows.append(endpoints.describe_row(name, *figures, n_queries, is_waiting=is_waiting))
         return endpoints.list_endpoints(rows, self._period_ns, [])
 
     def describe_details(

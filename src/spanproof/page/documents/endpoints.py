@@ -16,6 +16,7 @@ class EndpointRow(Struct, frozen=True):
 
     - `roots`: the requests that have no parent in the store, so that no traced service sent them.
     - `is_waiting`: a long poll, a stream or a heartbeat, whose duration is no latency.
+    - `queries_per_request`: the mean of the queries that its own service makes for a request.
     """
 
     service: str
@@ -24,6 +25,7 @@ class EndpointRow(Struct, frozen=True):
     traffic: Traffic
     roots: int
     is_waiting: bool
+    queries_per_request: float = 0
 
 
 class Endpoints(Struct, frozen=True):

@@ -18,7 +18,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Integers
 
-VERSION: Final = 1  # raise it if the columns change, or the label that a span gets
+VERSION: Final = 2  # raise it if the columns change, or the label that a span gets
 MAGIC: Final = b"\x89SPANIDX"
 NO_PARENT: Final = -1
 ELSEWHERE: Final = -2  # the parent is in another file, or missing
@@ -28,6 +28,7 @@ OPERATION: Final = np.dtype(
         *((text, "<i4") for text in TEXTS),
         *(("kind", "u1"), ("status", "u1")),
         *((flag, "?") for flag in ("failed", "is_pending", "needs_trace", "is_of_ai")),
+        ("is_query", "?"),
         ("hash", "<i8"),
     ]
 )

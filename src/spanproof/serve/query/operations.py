@@ -22,6 +22,7 @@ from spanproof.calls.routes import CATCH_ALL
 from spanproof.formats.otlp import wire
 from spanproof.formats.otlp.protobuf_reader import collect
 from spanproof.kernels import span_index as k
+from spanproof.page.queries import find_queries
 from spanproof.serve.query.columns import LINK
 from spanproof.table import Table
 from spanproof.table.grouping import number_keys
@@ -66,6 +67,7 @@ class Operation(NamedTuple):
     is_pending   it is marked as Logfire's stand-in for its parent, which has not ended
     needs_trace  its label may depend on its parent or its children
     is_of_ai     it names a model or a tool, which the labels of its HTTP calls repeat
+    is_query     it counts among the queries of its request
     """
 
     name: str
@@ -78,6 +80,7 @@ class Operation(NamedTuple):
     is_pending: bool
     needs_trace: bool
     is_of_ai: bool
+    is_query: bool
 
 
 class ScannedSpans(NamedTuple):
@@ -200,6 +203,7 @@ def _read_operations(excerpts: list[memoryview]) -> tuple[Int32, list[Operation]
         calls.texts((LOGFIRE_SPAN_TYPE,)).matches(LOGFIRE_PENDING.__eq__),
         find_incomplete(calls),
         gen_ai.model.present | gen_ai.tool.present,
+        find_queries(calls),
     )
     place = number_keys(*(one.codes for one in texts), *(one.astype(np.int32) for one in numbers))
     example = np.unique(place, return_index=True)[1]

@@ -12,7 +12,7 @@ import {
   drawSearchNote,
   isNarrowed,
 } from "../kit/filters.js";
-import { formatPeriod } from "../kit/format.js";
+import { formatCount, formatNumber, formatPeriod } from "../kit/format.js";
 import { groupBy } from "../kit/lists.js";
 import { drawEmpty, drawName, drawNotes, drawSection } from "../kit/parts.js";
 import { readPeriodOrAll } from "../kit/period.js";
@@ -50,6 +50,12 @@ function listSearched({ service, operation }) {
   return { services: [service], texts: [operation] };
 }
 
+/** @param {Doc.EndpointRow} row */
+function drawQueries({ queries_per_request: n = 0 }) {
+  const text = n < 10 ? formatNumber(Number(n.toFixed(1))) : formatCount(Math.round(n));
+  return h("span", { class: n ? "" : "soft", title: "queries per request, on average" }, text);
+}
+
 /** @param {Context} context */
 export async function showEndpoints(context) {
   const { source, feed, parameters, root, signal } = context;
@@ -66,6 +72,7 @@ export async function showEndpoints(context) {
       draw: (row) => drawEndpoint(context, row),
     },
     ...listTrafficColumns("Requests"),
+    { name: "Queries", width: 4.6, key: (row) => row.queries_per_request, draw: drawQueries },
   ];
   const parts = Object.entries(PARTS).map(([name, about]) => {
     const table = createTable(name, columns, [], {

@@ -63,6 +63,6 @@ class EndpointList:
         seconds = measure_seconds(self._survey.period_ns, self._survey.n_traces)
         traffic = measure_traffic(calls, self._tally.errors[name], quantiles_ns, seconds)
         roots = sum(one.n_spans for one in self.groups[name] if not one.flags & k.IS_ANSWER)
-        return describe_row(
-            name, kinds, traffic, roots, is_waiting=2 * self._n_waiting[name] > calls
-        )
+        n_queries = sum(group.n_queries for group in self.groups[name])
+        is_waiting = 2 * self._n_waiting[name] > calls
+        return describe_row(name, kinds, traffic, roots, n_queries, is_waiting=is_waiting)

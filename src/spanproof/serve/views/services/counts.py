@@ -11,6 +11,7 @@ import pyarrow as pa
 
 from spanproof.arrays import Int64, is_in
 from spanproof.kernels import span_groups as k
+from spanproof.page.queries import list_askers
 from spanproof.serve.query.columns import NO_PARENT, SpanColumns
 from spanproof.serve.query.periods import Part
 from spanproof.serve.views.services.durations import N_BUCKETS
@@ -86,11 +87,15 @@ def count_parts(
     """
     counter, sample, n_traces, n_rootless = GroupCounter(*period), TraceSample(), 0, 0
     links, requests = [np.zeros(0, WAITING)], [np.zeros((2, 0), np.int64)]
+    asking = [np.zeros(0, np.int32)]  # for each query, the group of its request
     for part, key in parts:
         counted = counter.add(part, key)
         links.append(list_links(part, counted, table))
         sample.add(part.trace_ids, counted.size)
-        rows = np.flatnonzero((key & k.IS_REQUEST).astype(np.bool_) & (counted.group >= 0))
+        is_request = (key & k.IS_REQUEST).astype(np.bool_) & (counted.group >= 0)
+        askers = list_askers(part.parent, table.is_query.take(part.operation), is_request)
+        asking.append(counted.group[askers])
+        rows = np.flatnonzero(is_request)
         start_ms = (part.start[rows].view(np.uint64) // _MILLISECOND_NS).view(np.int64)
         requests.append(
             np.stack([counted.group[rows], start_ms * N_BUCKETS + counted.bucket[rows]])
@@ -100,6 +105,7 @@ def count_parts(
         is_chosen[part.trace[np.flatnonzero(part.parent == NO_PARENT)]] = False
         n_rootless += int(np.count_nonzero(is_chosen))
     groups, cells = counter.list_groups()
+    groups["queries"] = np.bincount(np.concatenate(asking), minlength=groups.size)
     group, request = np.concatenate(requests, axis=1)
     order = np.argsort(group.astype(np.min_scalar_type(groups.size)), kind="stable")  # by radix
     waiting = np.concatenate(links)

@@ -26,7 +26,7 @@ _LOOSE_CELLS_MAX: Final = 2**19
 _TOO_MANY: Final = "there are too many different operations"
 GROUP: Final = np.dtype(
     [
-        *((field, "<i8") for field in ("key", "first", "last", "n")),
+        *((field, "<i8") for field in ("key", "first", "last", "n", "queries")),
         ("example", [("trace_id", "V16"), ("span_id", "<i8"), ("n_spans", "<i4")]),
     ]
 )
@@ -48,6 +48,7 @@ class Group(NamedTuple):
     - `parent`: the operation of the parent, for an answer, a client's only call, and below AI.
     - `callee`: that of the only answer.
     - `starts_ns`: of the first and the last span.
+    - `n_queries`: that its spans make, if they are requests.
     """
 
     key: int
@@ -58,6 +59,7 @@ class Group(NamedTuple):
     n_spans: int
     starts_ns: tuple[int, int]
     example: Example
+    n_queries: int = 0
 
 
 class Counted(NamedTuple):
@@ -113,12 +115,12 @@ class GroupCounter:
         return Counted(size, key, group, bucket)
 
     def list_groups(self) -> tuple[np.ndarray, Int64]:
-        """A GROUP for each, and the cells of their histograms."""
+        """A GROUP for each, without its queries, and the cells of their histograms."""
         n = self._state[k.N_GROUPS]
         owner, place = np.nonzero(self._pages[:n])
         counts = self._counts[self._pages[owner, place]]
         page, within = np.nonzero(counts)
-        groups = np.empty(n, GROUP)
+        groups = np.zeros(n, GROUP)
         groups["key"], groups["first"], groups["last"] = self._groups[:n].T
         groups["n"] = np.bincount(owner, counts.sum(axis=1), n)
         groups["example"] = np.concatenate(self._examples)
@@ -143,7 +145,8 @@ class GroupTotal:
             raise LimitError(_TOO_MANY)
         is_old, total = numbers < n_known, self._groups
         old = numbers[is_old]
-        for field, merge in (("first", np.minimum), ("last", np.maximum), ("n", np.add)):
+        merges = {"first": np.minimum, "last": np.maximum, "n": np.add, "queries": np.add}
+        for field, merge in merges.items():
             total[field][old] = merge(total[field][old], groups[field][is_old])
         if len(known) > n_known:
             self._groups = np.append(total, groups[~is_old])
@@ -163,8 +166,8 @@ class GroupTotal:
     def list_groups(self) -> tuple[list[Group], Histograms]:
         columns = (self._groups[field].tolist() for field in GROUP.names or ())
         groups = [
-            Group(key, *_split_key(key), n, (first, last), Example(*example))
-            for key, first, last, n, example in zip(*columns, strict=True)
+            Group(key, *_split_key(key), n, (first, last), Example(*example), n_queries)
+            for key, first, last, n, n_queries, example in zip(*columns, strict=True)
         ]
         return groups, unpack_cells(add_up_cells(self._cells))
 

@@ -42,6 +42,7 @@ class Operation(NamedTuple):
     is_pending: bool
     needs_trace: bool = False
     is_of_ai: bool = False
+    is_query: bool = False
     is_name: bool = False
     is_masked: bool = False
 
@@ -53,6 +54,7 @@ class OperationTable:
         self.operations: list[Operation] = []
         self.service, self.kind = np.zeros(0, np.int32), np.zeros(0, np.uint8)
         self.is_pending, self.is_of_ai = np.zeros(0, np.bool_), np.zeros(0, np.bool_)
+        self.is_query = np.zeros(0, np.bool_)
         self.is_replay = np.zeros(0, np.bool_)  # a record of `dev --races`
         self._numbers: dict[Operation, int] = {}
         self._of_hash: dict[int, int] = {}
@@ -116,12 +118,14 @@ class OperationTable:
         is_pending = np.array([one.is_pending for one in new], np.bool_)
         self.is_pending = np.append(self.is_pending, is_pending)
         self.is_of_ai = np.append(self.is_of_ai, np.array([one.is_of_ai for one in new], np.bool_))
+        self.is_query = np.append(self.is_query, np.array([one.is_query for one in new], np.bool_))
         is_replay = np.array([one.label == replays.SPAN for one in new], np.bool_)
         self.is_replay = np.append(self.is_replay, is_replay)
 
     def _add(self, operation: Operation) -> int:
         if len(self.operations) >= OPERATIONS_MAX and operation not in self._numbers:
-            operation = Operation(operation.service, None, operation.peer, "", *operation[4:7])
+            kept = operation.service, None, operation.peer, "", *operation[4:7]
+            operation = Operation(*kept, is_query=operation.is_query)
         if operation not in self._numbers:
             if len(self.operations) >= 2 * OPERATIONS_MAX:
                 raise LimitError("there are too many different operations")
@@ -144,7 +148,7 @@ def _read(file: SpanColumns, own: np.ndarray, *, masks: bool) -> Iterator[Operat
             texts = encode_texts(masked.tolist()).only(chosen)
             masked[chosen] = np.array(_mask_rare(texts, operation, limit), object)[chosen]
     flags = (own[field] for field in ("kind", "failed", "is_pending", "needs_trace", "is_of_ai"))
-    columns = service, masked, peer, host, *flags, is_name, masked != label
+    columns = service, masked, peer, host, *flags, own["is_query"], is_name, masked != label
     return map(Operation, *(column.tolist() for column in columns))
 
 
