@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import NamedTuple
 from xml.etree import ElementTree as ET
 
+from tests.support.busy import beside_busy_loops
 from tests.support.paths import ROOT
 
 PROJECTS = ROOT / "tests/testing/projects"
@@ -32,7 +33,11 @@ class Run(NamedTuple):
 
 
 def run_pytest(
-    folder: Path, *arguments: str, python: tuple[str, ...] = (), **variables: str
+    folder: Path,
+    *arguments: str,
+    python: tuple[str, ...] = (),
+    is_busy: bool = False,
+    **variables: str,
 ) -> Run:
     """Only our plugin is loaded, and those that `arguments` name. Warnings are errors."""
     shutil.copytree(PROJECTS, folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("__*"))
@@ -40,8 +45,10 @@ def run_pytest(
     report.unlink(missing_ok=True)
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST")}
     options = ["-p", "spanproof", "-W", "error", "--strict-markers", f"--junit-xml={report}"]
+    command = [sys.executable, *(python or ("-m", "pytest")), *options, *arguments]
     done = subprocess.run(
-        [sys.executable, *(python or ("-m", "pytest")), *options, *arguments],
+        beside_busy_loops(command) if is_busy else command,
+        start_new_session=is_busy,
         cwd=folder,
         env=inherited | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"} | variables,
         stdout=subprocess.PIPE,

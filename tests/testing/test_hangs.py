@@ -44,3 +44,9 @@ def test_xdist_changes_no_explanation(tmp_path):
     run = run_pytest(tmp_path, *options, "hanging.py")
     run.expect({"test_lock_cycle": LOCK_CYCLE, "test_fixture": [*EMPTY_QUEUE, "deadlock.actual"]})
     assert (run.status, run.passed, "execnet" in run.output) == (1, {"test_goes_on"}, False)
+
+
+def test_a_starved_test_is_no_hang(tmp_path):
+    run = run_pytest(tmp_path, "--spanproof-hang=1", "starved.py", is_busy=True)
+    run.expect({"test_waits_for_ever": ["in test_waits_for_ever"]})
+    assert len(run.passed) == 3

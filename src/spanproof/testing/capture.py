@@ -14,10 +14,10 @@ from typing import Any, Final
 
 from opentelemetry.trace import Span
 
+from spanproof.guards.stopwatch import Stopwatch, read_this_process
 from spanproof.probe.places import walk_frames
 from spanproof.runtime.patching import Patches
 from spanproof.runtime.places import USER, rank_of
-from spanproof.runtime.system import monotonic, sleep
 from spanproof.testing.ownership import SHARED, Owner, Ownership
 from spanproof.testing.spans import CapturedSpan, Started, copy_span, identify
 from spanproof.testing.taps import stand_in_for_provider, tap_tracers
@@ -57,9 +57,13 @@ class Capture:
 
     def wait_for_servers(self) -> None:
         """Wait briefly for open SERVER spans: a server's thread ends them after it has answered."""
-        awaited, self._awaited, until_s = self._awaited, [], monotonic() + _GRACE_S
-        while any(span.is_recording() for span in awaited) and monotonic() < until_s:
-            sleep(0.001)
+        awaited, self._awaited = self._awaited, []
+
+        def have_ended() -> bool:
+            return not any(span.is_recording() for span in awaited)
+
+        if not have_ended():
+            Stopwatch(read_this_process).wait(_GRACE_S, have_ended, period_s=0.002)
 
 
 class Capturing:

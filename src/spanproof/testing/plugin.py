@@ -76,7 +76,8 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
         type=_parse_seconds,
         default=0,
         metavar="SECONDS",
-        help="stop, explain and fail a test whose setup, call or teardown takes longer (0: never)",
+        help="stop, explain and fail a test whose setup, call or teardown takes longer, not "
+        "counting its waits for a processor (0: never)",
     )
 
 

@@ -17,9 +17,10 @@ from typing import Any, Final
 import pytest
 
 from spanproof.findings.durations import plural
-from spanproof.runtime.system import monotonic
+from spanproof.guards.stopwatch import Stopwatch, read_family
 
-_PATIENCE_S: Final = 10.0  # for workers to report after Ctrl-C
+_PATIENCE_S: Final = 10.0  # for workers to report after Ctrl-C, in their own time
+_LOOK_EVERY_S: Final = 0.5
 _LOST: Final = "spanproof: unknown: the test ran, but its worker crashed before reporting it"
 
 
@@ -81,14 +82,18 @@ class Workers:
 
     def _receive_rest(self) -> None:
         """Ctrl-C also reaches the workers, which then report. xdist would no longer listen."""
-        until_s = monotonic() + _PATIENCE_S
-        with suppress(Empty):
-            while self._is_waiting() and (left_s := until_s - monotonic()) > 0:
-                event, arguments = self._controller.queue.get(timeout=left_s)
-                if event in ("logstart", "testreport", "logfinish"):
-                    getattr(self._controller, f"worker_{event}")(**arguments)
-                elif event in ("workerfinished", "errordown"):
-                    self._gone.add(arguments["node"])
+        stopwatch = Stopwatch(read_family)
+        while self._is_waiting() and stopwatch.read() < _PATIENCE_S:
+            with suppress(Empty):
+                self._receive_event(*self._controller.queue.get(timeout=_LOOK_EVERY_S))
+                while not self._controller.queue.empty():  # reading the stopwatch takes longer
+                    self._receive_event(*self._controller.queue.get_nowait())
+
+    def _receive_event(self, event: str, arguments: dict[str, Any]) -> None:
+        if event in ("logstart", "testreport", "logfinish"):
+            getattr(self._controller, f"worker_{event}")(**arguments)
+        elif event in ("workerfinished", "errordown"):
+            self._gone.add(arguments["node"])
 
     def _is_waiting(self) -> bool:
         has_events = self._can_recover and not self._controller.queue.empty()

@@ -10,8 +10,9 @@ from _thread import allocate_lock
 from contextlib import suppress
 from typing import Any, Final, NoReturn
 
+from spanproof.guards.stopwatch import Stopwatch, read_family, read_this_process
 from spanproof.runtime.recording import here
-from spanproof.runtime.system import sleep, start_thread
+from spanproof.runtime.system import start_thread
 
 _EXIT_FUNCTIONS_S: Final = 5.0
 
@@ -31,9 +32,9 @@ def guard_exit(status: int, patience_s: float) -> None:
     def guard() -> None:
         here.writing = True
         exiting.acquire()
-        sleep(patience_s)
+        Stopwatch(read_family).wait(patience_s)
         while not (names := _list_stragglers()):  # unless the process has ended meanwhile
-            sleep(patience_s)
+            Stopwatch(read_family).wait(patience_s)
         with suppress(Exception):
             sys.stderr.write(f"spanproof: not waiting for {', '.join(names)} to end\n")
         end_process(status)
@@ -56,7 +57,7 @@ def end_process(status: int) -> NoReturn:
 
     with suppress(RuntimeError):  # the interpreter takes no new threads
         start_thread(run_exit_functions)
-        done.acquire(timeout=_EXIT_FUNCTIONS_S)
+        Stopwatch(read_this_process).wait(_EXIT_FUNCTIONS_S, lambda: not done.locked())
     for stream in (sys.stdout, sys.stderr):
         with suppress(Exception):
             stream.flush()

@@ -31,11 +31,11 @@ class Hangs:
     def __init__(self, config: pytest.Config, limit_s: float) -> None:
         self._config, self._limit_s = config, limit_s
         self._witness = Witness()
-        self._watchdog = Watchdog(self._witness, limit_s, self._give_up)
         self._phase: Phase | None = None  # until it is reported
         self._session: pytest.Session | None = None
         self._stderr: int | None = None  # for `faulthandler`
-        self._has_hung = self._is_debugged = False
+        self._has_hung = self._is_debugged = self._is_armed = False
+        self._watchdog = Watchdog(self._witness, limit_s, self._set_last_resort, self._give_up)
         config.add_cleanup(self._close)
 
     def pytest_sessionstart(self, session: pytest.Session) -> None:
@@ -79,18 +79,25 @@ class Hangs:
         __tracebackhide__ = True
         if not self._is_debugged:
             self._watchdog.arm(phase)
-            if self._stderr is not None:  # for C code that neither handles signals nor lets us run
-                seconds = self._limit_s + _LAST_RESORT_S
-                faulthandler.dump_traceback_later(seconds, file=self._stderr, exit=True)
+            self._is_armed = True
+            self._set_last_resort(self._limit_s)
         try:
             return (yield)
         finally:
             self._phase = phase
             self._disarm()
-            if monotonic() - phase.begun_s > self._limit_s and not self._is_debugged:
+            if not self._is_debugged and phase.has_exceeded(self._limit_s):
                 phase.evidence = phase.evidence or Evidence({}, [], [])
 
+    def _set_last_resort(self, left_s: float) -> None:
+        """For C code that neither handles signals nor lets us run. It counts the wall clock."""
+        if self._stderr is not None and self._is_armed:
+            faulthandler.dump_traceback_later(left_s + _LAST_RESORT_S, file=self._stderr, exit=True)
+            if not self._is_armed:  # the test's thread has ended the phase meanwhile
+                faulthandler.cancel_dump_traceback_later()
+
     def _disarm(self) -> None:
+        self._is_armed = False
         self._watchdog.disarm()
         if self._stderr is not None:
             faulthandler.cancel_dump_traceback_later()
