@@ -92,6 +92,11 @@ class Server:
         """Let the live checks catch up with a test suite that has ended."""
         self._own.stop_awaiting_tests()
 
+    @property
+    def has_skipped_requests(self) -> bool:
+        """Whether a live check of `dev` has given up on a request."""
+        return self._own.has_skipped_requests
+
     def _open_http(self) -> HttpDoor:
         options, receiver = self.options, self._own.receiver
         if options.preferred_port:

@@ -141,6 +141,10 @@ class Workspace:
         if self._judge:
             self._judge.stop_awaiting_tests()
 
+    @property
+    def has_skipped_requests(self) -> bool:
+        return bool(self._judge and self._judge.has_skipped_requests)
+
     def list_routes(self, shared: Sequence[Route]) -> list[Route]:
         """The page and the whole API, including the `shared` routes of the server."""
         judging, reader, workers = self._options.judging, self._reader, self._workers

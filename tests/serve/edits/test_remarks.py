@@ -141,6 +141,13 @@ def test_all_fixes_of_one_edit_are_named():
     assert describe(None, {"b": "fixed", "a": "fixed", "c": "ignored"}) == ("fixed", "a and b")
 
 
+def test_a_request_on_which_a_check_gave_up_does_not_look_clean():
+    visits = (Visit(NOW, None, {}, {}, {}, stopped) for stopped in ((), ("pattern",)))
+    clean, unchecked = (remarks.describe_visit(visit, bool) for visit in visits)
+    assert (clean.is_fully_checked, clean.remark) == (True, "")
+    assert (unchecked.is_fully_checked, "pattern" in unchecked.remark) == (False, True)
+
+
 def test_muted_and_replaced_faults_are_not_mentioned():
     outcomes = {"a": Outcome("back"), "b": Outcome("replaced"), "c": Outcome("worse", "more")}
     visit = Visit(NOW, None, {"a": LOOP, "c": TWICE}, {}, outcomes)

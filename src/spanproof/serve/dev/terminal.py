@@ -118,6 +118,7 @@ class Terminal:
 
     def _list_request(self, served: Served) -> None:
         key = served.name, served.status, served.has_failed, served.n_queries, *served.faults
+        key += (served.is_fully_checked,)
         is_plain = not (served.faults or served.has_failed or served.change)
         if is_plain and _STATIC.match(served.name):
             self._files[served.status] += 1
@@ -184,7 +185,7 @@ def _describe_request(served: Served) -> Line:
         else "red"
         if served.has_failed
         else "yellow"
-        if served.faults
+        if served.faults or not served.is_fully_checked
         else "dim"
     )
     return Line(0, *parts, (served.remark, tone), hanging=4)

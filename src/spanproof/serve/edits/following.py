@@ -36,6 +36,7 @@ class CheckedRequest(NamedTuple):
     cases     of those `findings` that one request can show
     may_have  the faults that it has, and those whose cases are not all known
     accepted  the findings, of any request, that a comment in the source hides
+    stopped   the checks that gave up
     """
 
     request: Request
@@ -44,6 +45,7 @@ class CheckedRequest(NamedTuple):
     cases: Mapping[str, Case]
     may_have: set[str]
     accepted: Mapping[str, NamedFinding]
+    stopped: tuple[str, ...] = ()
 
 
 class Follower:
@@ -89,7 +91,9 @@ class Follower:
                 if _is_shown_by_one_request(finding)
             }
             may_have = by_request[row] | unlisted
-            checked = CheckedRequest(request, position, findings, cases, may_have, accepted)
+            checked = CheckedRequest(
+                request, position, findings, cases, may_have, accepted, (*answer.stopped,)
+            )
             self.follow_request(checked, was_checked)
 
     def follow_request(self, checked: CheckedRequest, was_checked: Callable[[str], bool]) -> None:
@@ -99,7 +103,7 @@ class Follower:
         """
         request = checked.request
         states = self._database.list_route_states(request.route)
-        visit = Visit(request, self._remember(request), {}, {}, {})
+        visit = Visit(request, self._remember(request), {}, {}, {}, checked.stopped)
         for name, finding in checked.findings.items():
             if not _is_hidden_by_crash(request, states.get(name)):
                 visit.findings[name] = finding

@@ -96,7 +96,8 @@ BACK: Final = Outcome("back", "it has occurred again")
 class Visit(NamedTuple):
     """A request, and by fault: what it has, and what it has changed.
 
-    `earlier` is the last request with the same URL.
+    `earlier` is the last request with the same URL. The checks that were `stopped` may have missed
+    some of its faults.
     """
 
     request: Request
@@ -104,6 +105,7 @@ class Visit(NamedTuple):
     findings: dict[str, NamedFinding]
     cases: dict[str, Case]
     outcomes: dict[str, Outcome]
+    stopped: tuple[str, ...] = ()
 
 
 class RouteState(Struct, frozen=True):

@@ -136,6 +136,7 @@ def describe_visit(visit: Visit, matters: Callable[[str], bool]) -> Served:
     request, decision = visit.request, _decide_change(visit)
     explanation = _explain_change(visit, decision)
     rest = _describe_rest(visit, decision.change, is_after_start=is_after_start)
+    gap = f"not fully checked: {', '.join(visit.stopped)} gave up" if visit.stopped else ""
     return Served(
         name=request.name,
         route=request.route,
@@ -145,9 +146,10 @@ def describe_visit(visit: Visit, matters: Callable[[str], bool]) -> Served:
         duration_ns=request.duration_ns,
         version=request.version,
         change="" if _would_mislead(visit, decision.change) else decision.change,
-        remark=printable("; ".join(filter(None, (explanation, rest))), _REMARK_MAX),
+        remark=printable("; ".join(filter(None, (explanation, rest, gap))), _REMARK_MAX),
         faults=list(visit.findings),
         changes={fault: outcome.change for fault, outcome in visit.outcomes.items()},
+        is_fully_checked=not visit.stopped,
     )
 
 

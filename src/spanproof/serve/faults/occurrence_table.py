@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import heapq
 import sqlite3
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from dataclasses import replace
 from functools import reduce
 from typing import Final
@@ -34,34 +34,33 @@ class OccurrenceTable:
         self._closed: dict[str, Summary | None] = {}  # the sums of closed windows, by fault
         self.changed: set[str] = set()
 
-    def replace(self, window: int, part: str, new: Mapping[str, Occurrence], own: Numbers) -> None:
+    def replace(
+        self,
+        window: int,
+        part: str,
+        new: Mapping[str, Occurrence],
+        own: Numbers,
+        stopped: Container[str] = (),
+    ) -> None:
         """Replace those of one part of a window's checks. `own` are the ids of its traces.
 
         In these traces, and in the series that it has new points of, the new findings replace the
         earlier ones. An earlier one also goes if its trace alone would have shown it again. In the
-        window's context, the earlier ones stay.
+        window's context, the earlier ones stay. So do those of the checks that were `stopped`.
         """
         query = "SELECT id FROM occurrences WHERE window = ? AND part = ?"
         numbers = [number for (number,) in self._execute(query, (window, part))]
         kept = dict(new)
         for number, previous in tables.read_occurrences(self._connection, numbers):
+            if _name_check(previous) in stopped:
+                continue
             self._delete(number, previous.fault, is_closed=False)
             if previous.fault in kept:
                 kept[previous.fault] = _keep_arrivals(kept[previous.fault], previous)
         for number, earlier in self._find_overlapping(part, new, own):
-            one, taken = kept.get(earlier.fault), own
-            if one is not None:
-                one = _keep_arrivals(one, earlier)
-                taken = np.append(own, _list_changed_series(one, earlier))
-            if not earlier.is_of_trace:
-                taken = taken[are_among(taken, one.list_ids())] if one else taken[:0]
-            rest = earlier.remove(taken, are_refuted=True)
-            if rest is not earlier:
-                self._delete(number, earlier.fault, is_closed=True)
-                if rest is not None:
-                    self.add(rest)
-            if one is not None and rest is not None:
-                one = one.remove(rest.list_ids(), are_refuted=False)
+            if _name_check(earlier) in stopped:
+                continue
+            one = self._settle(number, earlier, kept.get(earlier.fault), own)
             if one is None:
                 kept.pop(earlier.fault, None)
             else:
@@ -169,6 +168,25 @@ class OccurrenceTable:
                 self._fold(fault, [number for number, _n_cases in rows])
         return any(folded.values())
 
+    def _settle(
+        self, number: int, earlier: Occurrence, one: Occurrence | None, own: Numbers
+    ) -> Occurrence | None:
+        """Take the replaced cases out of an earlier row. Return the new one without those left."""
+        taken = own
+        if one is not None:
+            one = _keep_arrivals(one, earlier)
+            taken = np.append(own, _list_changed_series(one, earlier))
+        if not earlier.is_of_trace:
+            taken = taken[are_among(taken, one.list_ids())] if one else taken[:0]
+        rest = earlier.remove(taken, are_refuted=True)
+        if rest is not earlier:
+            self._delete(number, earlier.fault, is_closed=True)
+            if rest is not None:
+                self.add(rest)
+        if one is not None and rest is not None:
+            one = one.remove(rest.list_ids(), are_refuted=False)
+        return one
+
     def _fold(self, fault: str, numbers: list[int]) -> None:
         """Their cases stay counted, but can no longer be found by trace, nor be withdrawn."""
         query = "SELECT id FROM occurrences WHERE fault = ? AND window = ?"
@@ -204,6 +222,10 @@ class OccurrenceTable:
         self.changed.add(fault)
         if is_closed:
             self._closed.pop(fault, None)
+
+
+def _name_check(one: Occurrence) -> str:
+    return one.summary.description.code.partition(".")[0]
 
 
 def _add(summaries: list[Summary]) -> Summary | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -24,7 +24,8 @@ _COARSE_SPANS_MIN: Final = 20  # fewer do not show whether times were rounded to
 class Answer(NamedTuple):
     """`unknown` has the checks that gave no answer, each with the reason.
 
-    Those of them that were stopped by a mistake in a user's check are also in `mistakes`.
+    Those of them that were stopped before their end are also in `stopped`, and if a mistake in a
+    user's check did that, in `mistakes` too.
     A comment in the source hides the findings that are `accepted`.
     """
 
@@ -33,6 +34,7 @@ class Answer(NamedTuple):
     faults: Sequence[Fault] = ()
     accepted: Sequence[NamedFinding] = ()
     mistakes: Sequence[tuple[str, str]] = ()
+    stopped: Mapping[str, str] = {}
 
 
 def is_of_histories(name: str, check: Check) -> bool:
@@ -91,6 +93,7 @@ def run_checks(
     mistakes = [
         (each.check, each.lacking) for each in judged.judgements if each.stopped_by == "mistake"
     ]
+    stopped = {each.check: each.lacking for each in judged.judgements if each.stopped_by}
     findings = [finding for finding in report.findings if finding.about.live != "expected"]
     faults: dict[str, Fault] = {}
     for origin in (finding for finding in findings if finding.fix):
@@ -100,7 +103,7 @@ def run_checks(
         stored.own.extend(fault.own)
         stored.own.sort(key=lambda finding: finding.fix is None)
         stored.explained.extend(fault.explained)
-    return Answer(findings, unknown, list(faults.values()), report.accepted, mistakes)
+    return Answer(findings, unknown, list(faults.values()), report.accepted, mistakes, stopped)
 
 
 def _may_be_rounded(spans: Table) -> bool:

@@ -268,10 +268,15 @@ class Judge:
             self._send(NewFinding(finding))
         for finding in news.changed:
             self._send(NewState(finding))
-        for check, reason in self._state.list_mistakes():
+        notices = {
+            check: f"the check {check} keeps its findings, but can miss new ones: {reason}"
+            for check, reason in self._inspection.stopped.items()
+        }
+        notices |= {check: f"{check}: {reason}" for check, reason in self._state.list_mistakes()}
+        for check, notice in notices.items():
             if check not in self._broken_checks:
                 self._broken_checks.add(check)  # once, since it may fail in every window
-                self._send(Notice(f"{check}: {reason}"))
+                self._send(Notice(notice))
 
     def _count_checked(self) -> int:
         window = self._state.window

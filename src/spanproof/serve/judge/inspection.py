@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 import msgspec
@@ -61,10 +61,14 @@ class _History(msgspec.Struct):
     collected: Collected = Collected({}, {})
     requests: WindowRequests | None = None
     mistakes: Sequence[tuple[str, str]] = ()
+    stopped: Mapping[str, str] = {}
 
 
 class Inspection:
-    """Commits nothing. Raises EvictedError, TooLargeError, and TraceError for unreadable spans."""
+    """Commits nothing. Raises EvictedError, TooLargeError, and TraceError for unreadable spans.
+
+    A check that is stopped withdraws nothing. It is added to `stopped` with the reason.
+    """
 
     def __init__(
         self, reader: StoreReader, database: Database, options: JudgeOptions, state: State
@@ -72,6 +76,7 @@ class Inspection:
         self._reader, self._database = reader, database
         self._options, self._state = options, state
         self._final: tuple[tuple[int, int], _History] | None = None  # by window and size
+        self.stopped: dict[str, str] = {}
         self.follower = Follower(database, project) if (project := options.plan.project) else None
 
     def check_window(self, *, is_full: bool) -> None:
@@ -81,13 +86,17 @@ class Inspection:
         recording, scope = self._open(entries), self._describe_scope(TRACES, window.entries)
         checks = choose_checks(self._options, recording, of_histories=False)
         answer = self._run_checks(recording, checks)
+        if answer.stopped and 0 < window.n_seen < len(window.entries):
+            self.check_new_traces()  # the budget may be enough for these alone
         findings = self._withhold_conflicts(answer.findings, is_full=is_full)
         findings, n_doubted = self._drop_doubted(findings, entries, scope)
         collected = collect_occurrences(
             scope, recording, findings, answer.faults, database.identities.assign_fault
         )
         own = parse_ids(scope.arrivals)
-        database.occurrences.replace(window.number, TRACES, collected.occurrences, own)
+        database.occurrences.replace(
+            window.number, TRACES, collected.occurrences, own, answer.stopped
+        )
         self._note_unknown(TRACES, answer)
         if window.lacks_points and "metric" in checks:
             state.open_unchecked[TRACES].append(Unchecked("metric", _TOO_MANY_SERIES, 0))
@@ -133,7 +142,9 @@ class Inspection:
 
     def _run_checks(self, recording: Recording, checks: list[str]) -> Answer:
         assign = self._database.identities.assign_fault
-        return run_checks(self._options, recording, checks, assign, self._state.window.version)
+        answer = run_checks(self._options, recording, checks, assign, self._state.window.version)
+        self.stopped |= answer.stopped
+        return answer
 
     def _follow_edits(self, recording: Recording, answer: Answer, collected: Collected) -> None:
         """A request that a reload has cut short casts no doubt on the others."""
@@ -175,7 +186,10 @@ class Inspection:
                 history = self._check_history(entries, has_future=True)
                 occurrences = occurrences | history.collected.occurrences
         own = parse_ids({entry.key.hex() for entry in entries if entry.is_trace})
-        self._database.occurrences.replace(window.number, HISTORIES, occurrences, own)
+        self._database.occurrences.replace(
+            window.number, HISTORIES, occurrences, own, history.stopped
+        )
+        self.stopped |= history.stopped
         if history.requests:
             was_checked = self._test_checked(history.checks, {*dict(history.unknown)})
             collected = history.collected._replace(occurrences=occurrences)
@@ -257,7 +271,9 @@ class Inspection:
             scope, recording, answer.findings, answer.faults, identify_fault
         )
         requests = _list_requests(recording, traces)
-        return _History(checks, answer.unknown, collected, requests, answer.mistakes)
+        return _History(
+            checks, answer.unknown, collected, requests, answer.mistakes, answer.stopped
+        )
 
     def _open(self, entries: Sequence[Entry], missing: Missing | None = None) -> Recording:
         tables = fetch_tables(self._reader, entries)

@@ -60,6 +60,7 @@ class Served(msgspec.Struct, frozen=True, tag=True):
     remark: str
     faults: list[str]
     changes: dict[str, Change]
+    is_fully_checked: bool = True
 
 
 class Notice(msgspec.Struct, frozen=True, tag=True):

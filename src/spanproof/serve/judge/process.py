@@ -85,6 +85,7 @@ class JudgeProcess:
         self._restarts = 0
         self._window: int | None = None  # that is being checked
         self._fatal_windows: list[int] = []
+        self.has_skipped_requests = False  # a check has given up on one
 
     def start(self) -> None:
         """Return at once. Raises UsageError if the stored findings are of a newer version."""
@@ -197,6 +198,7 @@ class JudgeProcess:
             case Notice(text):
                 self._notify(text)
             case Served():
+                self.has_skipped_requests |= not message.is_fully_checked
                 try:
                     self._on_request(message)
                 except Exception as error:  # noqa: BLE001 - the checks must go on
