@@ -4,6 +4,7 @@ import json
 import math
 import os
 import subprocess
+import sys
 
 import pytest
 from hypothesis import given
@@ -44,6 +45,17 @@ def test_a_file_may_be_taken_within_a_write(tmp_path_factory, cuts):
     followed.spool.read(10)
     assert (followed.stored, followed.warnings) == ([*range(6)], [])
     assert list(folder.iterdir()) == [folder / "complete"]
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells")
+def test_a_file_is_followed_for_as_long_as_its_writer_is_held_up(followed):
+    with followed.file.open("a") as file:
+        followed.spool.read(0)
+        followed.spool.read(1000)
+        file.write(json.dumps({"resourceSpans": [1]}) + "\n")
+    followed.spool.read(1001)
+    assert (followed.stored, followed.warnings) == ([1], [])
+    assert [path.name for path in followed.file.parent.iterdir()] == ["complete"]
 
 
 def test_an_open_root_is_stored_once_in_its_last_version(followed):

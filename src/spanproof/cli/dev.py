@@ -7,7 +7,6 @@ import os
 import platform
 import re
 import sys
-import time
 import zlib
 from collections.abc import Callable, Iterable
 from contextlib import ExitStack
@@ -31,7 +30,6 @@ if TYPE_CHECKING:
 
 _SIGNALLED: Final = 128  # and above: the status of a command that a signal has ended
 _QUIET_S: Final = 0.5  # all spans of a request are stored at once
-_CATCH_UP_S: Final = 20
 _PAGE_PORTS: Final = range(23000, 24000)  # no usual server's, and below the ephemeral ones
 
 _EPILOG: Final = """\
@@ -216,17 +214,10 @@ def _render(lines: Iterable[Line], color: str) -> str:
 
 
 def _catch_up(server: Server) -> bool:
-    """Wait until the live checks have seen each complete trace. Return whether they did."""
-    start = time.monotonic()
-    while (waited := time.monotonic() - start) < _CATCH_UP_S:
-        server.stop_awaiting_tests()
-        checking = server.read_status().checking
-        if not (checking and checking.spans_waiting):
-            return True
-        if waited > 4 * _QUIET_S and checking.spans_checked and not checking.lag_seconds:
-            return True  # the rest has no root, or was checked alone
-        time.sleep(0.05)
-    return False
+    """Return whether the live checks know what each request had."""
+    from spanproof.serve.dev.catching_up import catch_up
+
+    return catch_up(server) and not server.has_skipped_requests
 
 
 def _describe_start(args: argparse.Namespace, server: Server, probed: dict[str, str]) -> None:

@@ -17,6 +17,7 @@ from typing import Final, Protocol
 from urllib.parse import quote, urlsplit
 
 from spanproof.errors import UsageError
+from spanproof.guards.stopwatch import Stopwatch, read_family
 
 _FOR_OTHER_SERVER: Final = re.compile(
     r"OTEL_EXPORTER_OTLP_((TRACES|METRICS|LOGS)_)?"
@@ -64,6 +65,31 @@ def start_process(words: Sequence[str], environment: Mapping[str, str]) -> Proce
     return subprocess.Popen(words, env=environment)  # noqa: S603 - the user's own command
 
 
+class _Relay:
+    """Handles the signals that arrive while the command runs."""
+
+    def __init__(self, process: Process, *, relays_interrupts: bool) -> None:
+        self._process, self._relays_interrupts = process, relays_interrupts
+        self._n_interrupts = 0
+        self.has_ended = threading.Event()
+
+    def handle(self, number: int, _frame: object) -> None:
+        if number != signal.SIGINT:
+            self._process.send_signal(number)
+            return
+        self._n_interrupts += 1
+        if self._n_interrupts >= 3:
+            self._process.kill()
+        elif self._relays_interrupts and not _is_in_foreground():
+            threading.Thread(target=self._interrupt_later, daemon=True).start()
+
+    def _interrupt_later(self) -> None:
+        """A second SIGINT would cut short a command that ends slowly on a busy machine."""
+        Stopwatch(read_family).wait(_GROUP_S, self.has_ended.is_set)
+        if not self.has_ended.is_set():
+            self._process.send_signal(signal.SIGINT)
+
+
 def run_command(
     words: Sequence[str],
     environment: Mapping[str, str],
@@ -77,27 +103,12 @@ def run_command(
     Ctrl-C kills it. SIGTERM is passed on. With `relays_signals`, so are the signals by which
     servers reload, and a SIGINT that the command does not seem to have got.
     """
-    n_interrupts, early = 0, list[int]()
-
-    def relay(number: int, _frame: object) -> None:
-        process.send_signal(number)
-
-    def interrupt(number: int, _frame: object) -> None:
-        nonlocal n_interrupts
-        n_interrupts += 1
-        if n_interrupts >= 3:
-            process.kill()
-        elif relays_signals and not _is_in_foreground():
-            timer = threading.Timer(_GROUP_S, relay, (number, None))
-            timer.daemon = True
-            timer.start()
-
-    handlers = {signal.SIGINT: interrupt, signal.SIGTERM: relay}
-    for name in _RELAYED if relays_signals else ():
-        if (number := getattr(signal, name, None)) and signal.getsignal(number) != signal.SIG_IGN:
-            handlers[number] = relay
+    numbers, early = [signal.SIGINT, signal.SIGTERM], list[int]()
+    if relays_signals:
+        known = (getattr(signal, name) for name in _RELAYED if hasattr(signal, name))
+        numbers += (number for number in known if signal.getsignal(number) != signal.SIG_IGN)
     with ExitStack() as restore:
-        for number in handlers:  # a signal during the start must not leave the command behind
+        for number in numbers:  # a signal during the start must not leave the command behind
             restore.callback(signal.signal, number, before := signal.getsignal(number))
             if before != signal.SIG_IGN:  # which the command inherits
                 signal.signal(number, lambda number, _frame: early.append(number))
@@ -105,8 +116,10 @@ def run_command(
             process = start(words, environment)
         except OSError as error:
             raise UsageError(f"cannot run {words[0]}: {error.strerror}") from None
-        for number, handler in handlers.items():
-            signal.signal(number, handler)
+        relay = _Relay(process, relays_interrupts=relays_signals)
+        restore.callback(relay.has_ended.set)
+        for number in numbers:
+            signal.signal(number, relay.handle)
         for received in early:
             process.send_signal(received)
         status = process.wait()

@@ -7,6 +7,8 @@ from contextlib import suppress
 from queue import Queue
 from typing import Final, TextIO
 
+from spanproof.guards.stopwatch import Stopwatch, read_this_process
+
 _WAITING_MAX: Final = 10_000
 _CLOSE_SECONDS: Final = 2
 
@@ -26,7 +28,8 @@ class Printer:
     def close(self) -> None:
         """Print what is waiting, for a limited time."""
         self._waiting.put(None)
-        self._thread.join(_CLOSE_SECONDS)
+        stopwatch = Stopwatch(read_this_process)  # a busy machine must not cost the last lines
+        stopwatch.wait(_CLOSE_SECONDS, lambda: not self._thread.is_alive(), period_s=0.005)
 
     def _print_all(self) -> None:
         for stream, text in iter(self._waiting.get, None):

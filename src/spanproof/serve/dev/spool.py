@@ -23,7 +23,6 @@ A probe whose write fails also deletes the file `complete`, since it may never w
 from __future__ import annotations
 
 import math
-import os
 import threading
 import time
 from collections import Counter
@@ -45,6 +44,7 @@ from spanproof.serve.dev.marks import Marker, read_version
 from spanproof.serve.dev.pace import PERIOD_S, Pace
 from spanproof.serve.dev.requests import RunningRequests
 from spanproof.serve.dev.versions import CodeVersions
+from spanproof.serve.dev.writers import has_ended, is_open_for_writing, read_pid
 from spanproof.vocabulary.calls import TEST
 
 _TAKEN_S: Final = 5  # for which a process may still write to a file that it had opened
@@ -118,7 +118,7 @@ class Spool:
             self._catalogs = Catalogs(folder, project, self._code.note_migration)
         marker = Marker(self._code) if self._code else None
         self._requests = RunningRequests(warn, marker, self._catalogs)
-        self._last_read_ns = time.time_ns()
+        self._last_read_ns, self._n_readings = time.time_ns(), 0
         self._unwritten: Counter[str] = Counter()  # by cause
         self._is_complete = True
         (folder / COMPLETE).touch()
@@ -137,10 +137,12 @@ class Spool:
 
     def find_last_edit(self, writer: str) -> int:
         """Return when the code of a process was edited. Its first lines may be on their way."""
-        for _ in range(20 if self._code else 0):
-            if self._code and (edited_ns := self._code.find_last_edit(writer)) is not None:
-                return edited_ns
-            self._stopping.wait(PERIOD_S)
+        n_enough = self._n_readings + 2  # the one under way may have missed them
+        while self._code:
+            is_final = self._n_readings >= n_enough or not self._thread.is_alive()
+            if (edited_ns := self._code.find_last_edit(writer)) is not None or is_final:
+                return edited_ns or 0
+            time.sleep(PERIOD_S)
         return 0
 
     def list_losses(self) -> list[str]:
@@ -164,6 +166,7 @@ class Spool:
                 self.read(math.inf if is_last else time.monotonic())
             except OSError as error:
                 self._note_loss(f"cannot read the probes' files: {error.strerror or error}")
+            self._n_readings += 1
 
     def read(self, now: float) -> None:
         """Store what has been written. `now` is in seconds, and infinite at the end."""
@@ -192,7 +195,7 @@ class Spool:
 
     def _list_parts(self, now: float) -> Iterator[tuple[str, msgspec.Raw]]:
         # A process that is gone before this reading has written all that it will.
-        gone = set(filter(_has_ended, self._requests.list_writers()))
+        gone = set(filter(has_ended, self._requests.list_writers()))
         last_seen_ns, self._last_read_ns = self._last_read_ns, time.time_ns()
         for writer, line in self._list_lines(now):
             self._note_activity(writer, line, now)
@@ -200,7 +203,7 @@ class Spool:
             if line.started:
                 # A reloader may replace its program by `exec`, which keeps the process id.
                 others = self._requests.list_writers() - {writer}
-                gone |= {other for other in others if _read_pid(other) == _read_pid(writer)}
+                gone |= {other for other in others if read_pid(other) == read_pid(writer)}
             yield from self._take_telemetry(writer, line, now)
         for writer in sorted(self._requests.list_writers() if now == math.inf else gone):
             yield from (("traces", part) for part in self._requests.close(writer, last_seen_ns))
@@ -261,7 +264,8 @@ class Spool:
                 taken = path.rename(path.with_suffix(f".{next(self._numbers)}"))
                 self._taken.append(_Taken(taken, now))
         for file in self._taken[:]:
-            is_last, writer = now >= file.since + _TAKEN_S, file.path.stem
+            is_old, writer = now >= file.since + _TAKEN_S, file.path.stem
+            is_last = now == math.inf or (is_old and not is_open_for_writing(file.path))
             for text in filter(bytes.strip, _read_further(file, is_last=is_last)):
                 try:
                     yield writer, msgspec.json.decode(text, type=_Line)
@@ -276,20 +280,6 @@ class Spool:
             self._unseen[sentence] = library
             if library not in self._seen:
                 self._warn(sentence + _TOO_OLD if is_hook_off else sentence)
-
-
-def _read_pid(writer: str) -> str:
-    return writer.partition("-")[0]
-
-
-def _has_ended(writer: str) -> bool:
-    """Windows cannot ask without sending a signal, so there requests are closed only at the end."""
-    try:
-        if os.name == "posix":
-            os.kill(int(_read_pid(writer)), 0)
-    except OSError as error:
-        return isinstance(error, ProcessLookupError)
-    return False
 
 
 def _read_further(file: _Taken, *, is_last: bool) -> Iterator[bytes]:

@@ -6,7 +6,10 @@ group of its own, which a signal to that of `dev` misses. The command is in the 
 so keeps the terminal. The parked forks of `--races` may outlive the command. They outlive `dev`
 only until they have removed their copies.
 
-It is a script that needs only the standard library. Each message is a line of JSON:
+Its limits count the own time of the processes that it waits for (`guards/stopwatch.py`), so that a
+busy machine gets none of them killed.
+
+It is a script that needs only that module and the standard library. Each message is a line of JSON:
 
     from dev   ["folder", PATH]   ["start", WORDS, ENVIRONMENT, CWD]   ["signal", NUMBER]
     to dev     ["failed", ERRNO]   ["started"]   ["ended", STATUS, PROCESSES THAT HAD TO BE ENDED]
@@ -27,6 +30,11 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
+
+if __name__ == "__main__":  # it runs without `site`
+    sys.path.append(str(Path(__file__).absolute().parents[3]))
+
+from spanproof.guards.stopwatch import Stopwatch, read_family, read_processes
 
 _PR_SET_PDEATHSIG: Final = 1
 _PR_SET_CHILD_SUBREAPER: Final = 36
@@ -131,8 +139,8 @@ class _Supervisor:
 
     def _wait_for_parked(self) -> None:
         """They end by themselves. A signal would leave their copies of the user's data behind."""
-        deadline = time.monotonic() + _CLEANING_S
-        while self._reap() and time.monotonic() < deadline:
+        stopwatch = Stopwatch(read_family)
+        while self._reap() and stopwatch.read() < _CLEANING_S:
             if {*_list_descendants()} <= {*_list_descendants(_PARKED)}:
                 break
             time.sleep(0.05)
@@ -148,8 +156,8 @@ class _Supervisor:
             (signal.SIGTERM, _GRACE_S),
             (signal.SIGKILL, _GRACE_S),
         ):
-            deadline = time.monotonic() + seconds
-            while self._reap() and time.monotonic() < deadline:
+            stopwatch = Stopwatch(lambda: read_processes(_list_descendants(spared)), first={})
+            while self._reap() and stopwatch.read() < seconds:
                 if not (left := _list_descendants(spared)):
                     break
                 for pid in left if number else ():

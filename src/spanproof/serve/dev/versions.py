@@ -18,17 +18,28 @@ from itertools import islice
 from pathlib import Path
 from typing import Final
 
+from spanproof.guards.stopwatch import SLOWDOWN_MAX, measure_slowdown
 from spanproof.report.project.files import CODE, is_source, read_change_time, read_source
+from spanproof.serve.dev.writers import read_pid
 
 _ENTRIES_MAX: Final = 50_000
 _WRITERS_MAX: Final = 10_000
 _SKIPPED: Final = ("__pycache__", "node_modules", "site-packages", "dist-packages", "htmlcov")
 _RELOAD_NS: Final = 2 * 10**9  # Django looks for changed templates once a second
+_LOOKING_NS: Final = 2 * 10**8  # the work of one such look, in a large project
 
 
 def is_certain(version: int) -> bool:
     """Just after its edit, a template may still be the old one. Such a version is even."""
     return version % 2 == 1
+
+
+def _has_reloaded(writer: str, since_edit_ns: int) -> bool:
+    """On a busy machine, the process takes longer to notice an edit."""
+    late_ns = since_edit_ns - _RELOAD_NS
+    if not 0 < late_ns < _LOOKING_NS * SLOWDOWN_MAX:  # the load cannot change the answer
+        return late_ns > 0
+    return late_ns > _LOOKING_NS * (measure_slowdown(read_pid(writer)) - 1)
 
 
 def _make_version(edited_ns: int, *, is_sure: bool) -> int:
@@ -78,7 +89,7 @@ class CodeVersions:
         known = self._writers.get(writer, 0)
         edited = max((at for at in self._list_edits(writer) if at <= start_ns), default=0)
         self._writers[writer] = max(
-            known, _make_version(edited, is_sure=start_ns > edited + _RELOAD_NS)
+            known, _make_version(edited, is_sure=_has_reloaded(writer, start_ns - edited))
         )
         return max(self._writers[writer], self._migration)
 

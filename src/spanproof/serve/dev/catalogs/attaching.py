@@ -26,12 +26,14 @@ from spanproof.calls.catalog import (
     name_inserted_table,
 )
 from spanproof.calls.tables import read_query
+from spanproof.guards.stopwatch import measure_slowdown
 from spanproof.probe.logins import ADDRESS
 from spanproof.report.project.files import read_source
 from spanproof.serve.dev.catalogs import reading
 from spanproof.serve.dev.catalogs.connecting import UnreadableError, locate_sqlite
 from spanproof.serve.dev.catalogs.logins import Address, Login, Logins
 from spanproof.serve.dev.marks import add_attribute
+from spanproof.serve.dev.writers import read_pid
 from spanproof.vocabulary.calls import CATALOG, CONNECTION
 
 _READERS: Final = {
@@ -41,7 +43,7 @@ _READERS: Final = {
     "sqlite": reading.read_sqlite,
 }
 _FRESH_NS: Final = 5 * 10**8
-_IDLE_FACTOR: Final = 20  # a reading lasts for at least so many times as long as it took
+_IDLE_FACTOR: Final = 20  # a reading lasts for at least so many times the work that it took
 _SETTLING_S: Final = 0.03
 _DATABASES_MAX: Final = 64
 _STATEMENTS_MAX: Final = 4096
@@ -87,6 +89,16 @@ def _is_from_administrator(root: bytes) -> bool:
     return is_for_administrators(values.get("url.path", ""))
 
 
+def choose_pause(work_ns: int, taken_ns: int, n_failures: int) -> int:
+    """Return for how long a reading holds, from its start. `work_ns` is its processor time.
+
+    A slow answer of a busy server must not hide a migration for minutes. But a server that does
+    not answer at all holds up the spans each time, so it is asked seldom.
+    """
+    waiting_ns = taken_ns * (_IDLE_FACTOR if n_failures else 2)
+    return max(_FRESH_NS << n_failures, _IDLE_FACTOR * work_ns, waiting_ns)
+
+
 class _Database:
     """`tables` are by name in lower case and then by schema, and `texts` by statement."""
 
@@ -103,8 +115,11 @@ class _Database:
         if not self._n_failures:
             self.fresh_until_ns = self._read_ns
 
-    def refresh(self) -> bool:
-        """Return whether a table's indexes have changed. After a failure, the old ones stay."""
+    def refresh(self, pid: int) -> bool:
+        """Return whether a table's indexes have changed. After a failure, the old ones stay.
+
+        `pid` is that of the process that uses the database.
+        """
         before, has_changed = self.last, False
         first = self._read()
         if first == before:
@@ -112,8 +127,9 @@ class _Database:
         # A test may be between a CREATE TABLE and its CREATE INDEX, and SQLite's file may be half
         # written. So a change counts only where a second reading agrees.
         is_refused = first.problem and self._system != "sqlite"
-        if not (is_refused or self._is_at_rest()):
-            time.sleep(_SETTLING_S)
+        settling_s = _SETTLING_S * measure_slowdown(pid)
+        if not (is_refused or self._is_at_rest(10 * settling_s)):
+            time.sleep(settling_s)
             self._read()
         first_tables = {(table.schema, table.name): table for table in first.tables}
         for table in self.last.tables:
@@ -131,25 +147,26 @@ class _Database:
         indexes = (one for twin in self.tables[table.name.lower()].values() for one in twin.indexes)
         return replace(table, indexes=tuple(dict.fromkeys(indexes)))
 
-    def _is_at_rest(self) -> bool:
+    def _is_at_rest(self, seconds: float) -> bool:
         """Tests may have an SQLite file each, and waiting for each would add up."""
         if self._system != "sqlite" or not self._login:
             return False
         with suppress(OSError, UnreadableError):
             path = locate_sqlite(self._address, self._login)
             files = filter(Path.exists, (path, Path(f"{path}-wal")))
-            return all(file.stat().st_mtime < time.time() - 10 * _SETTLING_S for file in files)
+            return all(file.stat().st_mtime < time.time() - seconds for file in files)
         return True
 
     def _read(self) -> Catalog:
         start_ns = self._read_ns = time.time_ns()
+        worked_ns = time.thread_time_ns()
         try:
             self.last, self._n_failures = self._ask(), 0
         except Exception as error:  # noqa: BLE001 - each driver has its own, and `dev` must go on
             self.last = Catalog(self.last.system, problem=self._explain(error))
             self._n_failures = min(self._n_failures + 1, 7)  # refused logins may lock an account
-        pause_ns = max(_FRESH_NS << self._n_failures, _IDLE_FACTOR * (time.time_ns() - start_ns))
-        self.fresh_until_ns = start_ns + pause_ns
+        cost_ns = time.thread_time_ns() - worked_ns, time.time_ns() - start_ns
+        self.fresh_until_ns = start_ns + choose_pause(*cost_ns, self._n_failures)
         return self.last
 
     def _ask(self) -> Catalog:
@@ -211,7 +228,7 @@ class Catalogs:
         if not searches_rows:
             return span
         start_ns = int(decoded.start_time_unix_nano)
-        if start_ns > database.fresh_until_ns and database.refresh():
+        if start_ns > database.fresh_until_ns and database.refresh(read_pid(writer)):
             self._note_migration(start_ns)
         if statement not in database.texts:
             if len(database.texts) > _STATEMENTS_MAX:
@@ -223,7 +240,7 @@ class Catalogs:
     def _find_database(self, writer: str, values: dict[str, str]) -> _Database:
         name, host, port = (values.get(key, "") for key in ADDRESS)
         system, address = values["db.system.name"], (name, host, port)
-        login = self._logins.find(writer.partition("-")[0], address)
+        login = self._logins.find(str(read_pid(writer)), address)
         if system == "sqlite":
             login = login or Login(folder=str(self._project))
         self.n_changes += (address, login) not in self._databases

@@ -21,7 +21,7 @@ from spanproof.serve.dev.catalogs.logins import Address, Login
 Ask = Callable[[str], Sequence[Any]]
 """Runs a query, and returns its rows."""
 
-_TIMEOUT_S: Final = 3
+_TIMEOUT_S: Final = 30  # only for a server that never answers, since a busy one may take seconds
 _COPIED_BYTES_MAX: Final = 64 << 20
 _THIS_MACHINE: Final = r"|[/@].*|localhost|127(\.\d+){3}|::1"
 _MYSQL_SOCKETS: Final = ("/run/mysqld/mysqld.sock", "/var/lib/mysql/mysql.sock")

@@ -7,7 +7,6 @@ first, newest first. Those that arrived later follow, since they may have been i
 from __future__ import annotations
 
 import re
-import time
 from collections.abc import Callable
 from functools import partial
 from itertools import compress
@@ -19,6 +18,7 @@ from spanproof.errors import UsageError
 from spanproof.findings.credentials import HIDDEN
 from spanproof.findings.durations import moment
 from spanproof.findings.printable import printable
+from spanproof.guards.stopwatch import read_own_clock
 from spanproof.page.documents.metrics import MetricChart, MetricList
 from spanproof.page.metrics.chart import STEPS_DEFAULT, Choices, draw_chart
 from spanproof.page.metrics.listing import list_metrics
@@ -49,7 +49,7 @@ _SERVICE: Final = Parameter("service", TEXT, "The service's whole name.")
 class MetricRoutes:
     """Thread-safe."""
 
-    def __init__(self, signals: SignalReader, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(self, signals: SignalReader, clock: Callable[[], float] = read_own_clock) -> None:
         self._signals, self._clock = signals, clock
 
     def list_routes(self) -> list[Route]:

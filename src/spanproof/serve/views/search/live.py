@@ -20,6 +20,7 @@ import numpy as np
 from spanproof.arrays import Mask
 from spanproof.errors import UsageError
 from spanproof.formats.store.records import POSITIONS_PER_FILE
+from spanproof.guards.stopwatch import read_own_clock
 from spanproof.page.documents.search import NewRequests
 from spanproof.serve.api.budget import Deadline
 from spanproof.serve.api.parameters import Search, read_text, read_view_search
@@ -132,7 +133,7 @@ def _find_newest(
     stored: StoredSpans, search: Search, cursor: _Cursor, notes: list[str]
 ) -> np.ndarray:
     """The ids of the last listed traces to arrive, the last first."""
-    ids, start_deadline = np.zeros(0, "V16"), cache(partial(Deadline, STEP_SECONDS, time.monotonic))
+    ids, start_deadline = np.zeros(0, "V16"), cache(partial(Deadline, STEP_SECONDS, read_own_clock))
     while ids.size < REQUESTS_MAX:
         step = take_step(
             stored, search, None, lambda n: start_deadline().has_passed() or n >= REQUESTS_MAX
