@@ -200,6 +200,32 @@ def test_a_third_less_time_is_better_and_half_as_much_again_is_worse(
     assert compare_cases(measure, old, new, project) == expected
 
 
+@pytest.mark.parametrize(
+    ("before", "now", "expected"),
+    [
+        ((90, 0), (30, 29), "better"),
+        ((90, 0), (30, 30), "same"),
+        ((90, 45), (30, 0), "same"),
+        ((30, 0), (90, 44), "worse"),
+        ((30, 0), (90, 45), "same"),
+        ((30, 30), (90, 0), "same"),
+    ],
+)
+def test_time_that_may_be_the_machines_is_neither_better_nor_worse(project, before, now, expected):
+    old, new = (
+        make_case(make_request(unclear_ns=unclear_ms * MS), cost_ns=cost_ms * MS)
+        for cost_ms, unclear_ms in (before, now)
+    )
+    assert compare_cases("time", old, new, project) == expected
+
+
+def test_waiting_for_a_processor_neither_hides_a_gain_nor_makes_one(judge):
+    idle = make_case(make_request(ms=100), cost_ns=80 * MS)
+    busy = make_case(make_request(ms=1000, lost_ns=900 * MS), cost_ns=80 * MS)
+    assert judge("time", idle, ms=1000, lost_ns=940 * MS) is Sign.FASTER
+    assert judge("time", busy, ms=61) is Doubt.HARDLY_FASTER
+
+
 @pytest.mark.parametrize("now", [make_request(rows=3), make_request(rows=30, name=OTHER_URL)])
 def test_less_time_for_fewer_rows_or_another_url_is_not_better(project, now):
     old = make_case(make_request(rows=30), cost_ns=90 * MS)

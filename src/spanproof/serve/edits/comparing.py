@@ -14,6 +14,7 @@ and `now` is the request that ran the newer code. `records.py` defines them; in 
     request.has_failed  whether it ended with an error, such as the status 500
     request.calls       how often it made each `Call`: a statement, without its values, from one
                         function. A call has `tables`, and a `relation` if it is an ORM's lazy load
+    request.own_ns      its duration, without the time for which it waited for a processor
     request.rows        by model or table, the length of each list that it selected
     case.loops          the repeated calls of an N+1, each with the line that made it
     case.signature      the statements of those calls
@@ -100,16 +101,25 @@ def compare_cases(measure: Measure, old: Case, new: Case, project: Path) -> Tren
     if has_fewer_rows(old.request, new.request):
         return "same"  # nor can those of a long list and a short one
     if measure == "repeats":
-        return _compare_costs(old.n_repeats, new.n_repeats, noise=1)
+        return _compare_repeats(old.n_repeats, new.n_repeats)
     if measure == "time":
-        return _compare_costs(old.cost_ns, new.cost_ns, noise=_NOISE)
+        return _compare_times(old, new)
     return "same"  # any other fault has no size
 
 
-def _compare_costs(before: int, now: int, *, noise: float) -> Trend:
-    if noise * now < before:
+def _compare_repeats(before: int, now: int) -> Trend:
+    if now < before:
         return "better"
-    return "worse" if now > noise * before else "same"
+    return "worse" if now > before else "same"
+
+
+def _compare_times(old: Case, new: Case) -> Trend:
+    """On a busy machine, a cost may be off either way by the time that is unclear."""
+    if _NOISE * (new.cost_ns + new.request.unclear_ns) < old.cost_ns - old.request.unclear_ns:
+        return "better"
+    if new.cost_ns - new.request.unclear_ns > _NOISE * (old.cost_ns + old.request.unclear_ns):
+        return "worse"
+    return "same"
 
 
 def _compare_loops(old: Case, new: Case, project: Path) -> Trend:
@@ -438,7 +448,7 @@ def _judge_cost(measure: Measure, old: Case, now: Request) -> Sign | Doubt:
         return Doubt.NO_QUERY_LESS if before.calls and not saved_calls else Sign.FEWER_QUERIES
     if measure == "time":
         # The request must have gained at least half of the time that the fault cost.
-        saved_ns = before.duration_ns - now.duration_ns
+        saved_ns = before.own_ns - now.own_ns
         return Sign.FASTER if 2 * saved_ns >= old.cost_ns else Doubt.HARDLY_FASTER
     return Sign.ABSENT
 

@@ -87,7 +87,7 @@ class Measurements:
         if not rows.size:
             return
         routes, n_queries = name_requests(requests, rows), attributes.counts(names.N_QUERIES)
-        calls = self._count_calls(rows)
+        calls, times = self._count_calls(rows), requests.delays.time_spans(rows)
         queries = rows_where(attributes.catalog.present)
         entries = requests.entry[queries]
         for nth, row in enumerate(rows.tolist()):
@@ -104,6 +104,8 @@ class Measurements:
                 calls=dict(calls[row].most_common(_CALLS_MAX)),
                 rows=_parse_sizes(attributes.texts(names.ROW_COUNTS).at(row)),
                 doubts=list_doubts(attributes, row, queries[entries == row].tolist()),
+                lost_ns=int(times.lost[nth]),
+                unclear_ns=int(times.unclear[nth]),
             )
             yield row, int(position[nth]), request
 

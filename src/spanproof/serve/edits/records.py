@@ -33,6 +33,7 @@ class Request(Struct, frozen=True):
 
     `name` has the method and the URL. `rows` has the sizes of its lists, by model or table.
     `doubts` says why this request cannot show that a fault is gone (doubts.py).
+    A busy machine has taken `lost_ns` of its duration, and perhaps `unclear_ns` (calls/delays.py).
     """
 
     name: str
@@ -45,6 +46,12 @@ class Request(Struct, frozen=True):
     calls: dict[Call, int]
     rows: dict[str, list[int]]
     doubts: dict[str, str] = {}
+    lost_ns: int = 0
+    unclear_ns: int = 0
+
+    @property
+    def own_ns(self) -> int:
+        return self.duration_ns - self.lost_ns
 
 
 class CodeLine(NamedTuple):

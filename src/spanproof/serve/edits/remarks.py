@@ -111,7 +111,7 @@ def _write_counts(n_before: int, n_now: int) -> str:
 
 
 def _write_times(before: Request, now: Request) -> str:
-    return f"{roughly(before.duration_ns)} → {roughly(now.duration_ns)}"
+    return f"{roughly(before.own_ns)} → {roughly(now.own_ns)}"
 
 
 # The line of a request. Its `Visit` has, by fault, the `findings` that it has (worst first), their

@@ -91,9 +91,9 @@ class Hangs:
 
     def _set_last_resort(self, left_s: float) -> None:
         """For C code that neither handles signals nor lets us run. It counts the wall clock."""
-        if self._stderr is not None and self._is_armed:
+        if self._stderr is not None:
             faulthandler.dump_traceback_later(left_s + _LAST_RESORT_S, file=self._stderr, exit=True)
-            if not self._is_armed:  # the test's thread has ended the phase meanwhile
+            if not self._is_armed:  # the test's thread has just ended the phase
                 faulthandler.cancel_dump_traceback_later()
 
     def _disarm(self) -> None:
