@@ -34,7 +34,7 @@ from typing import Any, Final
 if __name__ == "__main__":  # it runs without `site`
     sys.path.append(str(Path(__file__).absolute().parents[3]))
 
-from spanproof.guards.stopwatch import Stopwatch, read_family, read_processes
+from spanproof.guards.stopwatch import Shares, Stopwatch, read_family, read_processes
 
 _PR_SET_PDEATHSIG: Final = 1
 _PR_SET_CHILD_SUBREAPER: Final = 36
@@ -156,7 +156,7 @@ class _Supervisor:
             (signal.SIGTERM, _GRACE_S),
             (signal.SIGKILL, _GRACE_S),
         ):
-            stopwatch = Stopwatch(lambda: read_processes(_list_descendants(spared)), first={})
+            stopwatch = Stopwatch(lambda: self._read_shares(spared), first={})
             while self._reap() and stopwatch.read() < seconds:
                 if not (left := _list_descendants(spared)):
                     break
@@ -167,6 +167,10 @@ class _Supervisor:
                             os.kill(pid, number)
                 time.sleep(0.05)
         return len({pid for pid, _number in sent})
+
+    def _read_shares(self, spared: str) -> Shares:
+        """`dev` counts too: it may still have to read the catalog of a database among them."""
+        return read_processes([self._dev, *_list_descendants(spared)])
 
 
 def _set_option(option: int, value: int) -> None:
