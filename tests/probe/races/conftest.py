@@ -61,14 +61,14 @@ def dev(tmp_path, monkeypatch, request):
     monkeypatch.chdir(tmp_path / "app")
 
     @contextmanager
-    def start(*command, driver="sqlite", options=(), is_server=True, **variables):
+    def start(*command, driver="sqlite", options=(), is_server=True, is_busy=False, **variables):
         variables |= {"DRIVER": driver, "TMPDIR": str(tmp_path / "temporary")}
         variables |= {"XDG_STATE_HOME": str(tmp_path), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
         variables |= {"PYTEST_CURRENT_TEST": ""}
         variables |= {} if "sqlite" in driver else request.getfixturevalue("postgres")
         port = find_port()
         words = "--races", "--also", "json=report.json", *options, "--", *command
-        with running(*words, *[str(port)] * is_server, **variables) as process:
+        with running(*words, *[str(port)] * is_server, is_busy=is_busy, **variables) as process:
             if is_server:
                 get(process, port, "/process")
             yield Session(process, port)

@@ -87,7 +87,7 @@ def test_other_statements_stay_as_they_are(sql):
     assert shift_statement(sql, Route(POSTGRESQL, ""), SHIFT_NS) == sql
 
 
-def test_each_run_begins_at_the_time_of_the_request_and_a_repetition_after_all_others(monkeypatch):
+def test_each_run_begins_at_the_time_of_the_request_and_a_repetition_later(monkeypatch):
     clock = SimpleNamespace(ns=10**15, wall_clock=lambda: clock.ns)
     monkeypatch.setattr(timeline, "Held", clock)
     line, starts = Timeline(1000), []
@@ -96,15 +96,18 @@ def test_each_run_begins_at_the_time_of_the_request_and_a_repetition_after_all_o
         starts.append(clock.ns + line.shift_ns)
         clock.ns += 70
         line.note_end()
-    assert starts == [1000, 1000, 1070 + TICK_NS]
+    assert starts == [1000, 1000, 1000 + TICK_NS]
     line.keep()
     line.rewind(0)
-    assert clock.ns + line.shift_ns == 1140 + TICK_NS
+    assert clock.ns + line.shift_ns == 1070 + TICK_NS
+    line.skip(0)
+    line.rewind(0)
+    assert clock.ns + line.shift_ns == 1140 + 3 * TICK_NS
 
 
 def test_an_assertion_has_the_real_time():
     line = Timeline()
-    line.rewind(2), line.note_end(), line.keep(), line.rewind(0)
+    line.rewind(2), line.note_end(), line.keep(), line.skip(1), line.rewind(0)
     assert line.shift_ns == 0
 
 
@@ -120,7 +123,7 @@ def count_ticks(monkeypatch, *, busy_share=0.0, is_asleep=False, in_statement=Fa
     for module in (stopwatch, monitoring):
         monkeypatch.setattr(module, "is_asleep", lambda _: is_asleep)
     monkeypatch.setattr(monitoring, "wait_for_input", lambda *_: [7] * (state.n % n_quiet == 0))
-    monitor = monitoring.Monitor([worker], [], -1, -1, None)
+    monitor = monitoring.Monitor([worker], [], -1, -1, bool)
     for state.n in range(1, 1000):
         try:
             monitor.serve(worker, 1)
@@ -147,7 +150,8 @@ def test_a_run_is_ended_by_its_own_time(monkeypatch, worker, n_ticks):
 
 
 def test_a_process_is_asleep_while_it_waits_and_after_its_end():
-    words = [sys.executable, "-c", "print(flush=True); input(); print(flush=True)\nwhile 1: pass"]
+    program = "import signal; signal.alarm(60); print(flush=True); input(); print(flush=True)"
+    words = [sys.executable, "-c", f"{program}\nwhile True: pass"]
     with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         process.stdout.readline()
         while not stopwatch.is_asleep(process.pid):
@@ -155,9 +159,9 @@ def test_a_process_is_asleep_while_it_waits_and_after_its_end():
         watch = stopwatch.Stopwatch(process.pid)
         watch.note_tick(100)
         os.write(process.stdin.fileno(), b"\n")
-        process.stdout.readline()
+        while watch.read_seconds() < 100.05:  # by now it is in its loop
+            assert process.poll() is None
         watch.note_tick(1000)
-        assert 100 < watch.read_seconds() < 1000
         process.kill()
     assert stopwatch.is_asleep(process.pid)
     assert 100 < watch.read_seconds() < 1000

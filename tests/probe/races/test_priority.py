@@ -5,8 +5,6 @@ from types import SimpleNamespace
 import pytest
 
 from spanproof.probe import spool
-from spanproof.probe.races import monitoring
-from spanproof.probe.races.handles import Handle
 from spanproof.probe.races.serving import priority, watching
 from spanproof.probe.races.serving.priority import CLAIM_NS, are_processors_claimed
 
@@ -24,8 +22,7 @@ def clock(tmp_path, monkeypatch):
     monkeypatch.setattr(spool, "folder", str(tmp_path))
     for module in (priority, watching):
         monkeypatch.setattr(module, "read_clock", lambda: clock.ns)
-    monkeypatch.setattr(monitoring, "read_seconds", lambda: clock.ns / 1e9)
-    monkeypatch.setattr(monitoring, "wait_for_input", wait)
+    monkeypatch.setattr(priority, "wait_for_input", wait)
     return clock
 
 
@@ -66,12 +63,23 @@ def test_a_request_is_answered_when_dev_is_gone(tmp_path):
     assert serve(are_processors_claimed) is False
 
 
-@pytest.mark.parametrize(("claimed_s", "waited_s"), [(0, 0), (0.2, 0.2), (1, 0.5)])
-def test_a_run_waits_up_to_a_limit(clock, claimed_s, waited_s):
-    worker = Handle("A", None, None)
-    worker.list_readers = dict
-    monitor, start = monitoring.Monitor([worker], [], -1, -1, are_processors_claimed), clock.ns
-    priority.claim_processors(start + int(claimed_s * 1e9))
+def wait_for_request(clock, courtesy, seconds):
+    start = clock.ns
+    priority.claim_processors(start + int(seconds * 1e9))
     for _ in range(3):
-        monitor.serve(worker, 0)
-    assert (clock.ns - start) / 1e9 == pytest.approx(waited_s, abs=0.01)
+        courtesy.give_way()
+    priority.claim_processors(0)
+    return pytest.approx((clock.ns - start) / 1e9, abs=0.01)
+
+
+@pytest.mark.parametrize(("claimed_s", "waited_s"), [(0, 0), (0.2, 0.2), (1, 0.5)])
+def test_a_replay_waits_up_to_a_limit(clock, claimed_s, waited_s):
+    assert wait_for_request(clock, priority.Courtesy(), claimed_s) == waited_s
+
+
+@pytest.mark.parametrize(("paused_s", "waited_s"), [(0, 0), (0.3, 0.3), (5, 0.5)])
+def test_it_waits_again_for_as_long_as_the_client_has_paused(clock, paused_s, waited_s):
+    wait_for_request(clock, courtesy := priority.Courtesy(), 1)
+    clock.ns += int(paused_s * 1e9)
+    courtesy.give_way()
+    assert wait_for_request(clock, courtesy, 1) == waited_s

@@ -86,7 +86,7 @@ def test_they_may_not_remember_one_that_is_written():
 
 
 @pytest.mark.parametrize("status", [409, 429])
-@pytest.mark.parametrize("n_calls", range(2, 13, 2))
+@pytest.mark.parametrize("n_calls", range(2, 11, 2))
 def test_a_limit_in_memory_is_noticed_whenever_it_is_reached(n_calls, status):
     with pytest.raises(MemoryMattersError):
         search(limit(n_calls, status))

@@ -27,6 +27,16 @@ def test_what_an_application_remembers_hides_no_race(dev, driver):
     assert session.check["verdict"] != "unknown"
 
 
+def test_a_busy_machine_proves_the_same_races(dev):
+    with dev(*CLUB, "--noreload", driver="psycopg", is_busy=True) as session:
+        assert session.send("/vouchers/1/redeem") == 200
+        assert [session.send("/guests", guest=name) for name in "abcdef"] == [200] * 5 + [409]
+        found = session.end()
+    routes = "POST /vouchers/<int:pk>/redeem", "POST /guests"
+    assert {*found} == {("guard_passed_twice", route) for route in routes}
+    assert session.check["verdict"] == "holds"
+
+
 def test_a_link_has_not_expired_when_its_turn_comes(dev):
     with dev(*CLUB, "--noreload", SLOW_FORKS="1") as session:
         assert session.send("/vouchers/1/soon", sent=time.time()) == 200

@@ -5,16 +5,24 @@ from __future__ import annotations
 import gc
 import sys
 from collections import defaultdict
-from itertools import compress
-from operator import not_
-from types import BuiltinFunctionType, CellType, FunctionType, MethodType
 from typing import Any, Final
-from weakref import ref
 
-# Most objects are of these classes, which nobody looks for.
-_PLAIN: Final = frozenset(
-    map(id, (dict, list, set, tuple, ref, BuiltinFunctionType, CellType, FunctionType, MethodType))
-)
+# What the hooks look for in a server. A test's objects are of many more classes.
+_OF_SERVERS: Final = {
+    "_thread": ("LockType", "RLock"),
+    "asyncio": ("Lock", "SelectorEventLoop"),
+    "concurrent.futures.thread": ("ThreadPoolExecutor",),
+    "django.db.backends.base.base": ("BaseDatabaseWrapper",),
+    "logging": ("StreamHandler",),
+    "sqlalchemy.engine": ("Connection", "Engine"),
+    "sqlalchemy.ext.asyncio": ("AsyncSession",),
+    "sqlalchemy.orm": ("Mapper", "Session"),
+    **{
+        f"{library}{part}.connection": ("Connection", "UnixDomainSocketConnection")
+        for library in ("redis", "valkey")
+        for part in ("", ".asyncio")
+    },
+}
 
 
 class Heap:
@@ -30,22 +38,39 @@ class Heap:
             if not any(one is sys.modules for one in objects):  # the program has called `gc.freeze`
                 objects = _list_reachable([sys.modules, *objects])
         self._by_class: dict[int, list[Any]] = defaultdict(list)  # by id: a class may hash itself
-        self._objects = objects
-        is_plain = map(_PLAIN.__contains__, map(id, map(type, objects)))
-        for one in compress(objects, map(not_, is_plain)):
+        for one in objects:
             self._by_class[id(type(one))].append(one)
+
+    @classmethod
+    def of_server(cls) -> Heap:
+        """Only for a fork. It counts no references to other objects, and so copies none of them.
+
+        It keeps alive what `detach` may take from these: their attributes, and a session's objects.
+        """
+        gc.unfreeze()
+        names = [(module, name) for module in _OF_SERVERS for name in _OF_SERVERS[module]]
+        classes = {id(kind): kind for pair in names for kind in _list_classes(*pair)}
+        found = [one for one in gc.get_referrers(*classes.values()) if id(type(one)) in classes]
+        owners = [*found]
+        for session in cls(found).find("sqlalchemy.orm", "Session"):
+            owners += getattr(session, "identity_map", {}).values()
+        return cls([*found, *(vars(one).copy() for one in owners if hasattr(one, "__dict__"))])
 
     def find(self, module: str, name: str) -> list[Any]:
         """Return the instances of a class and its subclasses; none if it is not imported."""
-        base = getattr(sys.modules.get(module), name, None)
-        classes = [base] if isinstance(base, type) else []
-        for kind in classes:
-            classes.extend(type.__subclasses__(kind))
-        keys = dict.fromkeys(map(id, classes))
+        keys = dict.fromkeys(map(id, _list_classes(module, name)))
         return [one for key in keys for one in self._by_class.get(key, ())]
 
     def clear(self) -> None:
-        self._by_class, self._objects = {}, []
+        self._by_class.clear()
+
+
+def _list_classes(module: str, name: str) -> list[type]:
+    base = getattr(sys.modules.get(module), name, None)
+    classes = [base] if isinstance(base, type) else []
+    for kind in classes:
+        classes.extend(type.__subclasses__(kind))
+    return classes
 
 
 def _list_reachable(roots: list[Any]) -> list[Any]:

@@ -9,14 +9,12 @@ from ..system import Held
 from .gate import MOCK_IT, make_refusal
 from .handles import Handle
 from .model import NAMES, NotReplayedError
-from .processes import read_seconds, wait_for_input
+from .processes import wait_for_input
 from .reasons import LEAVES_REPLAY, TOO_SLOW
 from .stopwatch import Stopwatch, is_asleep
 
 RUN_SECONDS_MAX = 30  # of the workers' own time, and of waiting for one statement
 STEPS_MAX: Final = 5000
-_YIELD_SECONDS: Final = 0.006
-_YIELD_SECONDS_MAX: Final = 0.5  # in one run, so that a busy program cannot stop its replays
 _USE_A_CLIENT: Final = (
     "if it waits for a thread of the test, such as a live server, use a test client"
 )
@@ -25,7 +23,7 @@ _USE_A_CLIENT: Final = (
 class Monitor:
     """The scheduler's only access to the clock and to the workers' messages.
 
-    `spares`, `program`, `trapped` and `should_yield` are those of the `Stage`.
+    `spares`, `program`, `trapped` and `give_way` are those of the `Stage`.
     """
 
     def __init__(
@@ -34,19 +32,19 @@ class Monitor:
         spares: list[Handle],
         program: int,
         trapped: int,
-        should_yield: Callable[[], bool] | None,
+        give_way: Callable[[], object],
     ) -> None:
         self._workers, self._spares = workers, spares
-        self._program, self._trapped, self._should_yield = program, trapped, should_yield
+        self._program, self._trapped, self._give_way = program, trapped, give_way
         self._watches = {worker.name: Stopwatch(worker.process) for worker in workers}
-        self._yielded_seconds = self._silent_seconds = 0.0
+        self._silent_seconds = 0.0
 
     def serve(self, active: Handle, seconds: float) -> bool:
         """Answer what the workers send within that time. Return whether there was anything.
 
         An error names the `active` worker, which is the one that we are waiting for.
         """
-        self._yield_to_program()
+        self._give_way()
         readers: dict[int, Callable[[], None]] = {}
         for worker in (*self._workers, *self._spares):
             readers.update(worker.list_readers())
@@ -95,14 +93,3 @@ class Monitor:
         """Discard what was sent on inherited sockets, so that it does not end a later run too."""
         while wait_for_input([self._trapped], 0):
             Held.read(self._trapped, 2**16)
-
-    def _yield_to_program(self) -> None:
-        """Wait while the program needs the processors.
-
-        While they get no answer, all workers soon stop: at a statement, or in the sandbox.
-        """
-        should_yield = self._should_yield
-        while should_yield and self._yielded_seconds < _YIELD_SECONDS_MAX and should_yield():
-            start = read_seconds()
-            wait_for_input([], _YIELD_SECONDS)
-            self._yielded_seconds += read_seconds() - start

@@ -163,15 +163,20 @@ class Search:
     def _repeat_serial_later(self) -> None:
         """Repeat them at a later second than their first runs, so that the masks hide the clock.
 
-        Once is enough for all races of a pair.
+        Once is enough for all races of a pair. But under `dev`, a sleep only moves the workers'
+        clock. A real one, as in a column's default, may then tick before the next race.
         """
         if self._is_repeated_later:
             return
-        self._is_repeated_later = True
-        if self._is_symmetric:  # B has other random numbers than A, which may explain the run
-            self.serial[1] = self._run(Schedule(NAMES[1]), 0, self.serial)
         self._clock.sleep(self._next_tick - self._clock.read_seconds())
-        self._repeat_serial()
+        self._is_repeated_later = self._clock.read_seconds() >= self._next_tick
+        if not self._is_symmetric:
+            self._repeat_serial()
+            return
+        # B has other random numbers than A, which may explain the run. So it now really begins.
+        run = self._run(Schedule(NAMES[1]), 0, self.serial)
+        self.serial += _swap_names(run), run
+        self._learn_masks()
 
     def _repeat_serial(self) -> None:
         """Run both orders again, with other keys and random numbers, to learn what varies."""
@@ -179,6 +184,9 @@ class Search:
             len(self.serial) // len(NAMES), self.serial
         )
         self._repeated = []
+        self._learn_masks()
+
+    def _learn_masks(self) -> None:
         self._oracle = Oracle(self.serial)
         # If a serial order has no one outcome, nothing can be compared with it.
         if disagreement := self._oracle.find_disagreement():

@@ -32,7 +32,7 @@ class Stage(NamedTuple):
     trapped: int  # has what was sent on inherited sockets
     spares: list[Handle]  # the workers of the next run, which start during this one or stay
     timeline: Timeline
-    should_yield: Callable[[], bool] | None = None  # whether the program needs the processors now
+    give_way: Callable[[], object] = bool  # waits while the program needs the processors
 
     def play(self, schedule: Schedule, repetition: int, serial: list[Run]) -> Run:
         """Run the two functions by this schedule, from the data as they were at the start.
@@ -121,7 +121,7 @@ class Stage(NamedTuple):
         for worker in workers:
             worker.prepare(steps, order)
         others = [spare for spare in self.spares if spare not in workers]
-        monitor = Monitor(workers, others, self.program, self.trapped, self.should_yield)
+        monitor = Monitor(workers, others, self.program, self.trapped, self.give_way)
         return Scheduler(workers, monitor, self.copies, self._has_outdated_objects, serial)
 
     def _has_outdated_objects(self, changes: tuple[Change, ...]) -> bool:

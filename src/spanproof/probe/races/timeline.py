@@ -17,18 +17,20 @@ class Timeline:
         self._start_ns, self._run_start_ns, self._longest_ns = start_ns, start_ns, 0
 
     def rewind(self, repetition: int) -> None:
-        """Set the clock for a new run.
-
-        A repetition shows what depends on the clock. So it comes later than any other run lasts.
-        """
+        """Set the clock for a new run. A repetition is later, to show what depends on that."""
         if self._start_ns:
-            self._run_start_ns = self._start_ns + repetition * (TICK_NS + self._longest_ns)
+            self._run_start_ns = self._start_ns + repetition * TICK_NS
             self.shift_ns = self._run_start_ns - Held.wall_clock()
 
     def note_end(self) -> None:
         """A run has ended."""
         if self._start_ns:
             self._longest_ns = max(self._longest_ns, self._read_ns() - self._run_start_ns)
+
+    def skip(self, _seconds: float) -> None:
+        """In place of a sleep: later runs begin after the end of any repetition so far."""
+        if self._start_ns:
+            self._start_ns += 2 * TICK_NS + self._longest_ns
 
     def keep(self) -> None:
         """Later runs begin where this one has ended, or its rows would come from the future."""

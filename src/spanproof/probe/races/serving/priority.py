@@ -17,8 +17,11 @@ from typing import Final
 
 from ... import spool
 from ...system import Held, read_clock
+from ..processes import wait_for_input
 
 CLAIM_NS: Final = 10**9  # a longer request is waiting for something, or is a stream
+_CREDIT_NS_MAX: Final = 5 * 10**8
+_TICK_SECONDS: Final = 0.006
 
 
 def claim_processors(until_ns: int) -> None:
@@ -33,3 +36,24 @@ def are_processors_claimed() -> bool:
         return 0 < os.stat(spool.races).st_mtime_ns - read_clock() <= 2 * CLAIM_NS
     except OSError:
         return False
+
+
+class Courtesy:
+    """A supervisor stands still for only as long as the application has been idle before.
+
+    So a person's request comes first, but a script that never pauses does not stop the replays.
+    """
+
+    def __init__(self) -> None:
+        self._credit_ns, self._last_ns = _CREDIT_NS_MAX, read_clock()
+
+    def give_way(self) -> None:
+        """While they get no answer, all workers soon stop: at a statement, or in the sandbox."""
+        before_ns, self._last_ns = self._last_ns, read_clock()
+        if not are_processors_claimed():
+            self._credit_ns = min(self._credit_ns + self._last_ns - before_ns, _CREDIT_NS_MAX)
+            return
+        while self._credit_ns > 0 and are_processors_claimed():
+            wait_for_input([], _TICK_SECONDS)
+            before_ns, self._last_ns = self._last_ns, read_clock()
+            self._credit_ns -= self._last_ns - before_ns

@@ -26,11 +26,11 @@ from ..model import (
 from ..reasons import NOT_AS_SENT, NOT_REPEATED, OUT_OF_TIME, TOO_MANY_SCHEDULES
 from ..replaying import Isolation, add_setup, explain_failure, open_stage
 from ..reusing import MemoryMattersError, ReusingPlay
-from ..searching import Play, Search, list_schedules
+from ..searching import Clock, Play, Search, list_schedules
 from ..staging import Stage
 from ..timeline import Timeline
 from .messages import DevChannel, Job, Result
-from .priority import are_processors_claimed
+from .priority import Courtesy
 from .repeating import count_places, find_lasting_failure, repeat
 from .sending import Origin, send
 
@@ -51,7 +51,7 @@ class Site(NamedTuple):
 def do_jobs(site: Site, job: Job) -> None:
     """This one, and those that follow it for as long as they can use the same copies."""
     django.warm_up(has_many_workers=Origin.recording.is_test)
-    heap, stage = Heap(), None
+    heap, stage = Heap() if Origin.recording.is_test else Heap.of_server(), None
     gc.freeze()
     gc.set_threshold(_GARBAGE_MAX)
     gc.enable()
@@ -90,7 +90,7 @@ def _adapt_stage(stage: Stage) -> Stage:
     is_test, is_under_way = Origin.recording.is_test, Origin.recording.is_under_way
     needs_thread = not is_test or is_under_way
     setting = stage.setting._replace(has_test_objects=is_test, needs_thread=needs_thread)
-    return stage._replace(setting=setting, should_yield=are_processors_claimed)
+    return stage._replace(setting=setting, give_way=Courtesy().give_way)
 
 
 def _choose_data(site: Site, job: Job) -> Snapshots | None:
@@ -126,7 +126,8 @@ def _do_job(stage: Stage, job: Job) -> Result:
 
 def _race(stage: Stage, play: Play, job: Job) -> Result:
     reusing = play if isinstance(play, ReusingPlay) else None
-    search = Search(play, is_symmetric=job.is_symmetric, repeats_first=bool(reusing))
+    clock = Clock(sleep=stage.timeline.skip)
+    search = Search(play, clock, is_symmetric=job.is_symmetric, repeats_first=bool(reusing))
     first, second = search.serial[:2]
     assert first.alone
     assert second.alone

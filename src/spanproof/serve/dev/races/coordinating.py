@@ -232,7 +232,8 @@ class Coordinator:
     def _is_reserved(self, slot: int) -> bool:
         """Return whether this slot stays free, to leave a core to a user who is busy."""
         is_first_of_several = slot == 0 and len(self._slots) > 1
-        return is_first_of_several and time.monotonic() < self._quiet_at
+        is_user_busy = time.monotonic() < self._quiet_at and not self._is_last.is_set()
+        return is_first_of_several and is_user_busy
 
     def _send(self, host: Candidate | None, job: Job | None) -> None:
         """Send a job to the host's fork, if it has one. None makes it remove its copies."""
