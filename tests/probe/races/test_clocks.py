@@ -118,6 +118,7 @@ def count_ticks(monkeypatch, *, busy_share=0.0, is_asleep=False, in_statement=Fa
     """Return after how many ticks of 1 s the run is ended, or None if it survives 1,000."""
     state = SimpleNamespace(n=0)
     worker = SimpleNamespace(name="A", process=1, steps=[], running={0} if in_statement else set())
+    worker.may_run_freely = True
     worker.list_readers, worker.interrupt = lambda: {7: str}, tuple
     monkeypatch.setattr(stopwatch, "read_processor_seconds", lambda _: state.n * busy_share)
     for module in (stopwatch, monitoring):

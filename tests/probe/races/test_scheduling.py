@@ -28,7 +28,7 @@ class Worker:
         self.words, self.machine, self.steps = program.split(), machine, machine.steps
         self.is_at_gate = self.has_begun = False
         self.next_step = self.answer = self.word = None
-        self.order, self.is_kept = Start(), False
+        self.order, self.is_kept, self.unasked, self.n_free = Start(), False, [], 0
         self.locks, self.running, self.sleeps, self.effects = set(), set(), [], []
         self.idle_seconds = self.n_ticks = 0
 
@@ -38,8 +38,9 @@ class Worker:
     def may_wait_in_postgres(self):
         return not self.machine.is_sqlite
 
-    def release(self):
+    def release(self, n_free=0):
         assert self.is_at_gate
+        self.n_free = n_free if self.next_step else 0
         if self.next_step:
             self.word = self.next_step.text
             self.running.add(len(self.steps))
@@ -64,6 +65,9 @@ class Worker:
         word = self.words.pop(0)
         self.locks = {ord(word[1])} if word[0] == "(" else set()
         self.next_step, self.is_at_gate = make_step(worker=self.name, text=word), True
+        if self.n_free:
+            self.unasked.append(self.next_step)
+            self.release(self.n_free - 1)
         return True
 
     def _finish(self, word):

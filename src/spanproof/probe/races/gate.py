@@ -34,6 +34,7 @@ class Gate:
         self.before_run: list[Callable[[], None]] = []  # by which hooks forget the last one
         self.locks = Locks(locks)
         self._channel, self._stacks, self._talking = channel, Stacks(), threading.RLock()
+        self._unsent: list[tuple[object, ...]] = []  # about the steps that it has not asked for
         self.begin_run(0)
 
     def begin_run(self, shift_ns: int) -> None:
@@ -41,7 +42,7 @@ class Gate:
         self.effects: list[str] = []
         self.crash: BaseException | None = None  # behind a 500
         self.has_request = self.has_written = False
-        self.n_steps = 0
+        self.n_steps = self._n_free = 0  # so many more it may take without asking
         # Steps, by their place in the log: its last, and the one that loaded what it now saves.
         self.last_step: int | None = None
         self.loading_step: int | None = None
@@ -51,11 +52,11 @@ class Gate:
 
     def send(self, *message: object) -> None:
         with self._talking:
-            self._channel.send(message)
+            self._channel.send(self._add_unsent(message))
 
     def ask(self, *message: object) -> Any:
         with self._talking:
-            return self._channel.ask(*message)
+            return self._channel.ask(*self._add_unsent(message))
 
     def refuse(
         self, deed: str, hint: str = "", *, test_hint: str = MOCK_IT, kind: str = LEAVES_REPLAY
@@ -101,15 +102,34 @@ class Gate:
         """The same for a cache."""
         return self._run("command", verb, key, is_read)
 
+    def _add_unsent(self, message: tuple[object, ...]) -> list[tuple[object, ...]]:
+        messages, self._unsent = [*self._unsent, message], []
+        return messages
+
+    def _begin_step(self, what: tuple[object, ...]) -> int:
+        """Return its place in the log. A stack must arrive before its number is used again."""
+        with self._talking:
+            if self._n_free and self.last_step is not None:
+                self._n_free, number = self._n_free - 1, self.last_step + 1
+                self._unsent.append((*what, self._stacks.read(), None))
+            else:
+                stack, held = self._stacks.read(), self.locks.list_held()
+                number, action, self._n_free = self.ask(*what, stack, held)
+                self.has_written |= action in (WRITE, LOCK)
+            self.n_steps, self.last_step = self.n_steps + 1, number
+            return number
+
+    def _end_step(self, *message: object) -> None:
+        with self._talking:
+            if self._n_free:
+                self._unsent.append(message)
+            else:
+                self.send(*message)
+
     @contextmanager
     def _run(self, *what: object) -> Iterator[None]:
         """The supervisor makes a step of it, since its caches outlast a run."""
-        with self._talking:  # a stack must arrive before its number is used again
-            number, action = self.ask(*what, self._stacks.read(), self.locks.list_held())
-        error = ""
-        self.n_steps += 1
-        self.last_step = number
-        self.has_written |= action in (WRITE, LOCK)
+        number, error = self._begin_step(what), ""
         try:
             yield
         except Exception as raised:
@@ -119,7 +139,7 @@ class Gate:
             raise
         finally:
             loaded_before = 0 if self.loading_step is None else number - self.loading_step
-            self.send("done", number, error, max(loaded_before, 0))
+            self._end_step("done", number, error, max(loaded_before, 0))
 
 
 class Locks:

@@ -35,6 +35,7 @@ from .worker import STACK_SIGNAL, Setting, work
 _FRAME: Final = r'File "(.*)", line (\d+) in (.*)'  # as faulthandler writes it
 _USE_THE_ORM: Final = "only connections that Django or SQLAlchemy open themselves reach the copy"
 _STACK_SECONDS_MAX: Final = 30  # a worker ends as soon as it has written its stack
+_FREE_STEPS_MAX: Final = 30  # between two of its questions, by which we see limits and give way
 _DRIVERS: Final = r"/(psycopg2?|asyncpg|pg8000|aiosqlite)/"
 
 
@@ -68,6 +69,8 @@ class Handle:
         self.running: set[int] = set()  # its steps that have not ended, by their place in the log
         self.sleeps: list[HeldCall] = []  # SQLite's, while it waits for a lock
         self.idle_seconds = 0.0
+        self.unasked: list[Step] = []  # that it has taken freely, and the scheduler has not seen
+        self.may_run_freely = not self._setting.has_test_objects  # which need `has_written`
         self.answer: Answer | None = None
         self.effects: list[str] = []
 
@@ -95,14 +98,14 @@ class Handle:
             return {self._channel.descriptor: self._take_listener}
         return {self._guard.listener: self._decide, self._channel.descriptor: self._read}
 
-    def release(self) -> None:
-        """Let it pass the gate."""
+    def release(self, n_free: int = 0) -> None:
+        """Let it pass the gate. It may take so many further steps without asking."""
         if not self.next_step:
             self._reply(self.order)
         else:
-            self._reply((len(self.steps), self.next_step.action))
-            self.running.add(len(self.steps))
-            self.steps.append(self.next_step)
+            n_free = min(n_free, _FREE_STEPS_MAX) if self.may_run_freely else 0
+            self._reply((len(self.steps), self.next_step.action, n_free))
+            self._log(self.next_step)
         self.is_at_gate, self.has_begun, self.next_step = False, True, None
 
     def wake(self) -> None:
@@ -154,21 +157,22 @@ class Handle:
 
     def _read(self) -> None:
         try:
-            kind, *values = self._channel.receive()
+            messages = self._channel.receive()
         except EOFError:
             status = self.stop()
             cause = signal.strsignal(-status) if status < 0 else f"exit status {status}"
             raise NotReplayedError(f"the process of {self.name} ended ({cause})") from None
         self.idle_seconds = 0
+        for kind, *values in messages:
+            self._take_message(kind, values)
+
+    def _take_message(self, kind: str, values: list[Any]) -> None:
         if kind == "refusal":
             raise values[0]
         if kind == "ready":
             self.is_at_gate, self._thread = True, values[0]
         elif kind in ("statement", "command"):
-            describe = self._describe_statement if kind == "statement" else self._describe_command
-            self.is_at_gate, self.locks = True, values.pop()
-            values[-1] = self._find_origin(*values[-1])
-            self.next_step = describe(*values)
+            self._take_step(kind, *values)
         elif kind == "loaded":
             values[0].load()
             self._setting.connections.update(values[1])
@@ -182,6 +186,21 @@ class Handle:
             self._guard.permits.remove(values[0])
         elif kind == "answer":
             self._take_answer(*values)
+
+    def _take_step(self, kind: str, *values: Any) -> None:
+        """Its last values are its stack, and the locks that it holds if it asks for the step."""
+        describe: Any = self._describe_statement if kind == "statement" else self._describe_command
+        *what, stack, locks = values
+        step = describe(*what, self._find_origin(*stack))
+        if locks is None:
+            self.unasked.append(step)
+            self._log(step)
+        else:
+            self.is_at_gate, self.next_step, self.locks = True, step, locks
+
+    def _log(self, step: Step) -> None:
+        self.running.add(len(self.steps))
+        self.steps.append(step)
 
     def _take_answer(self, answer: Answer, effects: list[str], can_go_on: bool) -> None:
         """Its end frees the locks that it has left behind."""

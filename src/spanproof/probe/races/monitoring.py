@@ -11,7 +11,7 @@ from .handles import Handle
 from .model import NAMES, NotReplayedError
 from .processes import wait_for_input
 from .reasons import LEAVES_REPLAY, TOO_SLOW
-from .stopwatch import Stopwatch, is_asleep
+from .stopwatch import TICK_SECONDS, Stopwatch, is_asleep
 
 RUN_SECONDS_MAX = 30  # of the workers' own time, and of waiting for one statement
 STEPS_MAX: Final = 5000
@@ -79,6 +79,8 @@ class Monitor:
             self._watches[active.name].note_tick(quiet_seconds)
         elif self.is_asleep(active):
             self._silent_seconds += quiet_seconds
+            # If it runs freely, it may as well be sleeping between statements. Let it tell us.
+            active.may_run_freely &= quiet_seconds < TICK_SECONDS
 
     def _check_limits(self, active: Handle) -> None:
         if len(active.steps) > STEPS_MAX:

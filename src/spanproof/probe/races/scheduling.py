@@ -8,8 +8,11 @@ states, which its `Handle` knows:
     running        it has been released, and has not come back yet; it may be blocked by the other
     ended          it has an `answer`
 
-`release` lets it pass the gate, and adds its step to the log. SQLite does not block, but sleeps and
-tries again. The sandbox holds such a sleep until we `wake` the worker, which has no other effect.
+`release` lets it pass the gate, and adds its step to the log. To ask costs as much as a query. So
+while nothing could stop it, it may take further steps freely, and report them later.
+
+SQLite does not block, but sleeps and tries again. The sandbox holds such a sleep until we `wake` the
+worker, which has no other effect.
 
 The first worker runs up to its pause. From then on they take turns, the second one first. A turn
 lasts until the worker ends or has to wait for the other, which it can do in three ways:
@@ -29,7 +32,7 @@ from typing import Final
 from .copies.collection import Copies
 from .handles import Handle
 from .model import NAMES, Answer, Change, Outcome, Run, Schedule, Step
-from .monitoring import Monitor
+from .monitoring import STEPS_MAX, Monitor
 from .stopwatch import TICK_SECONDS
 
 _TICK_SECONDS: Final = 0.003  # between two questions to the database
@@ -107,6 +110,7 @@ class Scheduler:
         worker.wake()
         n_steps = 0  # in this turn
         while self._wait_until_stopped(worker) and not worker.answer:
+            n_steps += self._count_unasked(worker)
             if step := worker.next_step:
                 has_its_locks = self._take_locks(worker)  # it keeps them during a pause
                 if n_steps == pause:
@@ -120,7 +124,12 @@ class Scheduler:
             # first, or the order of the two statements would be left to chance.
             if rival := self._find_rival(worker):
                 self._wait_until_stopped(rival)
-            worker.release()
+            worker.release(0 if rival else STEPS_MAX if pause is None else pause - n_steps)
+
+    def _count_unasked(self, worker: Handle) -> int:
+        steps, worker.unasked = worker.unasked, []
+        self._n_sent.update(map(_identify, steps))
+        return len(steps)
 
     def _must_give_way(
         self, worker: Handle, step: Step, n_steps: int, *, has_its_locks: bool
