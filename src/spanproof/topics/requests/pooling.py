@@ -7,7 +7,6 @@ from pathlib import PurePath
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
-from msgspec.structs import replace
 
 from spanproof.calls.operation import Operation
 from spanproof.calls.routes import name_requests
@@ -39,6 +38,8 @@ def name_function(place: str, function: str) -> str:
 
 def _drop_delay(checkout: Checkout, lost_ns: int) -> Checkout:
     """A response that waited for a processor may have done so after the connection's return."""
+    from msgspec.structs import replace  # only the probe's spans need it
+
     return replace(checkout, after_ms=max(checkout.after_ms - lost_ns // MS, 0))
 
 

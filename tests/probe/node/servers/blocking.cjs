@@ -6,7 +6,9 @@ const { createServer } = require("node:http");
 const { promisify } = require("node:util");
 
 function spin(ms) {
-  for (const start = process.cpuUsage(); process.cpuUsage(start).user < ms * 1000; ); // loop
+  // Linux only estimates the two parts, so either alone can stand still for a long time.
+  const sum = ({ user, system }) => user + system;
+  for (const start = process.cpuUsage(); sum(process.cpuUsage(start)) < ms * 1000; ); // loop
 }
 const KEY = ["word", "salt", 1_000_000, 16, "sha512"];
 const ROUTES = {

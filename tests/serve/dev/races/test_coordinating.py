@@ -225,7 +225,7 @@ def test_nothing_waits_for_a_request_that_is_still_running_or_for_a_dead_fork(de
 
 
 def test_the_rest_will_take_as_long_as_the_jobs_so_far(start):
-    dev = start(2)
+    dev = start(1)
     forks = [dev.send(f"POST /{number}") for number in range(6)]
     assert dev.coordinator.read_progress().seconds_left == 0
     dev.seconds = 10
@@ -233,8 +233,8 @@ def test_the_rest_will_take_as_long_as_the_jobs_so_far(start):
     assert dev.shown[-1][3:] == (5, 30)  # three rounds
 
 
-@pytest.mark.parametrize(("n_cores", "n_busy", "n_quiet"), [(1, 1, 1), (2, 1, 2), (8, 3, 4)])
-def test_a_pair_runs_on_each_core_but_one_stays_free_for_the_user(start, n_cores, n_busy, n_quiet):
+@pytest.mark.parametrize(("n_cores", "n_busy", "n_quiet"), [(1, 1, 2), (2, 1, 3), (4, 3, 4), (8, 4, 4)])
+def test_all_cores_have_work_but_one_stays_free_for_the_user(start, n_cores, n_busy, n_quiet):
     dev = start(n_cores)
     forks = [dev.send(f"POST /{number}") for number in range(6)]
     n_jobs = 0

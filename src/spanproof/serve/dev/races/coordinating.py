@@ -90,7 +90,9 @@ class Coordinator:
         self._admitted: deque[str] = deque(maxlen=_ADMITTED_MAX)  # the ids of their spans
         self._leaving: list[DevChannel] = []  # they remove their copies
         # A slot runs one job at a time. Each has the host of its last job, which keeps its copies.
-        self._slots: list[Candidate | None] = [None] * min(count_cores(), _JOBS_MAX)
+        # A job often waits for its database, so there is one more than there are cores.
+        self._n_cores = count_cores()
+        self._slots: list[Candidate | None] = [None] * min(self._n_cores + 1, _JOBS_MAX)
         self._progress, self._service, self._quiet_at = Progress(), "", 0.0
         self._starts: dict[Task, float] = {}  # of those that run
         self._durations: deque[float] = deque(maxlen=_TIMED_MAX)
@@ -231,9 +233,8 @@ class Coordinator:
 
     def _is_reserved(self, slot: int) -> bool:
         """Return whether this slot stays free, to leave a core to a user who is busy."""
-        is_first_of_several = slot == 0 and len(self._slots) > 1
         is_user_busy = time.monotonic() < self._quiet_at and not self._is_last.is_set()
-        return is_first_of_several and is_user_busy
+        return is_user_busy and slot >= max(self._n_cores - 1, 1)
 
     def _send(self, host: Candidate | None, job: Job | None) -> None:
         """Send a job to the host's fork, if it has one. None makes it remove its copies."""
