@@ -313,6 +313,10 @@ SECTIONS: Final = (
                 "requests", "the first half: {1}", _LARGE),
             Row("dev_races", 4, "Peak disk, likewise; the stored spans grow until `--max-size`",
                 "the first half: {1}", _LARGE),
+            Row("large_races", 0, "`dev --races` on 24 writing requests of pretix, from the first "
+                "until the report", "release 34c29b81: {2}, for {3}", FASTER, "{0}, for {1}"),
+            Row("large_races", 1, "From the first of those until the first proven race",
+                "release 34c29b81: {1}"),
         ),
         "The times of `assert_no_race` include creating and dropping the copy, on a PostgreSQL "
         "with default settings. It is the worst case: the requests have no race and no "
@@ -320,7 +324,9 @@ SECTIONS: Final = (
         "runs on SQLite, under `runserver` with its reloader. Its user logs in first, and waits "
         "0.1 to 0.9 s before each request. Each request's time is the median of five runs. "
         "Python's full garbage collection is set to come in the same writing request with and "
-        "without `--races`. Differences of 10 ms are within the noise.",
+        "without `--races`. Differences of 10 ms are within the noise. pretix has 154 tables, "
+        "and runs under gunicorn, on PostgreSQL and Redis. Its client does not pause, and each "
+        "version is timed once.",
     ),
 )  # fmt: skip
 

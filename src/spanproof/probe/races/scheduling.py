@@ -11,8 +11,8 @@ states, which its `Handle` knows:
 `release` lets it pass the gate, and adds its step to the log. To ask costs as much as a query. So
 while nothing could stop it, it may take further steps freely, and report them later.
 
-SQLite does not block, but sleeps and tries again. The sandbox holds such a sleep until we `wake` the
-worker, which has no other effect.
+SQLite does not block, but sleeps and tries again. The sandbox holds such a sleep until we `wake`
+the worker, which has no other effect.
 
 The first worker runs up to its pause. From then on they take turns, the second one first. A turn
 lasts until the worker ends or has to wait for the other, which it can do in three ways:

@@ -233,7 +233,9 @@ def test_the_rest_will_take_as_long_as_the_jobs_so_far(start):
     assert dev.shown[-1][3:] == (5, 30)  # three rounds
 
 
-@pytest.mark.parametrize(("n_cores", "n_busy", "n_quiet"), [(1, 1, 2), (2, 1, 3), (4, 3, 4), (8, 4, 4)])
+@pytest.mark.parametrize(
+    ("n_cores", "n_busy", "n_quiet"), [(1, 1, 2), (2, 1, 3), (4, 3, 4), (8, 4, 4)]
+)
 def test_all_cores_have_work_but_one_stays_free_for_the_user(start, n_cores, n_busy, n_quiet):
     dev = start(n_cores)
     forks = [dev.send(f"POST /{number}") for number in range(6)]
