@@ -105,6 +105,19 @@ def test_each_run_begins_at_the_time_of_the_request_and_a_repetition_later(monke
     assert clock.ns + line.shift_ns == 1140 + 3 * TICK_NS
 
 
+def test_slow_runs_and_many_races_move_the_clock_by_ten_seconds_at_most(monkeypatch):
+    clock = SimpleNamespace(ns=10**15, wall_clock=lambda: clock.ns)
+    monkeypatch.setattr(timeline, "Held", clock)
+    line = Timeline(1000)
+    for _ in range(5):
+        line.rewind(0)
+        clock.ns += 50 * TICK_NS
+        line.note_end()
+        line.skip(0)
+    line.rewind(0)
+    assert clock.ns + line.shift_ns == 1000 + 10 * TICK_NS
+
+
 def test_an_assertion_has_the_real_time():
     line = Timeline()
     line.rewind(2), line.note_end(), line.keep(), line.skip(1), line.rewind(0)

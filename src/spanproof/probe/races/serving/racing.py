@@ -15,6 +15,7 @@ from ..hooks import django
 from ..model import (
     CACHE,
     NAMES,
+    POSTGRESQL,
     READ,
     WRITE,
     NotReplayedError,
@@ -66,7 +67,7 @@ def do_jobs(site: Site, job: Job) -> None:
                     stage = _adapt_stage(cleanup.enter_context(opening))
                 if stage:
                     stage.copies.is_settled = False
-                    result = stage.attempt(partial(_do_job, stage, job))
+                    result = stage.attempt(partial(_do_job, site, stage, job))
                     stage.copies.is_settled = not result.error
                     stage.stop_spares()
                 else:
@@ -105,7 +106,10 @@ def _choose_data(site: Site, job: Job) -> Snapshots | None:
     return site.snapshots.load_older(job.data)
 
 
-def _do_job(stage: Stage, job: Job) -> Result:
+def _do_job(site: Site, stage: Stage, job: Job) -> Result:
+    for store in site.stores:
+        if store.system == POSTGRESQL:  # its copy takes long, and the clock of a run would go on
+            stage.copies.find_route(store)
     stage = stage._replace(timeline=Timeline(job.time_ns))
     for name, request in zip(NAMES, (job.first, job.second)):
         stage.functions[name] = partial(send, request)
