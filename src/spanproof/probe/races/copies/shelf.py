@@ -15,6 +15,7 @@ import os
 import pickle
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import partial
 from hashlib import sha256
 from typing import Any, Final, TypeVar
 
@@ -64,7 +65,7 @@ class Shelf:
             for name in os.listdir(self._folder):
                 if name.startswith(start) and name.endswith(".offer"):
                     path = f"{self._folder}/{name}"
-                    yield _read(path), lambda path=path: _remove(path)  # type: ignore[misc] # bound
+                    yield _read(path), partial(_remove, path)
 
     def wait(self) -> None:
         """Return when all offers have been taken, or else drop their copies."""
