@@ -27,7 +27,7 @@ from spanproof.findings.replays import (
 from spanproof.probe.races.model import NotReplayedError
 from spanproof.probe.races.serving.messages import Result
 from spanproof.serve.dev.races.following import Follower
-from spanproof.serve.dev.races.planning import Candidate, Purpose, Task
+from spanproof.serve.dev.races.tasks import Candidate, Purpose, Task
 
 pytestmark = pytest.mark.every_case
 

@@ -9,7 +9,8 @@ from spanproof.probe.races.model import NotReplayedError
 from spanproof.probe.races.reasons import TOO_SLOW
 from spanproof.probe.races.serving.messages import Job, Result
 from spanproof.serve.dev.races import planning
-from spanproof.serve.dev.races.planning import Candidate, Obstacle, Planner, Purpose, Task
+from spanproof.serve.dev.races.planning import Obstacle, Planner
+from spanproof.serve.dev.races.tasks import Candidate, Purpose, Task
 
 pytestmark = pytest.mark.every_case
 

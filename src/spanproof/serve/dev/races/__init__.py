@@ -1,7 +1,8 @@
 """The side of `dev --races` that is outside the application, whose own is `probe/races/serving/`.
 
-`planning` decides what to race, and where. `following` turns the results into records, and knows
-which races newer code has to be tried for; `footprints` says whether such a try counts.
+`planning` decides which `tasks` to run, and where; `partners` says which requests belong together.
+`following` turns the results into records, and knows which races newer code has to be tried for;
+`footprints` says whether such a try counts.
 `coordinating` talks to the forks, and stores the records as spans, of which the check `replay`
 makes its findings. `skipping` notes what was not raced, and `explaining` words why.
 """

@@ -25,7 +25,7 @@ from spanproof.findings.replays import BY_HARM, HARMLESS, OVERWRITTEN_COLUMN, Pr
 from spanproof.probe.races.model import Race
 from spanproof.probe.races.serving.messages import Failure, Result
 from spanproof.serve.dev.races.footprints import Footprint
-from spanproof.serve.dev.races.planning import Candidate, Purpose, Task
+from spanproof.serve.dev.races.tasks import Candidate, Purpose, Task
 
 _SAVED_BYTES_MAX: Final = 10**9
 

@@ -8,7 +8,8 @@ from typing import NamedTuple
 from spanproof.diagnosis.races.ranking import is_session
 from spanproof.probe.races.model import Change
 from spanproof.probe.races.serving.messages import Result
-from spanproof.serve.dev.races.planning import RowId, list_changed_columns
+from spanproof.serve.dev.races.partners import list_changed_columns
+from spanproof.serve.dev.races.tasks import RowId
 
 
 class Footprint(NamedTuple):

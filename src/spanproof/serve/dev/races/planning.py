@@ -30,17 +30,22 @@ Each version begins the counts again. `following` adds the tasks that CONFIRM a 
 
 from __future__ import annotations
 
-import re
 from collections import Counter
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass, field
-from enum import Enum, IntEnum, auto
-from typing import Final, NamedTuple
+from collections.abc import Callable
+from enum import Enum, auto
+from typing import Final
 
-from spanproof.diagnosis.races.ranking import is_incidental, is_session
-from spanproof.probe.races.model import NAMES, Change, Value
+from spanproof.probe.races.model import NAMES, Change
 from spanproof.probe.races.reasons import TOO_SLOW
-from spanproof.probe.races.serving.messages import Job, Result, Visit
+from spanproof.probe.races.serving.messages import Result
+from spanproof.serve.dev.races.partners import (
+    are_partners,
+    can_host,
+    rank_partner,
+    read_rows,
+    writes_what_is_read,
+)
+from spanproof.serve.dev.races.tasks import Candidate, Kind, Purpose, Task
 
 PARTNERS_MAX: Final = 3  # that a candidate chooses; others may still choose it
 VARIANTS_MAX: Final = 2  # further candidates of one kind whose rows are looked at
@@ -49,17 +54,6 @@ FORKS_MAX: Final = 200  # that have a task
 _HISTORY_MAX: Final = 200  # a candidate without a fork is forgotten behind so many newer ones
 _BODY_BYTES_MAX: Final = 10**5  # of a candidate that is remembered without its fork
 _REFUSALS_MAX: Final = 3  # with one status, that are raced against one kind of their own route
-_WHOLE_ROW: Final = "*"  # stands for the columns of a deleted row
-
-
-class Purpose(IntEnum):
-    """Why a task is run. Tasks run in this order, but from ALONE on, a fork does all of its own."""
-
-    CONFIRM = auto()  # try a proven race with newer code
-    DOUBLE = auto()  # race a request against itself, which also shows the rows that it changes
-    ALONE = auto()  # no race: only learn which rows a request changes
-    LIMIT = auto()  # repeat a request until one place is left, then race it against itself
-    PAIR = auto()  # race two requests
 
 
 class Obstacle(Enum):
@@ -67,84 +61,6 @@ class Obstacle(Enum):
 
     SERVER_ERROR = auto()
     TOO_MANY_FORKS = auto()
-
-
-class Kind(NamedTuple):
-    """Requests of one kind run the same code, as far as their writes show."""
-
-    route: str
-    writes: tuple[str, ...]
-
-
-class RowId(NamedTuple):
-    table: str
-    key: tuple[tuple[str, Value], ...]
-
-
-@dataclass(eq=False)
-class Candidate:
-    """A request that the user has sent, and what is known of it.
-
-    `rows` has the rows that it updates or deletes, each with the columns that get a new value,
-    apart from times of use. It is empty until its turn has come to choose partners.
-    """
-
-    visit: Visit
-    version: int
-    is_parked: bool = True
-    is_doubled: bool = False  # a DOUBLE has been planned for it
-    is_examined: bool = False  # a DOUBLE or an ALONE has
-    rows: dict[RowId, frozenset[str]] = field(default_factory=dict)
-    n_partners: int = 0  # that it has chosen, or that have chosen it
-
-    @property
-    def kind(self) -> Kind:
-        return Kind(self.visit.route, self.visit.writes)
-
-
-@dataclass(eq=False)
-class Task:
-    """Two requests to race in the fork of `host`.
-
-    n_before  how often `first` is sent before they race
-    data      a file with older data, to race on those instead of the fork's
-    fallback  the task that is tried if this one does not apply, for example because a request
-              does not get as far as its write on these data
-    """
-
-    purpose: Purpose
-    host: Candidate
-    first: Candidate
-    second: Candidate
-    n_before: int = 0
-    data: str = ""
-    fallback: Task | None = None
-
-    @property
-    def visits(self) -> tuple[Visit, Visit]:
-        return self.first.visit, self.second.visit
-
-    def make_job(self, save_as: str) -> Job:
-        """Return what the fork is told. If it finds a race, it saves its data in `save_as`."""
-        return Job(
-            self.first.visit.request,
-            self.second.visit.request,
-            self.first.visit.status,
-            is_alone=self.purpose is Purpose.ALONE,
-            needs_change=self._needs_change(),
-            n_before=self.n_before,
-            data=self.data,
-            save_as=self.data or save_as,
-            time_ns=max(visit.time_ns for visit in self.visits),  # by then, both had been sent
-        )
-
-    def _needs_change(self) -> bool:
-        """Return whether the task applies only if the second request changes a row too."""
-        if self.data:
-            return False  # these data have shown the race, so they are known to fit
-        if self.purpose is Purpose.CONFIRM:
-            return True  # a request that changes nothing would confirm any fix
-        return self.fallback is not None  # the other fork may have better data
 
 
 class Planner:
@@ -301,10 +217,10 @@ class Planner:
         """Return the last writer to its route, and the last that wrote a table that it has read."""
         visit = refused.visit
         earlier = [other for other in self._candidates if other is not refused]
-        writers = [other for other in earlier if other.visit.writes and _can_host(other, refused)]
+        writers = [other for other in earlier if other.visit.writes and can_host(other, refused)]
         suspects = [writer for writer in writers if writer.visit.route == visit.route][-1:]
         if visit.status >= 300:  # only a redirect or an error shows that a check has stopped it
-            feeding = [writer for writer in writers if _writes_what_is_read(writer.visit, visit)]
+            feeding = [writer for writer in writers if writes_what_is_read(writer.visit, visit)]
             suspects += feeding[-1:]
         return list(dict.fromkeys(suspects))  # both may be the same
 
@@ -319,14 +235,14 @@ class Planner:
                 continue
             del self._unpaired[candidate]
             if candidate.is_parked:  # it may have been killed
-                candidate.rows = _read_rows(changes)
+                candidate.rows = read_rows(changes)
                 self._plan_partners(candidate)
 
     def _plan_partners(self, candidate: Candidate) -> None:
         """Pair a candidate, whose rows have just become known, with its best partners."""
         newest_first = reversed(self._candidates)  # which decides among partners of equal rank
-        partners = [other for other in newest_first if _are_partners(candidate, other)]
-        partners.sort(key=lambda partner: _rank_partner(candidate, partner))
+        partners = [other for other in newest_first if are_partners(candidate, other)]
+        partners.sort(key=lambda partner: rank_partner(candidate, partner))
         n_chosen = 0
         for partner in partners:
             kinds = candidate.version, frozenset((candidate.kind, partner.kind))
@@ -388,70 +304,10 @@ def _may_work_alone(result: Result) -> bool:
     return result.error.kind == TOO_SLOW or NAMES[1] in result.error.workers
 
 
-def _share_data(first: Candidate, second: Candidate) -> bool:
-    """Return whether they can meet in a row. Each service and each test has rows of its own."""
-    return first.visit.service == second.visit.service and first.visit.test == second.visit.test
-
-
-def _can_host(host: Candidate, guest: Candidate) -> bool:
-    """Return whether the request of `guest` can be raced in the fork of `host`."""
-    if not host.is_parked:
-        return False
-    if host.version != guest.version:
-        return False  # the result would be about other code than the guest has run
-    return _share_data(host, guest)
-
-
-def _writes_what_is_read(writer: Visit, reader: Visit) -> bool:
-    """Return whether `writer` writes a table that `reader` has read, and not written itself."""
-    written = writer.tables[: writer.n_written]  # a visit lists those first
-    read = reader.tables[reader.n_written :]
-    # Nearly every request reads its session, so that would pair it with any login.
-    return any(table in written and not is_session(table) for table in read)
-
-
-def _are_partners(candidate: Candidate, other: Candidate) -> bool:
-    """Return whether they change one row in ways that can conflict."""
-    if candidate.visit.request == other.visit.request:
-        return False  # that would be a DOUBLE
-    if not _share_data(candidate, other):
-        return False
-    if any(candidate.rows[row] and other.rows[row] for row in _list_shared(candidate, other)):
-        return True
-    # One of them changes only a time of use. That matters only if the whole row is saved for it.
-    return _can_overwrite(candidate, other) or _can_overwrite(other, candidate)
-
-
-def _rank_partner(candidate: Candidate, partner: Candidate) -> tuple[bool, bool, int, int]:
-    """Return a key that sorts the most promising partner first."""
-    n_columns = sum(len(partner.rows[row]) for row in _list_shared(candidate, partner))
-    return (
-        not _can_overwrite(candidate, partner),  # first those whose change the candidate can undo
-        not _can_overwrite(partner, candidate),  # then those that can undo the candidate's
-        partner.n_partners,  # then those that have had few, so that each gets its turn
-        -n_columns,  # then those that change the most in the shared rows
-    )
-
-
-def _list_shared(first: Candidate, second: Candidate) -> set[RowId]:
-    """Return the rows that both update or delete."""
-    return first.rows.keys() & second.rows.keys()
-
-
-def _can_overwrite(writer: Candidate, victim: Candidate) -> bool:
-    """Return whether `writer` sets a column that only `victim` changes, as a full-row save does."""
-    for row in _list_shared(writer, victim):
-        for column in victim.rows[row] - writer.rows[row]:
-            assignment = rf'(?i)UPDATE "?{re.escape(row.table)}\b.*\b{re.escape(column)}"? ?='
-            if any(re.search(assignment, statement) for statement in writer.visit.writes):
-                return True
-    return False
-
-
 def _make_pair(candidate: Candidate, partner: Candidate) -> Task:
     """Return the task that races them. A host's own request is always the first of its task."""
     in_own_fork = Task(Purpose.PAIR, candidate, candidate, partner)
-    if not _can_host(partner, candidate):
+    if not can_host(partner, candidate):
         return in_own_fork
     in_partners_fork = Task(Purpose.PAIR, partner, partner, candidate)
     # Before the earlier request, both still have their work to do. But the later one may need
@@ -462,23 +318,3 @@ def _make_pair(candidate: Candidate, partner: Candidate) -> Task:
         earlier, later = in_own_fork, in_partners_fork
     earlier.fallback = later
     return earlier
-
-
-def _read_rows(changes: Iterable[Change]) -> dict[RowId, frozenset[str]]:
-    """Return the rows by which a request gets its partners, each with its changed columns."""
-    rows = {}
-    for change in changes:
-        if not change.old:
-            continue  # an inserted row does not exist for a request that runs at the same time
-        if is_session(change.table):
-            continue  # it would pair all the requests of a user
-        is_deleted = not change.new
-        columns = [_WHOLE_ROW] if is_deleted else list_changed_columns(change)
-        rows[RowId(change.table, change.key)] = frozenset(columns)
-    return rows
-
-
-def list_changed_columns(change: Change) -> list[str]:
-    """Return the columns of an existing row that get another value, apart from times of use."""
-    changed = [column for column, value in change.new.items() if value != change.old[column]]
-    return [column for column in changed if not is_incidental(change, column)]

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Final
 
 from spanproof.findings.replays import Extent, Record, describe_skip
-from spanproof.serve.dev.races.planning import Task
+from spanproof.serve.dev.races.tasks import Task
 
 _SKIPS_MAX: Final = 200
 

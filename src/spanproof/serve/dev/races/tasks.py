@@ -1,0 +1,98 @@
+"""The requests that can be raced, and the tasks that race them. `planning` explains the terms."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from enum import IntEnum, auto
+from typing import NamedTuple
+
+from spanproof.probe.races.model import Value
+from spanproof.probe.races.serving.messages import Job, Visit
+
+
+class Purpose(IntEnum):
+    """Why a task is run. Tasks run in this order, but from ALONE on, a fork does all of its own."""
+
+    CONFIRM = auto()  # try a proven race with newer code
+    DOUBLE = auto()  # race a request against itself, which also shows the rows that it changes
+    ALONE = auto()  # no race: only learn which rows a request changes
+    LIMIT = auto()  # repeat a request until one place is left, then race it against itself
+    PAIR = auto()  # race two requests
+
+
+class Kind(NamedTuple):
+    """Requests of one kind run the same code, as far as their writes show."""
+
+    route: str
+    writes: tuple[str, ...]
+
+
+class RowId(NamedTuple):
+    table: str
+    key: tuple[tuple[str, Value], ...]
+
+
+@dataclass(eq=False)
+class Candidate:
+    """A request that the user has sent, and what is known of it.
+
+    `rows` has the rows that it updates or deletes, each with the columns that get a new value,
+    apart from times of use. It is empty until its turn has come to choose partners.
+    """
+
+    visit: Visit
+    version: int
+    is_parked: bool = True
+    is_doubled: bool = False  # a DOUBLE has been planned for it
+    is_examined: bool = False  # a DOUBLE or an ALONE has
+    rows: dict[RowId, frozenset[str]] = field(default_factory=dict)
+    n_partners: int = 0  # that it has chosen, or that have chosen it
+
+    @property
+    def kind(self) -> Kind:
+        return Kind(self.visit.route, self.visit.writes)
+
+
+@dataclass(eq=False)
+class Task:
+    """Two requests to race in the fork of `host`.
+
+    n_before  how often `first` is sent before they race
+    data      a file with older data, to race on those instead of the fork's
+    fallback  the task that is tried if this one does not apply, for example because a request
+              does not get as far as its write on these data
+    """
+
+    purpose: Purpose
+    host: Candidate
+    first: Candidate
+    second: Candidate
+    n_before: int = 0
+    data: str = ""
+    fallback: Task | None = None
+
+    @property
+    def visits(self) -> tuple[Visit, Visit]:
+        return self.first.visit, self.second.visit
+
+    def make_job(self, save_as: str) -> Job:
+        """Return what the fork is told. If it finds a race, it saves its data in `save_as`."""
+        return Job(
+            self.first.visit.request,
+            self.second.visit.request,
+            self.first.visit.status,
+            is_alone=self.purpose is Purpose.ALONE,
+            needs_change=self._needs_change(),
+            n_before=self.n_before,
+            data=self.data,
+            save_as=self.data or save_as,
+            time_ns=max(visit.time_ns for visit in self.visits),  # by then, both had been sent
+        )
+
+    def _needs_change(self) -> bool:
+        """Return whether the task applies only if the second request changes a row too."""
+        if self.data:
+            return False  # these data have shown the race, so they are known to fit
+        if self.purpose is Purpose.CONFIRM:
+            return True  # a request that changes nothing would confirm any fix
+        return self.fallback is not None  # the other fork may have better data
