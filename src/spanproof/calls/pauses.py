@@ -27,20 +27,11 @@ def measure_pauses(requests: Requests, before: Int32, after: Int32) -> Int64:
     return pauses - (until_start[after] - until_end[before]).clip(0, pauses.clip(0))
 
 
-def are_loads_for_items(requests: Requests, rows: Int32) -> Mask:
-    """Return which queries load a relation for one of several objects, and so are no polls.
+def have_origins(requests: Requests, rows: Int32) -> Mask:
+    """Return which queries load a relation of objects whose query the probe knows.
 
-    The probe knows their origin. A poll may ask one object for its relation again and again.
+    Those are never polls, so that no pause between them decides on a finding.
     """
     if not requests.attributes.has_orm:
         return np.zeros(rows.size, np.bool_)
-    loads = requests.attributes.lazy_loads
-    is_one_of_many = (loads.n_rows[rows] != 1) | loads.load.take(rows).matches(_passes_a_list)
-    return np.asarray(loads.origin.present[rows] & is_one_of_many)
-
-
-def _passes_a_list(text: str) -> bool:
-    from spanproof.calls.origins import decode_load  # only the probe's spans need it
-
-    load = decode_load(text)
-    return bool(load and any(step.kind == "many" for step in load.path[:-1]))
+    return np.asarray(requests.attributes.lazy_loads.origin.present[rows])

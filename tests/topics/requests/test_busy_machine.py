@@ -140,23 +140,21 @@ def test_a_delayed_commit_makes_no_poll_of_a_loop(unclear, expected):
 
 
 @pytest.mark.parametrize("rule", ["n_plus_one", "duplicate_query"])
-@pytest.mark.parametrize(
-    ("n_rows", "kinds", "is_poll"),
-    [(12, ["join"], False), (1, ["many", "join"], False), (1, ["many"], True), (1, ["join"], True)],
-)
-def test_a_load_for_each_of_several_objects_is_no_poll(rule, n_rows, kinds, is_poll):
+@pytest.mark.parametrize(("n_rows", "has_origin"), [(12, True), (1, True), (12, False)])
+def test_a_load_with_a_known_origin_is_no_poll(rule, n_rows, has_origin):
     world = Script(0)
     root = request(world, 4000)
     load = {
         "spanproof.query.values_hash": "1",
         "spanproof.orm.name": "django",
-        "spanproof.orm.origin": json.dumps({"orm": "django", "model": "Deal"}),
         "spanproof.orm.origin_rows": n_rows,
-        "spanproof.orm.load": json.dumps({"path": [{"name": "a", "kind": k} for k in kinds]}),
+        "spanproof.orm.load": json.dumps({"path": [{"name": "a", "kind": "join"}]}),
     }
+    if has_origin:
+        load["spanproof.orm.origin"] = json.dumps({"orm": "django", "model": "Deal"})
     for nth in range(12):
         query(world, root, 301 * nth, 1, more=load)
-    assert are_minor(world, rule) == (NONE if is_poll else NAMED)
+    assert are_minor(world, rule) == (NAMED if has_origin else NONE)
 
 
 @pytest.mark.parametrize(("lost", "expected"), [(0, NONE), (1500, NAMED)])

@@ -22,7 +22,7 @@ from spanproof.arrays import Int32, Int64, Mask
 from spanproof.calls import statements
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import find_calls
-from spanproof.calls.pauses import are_loads_for_items, measure_pauses
+from spanproof.calls.pauses import have_origins, measure_pauses
 from spanproof.calls.requests import Requests
 from spanproof.findings import Finding, Harm
 from spanproof.findings.harm import RARE_CASES, Impact
@@ -74,7 +74,7 @@ def tally_duplicates(part: Recording) -> Tally:
     n_pauses = runs.sum((runs.position > 0) & (idle - np.roll(idle, 1) >= limits[POLL] * MS))
     runs = Groups(rows[runs.rows], runs.bounds)
     is_poll = 2 * n_pauses >= runs.sizes - 1
-    is_poll &= 2 * runs.sum(are_loads_for_items(requests, runs.rows)) < runs.sizes
+    is_poll &= 2 * runs.sum(have_origins(requests, runs.rows)) < runs.sizes
     is_one_database = np.min(requests.attributes.identify_databases(runs.first), axis=0) >= 0
     n_counted = np.where(is_one_database, runs.sizes, requests.cover(runs)[1])
     runs = runs.keep((n_counted >= limits[QUERIES]) & ~is_poll)

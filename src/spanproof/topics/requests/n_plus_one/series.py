@@ -13,7 +13,7 @@ from spanproof.arrays import Int64, Mask
 from spanproof.calls import statements
 from spanproof.calls.keys import Basis, Keys, find_keys
 from spanproof.calls.outgoing import LONG_POLL_NS, group_calls
-from spanproof.calls.pauses import are_loads_for_items, measure_pauses
+from spanproof.calls.pauses import have_origins, measure_pauses
 from spanproof.calls.prepared import FETCHES
 from spanproof.calls.requests import Requests
 from spanproof.calls.timeline import Timeline
@@ -227,7 +227,7 @@ def _are_unpaused(requests: Requests, series: Groups, keys: Keys, limits: Thresh
     rows, before = series.rows, np.roll(series.rows, 1)
     paused = (series.position > 0) & (measure_pauses(requests, before, rows) >= limits[POLL] * MS)
     polls = (keys.basis != Basis.URL) & (2 * series.sum(paused) >= series.sizes)
-    polls &= 2 * series.sum(are_loads_for_items(requests, rows)) < series.sizes
+    polls &= 2 * series.sum(have_origins(requests, rows)) < series.sizes
     if not polls.any():
         return ~polls
     asked = mask_of(requests.entry[series.first[polls]], len(requests))
