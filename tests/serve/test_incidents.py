@@ -19,10 +19,13 @@ SLOW = {"orders_ns": 200 * MS}
 BEAT = 5  # seconds
 
 
-def play(store, seconds, **setting):
+def play(store, seconds, unclear_share=0, **setting):
     """The spans arrive when they end. Those that end later are lost."""
     shop, beats = Shop(store.now, store.now, seconds=seconds, **setting), defaultdict(list)
     for span in shop.spans:
+        if unclear_share:
+            unclear_ms = int(unclear_share * (span.end - span.start) / MS)
+            span.attributes = span.attributes | {"spanproof.busy.unclear_ms": unclear_ms}
         beats[min((span.end - store.now) // (BEAT * SECOND), seconds // BEAT - 1)].append(
             span.encoded()
         )
@@ -107,6 +110,17 @@ def test_a_hiccup_a_small_slowdown_and_more_traffic_are_no_incidents(store):
     play(store, 30, orders_ns=10 * MS)
     play(store, 25, traffic=2)
     assert CODE not in store.announced
+
+
+@pytest.mark.parametrize(
+    ("fault", "unclear_share", "is_incident"),
+    [(SLOW, 0.4, True), (SLOW, 0.6, False), ({"pricing": "down"}, 0.9, True)],
+)
+def test_a_busy_machine_is_no_incident_and_hides_no_failure(
+    store, fault, unclear_share, is_incident
+):
+    play(store, 30, unclear_share, **fault)
+    assert (CODE in store.announced) is is_incident
 
 
 @pytest.mark.parametrize("settings", [{"ignore": ["incident"]}, {"only": ["pattern"]}], ids=str)

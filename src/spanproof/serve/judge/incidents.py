@@ -24,6 +24,7 @@ from spanproof.serve.judge.state import Incident, State
 from spanproof.serve.query.traces import fetch_traces
 from spanproof.serve.why.task import Periods, Task
 from spanproof.topics.requests.codes import INCIDENT
+from spanproof.vocabulary.calls import LOST_MS, UNCLEAR_MS
 
 if TYPE_CHECKING:
     from spanproof.diagnosis.why.incidents import Outlook, Trouble
@@ -147,7 +148,10 @@ class IncidentWatch:
             until = max(until - _RECENT_NS, min(until, since + _BASELINE_NS_MIN))
         division = telemetry.divide_by_time((since, until), periods.during)
         outlook = find_troubles(telemetry, replace(division, moment_ns=None))
-        return outlook and _Comparison((since, until), recording, outlook)
+        if not outlook:
+            return None
+        troubles = [one for one in outlook.troubles if not _is_due_to_machine(one, recording)]
+        return _Comparison((since, until), recording, outlook._replace(troubles=troubles))
 
     def _follow(self, incident: Incident, comparison: _Comparison, until: int) -> None:
         troubles, starts = comparison.outlook
@@ -224,6 +228,16 @@ class IncidentWatch:
             [(incident.request,)], True, n_hurt, incident.n_requests, incident.n_clean
         )
         return self._database.watch_incident(incident.name, [exposure], self._state.window.number)
+
+
+def _is_due_to_machine(trouble: Trouble, recording: Recording) -> bool:
+    """Return whether the probes of `dev` have seen a busy machine slow most of its requests."""
+    if trouble.suspect.failure_share or not recording.mentions(*LOST_MS, *UNCLEAR_MS):
+        return False
+    requests = recording.requests
+    times = requests.delays.time_spans(requests.entry[trouble.rows])
+    is_doubled = 2 * times.least <= times.elapsed  # by the machine alone, which hurts a request
+    return bool(2 * is_doubled.sum() >= is_doubled.size)
 
 
 def _is_young(incident: Incident, now: int) -> bool:
