@@ -20,7 +20,6 @@ from spanproof.probe.races.model import (
     LOCK,
     NEUTRAL,
     READ,
-    SQLITE,
     WRITE,
     CodeLine,
     NotReplayedError,
@@ -148,6 +147,39 @@ def test_each_wrong_outcome_is_proven_once():
 
     races = World(ACCOUNT, deposit, withdraw).find_races()
     assert [race.run.outcome.changes[0].new["balance"] for race in races] == ["110", "70"]
+
+
+def test_a_race_is_proven_once_even_if_it_alone_stores_a_time():
+    def reserve(world):
+        seat = yield read("seat")
+        yield update("log", note="tried")
+        yield update("log", note="tried")
+        if seat["taken"] == "no" and world.rows["seat", 1]["taken"] == "yes":
+            yield insert("complaint", at=f"2040-01-01 10:00:{len(world.played):02}")
+        yield update("seat", taken="yes")
+        return 200
+
+    world = World({"seat": {"taken": "no"}, "log": {"note": ""}}, reserve)
+    assert len([*world.find_races(is_symmetric=True)]) == 1
+    assert [schedule.pause for schedule in list_interleavings(world)] == [1, 1, 2, 3]
+
+
+@pytest.mark.parametrize(("is_symmetric", "n_races"), [(True, 1), (False, 2)])
+def test_it_is_the_same_race_whichever_of_two_equal_functions_fails(is_symmetric, n_races):
+    def claim(world):
+        if (yield read("name"))["state"] == "ready":
+            return 400
+        was_free = yield do(
+            make_step(WRITE, "name"), lambda _: world.rows["name", 1]["state"] == ""
+        )
+        if not was_free:
+            return 500
+        world.rows["name", 1]["state"] = "taken"
+        yield update("name", state="ready")
+        return 200
+
+    races = World({"name": {"state": ""}}, claim).find_races(is_symmetric=is_symmetric)
+    assert len([*races]) == n_races
 
 
 def deposit_often(world):
@@ -375,33 +407,3 @@ def test_a_table_that_a_trigger_changes_needs_a_pause():
 def test_an_object_of_the_test_counts_as_read_before_the_first_step():
     assert list_pauses([WRITE_A], outdated_by="B") == [0]
     assert list_pauses([WRITE_A], outdated_by="A") == []
-
-
-HELD = make_step(WRITE, "a", is_in_transaction=True)
-BLOCKED = make_step(LOCK, "a", worker="B", was_blocked=True)
-
-
-@pytest.mark.parametrize(
-    ("step", "second_steps", "is_skipped"),
-    [
-        (HELD, [BLOCKED], True),
-        (HELD, [READ_A._replace(worker="B"), make_step(NEUTRAL, worker="B"), BLOCKED], True),
-        (HELD, [WRITE_A._replace(worker="B"), BLOCKED], False),
-        (HELD, [BLOCKED._replace(was_blocked=False)], False),
-        (HELD, [READ_A._replace(worker="B")], False),
-        (HELD._replace(system=SQLITE), [BLOCKED], False),
-        (HELD._replace(is_in_transaction=False), [BLOCKED], False),
-        (HELD._replace(error="duplicate key"), [BLOCKED], False),
-        (HELD._replace(verb="COMMIT"), [BLOCKED], False),
-        (HELD._replace(text="SELECT pg_advisory_unlock(?)"), [BLOCKED], False),
-    ],
-)
-def test_a_later_pause_is_skipped_while_the_other_waits_for_a_lock(step, second_steps, is_skipped):
-    played, outcome = [], Outcome({name: make_answer() for name in "AB"}, (), ())
-
-    def play(schedule, _repetition, _serial):
-        played.append(schedule.pause)
-        return Run(schedule, (HELD, *second_steps, step, HELD), outcome, outcome, False, 0)
-
-    assert not list(Search(play).find_races([Schedule("A", 1), Schedule("A", 2)], 10, 10**6))
-    assert played == ([None, None, 1] if is_skipped else [None, None, 1, 2])

@@ -3,11 +3,16 @@
 import fcntl
 import os
 import shutil
+import sys
+from functools import partial
+from types import ModuleType
 
 import pytest
 
 from spanproof.probe.races.copies import shelf
 from spanproof.probe.races.copies.shelf import Shelf
+from spanproof.probe.races.heap import Heap
+from spanproof.probe.races.hooks.files import find_aliases
 
 pytestmark = pytest.mark.every_case
 
@@ -54,6 +59,22 @@ def test_a_copy_that_cannot_be_offered_is_dropped_at_once(tmp_path):
     dropped = []
     Shelf(str(tmp_path / "gone")).offer("schema", "copy", lambda: dropped.append("copy"))
     assert dropped == ["copy"]
+
+
+def test_later_forks_find_the_same_aliases_and_those_of_new_modules(tmp_path, monkeypatch):
+    def add_module(name):
+        monkeypatch.setitem(sys.modules, name, module := ModuleType(name))
+        module.erase = os.remove
+
+    def find(remember=None):
+        return [(scope["__name__"], name) for scope, name in find_aliases(Heap([]), remember)]
+
+    remember = partial(Shelf(str(tmp_path)).remember, "a server")
+    add_module("early")
+    assert find(remember) == find()
+    add_module("late")
+    assert find(remember) == find()
+    assert find()[-2:] == [("early", "erase"), ("late", "erase")]
 
 
 def test_a_value_is_made_once_for_each_key_and_few_are_kept(tmp_path):

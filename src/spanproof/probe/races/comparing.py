@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, Optional
 
 from .masking import TIME, VARIES, Mask, choose_mask
 from .model import DEADLOCK, NAMES, Change, Outcome, Row, Run, Value, name_other
@@ -29,6 +29,9 @@ class Column(NamedTuple):
     table: str
     name: str
     is_of_new_rows: bool
+
+
+Masks = dict[Column, Optional[Mask]]
 
 
 class Disagreement(NamedTuple):
@@ -88,25 +91,39 @@ class Oracle:
 
     def mask(self, outcome: Outcome) -> Outcome:
         """Return the outcome without what varies anyway."""
-        changes = tuple(filter(None, map(self._mask_change, outcome.changes)))
         answers = outcome.answers
         if self._do_locations_vary:  # as after a redirect to a random slug
             answers = {name: answer._replace(location="") for name, answer in answers.items()}
-        return Outcome(answers, outcome.effects, changes)
+        return _mask_rows(self._masks, outcome._replace(answers=answers))
 
-    def _mask_change(self, change: Change) -> Change | None:
-        """Return it with only the masked values that it sets in `new`, or None if none is left."""
-        values: Row = {}
-        for column, value in _list_set_values(change):
-            if column not in self._masks:  # no serial run sets it, so it is compared exactly
-                values[column.name] = value
-            elif mask := self._masks[column]:  # without one, they disagree on whether it is set
-                values[column.name] = None if value is None else mask(value)  # NULL stays
-        if not change.old:  # the key of a new row depends on who comes first
-            return change._replace(key=(), new=values)
-        if _is_update(change) and not values:
-            return None
-        return change._replace(new=values)
+
+def _mask_rows(masks: Masks, outcome: Outcome) -> Outcome:
+    changes = (_mask_change(masks, change) for change in outcome.changes)
+    return outcome._replace(changes=tuple(filter(None, changes)))
+
+
+def _mask_change(masks: Masks, change: Change) -> Change | None:
+    """Return it with only the masked values that it sets in `new`, or None if none is left."""
+    values: Row = {}
+    for column, value in _list_set_values(change):
+        if column not in masks:  # no serial run sets it, so it is compared exactly
+            values[column.name] = value
+        elif mask := masks[column]:  # without one, they disagree on whether it is set
+            values[column.name] = None if value is None else mask(value)  # NULL stays
+    if not change.old:  # the key of a new row depends on who comes first
+        return change._replace(key=(), new=values)
+    if _is_update(change) and not values:
+        return None
+    return change._replace(new=values)
+
+
+def is_same_race(outcome: Outcome, proof: list[Outcome]) -> bool:
+    """Return whether it is that of a race which has ended in these ways. All are masked.
+
+    A race can set a time or a key that no serial order sets, and so the oracle has no mask for it.
+    """
+    masks = _choose_masks([proof])
+    return is_equal(_mask_rows(masks, outcome), _mask_rows(masks, proof[0]))
 
 
 def has_declined(loser: str, outcome: Outcome, serial: dict[str, Run]) -> bool:
@@ -204,7 +221,7 @@ def _do_locations_vary(group: list[Outcome]) -> bool:
     return len(locations) > 1
 
 
-def _choose_masks(groups: list[list[Outcome]]) -> dict[Column, Mask | None]:
+def _choose_masks(groups: list[list[Outcome]]) -> Masks:
     """Return the weakest mask of each column under which the outcomes of every group agree."""
     values = [[_collect_values(outcome) for outcome in group] for group in groups]
     columns = {column for group in values for by_column in group for column in by_column}

@@ -15,7 +15,7 @@ from typing import Any, Final, NoReturn
 from .answers import read_line
 from .copies.base import Route
 from .copies.folder import describe_full_disk
-from .model import LOCK, WRITE, Frame, NotReplayedError
+from .model import LOCK, WRITE, Access, Frame, NotReplayedError
 from .processes import Channel
 from .reasons import LEAVES_REPLAY
 from .steps import Stacks, choose_place, name_error, read_stack
@@ -98,9 +98,11 @@ class Gate:
             )
         return self._run("statement", route.name, orm, statement, is_in_transaction, has_begun)
 
-    def run_command(self, verb: str, key: str, *, is_read: bool) -> AbstractContextManager[None]:
+    def run_command(
+        self, verb: str, key: str, access: Access | None, *, is_read: bool
+    ) -> AbstractContextManager[None]:
         """The same for a cache."""
-        return self._run("command", verb, key, is_read)
+        return self._run("command", verb, key, access, is_read)
 
     def _add_unsent(self, message: tuple[object, ...]) -> list[tuple[object, ...]]:
         messages, self._unsent = [*self._unsent, message], []

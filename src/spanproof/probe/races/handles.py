@@ -10,6 +10,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
+from .access import find_tables
 from .copies.base import Route
 from .copies.collection import Copies
 from .gate import MOCK_IT, make_refusal
@@ -19,6 +20,7 @@ from .model import (
     READ,
     SQLITE,
     WRITE,
+    Access,
     Answer,
     Frame,
     NotReplayedError,
@@ -227,22 +229,26 @@ class Handle:
         origin: _Origin,
     ) -> Step:
         route = self._routes[copy]
+        statement = read_sql(sql, route)
         return Step(
             self.name,
             route.system,
             orm,
-            *read_sql(sql, route),
+            *statement,
             *origin.place,
             is_in_transaction,
             origin.is_mocked,
             callers=origin.callers,
             has_begun=has_begun,
+            access=find_tables(statement, route.foreign_keys),
         )
 
-    def _describe_command(self, verb: str, key: str, is_read: bool, origin: _Origin) -> Step:
+    def _describe_command(
+        self, verb: str, key: str, access: Access | None, is_read: bool, origin: _Origin
+    ) -> Step:
         """The keys of a cache count as its tables."""
         what = CACHE, "", READ if is_read else WRITE, verb, (key,) if key else (), verb
-        return Step(self.name, *what, *origin.place, is_in_transaction=False)
+        return Step(self.name, *what, *origin.place, is_in_transaction=False, access=access)
 
     def _uses(self, system: str) -> bool:
         return any(route.system == system for route in self._routes.values())

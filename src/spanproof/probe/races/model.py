@@ -91,6 +91,23 @@ class Store(NamedTuple):
     parameters: Any
 
 
+class Access(NamedTuple):
+    """The tables, or the keys of a cache, that a step can touch. A lock counts as a write."""
+
+    read: frozenset[str] = frozenset()
+    written: frozenset[str] = frozenset()
+
+
+class ForeignKey(NamedTuple):
+    """Rows of the table `child` refer to rows of `parent`."""
+
+    child: str
+    parent: str
+
+
+ForeignKeys = frozenset[ForeignKey]
+
+
 class Step(NamedTuple):
     """A statement, a commit or a command to a cache. Its `text` has no values."""
 
@@ -112,6 +129,7 @@ class Step(NamedTuple):
     loaded_before: int = 0  # if it saves a Django object: so many steps earlier, that was loaded
     callers: tuple[Frame, ...] = ()  # outermost first, from its view or middleware on
     has_begun: bool = False  # SQLite's driver was in a transaction; by default only after a write
+    access: Access | None = None  # if it is known
 
 
 class Ending(NamedTuple):

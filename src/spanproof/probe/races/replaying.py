@@ -114,6 +114,7 @@ def open_stage(
     owner: int,
     ask_program: Callable[..., Any],
     snapshots: Snapshots | None = None,
+    remember: files.Remember | None = None,
 ) -> Iterator[Stage]:
     """It has no functions yet. Input on the descriptor `owner` ends any run with EOFError."""
     for hooks in (threads, caches, django, sqlalchemy):
@@ -121,7 +122,7 @@ def open_stage(
     mocks, trap, trapped, memory = isolation
     with ExitStack() as cleanup:
         copies, locks = Copies(cleanup, ask_program, snapshots), threads.list_free_locks(heap)
-        aliases, folders = files.find_aliases(heap), (copies.folder, copies.scratch)
+        aliases, folders = files.find_aliases(heap, remember), (copies.folder, copies.scratch)
         setting = Setting(heap, locks, mocks, aliases, *folders, trap.descriptor, set())
         stage = Stage({}, setting, copies, memory, owner, trapped.descriptor, [], Timeline())
         try:

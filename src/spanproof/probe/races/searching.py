@@ -17,7 +17,8 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Final, NamedTuple
 
 from . import reasons
-from .comparing import Oracle, is_equal
+from .comparing import Oracle, is_same_race
+from .equivalence import list_equivalents
 from .model import (
     CACHE,
     NAMES,
@@ -39,7 +40,6 @@ from .processes import read_seconds, wait_for_input
 SCHEDULES_MAX, SECONDS_MAX = 200, 300
 _TICK_SECONDS: Final = 1  # of the slowest clock that a row usually records
 _WRITING_METHODS: Final = ("POST", "PUT", "PATCH", "DELETE")
-_ENDING_VERBS: Final = ("COMMIT", "END", "ROLLBACK")  # of a transaction
 
 Play = Callable[[Schedule, int, list[Run]], Run]
 """Runs a schedule, as `Stage.play` does. It also gets a repetition's number and the serial runs."""
@@ -106,7 +106,7 @@ class Search:
         is judged again after it. When a race is yielded, the data are as its schedule leaves them.
         """
         covered: set[Schedule] = set()  # they would end as one that has been tried
-        proven: list[Run] = []
+        proven: list[tuple[Run, Run]] = []  # the two runs of each race
         has_unrepeated = False
         for schedule in schedules:
             if schedule in covered:
@@ -115,7 +115,7 @@ class Search:
                 figures = self.n_covered, len(schedules), seconds if is_late else n_max
                 raise reasons.describe_limit(*figures, is_time=is_late, has_race=bool(proven))
             run = self._run(schedule, 0, self.serial)
-            covered.update((schedule, *_list_equivalents(run)))
+            covered.update((schedule, *list_equivalents(run)))
             self.n_tried, self.n_covered = self.n_tried + 1, len(covered.intersection(schedules))
             if not self._is_suspect(run, proven):
                 continue
@@ -128,12 +128,12 @@ class Search:
             if self._oracle.allows(again):
                 has_unrepeated = True
                 continue
-            proven.append(run)
+            proven.append((run, again))
             yield Race(self._oracle.mask_run(run), self._oracle.serial, attributes={})
         if has_unrepeated:
             raise reasons.describe_unrepeated()
 
-    def _is_suspect(self, run: Run, proven: list[Run]) -> bool:
+    def _is_suspect(self, run: Run, proven: list[tuple[Run, Run]]) -> bool:
         """Return whether this run seems to show a race that has not been proven yet.
 
         The first time that one does, the serial orders are repeated before it is judged.
@@ -141,13 +141,19 @@ class Search:
         if self._oracle.allows(run):
             return False
         # Many schedules end alike, and one proof of each wrong outcome is enough.
-        outcome = self._oracle.mask(run.outcome)
-        if any(is_equal(outcome, self._oracle.mask(known.outcome)) for known in proven):
+        if any(self._ends_alike(run, runs) for runs in proven):
             return False
         # Until the serial orders have run twice, a generated key or a random value looks wrong.
         if len(self.serial) == len(NAMES):
             self._repeat_serial()
         return not self._oracle.allows(run)
+
+    def _ends_alike(self, run: Run, proof: tuple[Run, Run]) -> bool:
+        """Of two equal functions, it is all the same which one gets the wrong answer."""
+        outcome, *known = (self._oracle.mask(one.outcome) for one in (run, *proof))
+        if is_same_race(outcome, known):
+            return True
+        return self._is_symmetric and is_same_race(_swap_answers(outcome), known)
 
     def _run(self, schedule: Schedule, repetition: int, serial: list[Run]) -> Run:
         run = self._play(schedule, repetition, serial)
@@ -195,18 +201,18 @@ class Search:
 
 def _swap_names(run: Run) -> Run:
     """Return the serial run of two equal functions in which the other one begins."""
-
-    def swap(outcome: Outcome) -> Outcome:
-        answers = {name_other(name): answer for name, answer in outcome.answers.items()}
-        return outcome._replace(answers=answers)
-
     assert run.alone
     return run._replace(
         schedule=Schedule(name_other(run.schedule.first)),
         steps=tuple(step._replace(worker=name_other(step.worker)) for step in run.steps),
-        outcome=swap(run.outcome),
-        alone=swap(run.alone),
+        outcome=_swap_answers(run.outcome),
+        alone=_swap_answers(run.alone),
     )
+
+
+def _swap_answers(outcome: Outcome) -> Outcome:
+    answers = {name_other(name): answer for name, answer in outcome.answers.items()}
+    return outcome._replace(answers=answers)
 
 
 def list_schedules(serial: list[Run], names: tuple[str, ...]) -> list[Schedule]:
@@ -263,41 +269,6 @@ def _commutes(step: Step, written: set[str]) -> bool:
     if not step.tables:  # it may read any, as through a view
         return False
     return written.isdisjoint(step.tables)
-
-
-def _list_equivalents(run: Run) -> Iterator[Schedule]:
-    """Yield the schedules with a later pause that would end as this run has.
-
-        A:  0 lock row    (pause)    1 update    2 update    3 commit
-        B:                read, and wait for the lock
-
-    B sees nothing of steps 1 and 2 before the commit. With a pause before step 2 or 3, it would
-    read and wait just so. A pause after the commit is another matter.
-    """
-    first, pause = run.schedule.first, run.schedule.pause or 0
-    steps = run.list_steps(name_other(first))  # of the second worker
-    lock_or_write = next((step for step in steps if step.action not in (READ, NEUTRAL)), None)
-    if lock_or_write is None:  # the second worker only reads, and so never waits
-        return
-    if not lock_or_write.was_blocked:  # it has changed something during the pause
-        return
-    for number, step in enumerate(run.list_steps(first)[pause:], pause):
-        if not _is_hidden(step, lock_or_write.system):
-            return
-        yield Schedule(first, pause=number + 1)  # just after this step
-
-
-def _is_hidden(step: Step, system: str) -> bool:
-    """Return whether a worker that waits for a lock in this system cannot notice the step."""
-    if step.system != system:  # a cache or another database is outside the transaction
-        return False
-    if not step.is_in_transaction:  # it takes effect at once
-        return False
-    if step.error:  # it can abort the transaction
-        return False
-    if step.verb in _ENDING_VERBS:
-        return False
-    return "unlock" not in step.text  # as in `pg_advisory_unlock`
 
 
 def _find_useless_function(serial: list[Run]) -> NotReplayedError | None:

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
-from ..model import Change, NotReplayedError, Row, Value
+from ..model import Change, ForeignKeys, NotReplayedError, Row, Value
 from ..reasons import TOO_LARGE
 from ..sandbox.supervising import Address
 
@@ -31,6 +31,7 @@ class Route(NamedTuple):
     tables: frozenset[str] = frozenset()
     routines: frozenset[str] = frozenset()  # views and functions, which may use any table
     login: Login | None = None  # a temporary role, instead of the application's
+    foreign_keys: ForeignKeys | None = None  # if nothing else leads from one table to another
 
 
 class Copy:

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from ..model import POSTGRESQL, Change, NotReplayedError, Row
+from ..model import POSTGRESQL, Change, ForeignKey, ForeignKeys, NotReplayedError, Row
 from .base import Copy, Route, subtract
 from .postgres_clients import ServerError, quote
 from .postgres_reach import find_in_definition, find_in_routine
@@ -50,6 +50,8 @@ _ROUTINES: Final = f"""SELECT json_build_array(pronamespace::regnamespace || '.'
             pronamespace::regnamespace, proname, pg_get_function_arguments(f.oid),
             'RETURNS ' || pg_get_function_result(f.oid))) v
     FROM {FUNCTIONS} f JOIN pg_language l ON l.oid = prolang WHERE prokind IN ('f', 'p')"""
+_SETTING: Final = """SELECT count(setval((s ->> 0)::regclass, (s ->> 1)::bigint, (s ->> 2)::bool)) v
+    FROM jsonb_array_elements({}) s"""
 
 
 class _Constraint(NamedTuple):
@@ -96,7 +98,8 @@ class PostgresCopy(Copy):
         self._objects = client.fetch(_OBJECTS)
         tables = frozenset(relation.table.name for relation in snapshot.relations)
         names = tables, frozenset(snapshot.routines)
-        self.route = Route(POSTGRESQL, original.copy_name, original.address, *names, login)
+        keys = None if self._triggers else _list_foreign_keys(snapshot)
+        self.route = Route(POSTGRESQL, original.copy_name, original.address, *names, login, keys)
 
     def leave(self) -> EmptyCopy | None:
         """End our session. Return None if the copy no longer has the definitions that it got."""
@@ -118,11 +121,11 @@ class PostgresCopy(Copy):
     def restore(self, key_offset: int) -> None:
         names, self._written = self._written, []
         self._versions.update(self._read_versions(self._reload(names)))
-        settings = (
-            f"setval({quote(name)}, {last + key_offset * (last + 2 * key_offset < most)}, {used})"
-            for name, most, last, used in self._sequences
-        )
-        evaluate(self._client, settings)
+        states = [
+            (name, last + key_offset if last + 2 * key_offset < most else last, is_used)
+            for name, most, last, is_used in self._sequences
+        ]
+        self._client.fetch(_SETTING.format(quote(json.dumps(states))))
 
     def keep(self) -> None:
         names = list(self._relations)
@@ -132,7 +135,8 @@ class PostgresCopy(Copy):
     def read_changes(self) -> Iterator[Change]:
         versions = self._read_versions(list(self._relations))
         self._written = [name for name in versions if versions[name] != self._versions[name]]
-        for name, rows in self._read_rows(self._written).items():
+        used = [name for name in self._written if versions[name]]
+        for name, rows in self._read_rows(self._written, used).items():
             old, new = Counter(self._rows[name]), Counter(rows)
             removed = list(map(json.loads, subtract(old, new)))
             added = list(map(json.loads, subtract(new, old)))
@@ -151,14 +155,15 @@ class PostgresCopy(Copy):
         query = f"{_select_sessions(worker)} AND pid IN (SELECT pid FROM pg_lock_status())"
         return bool(self._client.fetch(query))
 
-    def _read_rows(self, names: list[str]) -> dict[str, list[str]]:
-        used = list_used(self._client, names) if names else []
+    def _read_rows(self, names: list[str], used: list[str] | None = None) -> dict[str, list[str]]:
+        """`used` are those of them that have rows, if that is known."""
+        used = list_used(self._client, names) if used is None else used
         expressions = (self._relations[name].select_rows() for name in used)
         return {name: [] for name in names} | dict(zip(used, evaluate(self._client, expressions)))
 
     def _read_versions(self, names: list[str]) -> dict[str, str | None]:
         """A write changes a table's count or its rows' transaction ids. None means no rows."""
-        used = list_used(self._client, names) if names else []
+        used = list_used(self._client, names)
         version = "(SELECT count(*) || ' ' || sum(xmin::text::bigint) FROM ONLY {})"
         versions = evaluate(self._client, map(version.format, used))
         return dict.fromkeys(names) | dict(zip(used, versions))
@@ -232,6 +237,18 @@ class PostgresCopy(Copy):
             *(constraint.adding for constraint in late),
             *self._refreshes,
         )
+
+
+def _list_foreign_keys(snapshot: Snapshot) -> ForeignKeys | None:
+    """Return None if a function, a view, a rule or an unreadable table may link tables too."""
+    if snapshot.routines or snapshot.obstacle or snapshot.hidden:
+        return None
+    labels = {relation.name: relation.table.name for relation in snapshot.relations}
+    return frozenset(
+        ForeignKey(labels.get(referrer, referrer), relation.table.name)
+        for relation in snapshot.relations
+        for referrer in relation.referrers
+    )
 
 
 def _select_sessions(worker: int) -> str:

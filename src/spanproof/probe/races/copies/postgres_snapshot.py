@@ -157,6 +157,8 @@ def _read_definitions(client: Client, version: str, path: str) -> tuple[Snapshot
 
 def list_used(client: Client, tables: list[str]) -> list[str]:
     """Return those that have any page. Most of a large schema have none, and need no query."""
+    if not tables:
+        return []
     names = f"unnest(ARRAY[{', '.join(map(quote, tables))}]::text[]) v"
     used = set(client.fetch(f"SELECT v FROM {names} WHERE pg_relation_size(v::regclass) > 0"))
     return [table for table in tables if table in used]

@@ -5,9 +5,10 @@ A spare database in the user's server would not do: PUBLISH would reach the real
 
 from __future__ import annotations
 
+import _socket
 import os
 import shutil
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from importlib import import_module
 from typing import Any, Final
 
@@ -52,7 +53,7 @@ class RedisCopy(Copy):
         cleanup.callback(kill, server := fork(lambda: _run_server(program, path, number)))
         watch = Stopwatch(server)
         self._client = self._library.Redis(unix_socket_path=path, db=number)
-        while not self._is_ready(path):
+        while not _is_listening(path):
             if not watch.pause(_START_SECONDS_MAX, 0.005):
                 raise NotReplayedError(f"{program} did not start")
         self.route = Route(CACHE, path, path)
@@ -73,11 +74,11 @@ class RedisCopy(Copy):
     def keep(self) -> None:
         self._keys = _dump(self._client)
 
-    def _is_ready(self, path: str) -> bool:
-        try:
-            return os.path.exists(path) and self._client.ping()
-        except self._library.ConnectionError:
-            return False
+
+def _is_listening(path: str) -> bool:
+    """The client would sleep for seconds before it tries again (redis-py 6 and later, `Retry`)."""
+    with closing(_socket.socket(_socket.AF_UNIX)) as socket:
+        return not socket.connect_ex(path)
 
 
 def _dump(client: Any) -> Keys:

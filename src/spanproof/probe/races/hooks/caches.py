@@ -13,6 +13,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager, suppress
 from typing import Any, Final
 
+from ..access import find_keys
 from ..copies.base import Route
 from ..gate import Gate, replace
 from ..heap import Heap
@@ -82,7 +83,10 @@ def _run(gate: Gate, method: str, client: Any, args: Any) -> AbstractContextMana
     gate.effects += [f"Redis {verb}" for verb in verbs if verb in _MESSAGES]
     key = str(args[1]) if len(args) > 1 else ""
     verb = "+".join(dict.fromkeys(verbs))
-    return gate.run_command(verb, key, is_read=all(own in _READS for own in verbs))
+    is_read = all(own in _READS for own in verbs)
+    is_watching = getattr(client, "watching", False)  # then it depends on further keys
+    access = None if is_watching else find_keys(commands, is_read=is_read)
+    return gate.run_command(verb, key, access, is_read=is_read)
 
 
 def _share_local_cache(module: Any, gate: Gate) -> None:
@@ -94,7 +98,8 @@ def _share_local_cache(module: Any, gate: Gate) -> None:
         verb, parts = original.__name__.upper(), (cache._cache, cache._expire_info)
         name = next((own for own, keys in module._caches.items() if keys is cache._cache), "")
         path = f"{gate.scratch}/cache{hash(name)}"
-        with gate.run_command(verb, str(args[0]) if args else "", is_read=verb in _READS):
+        access = find_keys([(verb, *args[:1])], is_read=verb in _READS) if args else None
+        with gate.run_command(verb, str(args[0]) if args else "", access, is_read=verb in _READS):
             if path not in at_start:
                 at_start[path] = pickle.dumps(parts)
             shared = at_start[path]

@@ -35,6 +35,9 @@ _FUNCTIONS: Final = {  # of `os`: whether it follows a link, and what it does to
     ("rename", "replace", "link"): (False, {"src": _WRITE, "dst": _WRITE}),
     ("symlink",): (False, {"src": None, "dst": _CREATE}),
 }
+_OWN_MODULES: Final = ("posix", "os", "io", "_io", "builtins", "shutil")
+
+Remember = Callable[[Callable[[], set[str]]], set[str]]  # returns what any fork has got from it
 
 
 class _Mirror:
@@ -114,16 +117,30 @@ def _resolve(path: str, *, follows: bool) -> str:
     return os.path.normpath(os.path.join(os.path.realpath(parent), name))
 
 
-def find_aliases(heap: Heap) -> list[tuple[dict[str, Any], str]]:
-    """Return where the functions have other names, as after `from os import remove`."""
+def find_aliases(heap: Heap, remember: Remember | None = None) -> list[tuple[dict[str, Any], str]]:
+    """Return where the functions have other names, as after `from os import remove`.
+
+    To look through all modules, a fork must copy most of its memory. So the forks of one server
+    can `remember` those modules in which the first has found nothing.
+    """
     functions = [getattr(os, name) for names in _FUNCTIONS for name in names]
     wanted = set(map(id, (*functions, os.open, io.open, shutil.rmtree)))
-    own = "posix", "os", "io", "_io", "builtins", "shutil"
-    modules = [
-        one for name, one in sys.modules.items() if name not in own and type(one) is type(os)
-    ]
-    scopes = map(vars, (*modules, *heap.find("logging", "FileHandler")))
-    return [(scope, name) for scope in scopes for name in scope if id(scope[name]) in wanted]
+
+    def list_names(scope: dict[str, Any]) -> list[str]:
+        return [name for name in scope if id(scope[name]) in wanted]
+
+    def list_plain_modules() -> set[str]:
+        return {name for name in [*sys.modules] if not list_names(_read_module(name))}
+
+    skipped = {*_OWN_MODULES, *(remember(list_plain_modules) if remember else ())}
+    scopes = [_read_module(name) for name in [*sys.modules] if name not in skipped]
+    scopes += map(vars, heap.find("logging", "FileHandler"))
+    return [(scope, name) for scope in scopes for name in list_names(scope)]
+
+
+def _read_module(name: str) -> dict[str, Any]:
+    """Any other object in its place could run code."""
+    return vars(module) if type(module := sys.modules[name]) is type(os) else {}
 
 
 def redirect_files(gate: Gate, private: str, aliases: list[tuple[dict[str, Any], str]]) -> None:

@@ -163,7 +163,8 @@ def _stay(recording: Recording, program: Channel, dev: DevChannel) -> None:
     if visit is None:
         return
     dev.send(visit)
-    site = Site(isolation, snapshots, stores, dev)
+    remember = None if recording.is_test else partial(shelf.remember, visit.writer)
+    site = Site(isolation, snapshots, stores, dev, remember)
     while True:
         if (job := dev.receive()) and not _delegate(site, shelf, job):
             dev.send(Result(error=NotReplayedError(*_KILLED)))

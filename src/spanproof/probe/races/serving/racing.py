@@ -12,6 +12,7 @@ from ..copies.postgres_clients import ServerError
 from ..copies.snapshots import Snapshots, ask_nobody
 from ..heap import Heap
 from ..hooks import django
+from ..hooks.files import Remember
 from ..model import (
     CACHE,
     NAMES,
@@ -41,12 +42,16 @@ _GARBAGE_MAX: Final = 20_000  # new objects between two collections
 
 
 class Site(NamedTuple):
-    """What a parked fork has. `stores` are those that its request has used."""
+    """What a parked fork has. `stores` are those that its request has used.
+
+    `remember` is for what all forks of one server have in common. A test may have mocked that.
+    """
 
     isolation: Isolation
     snapshots: Snapshots
     stores: list[Store]
     dev: DevChannel
+    remember: Remember | None
 
 
 def do_jobs(site: Site, job: Job) -> None:
@@ -62,7 +67,12 @@ def do_jobs(site: Site, job: Job) -> None:
             try:
                 if not stage and (snapshots := _choose_data(site, job)):
                     opening = open_stage(
-                        heap, site.isolation, site.dev.descriptor, ask_nobody, snapshots
+                        heap,
+                        site.isolation,
+                        site.dev.descriptor,
+                        ask_nobody,
+                        snapshots,
+                        site.remember,
                     )
                     stage = _adapt_stage(cleanup.enter_context(opening))
                 if stage:
