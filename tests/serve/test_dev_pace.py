@@ -8,6 +8,7 @@ from tests.support.web_requests import make_requests
 
 from spanproof.serve.dev.pace import PERIOD_S, Pace
 from spanproof.serve.judge import window
+from spanproof.serve.judge.pending import Entry
 from spanproof.serve.judge.schedule import Schedule
 
 FOUND = ["pattern.n_plus_one"]
@@ -60,6 +61,26 @@ def test_only_a_steady_stream_makes_new_traces_wait(gap, is_prompt):
         schedule.record("new", window.Window(0), now - 50 * MS, now)
     assert schedule.is_over("new", now + 50 * MS) == is_prompt
     assert schedule.is_over("new", now + SECOND)
+
+
+@pytest.mark.parametrize(
+    ("version", "flag", "seconds", "step"),
+    [
+        (0, "", 2, "new"),
+        (0, "", 13, "whole"),
+        (1, "", 2, "whole"),
+        (0, "is_ending", 2, "whole"),
+        (0, "is_out_of_date", 2, "whole"),
+    ],
+)
+def test_results_of_replays_seldom_have_all_requests_checked_again(version, flag, seconds, step):
+    entries = [Entry(b"a", 0, 0, 0, version=1), Entry(b"b", 1, 1, 0, version=version)]
+    opened = window.Window(0, entries, n_checked=1, n_seen=1, version=1)
+    schedule = Schedule(is_watched=True)
+    schedule.record("whole", opened, -300 * MS, 0)
+    if flag:
+        setattr(schedule, flag, True)
+    assert schedule.choose(opened, seconds * SECOND, is_waiting=False) == step
 
 
 def test_the_spool_is_read_seldom_only_for_tests_on_a_steady_database():

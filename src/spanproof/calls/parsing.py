@@ -24,6 +24,10 @@ _PLACEHOLDER: Final = re.compile(
     r'(?i)(?P<name>"[^"]*+"|`[^`]*+`)|(?P<percent>%%)|(?P<key>\?[|&]?(?= (?:[%$?]|ARRAY)[^ ]))'
     r"|(?P<list>\bIN\s++)?(?:%(?:\([^()]++\))?[sbt]|[$?]\d++|(?<!\w)\$\w++|\?|(?<![:\w]):[a-z_]\w*+)"
 )
+_COLUMN: Final = r'(?:"\w++"|\w++)\."\w++"'
+_TAG: Final = r"(?:/\*[^*]*+\*/ )?"  # a comment that names the caller
+_SELECTED: Final = re.compile(rf"{_TAG}SELECT {_TAG}({_COLUMN}(?:, {_COLUMN})*)(?=, | FROM )")
+_BY_POSITION: Final = re.compile(r"(?i)\bBY[\s(]++(?![\w\"]++\.)")  # it may count those columns
 
 # It warns of what it does not understand, such as a placeholder for a JSON path.
 logging.getLogger("sqlglot").addHandler(logging.NullHandler())
@@ -32,12 +36,26 @@ logging.getLogger("sqlglot").addHandler(logging.NullHandler())
 def parse_blocks(statement: str, catalog: Catalog) -> list[Block] | None:
     """Return None if it cannot be parsed, or may have lost its end."""
     dialect = _DIALECTS.get(catalog.system, catalog.system)
+    if len(statement) >= _CUT_FROM:
+        return None
+    shorter = _drop_columns(statement)
     # The grammar wants a string in some places, as after ESCAPE, and a number in others.
-    for value in ("'?'", "0") if len(statement) < _CUT_FROM else ():
+    for value in ("'?'", "0"):
         with suppress(sqlglot.errors.SqlglotError, RecursionError):
-            trees = filter(None, sqlglot.parse(_fill_in(statement, value), dialect))
+            trees = filter(None, sqlglot.parse(_fill_in(shorter, value), dialect))
             return [_Reader(n, catalog).read() for tree in trees for n in tree.find_all(*_BLOCKS)]
     return None
+
+
+def _drop_columns(statement: str) -> str:
+    """Keep one of the columns that it selects from each table. An ORM names hundreds.
+
+    Most of the parser's time would go into those, though only their tables count.
+    """
+    if not (found := _SELECTED.match(statement)) or _BY_POSITION.search(statement):
+        return statement
+    by_table = {column.partition(".")[0]: column for column in found[1].split(", ")}
+    return statement[: found.start(1)] + ", ".join(by_table.values()) + statement[found.end(1) :]
 
 
 def _fill_in(statement: str, value: str) -> str:

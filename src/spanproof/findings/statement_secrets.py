@@ -90,7 +90,7 @@ _DEPTH_MAX: Final = 3  # of statements within strings
 _CUT_MIN: Final = 16  # characters of a random string at the end of a statement that was cut
 _TOKEN_MIN: Final = 8  # characters
 _DIGITS_MIN: Final = {Secrecy.PASSWORD: 3, Secrecy.TOKEN: 6}  # fewer are a flag or a length
-_REMEMBERED_MAX: Final = 2000  # characters of a text
+_REMEMBERED_MAX: Final = 10_000  # characters of a text; an ORM names every column of a join
 
 
 class Secret(NamedTuple):

@@ -73,6 +73,7 @@ class Judge:
 
     def stop_awaiting_tests(self) -> None:
         self._intake.stop_awaiting_tests()
+        self._schedule.is_ending = True
 
     def step(self) -> bool:
         """Do the next piece of work, of one window at most. Return whether more is waiting."""

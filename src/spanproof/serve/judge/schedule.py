@@ -23,6 +23,7 @@ _PAUSES: Final = {
     "new": ("new", 80, 8),
     "histories": ("histories", 8, 60),
     "due": ("whole", 4, 60),
+    "no request": ("whole", 40, 15),
     "out of date": ("whole", 80, 45),
     "now and then": ("whole", 150, 60),
 }
@@ -30,6 +31,7 @@ _PAUSES: Final = {
 
 class Schedule:
     """Set `is_out_of_date` if a check of the whole window may withdraw or settle a finding.
+    Set `is_ending` when `dev` waits for the last findings.
 
     If it `is_watched`, new traces wait only for as long as their last check took. In a
     steady stream that would take half a processor, so there they wait for most of a second.
@@ -40,7 +42,7 @@ class Schedule:
         self._pauses = dict.fromkeys(_PAUSES, range(0))
         self._checked = -1, 0  # the number and the weight of the last window checked as a whole
         self._n_in_a_row = 0
-        self.is_out_of_date = False
+        self.is_out_of_date = self.is_ending = False
 
     def choose(self, window: Window, now: int, *, is_waiting: bool) -> Step | None:
         """For a window whose last whole check is not final.
@@ -53,12 +55,21 @@ class Schedule:
         is_idle = not is_waiting and abs(now - window.arrival) >= _IDLE_NS
         pause = "out of date" if self.is_out_of_date else "now and then"
         if is_small or has_doubled or is_idle or self.is_over(pause, now):
-            if self.is_over("due", now):
+            if self.is_over("no request" if self._can_wait(window) else "due", now):
                 return "whole"
             if not self._is_watched:
                 return None
         has_new = window.n_seen < len(window.entries)
         return "new" if has_new and self.is_over("new", now) else None
+
+    def _can_wait(self, window: Window) -> bool:
+        """Return whether `dev` has stored no new request, but only results of its replays, say.
+
+        Those come one by one for minutes, and need the processors more than the other findings do.
+        """
+        if self.is_ending or self.is_out_of_date or not window.version or not window.n_checked:
+            return False
+        return not any(entry.version for entry in window.entries[window.n_checked :])
 
     def is_over(self, pause: str, now: int) -> bool:
         return now not in self._pauses[pause]
