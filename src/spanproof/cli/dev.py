@@ -5,10 +5,9 @@ from __future__ import annotations
 import argparse
 import os
 import platform
-import re
 import sys
 import zlib
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
@@ -18,10 +17,9 @@ from typing import TYPE_CHECKING, Final
 from spanproof.cli import check, command_runs, serve_options, usage
 from spanproof.cli.interrupts import protect_report
 from spanproof.cli.report_outputs import read_outputs
-from spanproof.cli.terminal import complain, measure_errors
+from spanproof.cli.terminal import complain
 
 if TYPE_CHECKING:
-    from spanproof.report.paragraphs import Line
     from spanproof.serve.dev.ownership import Supervised
     from spanproof.serve.dev.spool import Spool
     from spanproof.serve.faults.reading import StoredFaults
@@ -99,36 +97,25 @@ def _receive(
     if command:
         command.remove_at_end(temporary)  # before the slow imports
 
+    from spanproof.cli.dev_console import Console
     from spanproof.findings.durations import plural
-    from spanproof.probe.tests import SMALL_FIXTURES
     from spanproof.serve.command import run_command, start_process
     from spanproof.serve.dev import environment, node
     from spanproof.serve.dev.ownership import claim_folder
     from spanproof.serve.dev.spool import Spool
     from spanproof.serve.dev.terminal import Terminal
-    from spanproof.serve.faults.decisions import NAME as DECISIONS
     from spanproof.serve.faults.reading import StoredFaults
-    from spanproof.serve.printing import Printer
     from spanproof.serve.server import Server
 
-    chosen, packages, printer = _read_options(args, directory), _provide_packages(args), Printer()
-
-    def say(text: str) -> None:
-        printer.print(sys.stderr, f"spanproof: {text}")
-
-    def warn(sentence: str) -> None:
-        say(command_runs.format_warning(sentence))
-
-    def write(lines: Iterable[Line]) -> None:
-        if not args.quiet:
-            printer.print(sys.stderr, _render(lines, args.color))
-
+    chosen, packages = _read_options(args, directory), _provide_packages(args)
+    console = Console(args.color, is_quiet=args.quiet)
+    warn, write = console.warn, console.write
     faults = StoredFaults(directory, project=Path.cwd())
     lists_requests = _lists_requests(args)
     terminal = Terminal(write, faults.find_card, lists_requests=lists_requests)
     listeners = terminal.show_finding, warn, terminal.show_state, terminal.show_request
     with ExitStack() as stack:
-        stack.callback(printer.close)
+        stack.callback(console.close)
         stack.callback(terminal.flush)
         is_first = stack.enter_context(claim_folder(Path.cwd()))
         server = stack.enter_context(Server(chosen, *listeners))
@@ -145,37 +132,30 @@ def _receive(
         pointed, port = receiving.enter_context(command_runs.open_endpoint(server))
         ports = port, server.http.port, server.grpc.port
         probed = environment.add_probe(pointed, args.command, temporary / "spool", ports)
-        if not args.quiet:
-            _describe_start(args, server, probed)
-        if neighbour := _describe_neighbour(server, is_first=is_first):
-            complain(f"spanproof: {command_runs.format_warning(neighbour)}")
-        probed = node.add_probe(probed, packages)
-        if chosen.judging and chosen.judging.plan.has_small_fixtures:
-            probed[SMALL_FIXTURES] = "1"
+        _describe_start(args, server, probed, is_first=is_first)
+        probed = node.add_probe(probed, packages) | _describe_fixtures(chosen)
         if args.races:
             from spanproof.cli.dev_races import ProgressLines
             from spanproof.serve.dev.races.coordinating import Coordinator
 
             lines = ProgressLines(write, lists_requests=lists_requests)
             helpers = server.receive, spool.find_last_edit, warn, lines.show
-            races = receiving.enter_context(Coordinator(temporary / "races", *helpers))
+            # The forks remove their copies while the report is made.
+            races = until_end.enter_context(Coordinator(temporary / "races", *helpers))
+            receiving.callback(races.stop)
             probed["SPANPROOF_RACES"] = races.address
         start = command.start if command else start_process
         until_end.enter_context(protect_report())  # it takes over when the command has ended
         status = run_command(args.command, probed, relays_signals=True, start=start)
-        if command and command.n_left_behind and not args.quiet:
+        if command and command.n_left_behind:
             n_processes = plural(command.n_left_behind, "process")
-            say(f"ended {n_processes} that the command had left running\n")
+            console.say(f"ended {n_processes} that the command had left running\n")
         if args.races:
             lines.wait(races)
         receiving.close()
         if args.races and server.read_status().received.accepted.get("traces"):
             races.store_totals(Path.cwd().name)
-        # With one version and no decision, the report of the whole run is that of the current code.
-        is_followed = len(spool.versions) > (0 if lists_requests or args.data else 1)
-        is_followed |= (directory / DECISIONS).exists()
-        if is_followed and not (is_followed := _catch_up(server)):
-            warn("the live checks are behind, so the report lists fixed and muted findings too")
+        is_followed = _knows_more(args, spool, directory) and _catch_up(server, warn)
     if sys.stdout.isatty() and not args.quiet:
         sys.stdout.write("\n")  # the terminal has echoed Ctrl-C
     has_failed = 0 < status < _SIGNALLED
@@ -201,26 +181,47 @@ def _needs_catalogs(options: ServerOptions) -> bool:
     return bool(options.judging and needing - options.judging.plan.known.codes)
 
 
-def _render(lines: Iterable[Line], color: str) -> str:
-    """In a pipe, a message says whose it is, since the application writes there too."""
-    from spanproof.drawing.characters import captured
-    from spanproof.report.text import print_lines
+def _describe_fixtures(options: ServerOptions) -> dict[str, str]:
+    """Return the variable by which the probe learns of `small-fixtures`, if that is set."""
+    from spanproof.probe.tests import SMALL_FIXTURES
 
-    if not sys.stderr.isatty():
-        return "spanproof: " + "".join(f"{line.plain}\n" for line in lines if line.plain)
-    text = captured(partial(print_lines, lines), width=measure_errors(), colour=True)
-    is_plain = color == "never" or os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb"
-    return re.sub(r"\x1b\[[\d;]*m", "", text) if is_plain else text
+    is_set = options.judging and options.judging.plan.has_small_fixtures
+    return {SMALL_FIXTURES: "1"} if is_set else {}
 
 
-def _catch_up(server: Server) -> bool:
+def _knows_more(args: argparse.Namespace, spool: Spool, directory: Path) -> bool:
+    """Return whether the live checks may know more than a report of the whole run."""
+    from spanproof.serve.faults.decisions import NAME as DECISIONS
+
+    # With one version and no decision, the report of the whole run is that of the current code.
+    n_versions_max = 0 if _lists_requests(args) or args.data else 1
+    return len(spool.versions) > n_versions_max or (directory / DECISIONS).exists()
+
+
+def _catch_up(server: Server, warn: Callable[[str], None]) -> bool:
     """Return whether the live checks know what each request had."""
     from spanproof.serve.dev.catching_up import catch_up
 
-    return catch_up(server) and not server.has_skipped_requests
+    if not catch_up(server):
+        cause = "the live checks are behind"
+    elif server.has_skipped_requests:
+        cause = "a live check has given up on a request"
+    else:
+        return True
+    warn(f"{cause}, so the report lists fixed and muted findings too")
+    return False
 
 
-def _describe_start(args: argparse.Namespace, server: Server, probed: dict[str, str]) -> None:
+def _describe_start(
+    args: argparse.Namespace, server: Server, probed: dict[str, str], *, is_first: bool
+) -> None:
+    if not args.quiet:
+        _describe_tracing(args, server, probed)
+    if neighbour := _describe_neighbour(server, is_first=is_first):
+        complain(f"spanproof: {command_runs.format_warning(neighbour)}")
+
+
+def _describe_tracing(args: argparse.Namespace, server: Server, probed: dict[str, str]) -> None:
     from spanproof.serve.dev.environment import advise_language
     from spanproof.serve.shared_port import HOST
 

@@ -31,8 +31,8 @@ class ProgressLines:
         self._last, self._last_s = Progress(), time.monotonic()
 
     def show(self, progress: Progress) -> None:
-        is_due = not progress.n_left or time.monotonic() > self._last_s + self._period_s
-        if self._is_shown and is_due and progress != self._last:
+        passed_s = time.monotonic() - self._last_s
+        if self._is_shown and is_line_due(self._last, progress, passed_s, self._period_s):
             self._last, self._last_s = progress, time.monotonic()
             done = f"{plural(progress.n_requests, 'request')} in {plural(progress.n_pairs, 'pair')}"
             rest = f"at least {progress.n_left:,} to go{_describe_time(progress)}"
@@ -50,9 +50,19 @@ class ProgressLines:
                 pairs = f"{plural(progress.n_left, 'pair')} and their partners"
                 text = f"racing {pairs}{_describe_time(progress)}; Ctrl-C skips the rest"
                 self._write([Line(0, text)])
-                self._is_shown, self._last_s = True, time.monotonic()
+                self._is_shown, self._last, self._last_s = True, progress, time.monotonic()
             while not coordinator.wait(_TICK_S):
                 pass
+
+
+def is_line_due(last: Progress, progress: Progress, passed_s: float, period_s: float) -> bool:
+    """`last` was shown so many seconds ago."""
+    if progress == last:
+        return False
+    if not progress.n_left or passed_s > period_s:
+        return True
+    # The first jobs make the copies, and run beside the user's requests. So they take far longer.
+    return last.seconds_left - passed_s > 2 * progress.seconds_left + period_s
 
 
 def _describe_time(progress: Progress) -> str:

@@ -32,8 +32,9 @@ from spanproof.serve.dev.races.explaining import (
     explain_result,
 )
 from spanproof.serve.dev.races.following import Follower
-from spanproof.serve.dev.races.planning import Candidate, Planner, Purpose, Task
+from spanproof.serve.dev.races.planning import Planner
 from spanproof.serve.dev.races.skipping import Skips
+from spanproof.serve.dev.races.tasks import Candidate, Purpose, Task
 from spanproof.vocabulary.otlp import SpanKind
 
 _JOBS_MAX: Final = 4  # at once; each has a database, and connections to it
@@ -105,8 +106,11 @@ class Coordinator:
         return self
 
     def __exit__(self, *_error: object) -> None:
-        self.skip()
-        self._thread.join()
+        """Wait until the forks have removed their copies."""
+        self.stop()
+        deadline = time.monotonic() + _CLEANING_S
+        while self._leaving and time.monotonic() < deadline:
+            self._see_off(_wait_for([*self._leaving], _TICK_S))
         self._listener.close()
         os.close(self._folder)
 
@@ -128,6 +132,11 @@ class Coordinator:
     def skip(self) -> None:
         """Leave what has not been raced yet."""
         self._is_skipped.set()
+
+    def stop(self) -> None:
+        """Skip the rest, and return when nothing more will be stored."""
+        self.skip()
+        self._thread.join()
 
     def store_totals(self, service: str) -> None:
         """Store what was raced in all. Call it after the end; `service` is only a default."""
@@ -151,9 +160,6 @@ class Coordinator:
         fcntl.flock(self._folder, fcntl.LOCK_UN)
         for channel in [*self._forks]:
             self._release(channel, reason)
-        deadline = time.monotonic() + _CLEANING_S
-        while self._leaving and time.monotonic() < deadline:
-            self._see_off(_wait_for([*self._leaving], _TICK_S))
 
     def _is_done(self) -> bool:
         return not self.read_progress().n_left and None not in self._forks.values()
