@@ -5,7 +5,8 @@
 pretix runs under gunicorn, on PostgreSQL and Redis, and leaves its tasks in Redis. A client sends
 24 writing requests to its API, one after the other, and then ends the server. The time runs from
 the first request until `dev` has ended. The baseline is an earlier release on the same data.
-A run is stopped after 20 minutes, and the ratio is then a lower bound.
+The two take turns, and the median run of each counts. A run is stopped after 20 minutes, and the
+ratio is then a lower bound.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from http.client import HTTPConnection
 from pathlib import Path
@@ -220,7 +221,11 @@ def _unpack_release(folder: Path) -> Path:
     return folder / "release/src"
 
 
-def large_races(_n_spans: int, _repeats: int) -> None:
+def _choose_median(runs: Sequence[Outcome]) -> Outcome:
+    return sorted(runs, key=lambda run: run.in_all)[len(runs) // 2]
+
+
+def large_races(_n_spans: int, repeats: int) -> None:
     if missing_program("redis-server", "install Redis"):
         return
     if not _find_postgres() and missing_program("initdb", "install PostgreSQL"):
@@ -232,9 +237,11 @@ def large_races(_n_spans: int, _repeats: int) -> None:
             ("venv/bin/pip", "install", "--quiet", "--disable-pip-version-check", *PACKAGES),
         ):
             subprocess.run(words, cwd=folder, env=ENVIRONMENT, check=True)
-        own = race_pretix(folder, ROOT / "src", SECONDS_MAX)
+        sources = ROOT / "src", _unpack_release(folder)
+        runs = [[race_pretix(folder, one, SECONDS_MAX) for one in sources] for _ in range(repeats)]
+    for own, _base in runs:
         assert own.replay["verdict"] == "holds", own.replay["reason"]
-        base = race_pretix(folder, _unpack_release(folder), SECONDS_MAX)
+    own, base = map(_choose_median, zip(*runs, strict=True))
     pairs, base_pairs = (one.replay["covered"]["raced_pairs"] for one in (own, base))
     row(
         f"{len(WRITES)} writing requests of pretix, from the first until the report",
