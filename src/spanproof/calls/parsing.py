@@ -26,7 +26,7 @@ _PLACEHOLDER: Final = re.compile(
 )
 _COLUMN: Final = r'(?:"\w++"|\w++)\."\w++"'
 _TAG: Final = r"(?:/\*[^*]*+\*/ )?"  # a comment that names the caller
-_SELECTED: Final = re.compile(rf"{_TAG}SELECT {_TAG}({_COLUMN}(?:, {_COLUMN})*)(?=, | FROM )")
+_SELECTED: Final = re.compile(rf"{_TAG}SELECT\s{_TAG}({_COLUMN}(?:, {_COLUMN})*)(?=, |\sFROM\s)")
 _BY_POSITION: Final = re.compile(r"(?i)\bBY[\s(]++(?![\w\"]++\.)")  # it may count those columns
 
 # It warns of what it does not understand, such as a placeholder for a JSON path.

@@ -128,6 +128,27 @@ def test_a_later_pause_is_covered_while_the_other_waits_for_a_lock(step, passed,
 
 
 LOG = writes("log")
+ADD = writes("log", verb="INSERT", is_in_transaction=True)
+
+
+@pytest.mark.parametrize(
+    ("earlier", "later", "is_covered"),
+    [
+        ([ADD], [ADD], True),
+        ([ADD], [reads("b")], True),
+        ([ADD], [reads("log")], False),
+        ([ADD], [reads("b")._replace(access=None)], False),
+        ([ADD], [ADD._replace(text="INSERT INTO log SELECT max(id) FROM log")], False),
+        ([ADD], [reads("b", text="SELECT * FROM b FOR UPDATE SKIP LOCKED")], False),
+        ([ADD], [ADD._replace(was_blocked=True)], False),
+        ([ADD, END], [], False),
+        ([ADD._replace(is_in_transaction=False)], [], False),
+        ([ADD._replace(verb="UPDATE")], [], False),
+    ],
+)
+def test_the_other_may_have_added_rows_that_nobody_reads(earlier, later, is_covered):
+    covered = list_covered([HELD], [*earlier, BLOCKED], [ADD, END], later)
+    assert covered == ([2] if is_covered else [])
 
 
 @pytest.mark.parametrize(
@@ -142,6 +163,9 @@ LOG = writes("log")
         ([reads("a")], [writes("a", has_waited=True)], [LOG, LOG, LOG], []),
         ([writes("log", is_in_transaction=True)], [reads("a")], [LOG, END, LOG], [2]),
         ([HELD], [reads("a")], [LOG, END, LOG], []),  # the commit shows its earlier write
+        ([HELD], [reads("a")], [HELD, HELD, HELD, END], [2]),
+        ([HELD], [reads("a"), LOG], [HELD, HELD, HELD, END], []),
+        ([HELD], [reads("a")], [HELD, HELD._replace(verb="LOCK"), HELD, END], []),
     ],
 )
 def test_a_pause_is_covered_amid_unrelated_writes(before, passed, after, pauses):

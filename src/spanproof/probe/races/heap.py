@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import sys
 from collections import defaultdict
+from collections.abc import Callable
 from typing import Any, Final
 
 # What the hooks look for in a server. A test's objects are of many more classes.
@@ -24,6 +25,9 @@ _OF_SERVERS: Final = {
     },
 }
 
+Remember = Callable[[str, Callable[[], Any]], Any]
+"""Returns what the first fork of a server has got from the function, for a name."""
+
 
 class Heap:
     """All objects at one moment, or only those that are given.
@@ -42,15 +46,25 @@ class Heap:
             self._by_class[id(type(one))].append(one)
 
     @classmethod
-    def of_server(cls) -> Heap:
+    def of_server(cls, remember: Remember) -> Heap:
         """Only for a fork. It counts no references to other objects, and so copies none of them.
 
         It keeps alive what `detach` may take from these: their attributes, and a session's objects.
+
+        The search takes longer with each class, and most have no instance. An instance would be one
+        more reference to its class, so the forks `remember` how many each has without any.
         """
         gc.unfreeze()
         names = [(module, name) for module in _OF_SERVERS for name in _OF_SERVERS[module]]
         classes = {id(kind): kind for pair in names for kind in _list_classes(*pair)}
-        found = [one for one in gc.get_referrers(*classes.values()) if id(type(one)) in classes]
+        counts = {key: sys.getrefcount(kind) for key, kind in classes.items()}
+
+        def count_unused() -> dict[int, int]:
+            used = {id(type(one)) for one in _list_instances(classes)}
+            return {key: count for key, count in counts.items() if key not in used}
+
+        unused = remember("classes", count_unused)
+        found = _list_instances({k: classes[k] for k in classes if counts[k] != unused.get(k)})
         owners = [*found]
         for session in cls(found).find("sqlalchemy.orm", "Session"):
             owners += getattr(session, "identity_map", {}).values()
@@ -63,6 +77,11 @@ class Heap:
 
     def clear(self) -> None:
         self._by_class.clear()
+
+
+def _list_instances(classes: dict[int, type]) -> list[Any]:
+    """The classes are given by their ids."""
+    return [one for one in gc.get_referrers(*classes.values()) if id(type(one)) in classes]
 
 
 def _list_classes(module: str, name: str) -> list[type]:

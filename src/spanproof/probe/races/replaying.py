@@ -25,7 +25,7 @@ from .copies.folder import describe_full_disk
 from .copies.postgres_clients import ServerError
 from .copies.snapshots import Snapshots
 from .copies.uncommitted import read_uncommitted
-from .heap import Heap
+from .heap import Heap, Remember
 from .hooks import caches, django, files, instances, sqlalchemy, threads
 from .mocks import Attributes, remove_mocks
 from .model import NAMES, NotReplayedError, Race, Setup
@@ -114,7 +114,7 @@ def open_stage(
     owner: int,
     ask_program: Callable[..., Any],
     snapshots: Snapshots | None = None,
-    remember: files.Remember | None = None,
+    remember: Remember | None = None,
 ) -> Iterator[Stage]:
     """It has no functions yet. Input on the descriptor `owner` ends any run with EOFError."""
     for hooks in (threads, caches, django, sqlalchemy):

@@ -7,7 +7,8 @@ import re
 import sys
 from collections.abc import Iterable
 from contextvars import ContextVar
-from functools import lru_cache
+from functools import cache, lru_cache
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from ..files import APPLICATION, USER, find_installed
@@ -42,6 +43,7 @@ _PLUMBING: Final = ("django/db/", "sqlalchemy/", "asgiref/", "redis/", "django/c
 _DISPATCHERS: Final = ("django/core/handlers/", "flask/app.py")
 _OF_TESTS: Final = r"/(?:unittest/mock|conftest|tests?|test_\w+|\w+_test)\.py$"
 _WORKER_FILE: Final = __file__.replace("steps.py", "worker.py")
+_GET_CODE, _GET_POSITION = attrgetter("f_code"), attrgetter("f_lasti")
 
 _TEST_RANK, _LIBRARY_RANK = APPLICATION + 1, APPLICATION + 2
 
@@ -126,10 +128,10 @@ class Stacks:
     def read(self) -> tuple[int, tuple[Frame, ...] | None]:
         """Return the number of the caller's stack and, the first time, that of `read_stack`."""
         frames = [*walk_frames(sys._getframe(1))]
-        key = waiting.get(), *[(id(frame.f_code), frame.f_lasti) for frame in frames]
+        key = waiting.get(), *map(id, map(_GET_CODE, frames)), *map(_GET_POSITION, frames)
         if (number := self._numbers.get(key)) is not None:
             return number, None
-        self._codes += (frame.f_code for frame in frames)
+        self._codes += map(_GET_CODE, frames)
         return self._numbers.setdefault(key, len(self._numbers)), read_stack()
 
 
@@ -151,7 +153,7 @@ def choose_place(stack: tuple[Frame, ...]) -> Frame:
     ranked: list[tuple[int, Frame]] = []
     for frame in stack:
         path = frame[0]
-        if find_installed(path).startswith(_DISPATCHERS) and ranked:
+        if _is_dispatcher(path) and ranked:
             break  # beyond the view is only middleware
         if _is_library(path) and rank_path(path) > APPLICATION:  # such as a generic view
             ranked.append((_LIBRARY_RANK, frame))
@@ -167,13 +169,24 @@ def list_callers(stack: tuple[Frame, ...]) -> tuple[Frame, ...]:
     callers = []
     for frame in stack:
         path = frame[0]
-        if find_installed(path).startswith(_DISPATCHERS):
+        if _is_dispatcher(path):
             break
         if _is_library(path) or rank_path(path) <= APPLICATION:
             callers.append(frame)
     return tuple(reversed(callers))
 
 
+@cache
+def _is_dispatcher(path: str) -> bool:
+    return find_installed(path).startswith(_DISPATCHERS)
+
+
+@cache
+def _is_of_tests(path: str) -> bool:
+    return bool(re.search(_OF_TESTS, path))
+
+
+@cache
 def _is_library(path: str) -> bool:
     """Return whether it is an installed file, other than those that only carry a statement."""
     installed = find_installed(path)
@@ -194,6 +207,6 @@ def _passes_on(frame: Frame) -> bool:
 def is_mocked(stack: tuple[Frame, ...]) -> bool:
     """Whether code outside the tests has called a mock or a test's function."""
     paths = [path for path, _, _ in stack]
-    first = next((n for n, path in enumerate(paths) if re.search(_OF_TESTS, path)), len(paths))
-    callers = (path for path in paths[first:] if not re.search(_OF_TESTS, path))
+    first = next((n for n, path in enumerate(paths) if _is_of_tests(path)), len(paths))
+    callers = (path for path in paths[first:] if not _is_of_tests(path))
     return any(rank_path(path) == USER for path in callers)

@@ -87,13 +87,13 @@ class PostgresCopy(Copy):
         self._refreshes: list[str] = []
         self._breaks_valid_constraint = False
         present = self._read_rows(list(self._relations))  # an earlier owner's, if it has had one
-        self._reload([name for name, rows in self._rows.items() if rows != present[name]])
+        loaded = self._reload([name for name, rows in self._rows.items() if rows != present[name]])
         for refresh in refreshes:
             with suppress(ServerError):  # it stays unpopulated, so a request that reads it fails
                 client.execute(refresh)
                 self._refreshes.append(refresh)
-        self._rows = self._read_rows(list(self._relations))  # as this connection writes them
-        self._versions = self._read_versions(list(self._relations))
+        self._rows |= self._read_rows(loaded, loaded)  # as this connection writes them
+        self._versions = self._read_first_versions(list(self._relations))
         self._written: list[str] = []
         self._objects = client.fetch(_OBJECTS)
         tables = frozenset(relation.table.name for relation in snapshot.relations)
@@ -120,7 +120,7 @@ class PostgresCopy(Copy):
 
     def restore(self, key_offset: int) -> None:
         names, self._written = self._written, []
-        self._versions.update(self._read_versions(self._reload(names)))
+        self._versions.update(self._read_first_versions(self._reload(names)))
         states = [
             (name, last + key_offset if last + 2 * key_offset < most else last, is_used)
             for name, most, last, is_used in self._sequences
@@ -156,25 +156,31 @@ class PostgresCopy(Copy):
         return bool(self._client.fetch(query))
 
     def _read_rows(self, names: list[str], used: list[str] | None = None) -> dict[str, list[str]]:
-        """`used` are those of them that have rows, if that is known."""
+        """`used` are those of them that may have rows, if that is known."""
         used = list_used(self._client, names) if used is None else used
         expressions = (self._relations[name].select_rows() for name in used)
         return {name: [] for name in names} | dict(zip(used, evaluate(self._client, expressions)))
 
-    def _read_versions(self, names: list[str]) -> dict[str, str | None]:
+    def _read_first_versions(self, names: list[str]) -> dict[str, str | None]:
+        """Of tables that have their first rows."""
+        return self._read_versions(names, [name for name in names if self._rows[name]])
+
+    def _read_versions(
+        self, names: list[str], used: list[str] | None = None
+    ) -> dict[str, str | None]:
         """A write changes a table's count or its rows' transaction ids. None means no rows."""
-        used = list_used(self._client, names)
+        used = list_used(self._client, names) if used is None else used
         version = "(SELECT count(*) || ' ' || sum(xmin::text::bigint) FROM ONLY {})"
         versions = evaluate(self._client, map(version.format, used))
         return dict.fromkeys(names) | dict(zip(used, versions))
 
-    def _reload(self, names: list[str]) -> list[str]:
-        """Give these tables their first rows again. Return all that have got them."""
+    def _reload(self, changed: list[str]) -> list[str]:
+        """Give these tables their first rows again, which all others have. Return those loaded."""
+        names = [*changed]
         for name in names:  # it grows: rows that refer to deleted ones must go too
             referrers = dict.fromkeys(self._relations[name].referrers)
             names.extend(own for own in referrers if own not in names and own in self._rows)
-        versions = self._read_versions([name for name in names if not self._rows[name]])
-        if names := [name for name in names if self._rows[name] or versions[name]]:
+        if names := [name for name in names if self._rows[name] or name in changed]:
             self._load(names)
         return names
 

@@ -65,11 +65,15 @@ _CATALOG_WRITE: Final = re.compile(
     r'\b(?:copy|delete from|into|truncate(?: table)?|update) (?:only )?(?:"?pg_catalog"? ?\. ?)?'
     rf'"?({_SHARED_CATALOGS})\b'
 )
+_IS_PLAIN: Final = re.compile(r"(?:SELECT|INSERT|UPDATE|DELETE) ")
+_ANY_NAME: Final = re.compile("|".join((*_FUNCTIONS, _SHARED_CATALOGS)))
 
 
 @lru_cache(1024)
 def find_in_statements(sql: str) -> str:
     """Return the first command, function or catalog by which it could, or ""."""
+    if _IS_PLAIN.match(sql) and ";" not in sql and not _ANY_NAME.search(sql.lower()):
+        return ""  # an ORM's statement has hundreds of names, and so is slow to outline
     return _find(sql, _OF_STATEMENTS, _CALL, _CATALOG_WRITE)
 
 

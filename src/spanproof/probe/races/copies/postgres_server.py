@@ -56,6 +56,7 @@ _SESSION_SETTINGS: Final = (
     "SET idle_in_transaction_session_timeout = 0",
     "SET default_transaction_read_only = off",
     "SET jit = off",
+    "SET plan_cache_mode = force_generic_plan",  # for the checks of foreign keys
 )
 # The application may switch to another role. Only the owners can connect in the first place.
 _EXTENSION_GRANTS: Final = f"""

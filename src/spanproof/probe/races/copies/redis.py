@@ -8,20 +8,20 @@ from __future__ import annotations
 import _socket
 import os
 import shutil
-from contextlib import ExitStack, closing
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager
 from importlib import import_module
 from typing import Any, Final
 
 from ..model import CACHE, NotReplayedError, Store
-from ..processes import fork, kill
 from ..reasons import TOO_LARGE
-from ..sandbox.system_calls import end_with_parent
 from ..stopwatch import Stopwatch
 from .base import BYTES_MAX, Copy, Route, check_local
 
 KEYS_MAX: Final = 10_000
 _START_SECONDS_MAX: Final = 10  # of the server's own time
 _REACHING_OUT: Final = ("MIGRATE", "REPLICAOF", "SLAVEOF", "CONFIG", "MODULE", "DEBUG")
+_UNTIL_END: Final = 'exec 3<&0; (read _ <&3; kill -9 $$) & exec "$@"'  # of its input
 
 
 Keys = list[tuple[bytes, int, bytes]]  # each with the milliseconds that it has left, and its dump
@@ -50,8 +50,7 @@ class RedisCopy(Copy):
                 "the requests use Redis, and no redis-server for a private copy is on the path",
                 "install redis-server, in the version of your server or a later one",
             )
-        cleanup.callback(kill, server := fork(lambda: _run_server(program, path, number)))
-        watch = Stopwatch(server)
+        watch = Stopwatch(cleanup.enter_context(_run_server(program, path, number)))
         self._client = self._library.Redis(unix_socket_path=path, db=number)
         while not _is_listening(path):
             if not watch.pause(_START_SECONDS_MAX, 0.005):
@@ -98,9 +97,23 @@ def _dump(client: Any) -> Keys:
     return [(key, max(left, 0), dump) for key, left, dump in found if dump and left not in (0, -2)]
 
 
-def _run_server(program: str, path: str, database: int) -> None:
-    end_with_parent()
+@contextmanager
+def _run_server(program: str, path: str, database: int) -> Iterator[int]:
+    """Yield its process. It ends with a pipe of ours, and so also if we are killed.
+
+    To fork a large application for it would take longer than the start itself.
+    """
     command = [program, "--port", "0", "--unixsocket", path, "--dir", os.path.dirname(path)]
     command += ["--save", "", "--databases", str(database + 1)]
     command += [word for name in _REACHING_OUT for word in ("--rename-command", name, "")]
-    os.execv(program, command)  # noqa: S606 - no shell is wanted
+    theirs, ours = os.pipe()
+    words, actions = ["sh", "-c", _UNTIL_END, "sh", *command], [(os.POSIX_SPAWN_DUP2, theirs, 0)]
+    try:
+        server = os.posix_spawn("/bin/sh", words, os.environ, file_actions=actions)
+    finally:
+        os.close(theirs)
+    try:
+        yield server
+    finally:
+        os.close(ours)
+        os.waitpid(server, 0)

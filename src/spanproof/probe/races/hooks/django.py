@@ -22,15 +22,16 @@ _BASE: Final = "django.db.backends.base.base"
 def warm_up(*, has_many_workers: bool = True) -> None:
     """Import what the first request would, so that not every worker has to.
 
-    To prepare `reverse` takes long, and few requests need it.
+    To prepare `reverse` and the templates takes long, and few requests need them.
     """
     if _BASE in sys.modules:
         with suppress(Exception):  # the request will raise it again, if it matters
             resolver = import_module("django.urls").get_resolver()
-            _ = resolver.reverse_dict if has_many_workers else resolver.url_patterns
+            _ = resolver.url_patterns
             for middleware in import_module("django.conf").settings.MIDDLEWARE:
                 import_module(middleware.rpartition(".")[0])
-            import_module("django.template").engines.all()
+            if has_many_workers:
+                _ = resolver.reverse_dict, import_module("django.template").engines.all()
 
 
 def detach(heap: Heap) -> None:

@@ -18,7 +18,7 @@ from typing import Any, Final
 
 from ..copies.folder import describe_full_disk
 from ..gate import Gate, replace
-from ..heap import Heap
+from ..heap import Heap, Remember
 from ..processes import read_file, write_file
 from ..reasons import TOO_LARGE
 
@@ -36,8 +36,6 @@ _FUNCTIONS: Final = {  # of `os`: whether it follows a link, and what it does to
     ("symlink",): (False, {"src": None, "dst": _CREATE}),
 }
 _OWN_MODULES: Final = ("posix", "os", "io", "_io", "builtins", "shutil")
-
-Remember = Callable[[Callable[[], set[str]]], set[str]]  # returns what any fork has got from it
 
 
 class _Mirror:
@@ -132,7 +130,7 @@ def find_aliases(heap: Heap, remember: Remember | None = None) -> list[tuple[dic
     def list_plain_modules() -> set[str]:
         return {name for name in [*sys.modules] if not list_names(_read_module(name))}
 
-    skipped = {*_OWN_MODULES, *(remember(list_plain_modules) if remember else ())}
+    skipped = {*_OWN_MODULES, *(remember("modules", list_plain_modules) if remember else ())}
     scopes = [_read_module(name) for name in [*sys.modules] if name not in skipped]
     scopes += map(vars, heap.find("logging", "FileHandler"))
     return [(scope, name) for scope in scopes for name in list_names(scope)]

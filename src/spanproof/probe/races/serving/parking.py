@@ -13,6 +13,7 @@ import io
 import os
 import signal
 import sys
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -163,11 +164,15 @@ def _stay(recording: Recording, program: Channel, dev: DevChannel) -> None:
     if visit is None:
         return
     dev.send(visit)
-    remember = None if recording.is_test else partial(shelf.remember, visit.writer)
+    remember = None if recording.is_test else partial(_remember, shelf, visit.writer)
     site = Site(isolation, snapshots, stores, dev, remember)
     while True:
         if (job := dev.receive()) and not _delegate(site, shelf, job):
             dev.send(Result(error=NotReplayedError(*_KILLED)))
+
+
+def _remember(shelf: Shelf, server: str, name: str, make: Callable[[], Any]) -> Any:
+    return shelf.remember((server, name), make)
 
 
 def _delegate(site: Site, shelf: Shelf, job: Job) -> bool:

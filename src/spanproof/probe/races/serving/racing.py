@@ -10,9 +10,8 @@ from typing import Final, NamedTuple
 
 from ..copies.postgres_clients import ServerError
 from ..copies.snapshots import Snapshots, ask_nobody
-from ..heap import Heap
+from ..heap import Heap, Remember
 from ..hooks import django
-from ..hooks.files import Remember
 from ..model import (
     CACHE,
     NAMES,
@@ -44,7 +43,7 @@ _GARBAGE_MAX: Final = 20_000  # new objects between two collections
 class Site(NamedTuple):
     """What a parked fork has. `stores` are those that its request has used.
 
-    `remember` is for what all forks of one server have in common. A test may have mocked that.
+    `remember` is for what all forks of one server have in common. Those of tests have none.
     """
 
     isolation: Isolation
@@ -57,7 +56,7 @@ class Site(NamedTuple):
 def do_jobs(site: Site, job: Job) -> None:
     """This one, and those that follow it for as long as they can use the same copies."""
     django.warm_up(has_many_workers=Origin.recording.is_test)
-    heap, stage = Heap() if Origin.recording.is_test else Heap.of_server(), None
+    heap, stage = Heap.of_server(site.remember) if site.remember else Heap(), None
     gc.freeze()
     gc.set_threshold(_GARBAGE_MAX)
     gc.enable()
