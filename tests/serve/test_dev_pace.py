@@ -68,12 +68,15 @@ def test_only_a_steady_stream_makes_new_traces_wait(gap, is_prompt):
     [
         (0, "", 2, "new"),
         (0, "", 13, "whole"),
-        (1, "", 2, "whole"),
+        (1, "", 2, "new"),
+        (1, "", 3, "whole"),
         (0, "is_ending", 2, "whole"),
         (0, "is_out_of_date", 2, "whole"),
     ],
 )
-def test_results_of_replays_seldom_have_all_requests_checked_again(version, flag, seconds, step):
+def test_a_costly_check_of_all_requests_waits_for_a_pause_and_not_for_replays(
+    version, flag, seconds, step
+):
     entries = [Entry(b"a", 0, 0, 0, version=1), Entry(b"b", 1, 1, 0, version=version)]
     opened = window.Window(0, entries, n_checked=1, n_seen=1, version=1)
     schedule = Schedule(is_watched=True)

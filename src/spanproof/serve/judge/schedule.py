@@ -23,6 +23,7 @@ _PAUSES: Final = {
     "new": ("new", 80, 8),
     "histories": ("histories", 8, 60),
     "due": ("whole", 4, 60),
+    "amid requests": ("whole", 15, 5),
     "no request": ("whole", 40, 15),
     "out of date": ("whole", 80, 45),
     "now and then": ("whole", 150, 60),
@@ -55,21 +56,22 @@ class Schedule:
         is_idle = not is_waiting and abs(now - window.arrival) >= _IDLE_NS
         pause = "out of date" if self.is_out_of_date else "now and then"
         if is_small or has_doubled or is_idle or self.is_over(pause, now):
-            if self.is_over("no request" if self._can_wait(window) else "due", now):
+            if self.is_over(self._choose_pause(window, is_idle=is_idle), now):
                 return "whole"
             if not self._is_watched:
                 return None
         has_new = window.n_seen < len(window.entries)
         return "new" if has_new and self.is_over("new", now) else None
 
-    def _can_wait(self, window: Window) -> bool:
-        """Return whether `dev` has stored no new request, but only results of its replays, say.
-
-        Those come one by one for minutes, and need the processors more than the other findings do.
-        """
-        if self.is_ending or self.is_out_of_date or not window.version or not window.n_checked:
-            return False
-        return not any(entry.version for entry in window.entries[window.n_checked :])
+    def _choose_pause(self, window: Window, *, is_idle: bool) -> str:
+        """Under `dev`, the application and its replays need the processors too."""
+        if not (window.version and window.n_checked):  # no probe's request has been checked
+            return "due"
+        if self.is_ending or self.is_out_of_date:
+            return "due"
+        if not any(entry.version for entry in window.entries[window.n_checked :]):
+            return "no request"  # the results of replays come one by one, for minutes
+        return "due" if is_idle else "amid requests"
 
     def is_over(self, pause: str, now: int) -> bool:
         return now not in self._pauses[pause]
