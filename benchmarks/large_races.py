@@ -3,10 +3,10 @@
     python benchmarks/run.py large_races
 
 pretix runs under gunicorn, on PostgreSQL and Redis, and leaves its tasks in Redis. A client sends
-24 writing requests to its API, one after the other, and then ends the server. The time runs from
-the first request until `dev` has ended. The baseline is an earlier release on the same data.
-The two take turns, and the median run of each counts. A run is stopped after 20 minutes, and the
-ratio is then a lower bound.
+24 writing requests to its API, one after the other, and then ends the server. The times run from
+the first request until the last pair has been raced, and until `dev` has made its report.
+The baseline is an earlier release on the same data. The two take turns, and the median run of each
+counts. A run is stopped after 20 minutes, and the ratio is then a lower bound.
 """
 
 from __future__ import annotations
@@ -88,6 +88,7 @@ class Outcome(NamedTuple):
     """`replay` is that check of the report. The times are in seconds."""
 
     in_all: float
+    until_raced: float
     until_race: float  # from the first request, so never less than from the race's own
     is_stopped: bool
     replay: dict
@@ -174,11 +175,13 @@ def _wait_for_server(port: int) -> None:
             time.sleep(0.2)
 
 
-def _follow_output(dev: subprocess.Popen, races: list[float]) -> None:
+def _follow_output(dev: subprocess.Popen, races: list[float], ends: list[float]) -> None:
     for line in dev.stderr:
         print(line, end="", file=sys.stderr)
         if re.search(r"\breplay\.\w+", line):
             races.append(time.perf_counter())
+        if "none is left" in line:
+            ends.append(time.perf_counter())
 
 
 def race_pretix(folder: Path, source: Path, seconds_max: float) -> Outcome:
@@ -189,11 +192,12 @@ def race_pretix(folder: Path, source: Path, seconds_max: float) -> Outcome:
     words = PYTHON, "-m", "spanproof", "dev", "--races", *addresses, "--json", "-o", "report.json"
     words += "--", *server, f"--bind=127.0.0.1:{port}"
     races: list[float] = []
+    ends: list[float] = []
     with _start_stores(folder) as environment:
         environment["PYTHONPATH"] = str(source)
         pipes = {"stdout": subprocess.DEVNULL, "stderr": subprocess.PIPE, "text": True}
         with subprocess.Popen(words, cwd=folder, env=environment, **pipes) as dev:
-            threading.Thread(target=_follow_output, args=(dev, races), daemon=True).start()
+            threading.Thread(target=_follow_output, args=(dev, races, ends), daemon=True).start()
             try:
                 _wait_for_server(port)
                 start = time.perf_counter()
@@ -207,7 +211,9 @@ def race_pretix(folder: Path, source: Path, seconds_max: float) -> Outcome:
                 dev.send_signal(signal.SIGTERM)  # a second one skips the replays
     checks = json.loads((folder / "report.json").read_text())["checks"]
     [replay] = (check for check in checks if check["check"] == "replay")
-    return Outcome(seconds, races[0] - start if races else math.inf, is_stopped, replay)
+    until_raced = ends[-1] - start if ends and not is_stopped else seconds
+    until_race = races[0] - start if races else math.inf
+    return Outcome(seconds, until_raced, until_race, is_stopped, replay)
 
 
 def _unpack_release(folder: Path) -> Path:
@@ -243,12 +249,19 @@ def large_races(_n_spans: int, repeats: int) -> None:
         assert own.replay["verdict"] == "holds", own.replay["reason"]
     own, base = map(_choose_median, zip(*runs, strict=True))
     pairs, base_pairs = (one.replay["covered"]["raced_pairs"] for one in (own, base))
+    over = "over " if base.is_stopped else ""
     row(
-        f"{len(WRITES)} writing requests of pretix, from the first until the report",
-        f"{own.in_all:.0f} s; {pairs} pairs; "
-        f"baseline {'over ' * base.is_stopped}{base.in_all:.0f} s; {base_pairs} pairs",
-        f"{base.in_all / own.in_all:.2f} × as fast as {RELEASE}",
+        f"{len(WRITES)} writing requests of pretix, from the first until all are raced",
+        f"{own.until_raced:.0f} s; {pairs} pairs; "
+        f"baseline {over}{base.until_raced:.0f} s; {base_pairs} pairs",
+        f"{base.until_raced / own.until_raced:.2f} × as fast as {RELEASE}",
         "≤ 300 s, and ≥ 4",
+    )
+    row(
+        "from the first of those requests until the report",
+        f"{own.in_all:.0f} s; baseline {over}{base.in_all:.0f} s",
+        f"{base.in_all / own.in_all:.2f} × as fast as {RELEASE}",
+        "≤ 300 s",
     )
     row(
         "from the first of those requests until the first proven race",

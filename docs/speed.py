@@ -314,8 +314,10 @@ SECTIONS: Final = (
             Row("dev_races", 4, "Peak disk, likewise; the stored spans grow until `--max-size`",
                 "the first half: {1}", _LARGE),
             Row("large_races", 0, "`dev --races` on 24 writing requests of pretix, from the first "
-                "until the report", "release 34c29b81: {2}, for {3}", FASTER, "{0}, for {1}"),
-            Row("large_races", 1, "From the first of those until the first proven race",
+                "until all are raced", "release 34c29b81: {2}, for {3}", FASTER, "{0}, for {1}"),
+            Row("large_races", 1, "From the first of those until the report",
+                "release 34c29b81: {1}"),
+            Row("large_races", 2, "From the first of those until the first proven race",
                 "release 34c29b81: {1}"),
         ),
         "The times of `assert_no_race` include creating and dropping the copy, on a PostgreSQL "
