@@ -5,12 +5,14 @@ import shutil
 import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from pathlib import Path
 
 import psycopg
 import pytest
 
 from spanproof.probe.races.copies import postgres_locks
+from spanproof.probe.races.copies.collection import Copies
 from spanproof.probe.races.copies.postgres_server import Original
 from spanproof.probe.races.copies.snapshots import ask_nobody
 from spanproof.probe.races.model import POSTGRESQL, Store
@@ -134,6 +136,32 @@ def test_a_truncate_after_the_snapshot_began_does_not_empty_it(login, applicatio
         assert read().rows == [['["1"]'], ['["2"]']]
         request.result()
     original.close()
+
+
+@pytest.mark.parametrize(
+    ("definition", "keys"),
+    [
+        ("SELECT 1", {("s.line", "cart")}),
+        ("CREATE VIEW lines AS SELECT * FROM s.line", None),
+        (
+            "CREATE TRIGGER t BEFORE UPDATE ON cart FOR EACH ROW "
+            "EXECUTE FUNCTION suppress_redundant_updates_trigger()",
+            None,
+        ),
+    ],
+)
+def test_a_copy_has_foreign_keys_only_if_nothing_else_links_its_tables(
+    login, application, definition, keys
+):
+    application.execute(
+        "CREATE TABLE cart (id int PRIMARY KEY); CREATE SCHEMA s;"
+        f"CREATE TABLE s.line (cart int REFERENCES cart); {definition}"
+    )
+    application.commit()
+    with ExitStack() as cleanup:
+        route = Copies(cleanup, ask_nobody, None).find_route(Store(POSTGRESQL, "psycopg", login))
+    assert route.foreign_keys == keys
+    assert route.tables >= {"s.line", "cart"}
 
 
 @pytest.fixture
