@@ -327,8 +327,8 @@ SECTIONS: Final = (
         "0.1 to 0.9 s before each request. Each request's time is the median of five runs. "
         "Python's full garbage collection is set to come in the same writing request with and "
         "without `--races`. Differences of 10 ms are within the noise. pretix has 154 tables, "
-        "and runs under gunicorn, on PostgreSQL and Redis. Its client does not pause, and each "
-        "version is timed once.",
+        "and runs under gunicorn, on PostgreSQL and Redis. Its client does not pause, and the "
+        "median of three runs of each version counts.",
     ),
 )  # fmt: skip
 
