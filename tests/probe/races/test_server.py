@@ -5,14 +5,14 @@ import shutil
 import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import closing
 from pathlib import Path
 
 import psycopg
 import pytest
 
 from spanproof.probe.races.copies import postgres_locks
-from spanproof.probe.races.copies.collection import Copies
+from spanproof.probe.races.copies.postgres import PostgresCopy
 from spanproof.probe.races.copies.postgres_server import Original
 from spanproof.probe.races.copies.snapshots import ask_nobody
 from spanproof.probe.races.model import POSTGRESQL, Store
@@ -138,16 +138,15 @@ def test_a_truncate_after_the_snapshot_began_does_not_empty_it(login, applicatio
     original.close()
 
 
+BUILT_IN = "suppress_redundant_updates_trigger()"
+
+
 @pytest.mark.parametrize(
     ("definition", "keys"),
     [
         ("SELECT 1", {("s.line", "cart")}),
         ("CREATE VIEW lines AS SELECT * FROM s.line", None),
-        (
-            "CREATE TRIGGER t BEFORE UPDATE ON cart FOR EACH ROW "
-            "EXECUTE FUNCTION suppress_redundant_updates_trigger()",
-            None,
-        ),
+        (f"CREATE TRIGGER t BEFORE UPDATE ON cart FOR EACH ROW EXECUTE FUNCTION {BUILT_IN}", None),
     ],
 )
 def test_a_copy_has_foreign_keys_only_if_nothing_else_links_its_tables(
@@ -158,10 +157,13 @@ def test_a_copy_has_foreign_keys_only_if_nothing_else_links_its_tables(
         f"CREATE TABLE s.line (cart int REFERENCES cart); {definition}"
     )
     application.commit()
-    with ExitStack() as cleanup:
-        route = Copies(cleanup, ask_nobody, None).find_route(Store(POSTGRESQL, "psycopg", login))
-    assert route.foreign_keys == keys
-    assert route.tables >= {"s.line", "cart"}
+    with closing(Original(Store(POSTGRESQL, "psycopg", login))) as original:
+        snapshot = original.begin_snapshot(ask_nobody)()
+        copy = PostgresCopy(original, original.create_copy(snapshot), snapshot)
+        copy.leave()
+        original.drop_copy()
+    assert copy.route.foreign_keys == keys
+    assert copy.route.tables >= {"s.line", "cart"}
 
 
 @pytest.fixture
