@@ -28,12 +28,14 @@ class PeriodReader:
         self._baselines: dict[tuple[int, int], _Messages | None] = {}  # None: it was sampled
 
     def read(self, periods: Periods, now: int) -> Recording | None:
-        """None if they have nothing. If either is too large, both are sampled alike."""
+        """None if nothing came before. If either is too large, both are sampled alike."""
         if (files := frozenset(self._reader.files.refresh().files)) != self._files:
             self._index, self._files = SpanIndex(self._task.directory, self._reader), files
         if periods.before not in self._baselines:
             self._baselines[periods.before] = self._read_whole(periods.before, now)
         before = self._baselines[periods.before]
+        if before == []:  # as in the first half minute of `dev`
+            return None
         during = None if before is None else self._read_whole(periods.during, now)
         if before is None or during is None:
             messages = Excerpt(self._reader, self._task, periods, now, self._index).read_messages()
