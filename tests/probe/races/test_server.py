@@ -13,6 +13,7 @@ import pytest
 
 from spanproof.probe.races.copies import postgres_locks
 from spanproof.probe.races.copies.postgres import PostgresCopy
+from spanproof.probe.races.copies.postgres_clients import connect
 from spanproof.probe.races.copies.postgres_server import Original
 from spanproof.probe.races.copies.snapshots import ask_nobody
 from spanproof.probe.races.model import POSTGRESQL, Store
@@ -205,3 +206,21 @@ def test_nothing_stays_on_a_pooled_connection(login, application, pooler, driver
     original.drop_copy()
     original.close()
     assert read_session() == before
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "asyncpg"])
+@pytest.mark.parametrize("is_pooled", [False, True])
+def test_a_statement_is_prepared_once_unless_others_get_the_session(
+    login, request, driver, is_pooled
+):
+    host = request.getfixturevalue("pooler") if is_pooled else login["host"]
+    parameters = {"host": host, "user": login["user"]}
+    with closing(connect(driver, parameters, "test", login["dbname"])) as client:
+        client.execute("CREATE TABLE seat (v int)", "INSERT INTO seat VALUES (1)")
+        client.begin_preparing()
+        assert client.fetch("SELECT v FROM seat") == [1]
+        client.execute("ALTER TABLE seat ALTER v TYPE text", "INSERT INTO seat VALUES ('b')")
+        assert client.fetch("SELECT v FROM seat") == ["1", "b"]
+        assert client.fetch(f"SELECT length('{'x' * 10**5}') v FROM seat") == [10**5] * 2
+        prepared = client.fetch("SELECT statement v FROM pg_prepared_statements")
+        assert sum("FROM seat" in statement for statement in prepared) == (0 if is_pooled else 1)

@@ -93,9 +93,10 @@ class PostgresCopy(Copy):
                 client.execute(refresh)
                 self._refreshes.append(refresh)
         self._rows |= self._read_rows(loaded, loaded)  # as this connection writes them
+        self._objects = client.fetch(_OBJECTS)
+        client.begin_preparing()  # what follows is repeated for each run
         self._versions = self._read_first_versions(list(self._relations))
         self._written: list[str] = []
-        self._objects = client.fetch(_OBJECTS)
         tables = frozenset(relation.table.name for relation in snapshot.relations)
         names = tables, frozenset(snapshot.routines)
         keys = None if self._triggers else _list_foreign_keys(snapshot)
@@ -225,20 +226,21 @@ class PostgresCopy(Copy):
 
         So one statement empties all the tables, and one fills them.
         """
-        emptied = names + self._logs
+        emptied, prepare = names + self._logs, self._client.prepare
         if sum(len(self._rows[name]) for name in names) > _DELETED_ROWS_MAX:
             emptying = f"TRUNCATE {', '.join(f'ONLY {name}' for name in names)} CASCADE"
             emptying += ";" + _combine([f"DELETE FROM ONLY {name}" for name in self._logs])
         else:
-            emptying = _combine([f"DELETE FROM ONLY {name}" for name in emptied])
+            emptying = prepare(_combine([f"DELETE FROM ONLY {name}" for name in emptied]))
         filled = (name for name in names if self._rows[name])
+        inserts = [_write_insert(self._relations[name], self._rows[name]) for name in filled]
         triggers = [(table, trigger) for table, trigger in self._triggers if table in emptied]
         self._client.execute(
             *(constraint.dropping for constraint in late),
             *(f"ALTER TABLE {table} DISABLE TRIGGER {trigger}" for table, trigger in triggers),
             "SET CONSTRAINTS ALL IMMEDIATE",
             emptying,
-            _combine([_write_insert(self._relations[name], self._rows[name]) for name in filled]),
+            prepare(_combine(inserts)),
             *(f"ALTER TABLE {table} ENABLE TRIGGER {trigger}" for table, trigger in triggers),
             *(constraint.adding for constraint in late),
             *self._refreshes,

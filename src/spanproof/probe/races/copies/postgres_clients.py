@@ -19,6 +19,8 @@ from .base import check_local
 DISK_FULL, LOCKED = "53100", "55P03"  # Source: PostgreSQL, "Error Codes"
 _STATE_FIELD: Final = ord("C")  # libpq's PG_DIAG_SQLSTATE
 _LOGIN_SECONDS_MAX: Final = 60
+_PREPARED_MAX: Final = 200
+_PREPARED_LENGTH_MAX: Final = 50_000  # a longer one is mostly data, and takes the server's memory
 
 
 class ServerError(Exception):
@@ -42,6 +44,7 @@ class Client:
 
     def __init__(self, connection: Any) -> None:
         self._connection = connection
+        self._prepared: dict[str, str] | None = None  # the names, by statement
 
     def execute(self, *statements: str) -> None:
         if statements:
@@ -50,7 +53,23 @@ class Client:
     def fetch(self, query: str) -> list[Any]:
         """Return the values of the column `v`. As JSON, they need none of a driver's adapters."""
         whole = f"SELECT coalesce(json_agg(q.v), '[]')::text FROM ({query}) q"
-        return json.loads(self._try(whole, has_value=True))
+        return json.loads(self._try(self.prepare(whole), has_value=True))
+
+    def begin_preparing(self) -> None:
+        """For a session of our own, whose statements take longer to plan than to run."""
+        self._prepared = None if self.is_pooled() else {}
+
+    def prepare(self, statement: str) -> str:
+        """Return a statement that does the same. The server plans it anew if a table changes."""
+        if self._prepared is None or len(statement) > _PREPARED_LENGTH_MAX:
+            return statement
+        if statement not in self._prepared:
+            if len(self._prepared) == _PREPARED_MAX:
+                return statement
+            name = f"spanproof_{len(self._prepared)}"
+            self.execute(f"PREPARE {name} AS {statement}")
+            self._prepared[statement] = name
+        return f"EXECUTE {self._prepared[statement]}"
 
     def find_address(self) -> Address:
         socket = _socket.socket(fileno=os.dup(self._find_descriptor()))
