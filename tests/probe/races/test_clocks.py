@@ -127,12 +127,14 @@ def test_an_assertion_has_the_real_time():
 # Own time
 
 
-def count_ticks(monkeypatch, *, busy_share=0.0, is_asleep=False, in_statement=False, n_quiet=10**6):
+def count_ticks(
+    monkeypatch, *, busy_share=0.0, is_asleep=False, in_statement=False, n_quiet=9999, n_noted=9999
+):
     """Return after how many ticks of 1 s the run is ended, or None if it survives 1,000."""
     state = SimpleNamespace(n=0)
     worker = SimpleNamespace(name="A", process=1, steps=[], running={0} if in_statement else set())
-    worker.may_run_freely = True
     worker.list_readers, worker.interrupt = lambda: {7: str}, tuple
+    worker.read_notes = lambda: state.n % n_noted == 0
     monkeypatch.setattr(stopwatch, "read_processor_seconds", lambda _: state.n * busy_share)
     for module in (stopwatch, monitoring):
         monkeypatch.setattr(module, "is_asleep", lambda _: is_asleep)
@@ -157,6 +159,7 @@ def count_ticks(monkeypatch, *, busy_share=0.0, is_asleep=False, in_statement=Fa
         ({"is_asleep": True, "n_quiet": 11}, 34),  # it polls
         ({"is_asleep": True, "in_statement": True}, 31),
         ({"is_asleep": True, "in_statement": True, "n_quiet": 30}, None),  # the server is starved
+        ({"is_asleep": True, "in_statement": True, "n_noted": 30}, None),  # with a leeway too
     ],
 )
 def test_a_run_is_ended_by_its_own_time(monkeypatch, worker, n_ticks):

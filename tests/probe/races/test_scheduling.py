@@ -9,10 +9,12 @@ A program is a text of words, each of which is a step:
     slow   a statement that takes longer than anybody's patience
 """
 
+import random
+
 import pytest
 from tests.support.race_worlds import make_answer, make_step
 
-from spanproof.probe.races.model import DEADLOCK, Change, Schedule, Start, name_other
+from spanproof.probe.races.model import DEADLOCK, Change, Leeway, Schedule, Start, name_other
 from spanproof.probe.races.scheduling import Scheduler
 
 pytestmark = pytest.mark.every_case
@@ -28,7 +30,8 @@ class Worker:
         self.words, self.machine, self.steps = program.split(), machine, machine.steps
         self.is_at_gate = self.has_begun = False
         self.next_step = self.answer = self.word = None
-        self.order, self.is_kept, self.unasked, self.n_free = Start(), False, [], 0
+        self.order, self.is_kept, self.unasked, self.leeway = Start(), False, [], Leeway()
+        self.visited, self.is_repeating, self.n_questions = set(), False, 0
         self.locks, self.running, self.sleeps, self.effects = set(), set(), [], []
         self.idle_seconds = self.n_ticks = 0
 
@@ -38,9 +41,15 @@ class Worker:
     def may_wait_in_postgres(self):
         return not self.machine.is_sqlite
 
-    def release(self, n_free=0):
+    def withdraw_leeway(self):
+        self.leeway = Leeway()
+
+    def read_notes(self):
+        return False
+
+    def release(self, leeway):
         assert self.is_at_gate
-        self.n_free = n_free if self.next_step else 0
+        self.leeway = leeway if self.next_step and self.machine.has_leeways else Leeway()
         if self.next_step:
             self.word = self.next_step.text
             self.running.add(len(self.steps))
@@ -65,9 +74,14 @@ class Worker:
         word = self.words.pop(0)
         self.locks = {ord(word[1])} if word[0] == "(" else set()
         self.next_step, self.is_at_gate = make_step(worker=self.name, text=word), True
-        if self.n_free:
+        self.is_repeating = word in self.visited
+        self.visited.add(word)
+        n_free, has_rival = self.leeway
+        if n_free and not (has_rival and (self.is_repeating or self.locks)):
             self.unasked.append(self.next_step)
-            self.release(self.n_free - 1)
+            self.release(Leeway(n_free - 1, has_rival))
+        else:
+            self.n_questions += 1
         return True
 
     def _finish(self, word):
@@ -94,7 +108,8 @@ class Worker:
 class Machine:
     """It stands for the monitor and for the copies."""
 
-    def __init__(self, *, is_sqlite=False, n_ticks_to_start=0):
+    def __init__(self, *, is_sqlite=False, n_ticks_to_start=0, has_leeways=True):
+        self.has_leeways = has_leeways
         self.is_sqlite, self.n_ticks_to_start = is_sqlite, n_ticks_to_start
         self.steps, self.owners, self.n_ticks, self.n_deadlocked_ticks = [], {}, 0, 0
 
@@ -217,6 +232,29 @@ def test_a_step_that_a_serial_run_repeats_too_is_no_polling():
 def test_a_long_sleep_counts_as_a_wait_but_a_slow_statement_does_not():
     assert show(play("~f w commit", "~f w", 1)) == "A:~f B:~f A:w A:commit B:w"
     assert show(play("r w", "slow w", 1)) == "A:r B:slow B:w A:w"
+
+
+def test_during_a_pause_the_second_asks_only_where_it_might_have_to_give_way():
+    def count_questions(program):
+        serial = [Machine().play("r w", program, Schedule(name)) for name in "AB"]
+        (machine := Machine()).play("r w", program, Schedule("A", 1), serial)
+        return machine.workers[1].n_questions
+
+    assert [*map(count_questions, ("a b c d", "a b a d", "a b (m d"))] == [1, 2, 2]
+
+
+@pytest.mark.parametrize("is_sqlite", [False, True])
+def test_a_leeway_changes_no_run(is_sqlite):
+    parts = "r", "s", "w", "(m", "(m (m", "+x w commit", "+y r +z commit", "?k w !k"
+    chance = random.Random(1)
+    for _ in range(200):
+        first, second = (" ".join(chance.choices(parts, k=3)) for _ in "AB")
+        pause = chance.randrange(len(first.split()))
+        asking, free = (
+            show(play(first, second, pause, is_sqlite=is_sqlite, has_leeways=has_leeways))
+            for has_leeways in (False, True)
+        )
+        assert free == asking
 
 
 def test_a_process_that_starts_slowly_keeps_its_turn():

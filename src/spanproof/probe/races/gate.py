@@ -15,8 +15,8 @@ from typing import Any, Final, NoReturn
 from .answers import read_line
 from .copies.base import Route
 from .copies.folder import describe_full_disk
-from .model import LOCK, WRITE, Access, Frame, NotReplayedError
-from .processes import Channel
+from .model import LOCK, WRITE, Access, Frame, Leeway, NotReplayedError
+from .processes import Channel, Mailbox
 from .reasons import LEAVES_REPLAY
 from .steps import Stacks, choose_place, name_error, read_stack
 
@@ -27,14 +27,18 @@ MOCK_IT: Final = "replace that call by a mock in this test; nothing may leave a 
 class Gate:
     """`locks` are the program's locks in memory. Each step says which of them are held."""
 
-    def __init__(self, name: str, channel: Channel, scratch: str, locks: list[Any]) -> None:
+    def __init__(
+        self, name: str, channel: Channel, mailbox: Mailbox, scratch: str, locks: list[Any]
+    ) -> None:
         self.name, self.scratch = name, scratch
         self.has_temporary_role = False
         self.connections: set[int] = set()  # for `warming.connect_early`
         self.before_run: list[Callable[[], None]] = []  # by which hooks forget the last one
         self.locks = Locks(locks)
-        self._channel, self._stacks, self._talking = channel, Stacks(), threading.RLock()
-        self._unsent: list[tuple[object, ...]] = []  # about the steps that it has not asked for
+        self.descriptors = channel.descriptor, mailbox.descriptor
+        self._channel, self._mailbox = channel, mailbox
+        self._stacks, self._talking = Stacks(), threading.RLock()
+        self._numbers: dict[object, int] = {}  # of the different steps that it has described
         self.begin_run(0)
 
     def begin_run(self, shift_ns: int) -> None:
@@ -42,7 +46,8 @@ class Gate:
         self.effects: list[str] = []
         self.crash: BaseException | None = None  # behind a 500
         self.has_request = self.has_written = False
-        self.n_steps = self._n_free = 0  # so many more it may take without asking
+        self.n_steps, self._leeway = 0, Leeway()
+        self._stacks.forget_visits()
         # Steps, by their place in the log: its last, and the one that loaded what it now saves.
         self.last_step: int | None = None
         self.loading_step: int | None = None
@@ -52,11 +57,11 @@ class Gate:
 
     def send(self, *message: object) -> None:
         with self._talking:
-            self._channel.send(self._add_unsent(message))
+            self._channel.send(message)
 
     def ask(self, *message: object) -> Any:
         with self._talking:
-            return self._channel.ask(*self._add_unsent(message))
+            return self._channel.ask(*message)
 
     def refuse(
         self, deed: str, hint: str = "", *, test_hint: str = MOCK_IT, kind: str = LEAVES_REPLAY
@@ -104,33 +109,44 @@ class Gate:
         """The same for a cache."""
         return self._run("command", verb, key, access, is_read)
 
-    def _add_unsent(self, message: tuple[object, ...]) -> list[tuple[object, ...]]:
-        messages, self._unsent = [*self._unsent, message], []
-        return messages
-
     def _begin_step(self, what: tuple[object, ...]) -> int:
-        """Return its place in the log. A stack must arrive before its number is used again."""
+        """Return its place in the log. Each step and each stack is described only once."""
         with self._talking:
-            if self._n_free and self.last_step is not None:
-                self._n_free, number = self._n_free - 1, self.last_step + 1
-                self._unsent.append((*what, self._stacks.read(), None))
+            stack = self._stacks.read()
+            is_again, n_known = self._stacks.visit(stack[0]), len(self._numbers)
+            known = self._numbers.setdefault((what, stack[0]), n_known)
+            step = "step", known, (*what, stack) if known == n_known else None
+            if self._may_go_on(is_again=is_again) and self._mailbox.offer(*step, None):
+                assert self.last_step is not None  # the leeway has come with a step
+                n_free, has_rival = self._leeway
+                number, self._leeway = self.last_step + 1, Leeway(n_free - 1, has_rival)
             else:
-                stack, held = self._stacks.read(), self.locks.list_held()
-                number, action, self._n_free = self.ask(*what, stack, held)
+                state = self.locks.list_held(), is_again
+                number, action, self._leeway = self.ask(*step, state)
                 self.has_written |= action in (WRITE, LOCK)
             self.n_steps, self.last_step = self.n_steps + 1, number
             return number
 
+    def _may_go_on(self, *, is_again: bool) -> bool:
+        """Return whether it can take its next step without asking."""
+        if not self._leeway.n_steps:
+            return False
+        if not self._leeway.has_rival:
+            return True
+        if is_again:  # it may be polling for the other's lock
+            return False
+        if self.locks.list_held():  # the other may hold its own copy of that lock
+            return False
+        return not self._mailbox.take()  # the supervisor has not withdrawn the leeway
+
     def _end_step(self, *message: object) -> None:
         with self._talking:
-            if self._n_free:
-                self._unsent.append(message)
-            else:
+            if not self._mailbox.offer(*message):
                 self.send(*message)
 
     @contextmanager
     def _run(self, *what: object) -> Iterator[None]:
-        """The supervisor makes a step of it, since its caches outlast a run."""
+        """The supervisor makes a `Step` of it, since its caches outlast a run."""
         number, error = self._begin_step(what), ""
         try:
             yield

@@ -23,12 +23,13 @@ from .model import (
     Access,
     Answer,
     Frame,
+    Leeway,
     NotReplayedError,
     Start,
     Step,
     Store,
 )
-from .processes import Channel, fork, kill, read_file, wait_for_input
+from .processes import Channel, Mailbox, fork, kill, read_file, wait_for_input
 from .sandbox.supervising import ForbiddenError, Guard, HeldCall
 from .sandbox.system_calls import call_kernel
 from .steps import choose_place, cut_stack, is_mocked, list_callers, read_sql
@@ -59,6 +60,7 @@ class Handle:
         self._guard: Guard | None = None
         self._routes: dict[str, Route] = {}  # by name
         self._origins: dict[int, _Origin] = {}  # by the number of a stack
+        self._described: dict[int, Step] = {}  # by the number that the worker has given each
         self.prepare([], Start())
 
     def prepare(self, steps: list[Step], order: Start) -> None:
@@ -67,19 +69,22 @@ class Handle:
         self.is_at_gate |= self.is_kept
         self.has_begun = self.is_kept = False
         self.next_step: Step | None = None
-        self.locks: set[int] = set()  # in memory, as of `next_step`
+        self.locks: set[int] = set()  # in memory, as of its latest step
+        self.is_repeating = False  # whether it has come to `next_step` by a loop
         self.running: set[int] = set()  # its steps that have not ended, by their place in the log
         self.sleeps: list[HeldCall] = []  # SQLite's, while it waits for a lock
         self.idle_seconds = 0.0
         self.unasked: list[Step] = []  # that it has taken freely, and the scheduler has not seen
-        self.may_run_freely = not self._setting.has_test_objects  # which need `has_written`
+        self._has_leeway = False
         self.answer: Answer | None = None
         self.effects: list[str] = []
 
     def start(self, function: Callable[[], object]) -> None:
         self._channel, theirs = Channel.make_pair()
-        self.process = fork(lambda: work(self.name, function, theirs, self._setting))
+        self._mailbox, mailbox = Mailbox.make_pair()
+        self.process = fork(lambda: work(self.name, function, theirs, mailbox, self._setting))
         theirs.close()
+        mailbox.close()
 
     def stop(self) -> int:
         """End it, if it still runs. Return its exit status."""
@@ -88,6 +93,7 @@ class Handle:
         process, self.process = self.process, 0
         status = kill(process)
         self._channel.close()
+        self._mailbox.close()
         if self._guard:
             self._guard.close()
         return status
@@ -100,15 +106,30 @@ class Handle:
             return {self._channel.descriptor: self._take_listener}
         return {self._guard.listener: self._decide, self._channel.descriptor: self._read}
 
-    def release(self, n_free: int = 0) -> None:
-        """Let it pass the gate. It may take so many further steps without asking."""
+    def release(self, leeway: Leeway) -> None:
+        """Let it pass the gate."""
         if not self.next_step:
             self._reply(self.order)
         else:
-            n_free = min(n_free, _FREE_STEPS_MAX) if self.may_run_freely else 0
-            self._reply((len(self.steps), self.next_step.action, n_free))
+            n_max = 0 if self._setting.has_test_objects else _FREE_STEPS_MAX  # for `has_written`
+            leeway = Leeway(min(leeway.n_steps, n_max), leeway.has_rival)
+            self._has_leeway = bool(leeway.n_steps)
+            self._reply((len(self.steps), self.next_step.action, leeway))
             self._log(self.next_step)
         self.is_at_gate, self.has_begun, self.next_step = False, True, None
+
+    def withdraw_leeway(self) -> None:
+        """Make it ask for its next step, unless it is just about to note that one."""
+        if self._has_leeway:
+            self._has_leeway = False
+            self._mailbox.offer()
+
+    def read_notes(self) -> bool:
+        """Learn which steps it has taken and ended without asking. Return whether there are any."""
+        notes = self._mailbox.take() if self.process else []
+        for kind, *values in notes:
+            self._take_message(kind, values)
+        return bool(notes)
 
     def wake(self) -> None:
         while self._guard and self.sleeps:
@@ -159,29 +180,27 @@ class Handle:
 
     def _read(self) -> None:
         try:
-            messages = self._channel.receive()
+            kind, *values = self._channel.receive()
         except EOFError:
             status = self.stop()
             cause = signal.strsignal(-status) if status < 0 else f"exit status {status}"
             raise NotReplayedError(f"the process of {self.name} ended ({cause})") from None
-        self.idle_seconds = 0
-        for kind, *values in messages:
-            self._take_message(kind, values)
+        self.read_notes()  # which came before
+        self._take_message(kind, values)
 
     def _take_message(self, kind: str, values: list[Any]) -> None:
+        self.idle_seconds = 0
         if kind == "refusal":
             raise values[0]
         if kind == "ready":
             self.is_at_gate, self._thread = True, values[0]
-        elif kind in ("statement", "command"):
-            self._take_step(kind, *values)
+        elif kind == "step":
+            self._take_step(*values)
         elif kind == "loaded":
             values[0].load()
             self._setting.connections.update(values[1])
         elif kind == "done":
-            number, error, n_steps = values
-            self.running.discard(number)
-            self.steps[number] = self.steps[number]._replace(error=error, loaded_before=n_steps)
+            self._end_step(*values)
         elif kind == "connect":
             self._connect(*values)
         elif kind == "connected" and self._guard and values[0]:
@@ -189,16 +208,29 @@ class Handle:
         elif kind == "answer":
             self._take_answer(*values)
 
-    def _take_step(self, kind: str, *values: Any) -> None:
-        """Its last values are its stack, and the locks that it holds if it asks for the step."""
-        describe: Any = self._describe_statement if kind == "statement" else self._describe_command
-        *what, stack, locks = values
-        step = describe(*what, self._find_origin(*stack))
-        if locks is None:
+    def _take_step(
+        self, number: int, description: tuple[Any, ...] | None, state: tuple[set[int], bool] | None
+    ) -> None:
+        """A step has a `description` the first time, and a `state` if the worker asks for it."""
+        if description:
+            kind, *what, stack = description
+            describe: Any = (
+                self._describe_command if kind == "command" else self._describe_statement
+            )
+            self._described[number] = describe(*what, self._find_origin(*stack))
+        step = self._described[number]
+        if state is None:
             self.unasked.append(step)
+            self.locks = set()  # or it would have asked, if there is a rival
             self._log(step)
         else:
-            self.is_at_gate, self.next_step, self.locks = True, step, locks
+            self.is_at_gate, self.next_step = True, step
+            self.locks, self.is_repeating = state
+
+    def _end_step(self, place: int, error: str, n_steps: int) -> None:
+        self.running.discard(place)
+        if error or n_steps:
+            self.steps[place] = self.steps[place]._replace(error=error, loaded_before=n_steps)
 
     def _log(self, step: Step) -> None:
         self.running.add(len(self.steps))

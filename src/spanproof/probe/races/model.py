@@ -216,6 +216,13 @@ class Schedule(NamedTuple):
     pause: int | None = None
 
 
+class Leeway(NamedTuple):
+    """How many further steps a worker may take without asking, and whether the other has begun."""
+
+    n_steps: int = 0
+    has_rival: bool = False
+
+
 class Start(NamedTuple):
     """What a worker is told when it may begin.
 

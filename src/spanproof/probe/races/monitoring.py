@@ -11,7 +11,7 @@ from .handles import Handle
 from .model import NAMES, NotReplayedError
 from .processes import wait_for_input
 from .reasons import LEAVES_REPLAY, TOO_SLOW
-from .stopwatch import TICK_SECONDS, Stopwatch, is_asleep
+from .stopwatch import Stopwatch, is_asleep
 
 RUN_SECONDS_MAX = 30  # of the workers' own time, and of waiting for one statement
 STEPS_MAX: Final = 5000
@@ -57,11 +57,12 @@ class Monitor:
             raise NotReplayedError(
                 deed, test_hint=MOCK_IT, kind=LEAVES_REPLAY, workers=(active.name,)
             )
-        self._count_time(active, 0 if ready else seconds)
+        has_news = bool(ready) or active.read_notes()
+        self._count_time(active, 0 if has_news else seconds)
         self._check_limits(active)
         for descriptor in ready:
             readers[descriptor]()
-        return bool(ready)
+        return has_news
 
     def measure_seconds(self) -> float:
         """Return the own time of the run's workers, without their waits for statements."""
@@ -79,8 +80,6 @@ class Monitor:
             self._watches[active.name].note_tick(quiet_seconds)
         elif self.is_asleep(active):
             self._silent_seconds += quiet_seconds
-            # If it runs freely, it may as well be sleeping between statements. Let it tell us.
-            active.may_run_freely &= quiet_seconds < TICK_SECONDS
 
     def _check_limits(self, active: Handle) -> None:
         if len(active.steps) > STEPS_MAX:

@@ -17,6 +17,7 @@ from typing import Any, Final
 from ..system import Held, read_clock
 
 _HEADER_BYTES: Final = 8
+_NOTE_BYTES_MAX: Final = 2**16
 _SILENCE: Final = "ignore", re.compile(".* is multi-threaded"), DeprecationWarning, None, 0
 
 
@@ -63,6 +64,41 @@ class Channel:
         if len(data) < n_bytes:
             raise EOFError
         return data
+
+
+class Mailbox:
+    """One end of a pair of sockets, for messages that wake nobody. No call waits.
+
+    A message arrives whole or not at all. Source: unix(7), SOCK_SEQPACKET.
+    """
+
+    def __init__(self, socket: _socket.socket) -> None:
+        socket.settimeout(0)
+        self._socket, self.descriptor = socket, socket.fileno()
+
+    @classmethod
+    def make_pair(cls) -> tuple[Mailbox, Mailbox]:
+        one, other = _socket.socketpair(_socket.AF_UNIX, _socket.SOCK_SEQPACKET)
+        return cls(one), cls(other)
+
+    def offer(self, *message: object) -> bool:
+        """Return False if it is too large, if too many are unread, or if nobody listens."""
+        data = pickle.dumps(message)
+        try:
+            return len(data) <= _NOTE_BYTES_MAX and bool(self._socket.send(data))
+        except OSError:
+            return False
+
+    def take(self) -> list[Any]:
+        """Return those that have come since the last call."""
+        messages = []
+        with suppress(OSError):  # there is no further one
+            while data := self._socket.recv(_NOTE_BYTES_MAX):
+                messages.append(pickle.loads(data))  # noqa: S301 - from a fork of this process
+        return messages
+
+    def close(self) -> None:
+        self._socket.close()
 
 
 def fork(main: Callable[[], object]) -> int:

@@ -9,7 +9,9 @@ states, which its `Handle` knows:
     ended          it has an `answer`
 
 `release` lets it pass the gate, and adds its step to the log. To ask costs as much as a query. So
-while nothing could stop it, it may take further steps freely, and report them later.
+while the other does not run, it gets a `Leeway`: it takes further steps freely, and leaves a note
+of each, which wakes nobody. It still asks for a step at which it might have to give way. It loses
+its leeway before it counts as blocked, since it must then stop as soon as it can go on.
 
 SQLite does not block, but sleeps and tries again. The sandbox holds such a sleep until we `wake`
 the worker, which has no other effect.
@@ -31,14 +33,13 @@ from typing import Final
 
 from .copies.collection import Copies
 from .handles import Handle
-from .model import NAMES, Answer, Change, Outcome, Run, Schedule, Step
+from .model import NAMES, Answer, Change, Leeway, Outcome, Run, Schedule, Step
 from .monitoring import STEPS_MAX, Monitor
 from .stopwatch import TICK_SECONDS
 
 _TICK_SECONDS: Final = 0.003  # between two questions to the database
-_LONG_TICK_SECONDS: Final = (
-    TICK_SECONDS  # between two looks at the limits, if nobody can block the worker
-)
+_BUSY_TICK_SECONDS: Final = 0.012  # between two looks at a worker that keeps leaving notes
+_LONG_TICK_SECONDS: Final = TICK_SECONDS  # between two looks at the limits, if nobody can block it
 
 
 class Scheduler:
@@ -108,6 +109,7 @@ class Scheduler:
     def _take_turn(self, worker: Handle, pause: int | None = None) -> None:
         """Let it run until it ends, has to wait for the other, or has taken `pause` steps."""
         worker.wake()
+        self._count_unasked(worker)  # of its last turn
         n_steps = 0  # in this turn
         while self._wait_until_stopped(worker) and not worker.answer:
             n_steps += self._count_unasked(worker)
@@ -124,7 +126,7 @@ class Scheduler:
             # first, or the order of the two statements would be left to chance.
             if rival := self._find_rival(worker):
                 self._wait_until_stopped(rival)
-            worker.release(0 if rival else STEPS_MAX if pause is None else pause - n_steps)
+            worker.release(_choose_leeway(rival, STEPS_MAX if pause is None else pause - n_steps))
 
     def _count_unasked(self, worker: Handle) -> int:
         steps, worker.unasked = worker.unasked, []
@@ -140,6 +142,8 @@ class Scheduler:
         if not has_its_locks:
             return True
         if not n_steps:  # each turn allows one more try, or two that poll would never go on
+            return False
+        if not worker.is_repeating:  # to poll, it needs a loop
             return False
         # A loop that polls for a lock shows once it has sent one step more often than is usual.
         return self._n_sent[_identify(step)] > self._n_usual[_identify(step)]
@@ -160,11 +164,14 @@ class Scheduler:
 
     def _wait_until_stopped(self, worker: Handle) -> bool:
         """Wait until it is at the gate or has ended. Return False if the other blocks it first."""
+        tick = _TICK_SECONDS
         while not (worker.is_at_gate or worker.answer):
             if not self._find_rival(worker):  # nobody can block it
                 worker.wake()
                 self._monitor.serve(worker, _LONG_TICK_SECONDS)
-            elif self._is_blocked(worker):
+            elif self._monitor.serve(worker, tick):  # something still happens
+                tick = min(2 * tick, _BUSY_TICK_SECONDS)
+            elif self._is_blocked(worker, tick) and not worker.read_notes():
                 self._mark_as_blocked(worker)
                 return False
         # The locks of a process that has ended last until the database server notices.
@@ -177,12 +184,11 @@ class Scheduler:
         for number in worker.running:
             self._steps[number] = self._steps[number]._replace(has_waited=True, was_blocked=True)
 
-    def _is_blocked(self, worker: Handle) -> bool:
-        """Watch a running worker for one tick. Return whether it is known to wait for the other."""
-        if self._monitor.serve(worker, _TICK_SECONDS):  # something still happens
-            return False
+    def _is_blocked(self, worker: Handle, quiet_seconds: float) -> bool:
+        """Return whether a worker that has been quiet for so long waits for the other."""
         if not worker.has_begun:  # its process is still starting
             return False
+        worker.withdraw_leeway()
         is_asleep = self._monitor.is_asleep(worker)
         if is_asleep and worker.may_wait_in_postgres() and self._copies.is_blocking(worker.process):
             return True
@@ -191,7 +197,7 @@ class Scheduler:
         # For a wait that nothing reports, such as for a file's lock, only time can tell. A
         # statement that is merely slow does not count, and neither does work in Python.
         if not self._is_in_statement(worker) and is_asleep:
-            worker.idle_seconds += _TICK_SECONDS
+            worker.idle_seconds += quiet_seconds
         return worker.idle_seconds > self._patience_seconds
 
     def _is_in_statement(self, worker: Handle) -> bool:
@@ -220,6 +226,15 @@ class Scheduler:
         answers = {worker.name: worker.answer for worker in self._workers if worker.answer}
         effects = sorted(effect for worker in self._workers for effect in worker.effects)
         return Outcome(answers, tuple(effects), self._copies.read_changes())
+
+
+def _choose_leeway(rival: Handle | None, n_steps: int) -> Leeway:
+    """Return that of a worker which has so many steps until its pause."""
+    if not rival:
+        return Leeway(n_steps)
+    if rival.running or not rival.is_at_gate:  # any step may unblock it
+        return Leeway()
+    return Leeway(n_steps, has_rival=True)
 
 
 def _identify(step: Step) -> object:

@@ -40,7 +40,7 @@ from .hooks import (
 )
 from .mocks import Attributes, set_attributes
 from .model import Answer, NotReplayedError, Start
-from .processes import Channel, read_file
+from .processes import Channel, Mailbox, read_file
 from .sandbox.confining import confine
 from .sandbox.inheritance import replace_descriptors
 from .sandbox.system_calls import end_with_parent
@@ -74,19 +74,21 @@ class Setting(NamedTuple):
         return f"{self.folder}/stack-{process}"
 
 
-def work(name: str, function: Callable[[], object], channel: Channel, setting: Setting) -> None:
+def work(
+    name: str, function: Callable[[], object], channel: Channel, mailbox: Mailbox, setting: Setting
+) -> None:
     """It calls the function whenever the supervisor replies with a `Start`."""
-    gate = Gate(name, channel, setting.scratch, setting.locks)
+    gate = Gate(name, channel, mailbox, setting.scratch, setting.locks)
     loaded = None if setting.is_warm else Loaded.begin()
     with _report_errors(gate):
-        _enter_sandbox(channel, setting)
+        _enter_sandbox(gate, channel, setting)
         stack_file = os.open(setting.name_stack_file(os.getpid()), os.O_WRONLY | os.O_CREAT, 0o600)
         faulthandler.register(STACK_SIGNAL, stack_file, all_threads=False, chain=True)
         tempfile.tempdir = os.environ["TMPDIR"] = f"{setting.scratch}/temporary"
         ImportWatcher(_HOOKS, lambda library, module: _HOOKS[library](module, gate)).start()
         threads.restart(setting.heap)
         connect_early(setting.heap, setting.connections)
-        serve = partial(_serve, function, gate, channel, setting, loaded)
+        serve = partial(_serve, function, gate, setting, loaded)
         if setting.needs_thread:
             gate.locks.idle.add(threading.get_ident())
             thread = threading.Thread(target=serve, daemon=False)
@@ -107,11 +109,7 @@ def _report_errors(gate: Gate) -> Iterator[None]:
 
 
 def _serve(
-    function: Callable[[], object],
-    gate: Gate,
-    channel: Channel,
-    setting: Setting,
-    loaded: Loaded | None,
+    function: Callable[[], object], gate: Gate, setting: Setting, loaded: Loaded | None
 ) -> None:
     with _report_errors(gate):
         start = gate.ask("ready", threading.get_native_id())  # another run may have been going on
@@ -129,7 +127,7 @@ def _serve(
             # What it has left behind would belong to the data of this run, or hold up the other.
             can_go_on = setting.is_kept and has_ended and not gate.locks.list_held()
             if not (can_go_on := can_go_on and _list_open_files() <= own_files):
-                _release_locks(channel)
+                _release_locks(gate)
             start = gate.ask("answer", answer, gate.effects, can_go_on)
 
 
@@ -171,11 +169,11 @@ def describe_own_failure() -> NotReplayedError:
     return describe_full_disk(sys.exc_info()[1]) or failure
 
 
-def _enter_sandbox(channel: Channel, setting: Setting) -> None:
+def _enter_sandbox(gate: Gate, channel: Channel, setting: Setting) -> None:
     send = partial(channel.socket.sendmsg, [b"."])
     try:
         end_with_parent()
-        replace_descriptors({channel.descriptor, setting.trap}, setting.trap)
+        replace_descriptors({*gate.descriptors, setting.trap}, setting.trap)
         listener = confine(setting.folder, channel.descriptor)
     except OSError as error:
         send()
@@ -187,10 +185,10 @@ def _enter_sandbox(channel: Channel, setting: Setting) -> None:
     os.close(listener)
 
 
-def _release_locks(channel: Channel) -> None:
+def _release_locks(gate: Gate) -> None:
     """Close all connections and files, so that the other worker need not wait for our end."""
     for descriptor in map(int, posix.listdir("/proc/self/fd")):
-        if descriptor != channel.descriptor:
+        if descriptor not in gate.descriptors:
             posix.closerange(descriptor, descriptor + 1)
 
 

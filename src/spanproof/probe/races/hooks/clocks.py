@@ -14,6 +14,7 @@ import re
 import time
 from collections.abc import Callable
 from ctypes import c_ssize_t, c_void_p, py_object
+from functools import lru_cache
 from typing import Any, Final
 
 from ...system import Held
@@ -87,8 +88,8 @@ def shift_statement(statement: Any, route: Route | None, shift_ns: int) -> Any:
     """Return it with that shift added wherever it reads the clock of its database."""
     if not (shift_ns and route and isinstance(statement, str)):
         return statement
-    if not any(word in statement.lower() for word in ("now", "timestamp", "current_date")):
-        return statement  # most are long, and the pattern is slow
+    if not _reads_clock(statement, route.system):
+        return statement
     amount = f"'{shift_ns / 1e9:+.6f} seconds'"
     pattern, shift = (
         (_OF_SQLITE, _shift_sqlite) if route.system == SQLITE else (_OF_POSTGRES, _shift)
@@ -96,6 +97,16 @@ def shift_statement(statement: Any, route: Route | None, shift_ns: int) -> Any:
     return pattern.sub(
         lambda match: shift(match[0], amount) if match["now"] else match[0], statement
     )
+
+
+@lru_cache(1024)
+def _reads_clock(statement: str, system: str) -> bool:
+    """Most statements are long and do not, and the pattern is slow."""
+    lowered = statement.lower()
+    if not any(word in lowered for word in ("now", "timestamp", "current_date")):
+        return False
+    pattern = _OF_SQLITE if system == SQLITE else _OF_POSTGRES
+    return any(match["now"] for match in pattern.finditer(statement))
 
 
 def _shift(now: str, amount: str) -> str:
