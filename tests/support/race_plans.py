@@ -6,6 +6,8 @@ from spanproof.findings.replays import WRONG_ROWS, Proof, Row
 from spanproof.probe.races.model import Change
 from spanproof.probe.races.serving.messages import WSGI, Request, Result, Visit
 from spanproof.serve.dev.races import following
+from spanproof.serve.dev.races.planning import Planner
+from spanproof.serve.dev.races.tasks import Candidate, Purpose
 
 ROW = {"name": "old", "fee": "30", "plan": "basic", "last_seen": "2030-01-01 10:00:00"}
 LATER = "2030-01-01 11:00:00"
@@ -71,3 +73,49 @@ def accept_proofs(monkeypatch):
 
     monkeypatch.setattr(following, "write_proof", write_proof)
     monkeypatch.setattr(following, "describe_overwrite", lambda proof, *_: f"also {proof.gist}")
+
+
+class Application:
+    """Plays the forks. A request writes if it is given changes, and then makes them each time."""
+
+    def __init__(self):
+        self.has_memory = True
+        self.planner = Planner(lambda: self.has_memory)
+        self.sent, self.done, self._changes = [], [], {}
+
+    def send(self, route, *changes, version=1, **fields):
+        fields.setdefault("writes", ("UPDATE member",) if changes else ())
+        self.sent.append(candidate := Candidate(make_visit(route, **fields), version))
+        self._changes[candidate] = changes
+        obstacle = self.planner.add(candidate)
+        self._release()
+        return obstacle
+
+    def work(self, does_apply=lambda _task: True, **fields):
+        """Run all tasks. Return the pairs among them, each as the paths of its two requests."""
+        n_before = len(self.done)
+        while task := self.planner.take(None, []):
+            assert task.host.is_parked
+            assert task.host is task.first
+            self.done.append(task)
+            result = Result((), self._changes[task.first], does_apply=does_apply(task), **fields)
+            self.planner.finish(task, result)
+            self._release()
+        pairs = [task for task in self.done[n_before:] if task.purpose is Purpose.PAIR]
+        return [f"{t.first.visit.request.path} {t.second.visit.request.path}" for t in pairs]
+
+    def use(self, *arguments, **fields):
+        """Send a request, and wait for its tasks."""
+        self.send(*arguments, **fields)
+        return self.work()
+
+    def list_purposes(self):
+        return [task.purpose for task in self.done]
+
+    def list_forks(self):
+        return [sent.visit.request.path for sent in self.sent if sent.is_parked]
+
+    def _release(self):
+        for candidate in self.planner.list_unneeded():
+            assert candidate.is_parked
+            assert self.planner.drop(candidate) == []
