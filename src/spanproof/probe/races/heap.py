@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable
 from typing import Any, Final
+
+from .addresses import find_objects
 
 # What the hooks look for in a server. A test's objects are of many more classes.
 _OF_SERVERS: Final = {
@@ -50,21 +52,11 @@ class Heap:
         """Only for a fork. It counts no references to other objects, and so copies none of them.
 
         It keeps alive what `detach` may take from these: their attributes, and a session's objects.
-
-        The search takes longer with each class, and most have no instance. An instance would be one
-        more reference to its class, so the forks `remember` how many each has without any.
         """
         gc.unfreeze()
         names = [(module, name) for module in _OF_SERVERS for name in _OF_SERVERS[module]]
         classes = {id(kind): kind for pair in names for kind in _list_classes(*pair)}
-        counts = {key: sys.getrefcount(kind) for key, kind in classes.items()}
-
-        def count_unused() -> dict[int, int]:
-            used = {id(type(one)) for one in _list_instances(classes)}
-            return {key: count for key, count in counts.items() if key not in used}
-
-        unused = remember("classes", count_unused)
-        found = _list_instances({k: classes[k] for k in classes if counts[k] != unused.get(k)})
+        found = _recall_instances(classes, remember)
         owners = [*found]
         for session in cls(found).find("sqlalchemy.orm", "Session"):
             owners += getattr(session, "identity_map", {}).values()
@@ -77,6 +69,31 @@ class Heap:
 
     def clear(self) -> None:
         self._by_class.clear()
+
+
+def _recall_instances(classes: dict[int, type], remember: Remember) -> list[Any]:
+    """Return their instances, if possible without a search. The classes are given by their ids.
+
+    An instance is one more reference to its class. So two forks in which the classes have the same
+    numbers of references have equally many instances. Most are at the same addresses, and those
+    that a fork makes anew, such as the locks of `threading`, are among its youngest objects.
+    """
+    counts = {key: sys.getrefcount(kind) for key, kind in classes.items()}
+
+    def count_unused() -> dict[int, int]:
+        used = {id(type(one)) for one in _list_instances(classes)}
+        return {key: count for key, count in counts.items() if key not in used}
+
+    def search() -> list[Any]:
+        """It takes longer with each class, and most have no instance."""
+        unused = remember("classes", count_unused)
+        return _list_instances({k: classes[k] for k in classes if counts[k] != unused.get(k)})
+
+    known = remember(f"instances {counts}", lambda: {id(one): id(type(one)) for one in search()})
+    young = (one for one in gc.get_objects(0) if id(type(one)) in classes)
+    found = [*{id(one): one for one in (*find_objects(known), *young)}.values()]
+    is_complete = Counter(id(type(one)) for one in found) == Counter(known.values())
+    return found if is_complete else search()
 
 
 def _list_instances(classes: dict[int, type]) -> list[Any]:

@@ -14,6 +14,7 @@ import shutil
 import sys
 import threading
 from collections.abc import Callable
+from itertools import takewhile
 from typing import Any, Final
 
 from ..copies.folder import describe_full_disk
@@ -119,7 +120,7 @@ def find_aliases(heap: Heap, remember: Remember | None = None) -> list[tuple[dic
     """Return where the functions have other names, as after `from os import remove`.
 
     To look through all modules, a fork must copy most of its memory. So the forks of one server
-    can `remember` those modules in which the first has found nothing.
+    `remember` where the first has found any, and its last module, after which they go on.
     """
     functions = [getattr(os, name) for names in _FUNCTIONS for name in names]
     wanted = set(map(id, (*functions, os.open, io.open, shutil.rmtree)))
@@ -127,18 +128,20 @@ def find_aliases(heap: Heap, remember: Remember | None = None) -> list[tuple[dic
     def list_names(scope: dict[str, Any]) -> list[str]:
         return [name for name in scope if id(scope[name]) in wanted]
 
-    def list_plain_modules() -> set[str]:
-        return {name for name in [*sys.modules] if not list_names(_read_module(name))}
+    def survey_modules() -> tuple[str, list[str]]:
+        names = [*sys.modules]
+        return names[-1], [name for name in names if list_names(_read_module(name))]
 
-    skipped = {*_OWN_MODULES, *(remember("modules", list_plain_modules) if remember else ())}
-    scopes = [_read_module(name) for name in [*sys.modules] if name not in skipped]
+    last, names = remember("modules", survey_modules) if remember else ("", [])
+    names = [*names, *takewhile(last.__ne__, reversed(sys.modules))]
+    scopes = [_read_module(name) for name in dict.fromkeys(names) if name not in _OWN_MODULES]
     scopes += map(vars, heap.find("logging", "FileHandler"))
     return [(scope, name) for scope in scopes for name in list_names(scope)]
 
 
 def _read_module(name: str) -> dict[str, Any]:
     """Any other object in its place could run code."""
-    return vars(module) if type(module := sys.modules[name]) is type(os) else {}
+    return vars(module) if type(module := sys.modules.get(name)) is type(os) else {}
 
 
 def redirect_files(gate: Gate, private: str, aliases: list[tuple[dict[str, Any], str]]) -> None:
