@@ -18,6 +18,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from random import Random
 from typing import Any
 
 from earlier_probes import EARLIER, unpack_probe
@@ -131,7 +132,8 @@ def _compare_with_official(spool: NodeSpool, way: str, repeats: int) -> None:
     with ThreadingHTTPServer(("127.0.0.1", 0), _Discarding) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         endpoint = f"http://127.0.0.1:{server.server_port}/v1/traces"
-        rounds = [_time_servers(spool, way, endpoint, kinds) for _ in range(repeats + 1)]
+        chance = Random(0)
+        rounds = [_time_servers(spool, way, endpoint, kinds, chance) for _ in range(repeats + 1)]
         server.shutdown()
     n_queries = 21 * N_REQUESTS * N_TURNS * len(rounds)
     assert min(_take_queries(spool), _Discarding.n_queries) >= n_queries
@@ -160,20 +162,25 @@ def _compare(rounds: list[list[float]], other: int) -> Ratio:
 
 
 def _time_servers(
-    spool: NodeSpool, way: str, endpoint: str, kinds: list[dict[str, Any]]
+    spool: NodeSpool, way: str, endpoint: str, kinds: list[dict[str, Any]], chance: Random
 ) -> list[float]:
-    """Processor seconds for a request: alone, with the probe, the official packages, `EARLIER`."""
+    """Processor seconds for a request: alone, with the probe, the official packages, `EARLIER`.
+
+    The order is random, since two copies of one probe differ by their places in a fixed one.
+    """
     with ExitStack() as stack:
-        ports = [
-            stack.enter_context(spool.serve("node", "timed.cjs", way, url, **options))[1]
-            for url, options in zip(("", "", endpoint, ""), kinds, strict=False)
-        ]
-        for port in ports:
+        ports = {}  # by the number of the kind
+        for n in chance.sample(range(len(kinds)), len(kinds)):
+            words = "node", "timed.cjs", way, ("", "", endpoint, "")[n]
+            ports[n] = stack.enter_context(spool.serve(*words, **kinds[n]))[1]
+        for port in ports.values():
             _time_pages(port, N_WARMING)
-        starts = {port: float(send(port, "/time")[1]) for port in ports}
-        for port in ports * N_TURNS:
-            _time_pages(port)
-        return [(float(send(p, "/time")[1]) - starts[p]) / (N_TURNS * N_REQUESTS) for p in ports]
+        starts = {n: float(send(port, "/time")[1]) for n, port in ports.items()}
+        for _ in range(N_TURNS):
+            for port in chance.sample([*ports.values()], len(ports)):
+                _time_pages(port)
+        seconds = {n: float(send(port, "/time")[1]) - starts[n] for n, port in ports.items()}
+        return [seconds[n] / (N_TURNS * N_REQUESTS) for n in sorted(seconds)]
 
 
 @contextmanager
