@@ -278,24 +278,25 @@ SECTIONS: Final = (
         (
             Row("probe", 0, "Processor time added to a Django request of 21 queries",
                 "by the official instrumentation and exporter: {1}", LONGER, "{0}, to {2}"),
-            Row("probe", 4, "A Django request that loads 10,000 objects", "without the probe: {1}",
+            Row("probe", 6, "A Django request that loads 10,000 objects", "without the probe: {1}",
                 LONGER),
             Row("probe", 1, "Start an empty Python process", "without the probe: {1}", LONGER,
                 "{0}, or {2} more"),
             Row("probe", 2, "Start Python and set up Django", "without the probe: {1}", LONGER,
                 "{0}, or {2} more"),
-            Row("probe", 5, "From a request to its finding, with two busy processes for each core",
+            Row("probe", 7, "From a request to its finding, with two busy processes for each core",
                 "on an idle machine: {1}", LONGER),
             Row("node_probe", 0, "Processor time added to an Express request of 21 queries by pg",
                 "by the official instrumentations and exporter: {1}", LONGER, "{0}, to {2}"),
-            Row("node_probe", 1, "The same by Kysely", "likewise: {1}", LONGER, "{0}, to {2}"),
-            Row("node_probe", 2, "A page of 21 queries by Drizzle, under `next dev`",
+            Row("node_probe", 2, "The same by Kysely", "likewise: {1}", LONGER, "{0}, to {2}"),
+            Row("node_probe", 4, "A page of 21 queries by Drizzle, under `next dev`",
                 "without the probe: {1}", LONGER),
         ),
         "The Django request is that of `examples/dev`, on SQLite. The last three rows are for "
         "Node 24 and PostgreSQL, after 20 requests. Processor time is that of the "
         "application's process; `dev` receives and checks the spans in others. The compared "
-        "processes take turns of five requests. The times of a start are the best of 101.",
+        "processes take turns of five requests. The times of a start are the best of 101. For "
+        "Node, their order is random, and the median of 15 rounds counts.",
     ),
     Section(
         "Races",
@@ -328,7 +329,7 @@ SECTIONS: Final = (
         "Python's full garbage collection is set to come in the same writing request with and "
         "without `--races`. Differences of 10 ms are within the noise. pretix has 154 tables, "
         "and runs under gunicorn, on PostgreSQL and Redis. Its client does not pause, and the "
-        "median of three runs of each version counts.",
+        "median of five runs of each version counts.",
     ),
 )  # fmt: skip
 
