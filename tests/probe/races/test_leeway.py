@@ -51,9 +51,10 @@ def test_beside_a_rival_it_asks_in_a_loop_but_not_on_a_new_line(talk):
 
 def test_a_recursion_is_a_loop(talk):
     def retry(n_left):
-        return [does_ask(talk), *retry(n_left - 1)] if n_left else []
+        has_asked = does_ask(talk)
+        return [has_asked, *retry(n_left - 1)] if n_left else [has_asked]
 
-    assert retry(4) == [True, False, True, True]
+    assert retry(3) == [True, False, True, True]
 
 
 def test_the_next_run_repeats_nothing_and_describes_nothing_again(talk):

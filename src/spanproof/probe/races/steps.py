@@ -124,24 +124,23 @@ class Stacks:
     def __init__(self) -> None:
         self._numbers: dict[object, int] = {}
         self._codes: list[object] = []  # so that no other gets one of their ids
-        self._calls: list[frozenset[object]] = []  # of each stack, by its number
-        self._visited: set[frozenset[object]] = set()
+        self._lines: list[frozenset[Frame]] = []  # of each stack, by its number
+        self._visited: set[frozenset[Frame]] = set()
 
     def read(self) -> tuple[int, tuple[Frame, ...] | None]:
         """Return the number of the caller's stack and, the first time, that of `read_stack`."""
         frames = [*walk_frames(sys._getframe(1))]
-        codes, positions = (*map(id, map(_GET_CODE, frames)),), (*map(_GET_POSITION, frames),)
-        key = waiting.get(), codes, positions
+        key = waiting.get(), *map(id, map(_GET_CODE, frames)), *map(_GET_POSITION, frames)
         if (number := self._numbers.get(key)) is not None:
             return number, None
         self._codes += map(_GET_CODE, frames)
-        self._calls.append(frozenset((*waiting.get(), *zip(codes, positions))))
-        return self._numbers.setdefault(key, len(self._numbers)), read_stack()
+        self._lines.append(frozenset(stack := read_stack()))
+        return self._numbers.setdefault(key, len(self._numbers)), stack
 
     def visit(self, number: int) -> bool:
-        """Return whether the run has been at these calls before, in a loop or a recursion."""
-        is_again = self._calls[number] in self._visited
-        self._visited.add(self._calls[number])
+        """Return whether the run has been at these lines before, in a loop or a recursion."""
+        is_again = self._lines[number] in self._visited
+        self._visited.add(self._lines[number])
         return is_again
 
     def forget_visits(self) -> None:
