@@ -80,3 +80,17 @@ def test_odd_searches_and_addresses_lead_somewhere(live):
         settle(page)
         assert page.inner_text(".period") == period
         assert not page.get_by_role("alert").count()
+
+
+def test_an_endpoint_that_blocks_its_server_is_no_long_poll(page, tmp_path):
+    block = {"attributes": [{"key": "spanproof.blocked_loop.ms", "value": {"intValue": 600}}]}
+    since = (time.time_ns() - T0) // 10**6 - 20_000
+    spans = [
+        span(1, "web", (since, since + 17_000), trace=1, kind=2, name="GET /news"),
+        span(2, "web", (since, since + 17_000), trace=2, kind=2, name="GET /sum", events=[block]),
+    ]
+    with running_server(tmp_path) as server, closing(page):
+        assert server.post("/v1/traces", write_lines(spans), "application/json")[0] == 200
+        page.goto(f"http://127.0.0.1:{server.http}/#/endpoints")
+        expect(page.locator("[aria-label='entry points'] .name")).to_have_text(["web · GET /sum"])
+        expect(page.locator("[aria-label=waits] .name")).to_have_text(["web · GET /news"])

@@ -27,6 +27,7 @@ const PARTS = {
   "outgoing calls": "made outside any request, or after a trace lost its context",
   waits: "long polls and streams, whose duration is no latency",
 };
+const BLOCKED = "pattern.blocked_server";
 
 /** @param {Doc.EndpointRow} row */
 function isCall({ kind }) {
@@ -37,10 +38,12 @@ function isCall({ kind }) {
  * The calls of a service that serves nothing, such as a browser or a load generator, are entries.
  * @param {Doc.EndpointRow} row
  * @param {Set<string>} serving services
+ * @param {Doc.Card[]} cards that name it
  * @returns {string}
  */
-function findPart(row, serving) {
-  if (row.is_waiting) return "waits";
+function findPart(row, serving, cards) {
+  // What blocks its server is no long poll, however long it takes on a busy machine.
+  if (row.is_waiting && !cards.some((card) => card.code === BLOCKED)) return "waits";
   if (isCall(row) && serving.has(row.service)) return "outgoing calls";
   return row.roots ? "entry points" : "inner endpoints";
 }
@@ -103,7 +106,7 @@ export async function showEndpoints(context) {
     const rows = endpoints.filter(
       (row) => (!service || row.service === service) && matches(listSearched(row)),
     );
-    const byPart = groupBy(rows, (row) => findPart(row, serving));
+    const byPart = groupBy(rows, (row) => findPart(row, serving, listCards(context, row)));
     for (const { name, table, section } of parts) {
       section.hidden = !byPart.has(name);
       table.show(byPart.get(name) ?? []);
@@ -123,19 +126,29 @@ export async function showEndpoints(context) {
 }
 
 /**
+ * The findings to fix that name an endpoint.
+ * @param {Context} context
+ * @param {Doc.EndpointRow} row
+ */
+function listCards({ feed }, { service, operation }) {
+  return (feed.latest?.cards ?? []).filter(
+    (card) => isToFix(card) && card.service === service && card.operation === operation,
+  );
+}
+
+/**
  * With the findings that name it. Its own view has all that occur in its requests.
  * @param {Context} context
  * @param {Doc.EndpointRow} row
  */
-function drawEndpoint({ feed }, { service, operation }) {
+function drawEndpoint(context, row) {
+  const { service, operation } = row;
   const link = {
     class: "quiet covering",
     href: addressOf("endpoint", { service, operation }),
     "data-row": true,
   };
-  const cards = (feed.latest?.cards ?? []).filter(
-    (card) => isToFix(card) && card.service === service && card.operation === operation,
-  );
+  const cards = listCards(context, row);
   const kinds = [...groupBy(cards, (card) => card.flag).values()].map(([card, ...others]) => {
     const href = others.length
       ? addressOf("findings", { id: [card, ...others].map(({ id }) => id).join() })
