@@ -61,7 +61,11 @@ def list_versions(project: Path, path: str) -> list[SourceFile]:
         current = _read_lines(project, place.path, read_change_time(status), status.st_size)
     except OSError:
         return []
-    if (versions := _find_versions(file))[-1:] != [current]:
+    versions = _find_versions(file)
+    # While an editor saves a file, it can be empty and still have the time of its last version.
+    if not status.st_size and versions and versions[-1].changed_ns == current.changed_ns:
+        return versions.copy()
+    if versions[-1:] != [current]:
         versions[:] = [*versions[1 - _VERSIONS_MAX :], current]
     return versions.copy()
 
