@@ -95,6 +95,7 @@ GROUPS: Final = {
         "docs/reference/speed": "Speed",
         "docs/reference/probe": "The probe of dev",
         "docs/reference/node-probe": "The probe for Node",
+        "docs/reference/probe-attributes": "What the probes record",
         "docs/reference/replay": "Replays of races",
         "docs/reference/replay-dev": "Replays under dev",
         "docs/reference/record": "What record sees",

@@ -61,6 +61,10 @@ DJANGO = {
         "use tags.all() at", None, ("all()", "FIX"),
         ('*one.tags.values_list("id", flat=True)', "tag.id for tag in one.tags.all()"),
     ),
+    "prefetch_is_there": (
+        "ignores the prefetch", None,
+        ('("tags")', '("tags"); return [[tag.id for tag in one.tags.all()] for one in books]'),
+    ),
     "column": ('add "year" to only()', None, ('"name"', '"name", "year"')),
     "lookup": (
         "in_bulk", 1, ("Author.objects.get(pk=n)", "found[n]"),
@@ -96,10 +100,6 @@ SQLALCHEMY = {
     "base_class": ("build the query here", None, ("load_all()", "query.order_by(Book.id).FIX")),
     "column": ("undefer(Author.life)", None, ("all()", "FIX")),
     "expired": ("expire_on_commit=False", None, ("books =", "session().FIX; books =")),
-    "lookup": (
-        "id.in_(ids)", 1, ("session().get(Book, n)", "found[n]"),
-        ("return", "found = {b.id: b for b in Book.query.filter(Book.id.in_(range(7)))}; return"),
-    ),
     "own_count": (
         "func.count() and group_by()", 1, ("Book.query.filter_by(author_id=n).count()", "found[n]"),
         ("return", ("key = Book.author_id; "
@@ -295,6 +295,15 @@ def test_a_count_below_a_relation_is_annotated_in_its_prefetch(project):
     after = rewrite(project, {"count_below": [("book_set.count()", "n_book"), (".all()", code)]})
     assert after["count_below"] == [2, project.before["count_below"][1]]
     assert (finding["fix"]["expected_queries"], "diff" in finding["fix"]) == (2, False)
+
+
+@only_django
+def test_each_return_that_begins_the_same_query_is_edited(project):
+    finding = find(project, "twin_returns")
+    assert finding["help"].endswith("and to those that other branches return")
+    assert 'filter(year=0).select_related("author")' in finding["fix"]["diff"]
+    assert "other branches" not in find(project, "one_of_two")["help"]
+    assert "Tag.objects.all().select" not in find(project, "one_of_two")["fix"]["diff"]
 
 
 @only_django

@@ -3,6 +3,7 @@
 import re
 
 import pytest
+from tests.support.fixes import check_spool
 from tests.support.spools import CLIENT, list_pythons
 
 # `ask(NAME)` must have the loop that is marked with that name, or none.
@@ -47,6 +48,69 @@ async def main(n=2):
 
 asyncio.run(main())
 """
+
+
+# `ask(NAME)` must be told the loop that is marked with that name.
+NESTED = """
+import asyncio, sqlite3, weakref
+
+database = sqlite3.connect(":memory:")
+
+def ask(name, n):
+    database.execute(f"SELECT {name} FROM (SELECT 1 AS {name}) WHERE 1 = ?", [n]).fetchall()
+
+def ask_twice(name, n):
+    for k in (0, 100):
+        ask(name, n + k)
+
+async def count(n):
+    for k in range(n):
+        yield k
+
+class Held:
+    pass
+
+async def main():
+    held = Held()
+    alive, names = weakref.ref(held), {n: str(n) for n in range(12)}
+    for n, _name in names.items():  # outer
+        for _ in range(3):
+            pass
+        for k in (0, 100):
+            ask("outer", n + k)
+    del held
+    assert alive() is None, "the probe keeps a variable's value"
+    for n in (0, 100):
+        for k in range(12):  # inner
+            ask("inner", n + k)
+    for n in range(5):  # both
+        for k in range(12):
+            ask("both", 100 * n + k)
+    for n in range(4):
+        for k in range(12):  # few
+            ask("few", 100 * n + k)
+    for _ in "a":
+        async for n in count(12):  # middle
+            ask_twice("middle", n)
+
+asyncio.run(main())
+"""
+
+
+@pytest.mark.parametrize("python", list_pythons("oldest", "newest"))
+def test_of_nested_loops_the_outermost_long_one_is_named(probe, python, tmp_path):
+    (tmp_path / "main.py").write_text(NESTED)
+    status, _out, errors = probe.run("main.py", python=python)
+    assert status == 0, errors
+    marks = {line.partition("# ")[2]: n for n, line in enumerate(NESTED.splitlines(), 1)}
+    del marks[""]
+    named = {
+        finding.evidence["call"].split()[1]: frame.line
+        for finding in check_spool(probe, only="pattern.n_plus_one").findings
+        for frame in finding.frames
+        if frame.label == "the loop"
+    }
+    assert named == marks
 
 
 @pytest.mark.parametrize("python", list_pythons("oldest", "newest"))

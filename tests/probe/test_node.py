@@ -62,7 +62,8 @@ class TestShop:
         }
 
     def test_a_query_of_a_library_does_not_get_the_line_of_next(self, shop):
-        assert list(map(get_place, shop.read_calls("/middleware"))) == [(None, 0)]
+        [(file, line)] = map(get_place, shop.read_calls("/middleware"))
+        assert (file.rpartition("node_modules/")[2], line) == ("sessions/index.js", 1)
 
     def test_a_query_has_the_current_conventions(self, shop):
         expected = {

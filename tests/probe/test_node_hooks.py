@@ -172,6 +172,5 @@ def test_only_work_that_stops_the_event_loop_is_named(node_probe):
         for span in node_probe.read_spans(SERVER)
         for event in span.get("events", ())
     ] == [(f"/{mark}", node_probe.find_mark(program, mark)) for mark in ("loop", "native", "child")]
-    assert (
-        Counter(span.get("spanproof.sampled") for span in node_probe.read_spans())["expected"] == 1
-    )
+    excused = [one for one in node_probe.read_spans() if one.get("spanproof.sampled") == "expected"]
+    assert Counter(one["name"] for one in excused) == {"hashing a password": 2, "loading code": 1}

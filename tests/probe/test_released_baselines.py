@@ -64,6 +64,7 @@ def assert_are_about(messages, *parts):
         pytest.param("routers.py", SECOND, (), marks=pytest.mark.thorough),
         pytest.param("plain.cjs", SECOND, (), marks=[needs_node, pytest.mark.thorough]),
         pytest.param("servers.py", SECOND, (), marks=pytest.mark.thorough),
+        pytest.param("endpoints.py", SECOND, (), marks=pytest.mark.thorough),
     ],
 )
 def test_an_unchanged_program_passes(tmp_path, program, release, unseen):
@@ -120,6 +121,25 @@ def test_the_frameworks_of_node_pass_until_they_have_a_new_bug(node_probe, relea
         "no teapot is left": ("no kettle", "no teapot"),
         "GET /stars/:book": ("/rate/", "/stars/"),
         '"elsewhere" does not exist': ("nowhere", "elsewhere"),
+    }
+    status, counting, _spared = run(*arguments, edits.values(), **node_probe.variables)
+    assert status == 1
+    assert_are_about(counting, *edits)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
+def test_renamed_endpoints_and_jobs_pass_until_they_have_a_new_bug(node_probe):
+    node_probe.require_node_22()
+    arguments = node_probe.project, "endpoints.cjs", f"endpoints-node.{SECOND}"
+    status, counting, spared = run(*arguments, **node_probe.variables)
+    assert (status, counting) == (0, [])
+    assert_are_about(spared, "no cup is left", "no stamp is left")
+
+    edits = {
+        "/costs/": ("prices", "costs"),
+        "/streets/": ("addresses", "streets"),
+        "no fork is left": ("no spoon", "no fork"),
     }
     status, counting, _spared = run(*arguments, edits.values(), **node_probe.variables)
     assert status == 1

@@ -141,6 +141,47 @@ def view():
             n_caught += 1
     print(n_caught)
 """,
+    # A later timeout could fall into the finalizer of such a generator, and would be lost there.
+    "the generators that a timeout leaves behind": """
+import gc, itertools, types
+
+def count_generators():
+    return sum(type(one) is types.GeneratorType and bool(one.gi_frame) for one in gc.get_objects(0))
+
+def view():
+    database, left = sqlite3.connect(":memory:"), set()
+    database.execute("SELECT 1")
+    gc.disable()
+    for nth in range(40):
+        steps = itertools.count()
+
+        def give_up(frame, event, _):  # where Python runs the handlers of signals
+            if frame.f_code.co_filename.endswith("guard.py") and event in ("call", "c_return"):
+                if next(steps) == nth:
+                    raise TimeoutError
+
+        gc.collect(0)
+        try:
+            sys.setprofile(give_up)
+            database.execute("SELECT 1")
+        except TimeoutError as error:
+            kept = error
+        sys.setprofile(None)
+        left.add(count_generators())
+    print(left)
+""",
+    "the modules that it has": """
+import time
+
+def view():
+    database = sqlite3.connect(":memory:")
+    database.execute("SELECT 1")
+    before, started = {*sys.modules}, time.monotonic()
+    while time.monotonic() < started + 0.3:  # long enough to be sampled
+        pass
+    database.execute("SELECT 1")
+    print({*sys.modules} - before)
+""",
 }
 
 

@@ -9,6 +9,7 @@ import re
 
 import pytest
 from tests.support.field_worlds import CLIENT, SERVER, host
+from tests.support.fixes import plan_for_dev
 from tests.support.judged_store import judged_store
 from tests.support.paths import ROOT
 from tests.support.request_worlds import Script, asks
@@ -17,10 +18,13 @@ from tests.support.viewer import read_documents
 
 import spanproof
 from spanproof import Harm, Severity, Verdict
-from spanproof.findings.harm import Rate
+from spanproof.findings.harm import Impact, Rate
+from spanproof.findings.standings import rank_kind, weigh_fault
+from spanproof.page.faults.titles import write_title
 from spanproof.report import json_report, junit
 from spanproof.report.fingerprints import RELEASED_CODES
 from spanproof.report.known import baseline_of
+from spanproof.report.run import follow_plan
 from spanproof.serve.judge import window
 from spanproof.serve.judge.messages import NewFinding
 from spanproof.topics.registry import BUILT_IN
@@ -65,6 +69,39 @@ def mixed():
         add_error(world, "cache", 503)
     add_error(world, "cart", 503, fails=True)
     return world
+
+
+def test_a_developer_gets_failures_first_and_loops_by_their_queries(tmp_path):
+    world = healthy()
+    add_loop(world, "slow", 40)
+    entry = world.add(WEB, "GET /long", SERVER, 3000, 40)
+    for nth in range(30):
+        asked = {"db.statement": f"SELECT a FROM {'ab'[nth % 2]} WHERE id = {nth}"}
+        world.add(WEB, "SELECT", CLIENT, 3000 + nth, 1, entry, asked)
+    add_error(world, "cart", 503, fails=True)
+    plan, recording = plan_for_dev(tmp_path, only="pattern,status"), world.table
+    report = follow_plan(plan, spanproof.Recording(recording))
+    titles = [write_title(fault.example) for fault in report.faults]
+    assert report.faults[0].example.code == ORIGIN
+    assert [title.gist for title in titles[1:]] == ["30 queries, such as", "12 ×"]
+    loops = (one for one in spanproof.check(recording).findings if one.code == LOOP)
+    assert next(loops).evidence["operation"] == "GET /slow"
+
+
+@pytest.mark.parametrize(("is_local", "order"), [(True, [0, 3, 1, 2, 4]), (False, [0, 1, 2, 3, 4])])
+def test_a_proven_race_leads(is_local, order):
+    codes = "replay.deadlock", "replay.wrong_rows", "pattern.sent_before_commit", ORIGIN, LOOP
+    abouts = [*map(BUILT_IN.about, codes)]
+    ranks = [rank_kind(about.harm, about, is_local=is_local) for about in abouts]
+    assert sorted(range(5), key=lambda nth: (ranks[nth], -nth)) == order
+
+
+@pytest.mark.parametrize(
+    ("n_repeats", "cost_ms", "weight_ms"), [(6, 1198, 60), (6, 1200, 600), (0, 1200, 600)]
+)
+def test_the_time_of_a_local_loop_counts_only_if_its_calls_are_slow(n_repeats, cost_ms, weight_ms):
+    impact = Impact(cost_ns=cost_ms * 10**6, n_repeats=n_repeats)
+    assert weigh_fault(LOOP, Harm.TIME_LOST, impact, 2, is_local=True) == weight_ms * 10**6
 
 
 def test_all_forms_and_the_server_show_the_same_faults_worst_first(tmp_path):

@@ -8,13 +8,28 @@ import pytest
 from tests.support.fixes import plan_for_dev
 
 import spanproof
+from spanproof.findings.fixes import Fix
 from spanproof.findings.frames import CodeFrame
+from spanproof.findings.spans import SourceLine
 from spanproof.recording import Recording
+from spanproof.report.diffs import add_diff
 from spanproof.report.project.excerpts import clean_line, read_frame
 from spanproof.report.run import follow_plan
 
 IGNORE = "spanproof: ignore[pattern.n_plus_one]"
 LATER_NS = 4 * 10**18
+INSTALLED = (
+    "venv/site-packages/x.py",
+    ".venv/site-packages/shop/views.py",
+    "../elsewhere/dist-packages/shop/templates/mail.txt",
+    "node_modules/.pnpm/cms@1/node_modules/@team/cms/list.js",
+)
+NOT_SHOWN = (
+    "venv/site-packages/django/db/utils.py",
+    "venv/site-packages/shop/.secret.py",
+    "venv/site-packages/shop/keys.json",
+    "node_modules/.cache/list.js",
+)
 
 
 def write_loop(file, path, line):
@@ -43,7 +58,7 @@ def check(project, path, line=1):
 def project(tmp_path):
     folder = tmp_path / "app"
     names = "views.py .env .env.py .git/hook.py data.json notes.txt templates/mail.txt ../other.py"
-    for name in (*names.split(), "../app2/views.py", "venv/site-packages/x.py"):
+    for name in (*names.split(), "../app2/views.py", *INSTALLED, *NOT_SHOWN):
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text("the_content\n")
     links = {
@@ -52,6 +67,7 @@ def project(tmp_path):
         "env.py": ".env",
         "up": "..",
         "o.py": "o.py",
+        "venv/site-packages/out.py": "../../../other.py",
     }
     for name, target in links.items():
         (folder / name).symlink_to(target)
@@ -60,15 +76,26 @@ def project(tmp_path):
 
 
 @pytest.mark.parametrize("is_absolute", [False, True])
-def test_only_the_source_of_the_project_is_shown(project, is_absolute):
-    own = ["views.py", "in.py", "templates/mail.txt", "up/app/views.py"]
+def test_only_the_source_of_the_project_and_of_installed_applications_is_shown(
+    project, is_absolute
+):
+    own = ["views.py", "in.py", "templates/mail.txt", "up/app/views.py", *INSTALLED]
     others = ".env .env.py env.py .git/hook.py data.json notes.txt ../other.py out.py up/other.py"
-    others += " ../app2/views.py venv/site-packages/x.py pipe.py o.py missing.py a\0.py templates"
-    for name in (*own, *others.split()):
+    others += " ../app2/views.py pipe.py o.py missing.py a\0.py templates venv/site-packages/out.py"
+    others += " venv/site-packages/../../../other.py venv/site-packages/no.py"
+    for name in (*own, *others.split(), *NOT_SHOWN):
         report = check(project, f"{project}/{name}" if is_absolute else name)
         assert report.counts == {"pattern.n_plus_one": 1}
         assert ("1 | the_content" in report.text()) == (name in own), name
         assert bool(report.findings[0].excerpts) == (name in own), name
+
+
+@pytest.mark.parametrize("name", INSTALLED)
+def test_a_fix_in_an_installed_application_has_the_path_of_its_excerpt(project, name):
+    place = SourceLine(str((project / name).resolve()), 1)
+    fix, frame = add_diff(Fix(place, "", 0), project), read_frame(CodeFrame(*place), project, 0)
+    assert fix.place == frame.place
+    assert (fix.place.path == name) != name.startswith("..")
 
 
 def test_check_reads_no_source(project, monkeypatch):

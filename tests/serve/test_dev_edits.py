@@ -5,9 +5,11 @@ These tests are of the way from the probe to the terminal. `edits/` has those of
 
 import json
 import re
+import shutil
 
 import pytest
 from tests.support.helpdesk import running_helpdesk
+from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.thorough
 JOIN = "manage.py", "Ticket.objects.all()", 'Ticket.objects.select_related("author")'
@@ -151,7 +153,9 @@ def test_a_mute_lasts_until_it_is_undone_and_stays_out_of_the_project(tmp_path):
             lines.append(dev.visit("/board"))
             files, [card] = {*dev.folder.rglob("*")}, dev.list_cards()
             dev.set_state(card, state)
-            assert ("nothing left to fix; 1 muted\nmuted: " in dev.finish()) == (state == "muted")
+            text = dev.finish()  # a note on a busy machine may stand between these lines
+            for line in ("nothing left to fix; 1 muted\n", "\nmuted: "):
+                assert (line in text) == (state == "muted")
             assert {*dev.folder.rglob("*")} == files
             dev.edit(*UNRELATED)
     assert ["N+1" in line for line in lines] == [True, False, True]
@@ -168,3 +172,33 @@ def test_without_request_lines_a_change_has_its_own_and_all_fit_the_terminal(tmp
     assert "/board 200" not in dev.text
     assert max(map(len, dev.text.splitlines())) <= 60
     assert b"\x1b[1;32mfixed" in dev.screen
+
+
+def test_other_lines_may_still_run_the_statement_of_a_fixed_loop(dev):
+    find = "def find(pk):\n    return Author.objects.get(id=pk).name\n\n\ndef show_board"
+    loop = "[find(one.author_id) for one in Ticket.objects.all()]"
+    lines = f"find(1), find(2), find(3)\n    find(4)\n    names = {loop}\n    return JsonResponse"
+    dev.edit("manage.py", "def show_board", find)
+    dev.edit("manage.py", 'return JsonResponse({"writer"', f'{lines}({{"writer"')
+    assert dev.visit("/export?format=csv").startswith("200 30 queries N+1")
+    dev.edit("manage.py", loop, "list_all()")
+    dev.edit(
+        "manage.py", "def show_board", f"def list_all():\n    return {loop}\n\n\ndef show_board"
+    )
+    assert "unchanged: still N+1" in dev.visit("/export?format=csv")
+    dev.edit("manage.py", loop, 'list(Ticket.objects.values("author__name"))')
+    assert dev.visit("/export?format=csv") == "200 5 queries fixed: 30 → 5 queries"
+
+
+def test_a_fix_in_an_installed_application_is_confirmed(tmp_path):
+    script = "site-packages/desk/manage.py"
+    shutil.copytree(ROOT / "tests/serve/helpdesk", (tmp_path / script).parent)
+    (tmp_path / "helpdesk").mkdir()
+    with running_helpdesk(tmp_path) as dev:
+        dev.script = str(tmp_path / script)
+        assert dev.visit("/names").startswith("200 26 queries N+1")
+        dev.read_until(r"\d+ \| rows = \[cursor")
+        dev.edit(dev.script, *UNRELATED[1:])
+        assert "unchanged: still N+1" in dev.visit("/names")
+        dev.edit(dev.script, "for one in ids]", "for one in ()] or list(Author.objects.values())")
+        assert dev.visit("/names") == "200 2 queries fixed: 26 → 2 queries"

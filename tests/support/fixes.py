@@ -18,6 +18,17 @@ def plan_for_dev(folder, **options):
     return make_plan(False, limit=None, **DEFAULTS | options).adapt_to_development(folder)
 
 
+def check_spool(probe, **options):
+    """Return the report on all spans that the probe has written."""
+    keys = "traceId spanId parentSpanId name kind startTimeUnixNano endTimeUnixNano attributes"
+    kept = (*keys.split(), "events", "status")
+    spans = [{key: span[key] for key in kept if key in span} for span in probe.read_spans()]
+    scope = {"scope": {"name": "spanproof.probe"}, "spans": spans}
+    file = probe.folder.parent / "spans.json"
+    file.write_text(json.dumps({"resourceSpans": [{"scopeSpans": [scope]}]}))
+    return follow_plan(plan_for_dev(file.parent, **options), Recording(file))
+
+
 class Project:
     """The program prints JSON, which is `before`. `loops` are the N+1 findings of its requests."""
 

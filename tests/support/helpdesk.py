@@ -25,6 +25,7 @@ class Session:
     def __init__(self, folder, process, terminal):
         self.folder, self.process, self._terminal = folder, process, terminal
         self.screen, self._n_read = b"", 0
+        self.script = "manage.py"
         self.port = int(self.read_until(r"127\.0\.0\.1:(\d+)/")[1])
 
     @property
@@ -53,7 +54,7 @@ class Session:
         return " ".join(f"{line[1]} {line[2]}".split())
 
     def send(self, *urls):
-        self.process.stdin.write(f"{shlex.join([sys.executable, 'manage.py', *urls])}\n".encode())
+        self.process.stdin.write(f"{shlex.join([sys.executable, self.script, *urls])}\n".encode())
         self.process.stdin.flush()
 
     def visit(self, url):

@@ -60,6 +60,6 @@ def _apply_diff(source, diff):
 def _apply_insertions(source, insertions):
     lines = _split(source)
     in_order = sorted(insertions, key=lambda insertion: (insertion.line, insertion.before))
-    for line, before, text in reversed(in_order):
-        lines[line - 1] = before + text + lines[line - 1].removeprefix(before)
+    for line, before, text, removed in reversed(in_order):
+        lines[line - 1] = before + text + lines[line - 1].removeprefix(before + removed)
     return "".join(lines)

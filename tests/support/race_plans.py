@@ -2,7 +2,8 @@
 
 from itertools import count
 
-from spanproof.findings.replays import WRONG_ROWS, Proof, Row
+from spanproof.findings.races import WRONG_ROWS
+from spanproof.findings.replays import Proof, Row
 from spanproof.probe.races.model import Change
 from spanproof.probe.races.serving.messages import WSGI, Request, Result, Visit
 from spanproof.serve.dev.races import following

@@ -140,6 +140,10 @@ class Database:
         self._rows[table, 1000 + len(self._steps)] = values
         return True
 
+    def get_or_create(self, table, **values):
+        if not self.exists(table, **values):
+            self.insert(table, **values)
+
     def delete(self, table, key=1):
         self.run(WRITE, table, verb="DELETE")
         return self._rows.pop((table, key), None) is not None

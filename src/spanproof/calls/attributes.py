@@ -13,10 +13,11 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.arrays import Int64, Integers, Mask
+from spanproof.calls.funnels import Funnels
 from spanproof.calls.postponed import find_postponed
 from spanproof.calls.prepared import Prepared, pair_prepared
 from spanproof.calls.query_attributes import QueryAttributes
-from spanproof.findings.spans import SourceLine
+from spanproof.calls.source_attributes import LINE_MAX, SourceAttributes
 from spanproof.probe.masks import mask_own_query
 from spanproof.table.attribute_columns import AttributeColumns
 from spanproof.table.identity import Identity
@@ -30,7 +31,6 @@ WEBSOCKET: Final = 101
 _GRPC_NUMBERS: Final = {name: str(number) for number, name in enumerate(names.GRPC_CODES)}
 _HOST: Final = re.compile(r"[\w+.-]+://(?:[^/?#]*@)?([^/?#]+)")
 _ORIGIN: Final = re.compile(r"(\w+)://(?:[^/?#]*@)?(\[[^]]*]|[^/?#:]*)(?::(\d+))?")
-_LINE_MAX: Final = 10**9 - 1
 
 
 class MessageNames(NamedTuple):
@@ -75,12 +75,14 @@ class LazyLoads(NamedTuple):
     traits: Texts
 
 
-class CallAttributes(QueryAttributes):
+class CallAttributes(QueryAttributes, SourceAttributes):
     """Columns by row of `table.spans`. Prepared statements are paired if `identity` is given."""
 
-    def __init__(self, table: Table, identity: Identity | None = None) -> None:
+    def __init__(
+        self, table: Table, identity: Identity | None = None, funnels: Funnels | None = None
+    ) -> None:
         super().__init__(table, "span")
-        self.table, self._identity = table, identity
+        self.table, self._identity, self.given_funnels = table, identity, funnels
 
     @cached_property
     def name(self) -> Texts:
@@ -265,25 +267,16 @@ class CallAttributes(QueryAttributes):
         return MessageNames(*(self.identifiers(each, rows) for each in keys))
 
     @cached_property
+    def is_start_up(self) -> Mask:
+        """bool[n]: the jobs of a server's start, and the calls that an import makes."""
+        return self.has(names.START_UP)
+
+    @cached_property
     def schedules(self) -> Schedules:
         library, key, due = map(self.texts, (names.SCHEDULER, names.JOB_KEY, names.DUE))
         return Schedules(library, key, due, self.counts(names.INTERVAL_MS))
 
     # -- source code
-
-    @property
-    def source_file(self) -> Texts:
-        return self.texts(names.SOURCE_FILE)
-
-    @property
-    def source_function(self) -> Texts:
-        return self.texts(names.SOURCE_FUNCTION)
-
-    @cached_property
-    def source_line(self) -> Int64:
-        """int64[n]: 0 where it is not known."""
-        lines = self.counts(names.SOURCE_LINE)
-        return np.where(lines > _LINE_MAX, 0, lines.clip(0))
 
     @cached_property
     def is_sampled(self) -> Mask:
@@ -297,12 +290,12 @@ class CallAttributes(QueryAttributes):
     def find_blocked_loops(self) -> BlockedLoops:
         events = AttributeColumns(self.table, "event")
         ms = events.counts(names.BLOCKED_MS)
-        own = np.flatnonzero((ms > 0) & (ms <= _LINE_MAX))
+        own = np.flatnonzero((ms > 0) & (ms <= LINE_MAX))
         function, file = (
             events.texts(keys).take(own) for keys in (names.SOURCE_FUNCTION, names.SOURCE_FILE)
         )
         spans = self.table.numbers("events", "parent_id")[own]
-        line = events.counts(names.SOURCE_LINE)[own].clip(0, _LINE_MAX)
+        line = events.counts(names.SOURCE_LINE)[own].clip(0, LINE_MAX)
         return BlockedLoops(spans, ms[own], function, file, line, events.has(names.UNCLEAR_MS)[own])
 
     @property
@@ -330,17 +323,6 @@ class CallAttributes(QueryAttributes):
         return LazyLoads(origin, load, run, n_rows, built_at, self.texts(names.TRAITS))
 
     @property
-    def is_in_loop(self) -> Mask:
-        return self.texts(names.LOOP_LINE).present
-
-    def read_loop(self, row: int) -> tuple[str, str]:
-        """`file:line` of the loop around a call, and of the caller of its function; or "".
-
-        There is no caller if that function has the loop. It is the loop if that calls it directly.
-        """
-        return self.texts(names.LOOP_LINE).at(row), self.texts(names.LOOP_CALLER).at(row)
-
-    @property
     def relation(self) -> Texts:
         """That which a query loads lazily, such as `Book.author`."""
         return self.texts(names.RELATION)
@@ -356,6 +338,16 @@ class CallAttributes(QueryAttributes):
         return self.texts(names.EAGER_PATH)
 
     @property
+    def lookup(self) -> Texts:
+        """The JSON of `origins.py`: how SQLAlchemy was asked for the rows of one key."""
+        return self.texts(names.LOOKUP)
+
+    @property
+    def widget(self) -> Texts:
+        """The JSON of `origins.py`: the widget of Django's admin that a query fills."""
+        return self.texts(names.WIDGET)
+
+    @property
     def declaration(self) -> Texts:
         """Of the relationship that SQLAlchemy loads: "attribute" or "backref"."""
         return self.texts(names.DECLARATION)
@@ -363,10 +355,6 @@ class CallAttributes(QueryAttributes):
     def read_lazy_load(self, row: int) -> tuple[str, str]:
         """The ORM's relation that a query loads, and the code that loads it eagerly; or ""."""
         return self.relation.at(row), self.texts(names.RELATION_FIX).at(row)
-
-    def read_source(self, row: int) -> SourceLine | None:
-        path = self.source_file.at(row)
-        return SourceLine(path, int(self.source_line[row])) if path else None
 
 
 def drop_users(peers: Texts) -> Texts:

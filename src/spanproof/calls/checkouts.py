@@ -14,17 +14,19 @@ class Holder(Struct, frozen=True):
     """`n` connections that were taken at one `file:line`, the oldest `ms` ago.
 
     `request` is a route, or empty outside requests. If it `has_ended`, it never returned them.
+    `stack` is that of the oldest.
     """
 
     request: str = ""
     place: str = ""
+    stack: str = ""
     n: Count = 0
     ms: Count = 0
     has_ended: bool = False
 
 
 class Checkout(Struct, frozen=True):
-    """Places are `file:line`.
+    """Places are `file:line`. A stack has `file:line function` for a place and its nearest callers.
 
     capacity      of the pool, or 0 if it has no limit
     ms            how long it was held; after a timeout, how long it was awaited
@@ -42,6 +44,7 @@ class Checkout(Struct, frozen=True):
 
     place: str = ""
     function: str = ""
+    stack: str = ""
     library: str = ""
     capacity: Count = 0
     ms: Count = 0
@@ -52,6 +55,7 @@ class Checkout(Struct, frozen=True):
     has_cursor: bool = False
     within: str = ""
     within_function: str = ""
+    within_stack: str = ""
     made_at: str = ""
     made_in: str = ""
     makers: Count = 0

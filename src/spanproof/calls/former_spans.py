@@ -1,6 +1,7 @@
-"""Reads what the first release of the probes would have made of a span.
+"""Reads what the first two releases of the probes would have made of a span.
 
-The attributes are those of `probe/former.py` and `probe/node/hooks/http_server.cjs`.
+The attributes are those of `probe/former.py`, and of `http_server.cjs` and `queues.cjs` in
+`probe/node/hooks`.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from spanproof.calls.reasons import (
     without_particulars,
 )
 from spanproof.calls.requests import Requests
-from spanproof.findings.spans import FormerSpan
+from spanproof.findings.spans import FormerSpan, SecondSpan
 from spanproof.table.texts import MASK, Style
 from spanproof.vocabulary.calls import CONNECTION
 
@@ -27,10 +28,34 @@ _SCOPE: Final = "spanproof.probe"
 _NAMES: Final = ("spanproof.former.names",)
 _ERROR: Final = ("spanproof.former.error",)
 _UNSEEN: Final = ("spanproof.former.unseen",)
+_SECOND_NAMES: Final = ("spanproof.former.second.names",)
+_SECOND_ERROR: Final = ("spanproof.former.second.error",)
+_SECOND_UNSEEN: Final = ("spanproof.former.second.unseen",)
 
 
-def read_former_span(requests: Requests, row: int) -> FormerSpan | None:
-    """Return None for a span of another source than the probes."""
+def read_former_span(requests: Requests, row: int, *, with_first: bool) -> FormerSpan | None:
+    """Return None for a span of another source than the probes, or if there is nothing to say."""
+    first = _read_first_span(requests, row) if with_first else None
+    second = _read_second_span(requests, row)
+    return (first or FormerSpan())._replace(second=second) if second else first
+
+
+def _read_second_span(requests: Requests, row: int) -> SecondSpan | None:
+    attributes, span = requests.attributes, Operation(requests, row)
+    names = attributes.texts(_SECOND_NAMES).at(span.entry).splitlines()
+    error, is_unseen = attributes.texts(_SECOND_ERROR).at(row), attributes.has(_SECOND_UNSEEN)[row]
+    if not (names or error or is_unseen):
+        return None
+    operation = _mask(attributes.name.at(span.entry))
+    return SecondSpan(
+        requests=tuple((span.request, name) for name in _name_request(requests, span.entry, names)),
+        operations=tuple((operation, _mask(name)) for name in names or [operation]),
+        error=error,
+        is_unseen=bool(is_unseen),
+    )
+
+
+def _read_first_span(requests: Requests, row: int) -> FormerSpan | None:
     attributes, span = requests.attributes, Operation(requests, row)
     entry, rows = span.entry, np.array([row])
     names = attributes.texts(_NAMES).at(entry).splitlines()

@@ -1,7 +1,8 @@
 """What the probe records of a lazy load: the query that its object came from, and the path there.
 
-Both are JSON in an attribute (probe/origins.py). Anybody can send such spans, so every name that
-may become code in a diff must be an identifier. A load that does not decode has no origin.
+Both are JSON in an attribute (probe/origins.py), and so are the lookup and the widget of another
+query. Anybody can send such spans, so every name that may become code in a diff must be an
+identifier. A load that does not decode has no origin.
 """
 
 from __future__ import annotations
@@ -24,17 +25,20 @@ class Site(Struct, frozen=True, order=True):
     kind          "call": the program calls the ORM's `method`;
                   "result": it calls the function of the site before, which returns just that query;
                   "caller": it calls that function, which may return anything;
+                  "rows": the admin class that generates the form of the site before for each row;
                   else the class of a view, admin, form or filter, for which a library builds it
     end           the line and the byte at which the call ends; zeros before Python 3.11
     target        the name to which its statement assigns, or the field of a form or filter
     nth           how many queries its function has begun up to there
     is_for_model  its statement names the model, or its class serves no other one
     is_optional   it is in a branch that its function's first site is outside of
+    is_one_exit   another branch of its function returns too, and uses the query without this call
+    has_twin      it is in a `return`, and another one of its function begins a query alike
     is_given      its function did not ask for the query, but got it as an argument
     nearby        those methods in its function with which not every eager load can be combined
     """
 
-    kind: Literal["call", "result", "caller", "view", "admin", "form", "filter"]
+    kind: Literal["call", "result", "caller", "view", "admin", "form", "filter", "rows"]
     path: str = ""
     line: _Number = 0
     end: tuple[_Number, _Number] = (0, 0)
@@ -49,6 +53,8 @@ class Site(Struct, frozen=True, order=True):
     nearby: tuple[str, ...] = ()
     offset: _Number = 0  # in the bytecode
     is_only_query: bool = False  # of its function
+    is_one_exit: bool = False
+    has_twin: bool = False
 
     @property
     def key(self) -> str:
@@ -60,7 +66,8 @@ class Origin(Struct, frozen=True, order=True):
     """A query that selects objects. The last three fields are Django's.
 
     traits    any of "all_joins" (a bare `select_related()`), "combined", "deferring", "locking",
-              "several_tables", "streamed", "unordered_page" and "fetch_modes" (Django has them);
+              "several_tables", "streamed", "unordered_page" and "fetch_modes" (Django has them),
+              and "prefetched:LOOKUP";
               in SQLAlchemy, "prebuilt" (it was begun outside any request, job or test)
     joins     the arguments of `select_related`
     ordering  that of the model's `Meta`, if it holds; "" stands for an expression
@@ -105,6 +112,42 @@ class Load(Struct, frozen=True):
 
     path: Annotated[tuple[Step, ...], Meta(min_length=1, max_length=20)]
     methods: tuple[str, ...] = ()
+
+
+class Lookup(Struct, frozen=True):
+    """The program asks SQLAlchemy for the rows of a model whose attribute `key` has one value.
+
+    is_primary  that attribute is the whole primary key
+    is_exact    the value is an integer or a UUID, as the column is
+    relations   those that `refresh` is asked to load
+    """
+
+    method: Literal["get", "refresh", "select"]
+    model: _Name
+    key: _Name
+    is_primary: bool = False
+    is_exact: bool = False
+    relations: tuple[_Name, ...] = ()
+
+
+class Widget(Struct, frozen=True):
+    """A query fills the widget of a field, in a row of the admin class that is defined there."""
+
+    path: str
+    line: _Number
+    field: str
+    admin: str = "its ModelAdmin"  # it has no class of its own
+    is_multiple: bool = False
+
+
+@lru_cache(1024)
+def decode_lookup(text: str) -> Lookup | None:
+    return _decode(text, Lookup)
+
+
+@lru_cache(1024)
+def decode_widget(text: str) -> Widget | None:
+    return _decode(text, Widget)
 
 
 @lru_cache(1024)

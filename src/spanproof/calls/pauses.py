@@ -28,10 +28,11 @@ def measure_pauses(requests: Requests, before: Int32, after: Int32) -> Int64:
 
 
 def have_origins(requests: Requests, rows: Int32) -> Mask:
-    """Return which queries load a relation of objects whose query the probe knows.
+    """Return which queries load a relation of objects with a known query, or fill a row's widget.
 
     Those are never polls, so that no pause between them decides on a finding.
     """
     if not requests.attributes.has_orm:
         return np.zeros(rows.size, np.bool_)
-    return np.asarray(requests.attributes.lazy_loads.origin.present[rows])
+    attributes = requests.attributes
+    return np.asarray(attributes.lazy_loads.origin.present[rows] | attributes.widget.present[rows])

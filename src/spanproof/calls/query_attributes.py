@@ -50,6 +50,11 @@ class QueryAttributes(AttributeColumns):
         return self.texts(names.VALUES_HASH)
 
     @property
+    def placeholder_hashes(self) -> Texts:
+        """Of a query that may be a page: the probe's hash of each value (`pages.py`)."""
+        return self.texts(names.PLACEHOLDER_HASHES)
+
+    @property
     def database(self) -> Texts:
         return self.texts(names.DATABASE)
 

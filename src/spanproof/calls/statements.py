@@ -202,8 +202,7 @@ def are_pages(shape: str, statements: Sequence[str]) -> bool:
     A page has an order and room for several rows. It moves on by an offset, or by a bound on a
     column of that order. ORMs also end a lookup of one row with LIMIT and OFFSET.
     """
-    found = (re.findall(r"(?i)\bOFFSET (\d+)|\bLIMIT (\d+) ?,", one) for one in statements)
-    offsets = {tuple(own) for own in found if own}
+    offsets = {*map(read_offsets, statements)} - {()}
     if len(offsets) > 1:
         return True
     if not is_sql(shape) and "{" in shape:
@@ -220,6 +219,11 @@ def are_pages(shape: str, statements: Sequence[str]) -> bool:
         column in columns and not (or_equal and _is_lookup(text))  # such as the price on a date
         for column, or_equal in re.findall(_BOUND, _find_condition(text))
     )
+
+
+def read_offsets(statement: str) -> tuple[str, ...]:
+    """Return those that it shows as numbers."""
+    return tuple(map("".join, re.findall(r"(?i)\bOFFSET (\d+)|\bLIMIT (\d+) ?,", statement)))
 
 
 def drop_columns(statement: str, kept_max: int = 0) -> str:

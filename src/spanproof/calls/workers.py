@@ -29,7 +29,7 @@ def are_bookkeeping(requests: Requests, calls: Int32, statements: Texts) -> Mask
     in_worker = ~requests.is_served[requests.entry[calls]]
     if not in_worker.any():
         return in_worker
-    files = attributes.source_file.take(calls).only(in_worker)
+    files = attributes.sender.file.take(calls).only(in_worker)
     statements = statements.only(in_worker & ~attributes.has(names.LOOP_LINE)[calls])
     in_library = files.matches(re.compile(_IN_LIBRARY).search)
     return np.asarray(in_library | statements.matches(re.compile(_OWN_DATA).search))

@@ -104,6 +104,7 @@ def _receive(
     from spanproof.serve.dev.ownership import claim_folder
     from spanproof.serve.dev.spool import Spool
     from spanproof.serve.dev.terminal import Terminal
+    from spanproof.serve.dev.unprobed import watch_processes
     from spanproof.serve.faults.reading import StoredFaults
     from spanproof.serve.server import Server
 
@@ -134,6 +135,8 @@ def _receive(
         probed = environment.add_probe(pointed, args.command, temporary / "spool", ports)
         _describe_start(args, server, probed, is_first=is_first)
         probed = node.add_probe(probed, packages) | _describe_fixtures(chosen)
+        probed |= node.install_shim(probed, args.command)
+        receiving.enter_context(watch_processes(spool.note_loss))
         if args.races:
             from spanproof.cli.dev_races import ProgressLines
             from spanproof.serve.dev.races.coordinating import Coordinator
@@ -154,7 +157,7 @@ def _receive(
             lines.wait(races)
         receiving.close()
         if args.races and server.read_status().received.accepted.get("traces"):
-            races.store_totals(Path.cwd().name)
+            races.store_totals(Path.cwd().name, is_node=spool.languages == {"Node"})
         is_followed = _knows_more(args, spool, directory) and _catch_up(server, warn)
     if sys.stdout.isatty() and not args.quiet:
         sys.stdout.write("\n")  # the terminal has echoed Ctrl-C
@@ -311,11 +314,14 @@ def _check(
     from spanproof.findings import Verdict
     from spanproof.findings.printable import printable
     from spanproof.serve.dev.closing import list_lines
+    from spanproof.serve.dev.unprobed import REMEDY, names_process
 
     args.losses = [f"the server {loss}" for loss in command_runs.list_refusals(status)]
     args.losses += spool.list_losses()
     if not status.received.accepted.get("traces"):
         reason, remedy = _explain_silence(args.command, spool.languages)
+        if any(map(names_process, args.losses)):
+            reason, remedy = "the application had no probe", REMEDY
         if has_failed:
             reason, remedy = "the command failed", "check that it runs without `spanproof dev`"
         args.losses.append(f"no spans arrived: {reason}")

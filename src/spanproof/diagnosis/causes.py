@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 
 from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.durations import duration, plural
-from spanproof.findings.harm import Standing
+from spanproof.findings.standings import Standing, rank_kind, weigh_fault
 from spanproof.findings.verdicts import find_harm
 from spanproof.topics.registry import BUILT_IN, Registry
 
@@ -80,11 +80,13 @@ def fold_causes(
     *,
     only_proved: bool = False,
     spared: Container[str] = (),
+    is_local: bool = False,
 ) -> Folded:
     """The findings of all, each with what it explains or is explained by. O(n log n).
 
     With `only_proved`, findings about requests explain none of their kind: each may need a fix.
     Those of `spared` codes fail no build, so they hide no finding about requests that may fail it.
+    `is_local` chooses the order for the requests of a developer (findings/standings.py).
     """
     counts = {code: n for each in judgements for code, n in each.counts.items()}
     findings = [finding for each in judgements for finding in each.findings]
@@ -107,24 +109,32 @@ def fold_causes(
         code, why = findings[free[0]].code, findings[place]
         if code in _EFFECTS and why.code in spared and code not in spared:
             continue
-        if code == _RESET:
-            why = _went_away(why, [findings[at].evidence for at in free])
-        elif why.code == _POISON:
-            why = _add_error(why, findings[free[0]])
-        elif why.code == _NO_CONNECTION and code == _ORIGIN and _ORIGIN not in why.explains:
-            why = replace(why, details=(*why.details, f"The error: {findings[free[0]].message}"))
-        elif why.code == _ABANDONED and code == _ORIGIN and _ORIGIN not in why.explains:
-            timeouts = findings[free[0]]
-            why = replace(why, details=(*why.details, *timeouts.details), brief=timeouts.brief)
-        elif code in _EFFECTS and why.code != _ORIGIN:  # a timeout has told of its gap
-            why = _add_cost(why, findings[free[0]])
+        why = _describe_effects(why, [findings[at] for at in free])
         findings[place] = replace(
             why, explains=why.explains | {code: why.explains.get(code, 0) + len(free)}
         )
         explained[code][why.code] += len(free)
         for at in free:
             findings[at] = replace(findings[at], explained_by=why.code, cause=place)
-    return Folded(_sort(findings, registry), {code: dict(n) for code, n in explained.items() if n})
+    standings = [_find_standing(finding, registry, is_local=is_local) for finding in findings]
+    return Folded(_sort(findings, standings), {code: dict(n) for code, n in explained.items() if n})
+
+
+def _describe_effects(cause: Finding, effects: list[Finding]) -> Finding:
+    """Return the cause with what these effects, which have one code, add to it."""
+    first = effects[0]
+    if first.code == _RESET:
+        return _went_away(cause, [effect.evidence for effect in effects])
+    if cause.code == _POISON:
+        return _add_error(cause, first)
+    is_first_error = first.code == _ORIGIN and _ORIGIN not in cause.explains
+    if cause.code == _NO_CONNECTION and is_first_error:
+        return replace(cause, details=(*cause.details, f"The error: {first.message}"))
+    if cause.code == _ABANDONED and is_first_error:  # its timeouts
+        return replace(cause, details=(*cause.details, *first.details), brief=first.brief)
+    if first.code in _EFFECTS and cause.code != _ORIGIN:  # a timeout has told of its gap
+        return _add_cost(cause, first)
+    return cause
 
 
 def _link_causes(
@@ -141,13 +151,12 @@ def _link_causes(
     ]
 
 
-def _sort(findings: list[Finding], registry: Registry) -> list[Finding]:
+def _sort(findings: list[Finding], standings: list[Standing]) -> list[Finding]:
     """Worst first, and effects last, each with the harm of its cause and that one's new index.
 
     Findings that stand equal keep their order, but those of one code stay together. Those that
     are newer than the baseline follow the others, so that a short report shows what fails it.
     """
-    standings = [_find_standing(finding, registry) for finding in findings]
     first: dict[tuple[object, ...], int] = {}
     ranks = []
     for at, (finding, standing) in enumerate(zip(findings, standings, strict=True)):
@@ -171,13 +180,16 @@ def _sort(findings: list[Finding], registry: Registry) -> list[Finding]:
     return [relink(findings[at]) for at in order]
 
 
-def _find_standing(finding: Finding, registry: Registry) -> Standing:
-    about, impact = registry.about(finding.code), finding.impact
-    harm, is_cause = (
-        find_harm(finding.severity, about, impact),
-        bool(finding.explains or about.cause),
+def _find_standing(finding: Finding, registry: Registry, *, is_local: bool) -> Standing:
+    about, n_cases = registry.about(finding.code), finding.cases.n if finding.cases else 1
+    harm = find_harm(finding.severity, about, finding.impact)
+    return Standing(
+        kind=rank_kind(harm, about, is_local=is_local),
+        minus_weight=-weigh_fault(finding.code, harm, finding.impact, n_cases, is_local=is_local),
+        explains_nothing=not (finding.explains or about.cause),
+        minus_severity=-finding.severity,
+        harm=harm,
     )
-    return Standing.of(harm, impact.cost_ns, finding.severity, is_cause=is_cause)
 
 
 def _joined(findings: list[Finding], *, only_proved: bool) -> Iterator[Join]:

@@ -12,7 +12,6 @@ from spanproof.order.names import Names
 from spanproof.table import Table
 from spanproof.table.facts import has_start
 from spanproof.table.schema import TIME_MAX
-from spanproof.vocabulary.calls import CALLERS
 from spanproof.vocabulary.concurrency import STACK
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -40,14 +39,6 @@ class SpanLines:
     def source(self, row: int) -> SourceLine | None:
         """The file and line that its attributes name."""
         return self._attributes.read_source(row)
-
-    def read_callers(self, row: int) -> str:
-        """As in `NamedSpan`."""
-        return self._attributes.texts(CALLERS).at(row)
-
-    @property
-    def has_tests(self) -> bool:
-        return self._attributes.has_tests
 
     @cached_property
     def _attributes(self) -> CallAttributes:

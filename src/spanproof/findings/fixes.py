@@ -22,32 +22,49 @@ class Call(NamedTuple):
         return f".{self.method}({', '.join(self.arguments)})"
 
 
+class Batch(NamedTuple):
+    """At this line of a loop, SQLAlchemy's `method` asks for the rows of one value of a column.
+
+    It `is_exact` if Python compares such values as the database does.
+    """
+
+    line: int
+    method: str
+    model: str
+    column: str
+    is_primary: bool
+    is_exact: bool
+    has_joins: bool
+
+
 class Edit(NamedTuple):
-    """Calls to add to a query.
+    """Calls to add to a query, or `batches` to load before a loop.
 
     position  "after" or "before" the call of the method `name`; or in a new `get_queryset` of the
-              "view" or "admin" of that `name`
+              "view" or "admin" of that `name`; or "loop"
     end       the line and the byte at which that call ends, or zeros
     imports   the module and the name of each class and function that the calls need
     manager   if the query begins at that call: its model's manager, such as "Book.objects"
     setup     a statement that must run before the calls, each time and not during an import
     """
 
-    position: Literal["after", "before", "view", "admin"]
+    position: Literal["after", "before", "view", "admin", "loop"]
     name: str
     end: tuple[int, int]
     calls: tuple[Call, ...]
     imports: tuple[tuple[str, str], ...] = ()
     manager: str = ""
     setup: str = ""
+    batches: tuple[Batch, ...] = ()
 
 
 class Insertion(NamedTuple):
-    """Text to insert into a line, after its beginning `before`."""
+    """Text to insert into a line, after its beginning `before`, in place of what is `removed`."""
 
     line: int
     before: str
     text: str
+    removed: str = ""  # within that line; it may include the line's ending
 
 
 class Fix(NamedTuple):

@@ -77,6 +77,8 @@ class Impact(NamedTuple):
     revision    the first revision of its rule that finds it (report/revisions.py)
     is_later    whether the baseline is older than that revision; the report sets it
     entered     how many of the requests that entered the system lead to `requests`, if known
+    n_repeats   of a loop or a duplicate query: how many calls it makes in its worst request
+    is_cached   whether those are commands of a cache, which cost far less than queries
     """
 
     harm: Harm | None = None
@@ -87,19 +89,8 @@ class Impact(NamedTuple):
     revision: int = 1
     is_later: bool = False
     entered: Affected = ()
-
-
-class Standing(NamedTuple):
-    """A fault's place in every report; the least comes first. Equal ones keep their order."""
-
-    harm: Harm
-    minus_cost_ns: int
-    explains_nothing: bool
-    minus_severity: int
-
-    @staticmethod
-    def of(harm: Harm, cost_ns: int, severity: int, *, is_cause: bool) -> Standing:
-        return Standing(harm, -cost_ns * (harm is Harm.TIME_LOST), not is_cause, -severity)
+    n_repeats: int = 0
+    is_cached: bool = False
 
 
 class Rate(NamedTuple):

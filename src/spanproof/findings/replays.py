@@ -13,14 +13,6 @@ SPAN: Final = "spanproof.replay"  # it has no parent, but must not count as a re
 RECORD: Final = "spanproof.replay.record"
 FORMAT: Final = 1  # raise it for a change that an older version would misread
 
-LASTING_DAMAGE, GUARD_PASSED_TWICE = "replay.lasting_damage", "replay.guard_passed_twice"
-OVERWRITTEN_COLUMN, DEADLOCK = "replay.overwritten_column", "replay.deadlock"
-WRONG_ROWS, SERVER_ERROR, HARMLESS = "replay.wrong_rows", "replay.server_error", "replay.harmless"
-BY_HARM: Final = (
-    LASTING_DAMAGE, GUARD_PASSED_TWICE, OVERWRITTEN_COLUMN, DEADLOCK, WRONG_ROWS, SERVER_ERROR,
-    HARMLESS,
-)  # fmt: skip
-
 Verdict = Literal["fixed", "replaced", "unconfirmed"]
 Extent = Literal["", "part", "pair"]
 
@@ -29,7 +21,10 @@ _SKIPPED: Final = {"": "not raced", "part": "raced only in part", "pair": "not t
 
 
 class Row(Struct, frozen=True, omit_defaults=True):
-    """A step of a schedule. `role` marks the stale read, and the write that acts on it."""
+    """A step of a schedule. `role` marks the stale read, and the write that acts on it.
+
+    If its line only calls a helper, `inner` has the helper's path, line and function.
+    """
 
     request: Literal["A", "B"]
     text: str
@@ -37,16 +32,20 @@ class Row(Struct, frozen=True, omit_defaults=True):
     line: int = 0
     function: str = ""
     role: Literal["", "read", "write"] = ""
+    inner: tuple[str, int, str] | None = None
 
 
 class Proof(Struct, frozen=True, omit_defaults=True):
     """A race that has happened twice. All its texts are short, and have no secrets.
 
     key         the same for the same stale write, whatever its partner and its line
+    former_key  the key that release 0.3.0 gave it, if that is another; baselines and mutes have it
+    schedule    the steps that matter; if `n_hidden` are left out, `steps` has all
     requests    A and B, each as its method and its path; `routes` has their routes
     outcomes    sentences on how it ends, and on how the serial orders do
     handler     the view, if the race is in another file: its path and its line
     is_at_read  the write itself is right, and only acts on old data
+    is_before_lock  the code takes a lock, but only after the stale read
     """
 
     code: str
@@ -68,6 +67,10 @@ class Proof(Struct, frozen=True, omit_defaults=True):
     span_id: str
     handler: tuple[str, int] | None = None
     is_at_read: bool = False
+    is_before_lock: bool = False
+    former_key: str = ""
+    n_hidden: int = 0
+    steps: list[Row] = []
 
 
 class Record(Struct, frozen=True, omit_defaults=True):
@@ -95,13 +98,18 @@ class Format(Struct, frozen=True):
 
 
 def describe_skip(routes: list[str], extent: Extent, reason: str) -> str:
-    """Return one sentence. Without any route, the reason is about the whole run."""
+    """Return one sentence. Without any route, the reason is about the whole run.
+
+    The reason comes before a list of routes, since a long line may be cut.
+    """
     if not routes:
         return reason
+    if len(routes) == 1:
+        return f"{routes[0]} {'were' if extent == 'pair' else 'was'} {_SKIPPED[extent]}: {reason}"
     n_more = len(routes) - _NAMED_MAX
     more = f" and {n_more:,} more" if n_more > 0 else ""
-    verb = "were" if len(routes) > 1 or extent == "pair" else "was"
-    return f"{', '.join(routes[:_NAMED_MAX])}{more} {verb} {_SKIPPED[extent]}: {reason}"
+    what = f"{len(routes):,} {'pairs' if extent == 'pair' else 'routes'} were {_SKIPPED[extent]}"
+    return f"{what}: {reason}. They are {', '.join(routes[:_NAMED_MAX])}{more}"
 
 
 def encode_record(record: Record) -> str:

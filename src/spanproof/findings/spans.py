@@ -28,6 +28,20 @@ class SourceLine(NamedTuple):
         return f"{self.path}:{self.line}" if self.line else self.path
 
 
+class SecondSpan(NamedTuple):
+    """What the second release of the probes made of a span, if its request was another then.
+
+    requests, operations  pairs of a name in today's keys, and one that stood in its place
+    error                 the message of its failure, if only its status was seen
+    is_unseen             it was not recorded, or its failure was not
+    """
+
+    requests: tuple[tuple[str, str], ...] = ()
+    operations: tuple[tuple[str, str], ...] = ()
+    error: str = ""
+    is_unseen: bool = False
+
+
 class FormerSpan(NamedTuple):
     """What the first release of the probes made of a span (report/former_names.py).
 
@@ -38,6 +52,7 @@ class FormerSpan(NamedTuple):
                        Node: set if only the status of its failure was seen
     is_unseen          it was not recorded, or its failure was not
     had_jobs           calls of its request belonged to jobs instead
+    second             the same for the second release; only this is read for other baselines
     """
 
     requests: tuple[tuple[str, str], ...] = ()
@@ -50,6 +65,7 @@ class FormerSpan(NamedTuple):
     is_query: bool = False
     is_unseen: bool = False
     had_jobs: bool = False
+    second: SecondSpan | None = None
 
 
 class NamedSpan(NamedTuple):
@@ -63,3 +79,4 @@ class NamedSpan(NamedTuple):
     callers: str = ""  # a line `file:line function` for each frame that led to its source
     test: str = ""  # during which its request began
     former: FormerSpan | None = None  # only for a baseline of the first probes
+    funnel: SourceLine | None = None  # the shared line that its source has called

@@ -23,6 +23,10 @@ _BACKWARD: Final = frozenset(  # before Python 3.11, any absolute jump may go ba
 _RETURNS: Final = ("RETURN_VALUE", "RETURN_CONST")
 _WITHOUT_NEXT: Final = (*_RETURNS, "RAISE", "RERAISE", "JUMP_FORWARD", "JUMP_BACK", "JUMP_ABSOLUTE")
 _END_OF_STATEMENT: Final = ("STORE_", "POP_TOP", *_RETURNS)
+_ITERATING: Final = ("FOR_ITER", "GET_ANEXT")
+_WITHOUT_OBJECTS: Final = (  # the methods of a query that give none
+    "aggregate", "count", "delete", "exists", "none", "update", "values", "values_list",
+)  # fmt: skip
 _SUSPENDS: Final = 0x20 | 0x80 | 0x200  # the flags of generators and coroutines
 _flows: Final[Notes[Flow]] = Notes()  # by code
 _jumps_back: Final[Notes[bool]] = Notes()  # likewise
@@ -53,6 +57,7 @@ class Flow:
         self._offsets = [one.offset for one in self._steps]
         self._suspends = bool(code.co_flags & _SUSPENDS)
         self._loops: dict[int, int] = {}
+        self._for_loops: dict[int, list[tuple[int, tuple[str, ...]]]] = {}
         starts = [(-1, code.co_firstlineno), *(one for one in dis.findlinestarts(code) if one[1])]
         self._lines = [starts[bisect_right(starts, (at + 1,)) - 1][1] for at in self._offsets]
 
@@ -65,6 +70,21 @@ class Flow:
             self._loops[offset] = next(self._list_loops(self._find(offset)), 0)
         return self._loops[offset]
 
+    def list_for_loops(self, offset: int) -> list[tuple[int, tuple[str, ...]]]:
+        """Return the line and the variables of each `for` around this call, from the inside out."""
+        if offset not in self._for_loops:
+            call, steps = self._find(offset), self._steps
+            later = (at for at in self._walk(call) if at >= call)
+            heads = {head for at in later for head in self._list_next(at) if head < call}
+            # Before Python 3.11, `async for` begins with the instruction that catches its end.
+            heads = {head + (steps[head].opname == "SETUP_FINALLY") for head in heads}
+            self._for_loops[offset] = [
+                (self._lines[head], self._list_targets(head))
+                for head in sorted(heads, reverse=True)
+                if steps[head].opname in _ITERATING
+            ]
+        return self._for_loops[offset]
+
     def is_optional(self, offset: int, since: int) -> bool:
         """Return whether this call is in another branch than the instruction at `since`."""
         call, start = self._find(offset), self._find(since)
@@ -74,6 +94,27 @@ class Flow:
         # compared, since the compiler copies a short ending into each branch.
         after = {self._lines[at] for at in self._walk(call) if self._lines[at] > self._lines[call]}
         return any(self._lines[at] in after for at in self._walk(start, avoided=call))
+
+    def is_one_exit(self, offset: int, since: int) -> bool:
+        """Return whether a branch without this call leaves with the query that began at `since`."""
+        call, name = self._find(offset), self.name_target(since)
+        avoiding = self._walk(self._find(since), avoided=call)
+        return any(
+            self._loads(at, name)
+            and self._steps[at + 1].argval not in _WITHOUT_OBJECTS
+            and call not in self._walk(at)
+            for at in avoiding
+        )
+
+    def has_twin(self, offset: int, starts: tuple[str, ...]) -> bool:
+        """Return whether this call is in a `return`, and another one loads one of these names."""
+        call = self._find(offset)
+        returns = [at for at, one in enumerate(self._steps) if one.opname == "RETURN_VALUE"]
+        own = next((at for at in returns if at > call), None)
+        if own is None or self._lines[own] > self._lines[call]:
+            return False
+        others = (self._list_returned(at) for at in returns if self._lines[at] != self._lines[own])
+        return any(names & {*starts} and names.isdisjoint(_WITHOUT_OBJECTS) for names in others)
 
     def is_only_result(self, offset: int) -> bool:
         """Return whether the function returns the result of this call, and never anything else."""
@@ -109,6 +150,33 @@ class Flow:
 
     def _find(self, offset: int) -> int:
         return bisect_right(self._offsets, offset) - 1
+
+    def _loads(self, at: int, name: str) -> bool:
+        one = self._steps[at]
+        names = one.argval if type(one.argval) is tuple else (one.argval,)
+        return ("LOAD_FAST" in one.opname or one.opname == "LOAD_DEREF") and name in names
+
+    def _list_returned(self, end: int) -> set[str]:
+        """Return the names that the expression of a `return` loads."""
+        names = set[str]()
+        for one in reversed(self._steps[:end]):
+            if one.opname.startswith(_END_OF_STATEMENT) or one.opcode in _JUMPS:
+                break
+            if "LOAD_" in one.opname and "CONST" not in one.opname and type(one.argval) is str:
+                names.add(one.argval)
+        return names
+
+    def _list_targets(self, head: int) -> tuple[str, ...]:
+        names: list[object] = []
+        for one in self._steps[head:]:
+            if one.opname.startswith("STORE_"):
+                names += one.argval if type(one.argval) is tuple else [one.argval]
+                if "LOAD_" in one.opname:  # it loads the second name
+                    names.pop()
+                    break
+            elif names and not one.opname.startswith("UNPACK_"):
+                break
+        return tuple(name for name in names if type(name) is str)
 
     def _list_loops(self, call: int) -> Iterator[int]:
         lines = self._lines

@@ -11,16 +11,19 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any, Final
 
+from .callers import note_callers
 from .connections import Database
 from .fetches import watch_cursor
-from .files import TOOL, USER
+from .files import TOOL
 from .guard import Call, Steps
 from .jobs import find_job, is_made_by_test
 from .masks import mask_query
 from .objects import count_items, peek_first, read_text
-from .origins import FIX, OF_LAZY_LOADS, ORIGIN, RELATION
+from .origins import FIX, OF_LAZY_LOADS, RELATION
 from .otlp import RETURNED_ROWS, VALUES
-from .places import describe_callers, find_caller, is_outside_jobs
+from .placeholders import describe_placeholders
+from .places import Place, find_caller, is_outside_jobs
+from .rounds import note_rounds
 from .spans import CLIENT, INTERNAL, PRODUCER, SERVER, Links, Span, adopt, current, find_parent
 from .statements import hash_values, read_statement
 
@@ -45,31 +48,34 @@ def start_call(
 ) -> Span:
     """Return a span with its place in the program. That of a tool's call belongs to no work."""
     # The frames up to `run_hooked` are the probe's.
-    parent, place = find_parent(), find_caller(attributes, sender or sys._getframe(4))
+    sender = sender or sys._getframe(4)
+    parent, place = find_parent(), find_caller(attributes, sender)
     if name != "SELECT" and FIX in attributes:  # the ORM saves changes before it loads
         for key in OF_LAZY_LOADS:
             attributes.pop(key, None)
     if place.rank == TOOL:
         return Span(name, kind, attributes)
-    root = parent.work.root if RELATION in attributes and parent and parent.work else None
-    if root and root.kind == INTERNAL and is_made_by_test(place):
-        parent = None  # the test has opened a span of its own
-    elif parent is None:
-        parent = find_job(place, is_lazy_load=RELATION in attributes)
-    elif place.rank != USER and parent.work:
-        handler = parent.work.handler
-        place = handler if handler.rank < place.rank else place
+    parent, place = _choose_parent(parent, place, is_lazy_load=RELATION in attributes)
     attributes.update(place.describe())
-    series = place, attributes.get("db.query.text"), attributes.get(ORIGIN)
-    if parent and parent.work and series not in parent.work.traced:  # only the first call of a loop
-        parent.work.traced.add(series)
-        if callers := describe_callers(place):
-            attributes["spanproof.code.callers"] = callers
-        if not parent.work.former.is_in_hook:
-            parent.work.former.note_call(place, callers, attributes)
+    note_rounds(attributes, place, sender)
+    if parent and parent.work:
+        note_callers(attributes, place, parent.work, sender)
     if parent and not parent.is_hooked and parent.kind == kind and parent.name != "connect":
         return adopt(parent, attributes)
     return Span(name, kind, attributes, parent).begin()
+
+
+def _choose_parent(
+    parent: Span | None, place: Place, *, is_lazy_load: bool
+) -> tuple[Span | None, Place]:
+    """Return the parent of a call, and its place: the request's handler, if that is better."""
+    if parent is None:
+        return find_job(place, is_lazy_load=is_lazy_load), place
+    if not (work := parent.work):
+        return parent, place
+    if is_lazy_load and (root := work.root) and root.kind == INTERNAL and is_made_by_test(place):
+        return None, place  # the test has opened a span of its own
+    return parent, work.handler if work.handler.rank < place.rank else place
 
 
 def trace_query(
@@ -92,9 +98,7 @@ def trace_query(
     if type(statement) is not str and not (statement := read_text(statement)):
         return
     if is_nested():
-        # An ORM sends this statement within our span for the start of its transaction.
-        if (mode := re.match(_LOCKING, statement)) and (outer := find_parent()):
-            outer.attributes[MODE] = mode[1].upper()
+        _note_mode(statement)
         return
     if Links.before_statement:
         Links.before_statement(database, statement, owner)
@@ -104,6 +108,52 @@ def trace_query(
             yield
             watch_cursor(call.result if owner is None else cursor, None)
         return
+    operation, attributes = _describe_query(database, statement, values, is_batch=is_batch)
+    may_begin = _may_begin(operation, is_in_transaction)
+    with start_call(operation, attributes, CLIENT, sender) as span:
+        yield
+        span.fail(call.error)
+        if system == "sqlite" and type(call.result) is not list:
+            watch_cursor(call.result if owner is None else cursor, span)
+        else:
+            _note_rows(span, operation, call.result, cursor)
+        if may_begin and is_in_transaction and span.parent and is_in_transaction():
+            _add_begin(database, attributes, span, span.parent)
+
+
+def _note_mode(statement: str) -> None:
+    """An ORM sends this statement within our span for the start of its transaction."""
+    if (mode := re.match(_LOCKING, statement)) and (outer := find_parent()):
+        outer.attributes[MODE] = mode[1].upper()
+
+
+def _note_rows(span: Span, operation: str, result: object, cursor: object) -> None:
+    if type(result) is list:  # asyncpg's `fetch`, and aiosqlite's `execute_fetchall`
+        span.attributes[RETURNED_ROWS] = len(result)
+    elif operation == "SELECT" and (n_rows := _count_rows(cursor)) > 0:
+        span.attributes[RETURNED_ROWS] = n_rows
+
+
+def _may_begin(operation: str, is_in_transaction: Callable[[], bool] | None) -> bool:
+    if not is_in_transaction or operation in ("BEGIN", "START"):
+        return False
+    return not is_in_transaction()
+
+
+def _add_begin(database: Database, attributes: dict[str, Any], span: Span, parent: Span) -> None:
+    """Before a query that has opened a transaction by itself."""
+    place = {key: value for key, value in attributes.items() if key.startswith("code.")}
+    begin = Span("BEGIN", CLIENT, _describe_control(database, "BEGIN") | place, parent)
+    begin.begin()
+    begin.start = begin.end = max(span.start - 1, parent.start)
+    begin.finish()
+
+
+def _describe_query(
+    database: Database, statement: str, values: object, *, is_batch: bool
+) -> tuple[str, dict[str, Any]]:
+    """Return its operation, and its attributes."""
+    system = database["db.system.name"]
     operation, text, literals = read_statement(statement, system)
     attributes = {**database, "db.query.text": text}
     if is_batch:
@@ -111,25 +161,8 @@ def trace_query(
         attributes["db.operation.batch.size"] = count_items(values)
     elif digest := hash_values(literals, values):
         attributes[VALUES] = digest
-    may_begin = (
-        is_in_transaction and operation not in ("BEGIN", "START") and not is_in_transaction()
-    )
-    with start_call(operation, attributes, CLIENT, sender) as span:
-        yield
-        if call.error is not None:
-            span.fail(call.error)
-        if type(call.result) is list:  # asyncpg's `fetch`, and aiosqlite's `execute_fetchall`
-            span.attributes[RETURNED_ROWS] = len(call.result)
-        elif system == "sqlite":
-            watch_cursor(call.result if owner is None else cursor, span)
-        elif operation == "SELECT" and (n_rows := _count_rows(cursor)) > 0:
-            span.attributes[RETURNED_ROWS] = n_rows
-        if may_begin and is_in_transaction and span.parent and is_in_transaction():
-            place = {key: value for key, value in attributes.items() if key.startswith("code.")}
-            begin = Span("BEGIN", CLIENT, _describe_control(database, "BEGIN") | place, span.parent)
-            begin.begin()
-            begin.start = begin.end = max(span.start - 1, span.parent.start)
-            begin.finish()
+        attributes.update(describe_placeholders(statement, system, values))
+    return operation, attributes
 
 
 def _is_unwanted() -> bool:

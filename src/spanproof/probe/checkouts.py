@@ -11,16 +11,18 @@ from .system import read_clock
 CHECKOUTS: Final = "spanproof.db.checkouts"
 _KINDS_MAX: Final = 20  # of checkouts in one request
 _TEXT_MAX: Final = 16_000
+_CALLERS_MAX: Final = 5
 
 
 class Checkout:
     """One use of a connection. It keeps no object of the program.
 
-    `facts` go into the JSON as they are. `runner` has the ids of its thread, and of its task or 0.
+    `facts` go into the JSON as they are, and `stack` only where a finding may need it. `runner` has
+    the ids of its thread, and of its task or 0.
     """
 
-    def __init__(self, facts: dict[str, Any], runner: tuple[int, int]) -> None:
-        self.facts, self.runner = facts, runner
+    def __init__(self, facts: dict[str, Any], stack: str, runner: tuple[int, int]) -> None:
+        self.facts, self.stack, self.runner = facts, stack, runner
         self.start, self.end = read_clock(), 0
         # What the request held of the same pool at the start, and whether this context took that.
         self.earlier: list[tuple[Checkout, bool]] = []
@@ -73,8 +75,12 @@ class Checkouts:
             )
             if outer := checkout.find_outer():
                 records[-1].update(
-                    within=outer.facts["place"], within_function=outer.facts["function"]
+                    within=outer.facts["place"],
+                    within_function=outer.facts["function"],
+                    within_stack=outer.stack,
                 )
+            if outer or "chunks" in checkout.facts:
+                records[-1]["stack"] = checkout.stack
             if checkout.end and "chunks" in checkout.facts:
                 records[-1]["after_ms"] = max((end_ns or read_clock()) - checkout.end, 0) // 10**6
         records = sorted(records, key=len, reverse=True)[:_KINDS_MAX]
@@ -85,3 +91,9 @@ class Checkouts:
 
 def write_place(place: Place) -> str:
     return f"{place.path}:{place.line}" if place.path else ""
+
+
+def write_stack(place: Place, callers: str) -> str:
+    """Return a line `file:line function` for the place, and for each of its nearest callers."""
+    own = f"{write_place(place)} {place.function}"
+    return "\n".join([own, *callers.splitlines()[:_CALLERS_MAX]]) if place.path else ""

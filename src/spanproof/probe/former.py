@@ -19,6 +19,7 @@ from .tests import is_test_code
 NAMES: Final = "spanproof.former.names"
 ERROR: Final = "spanproof.former.error"
 UNSEEN: Final = "spanproof.former.unseen"
+SECOND_NAMES: Final = "spanproof.former.second.names"  # those of a request in the second release
 
 _JOBS_MAX: Final = 20  # of one request
 _KNOWN_MAX: Final = 2000

@@ -61,9 +61,9 @@ def serve_wsgi(call: Call, layer: Layer = Layer.FRAMEWORK, *, is_former: bool = 
     stream = Stream(span, is_served=layer is Layer.SERVER)
 
     def start_response(starting: Call) -> Steps:
-        note_status(span, starting.get(0, "status"))
         stream.n_bytes = read_number(_find_header(starting.get(1, "headers"), "content-length"))
         stream.content_type = _find_header(starting.get(1, "headers"), "content-type")
+        note_status(span, starting.get(0, "status"), stream.content_type)
         yield
 
     _hook_argument(call, first + 1, "start_response", start_response)
@@ -127,9 +127,9 @@ class _Response:
         span, message = self._span, call.get(0, "message")
         kind = read_text(peek_item(message, "type"))
         if kind == "http.response.start":
-            note_status(span, peek_item(message, "status"))
-            begin_response(span)
             self._content_type = _find_header(peek_item(message, "headers"), "content-type")
+            note_status(span, peek_item(message, "status"), self._content_type)
+            begin_response(span)
             if length := _find_header(peek_item(message, "headers"), "content-length"):
                 self._n_missing = read_number(length)
                 end_response(span)  # the body is usually ready, and a client's span ends now

@@ -6,7 +6,7 @@ function, which runs exactly once whatever the hook does. With nothing to do, it
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator
 from functools import cache, partial, wraps
 from types import CoroutineType, FunctionType
 from typing import Any, Final
@@ -18,7 +18,7 @@ from .signatures import copy_parameters
 from .wrapping import wrap_attribute
 
 Function = Callable[..., Any]
-Steps = Iterator[None]
+Steps = Generator[None, None, None]
 _COROUTINE: Final = 0x80  # `inspect.CO_COROUTINE`; that module is slow to import
 # A call's error until its outcome is stored. A signal handler can raise before that, even at the
 # start of an `except` block, and the call must not look as if it had returned. It is never raised.
@@ -169,7 +169,10 @@ def attach(original: Function, hook: Hook, name: str = "", *, is_async: bool = F
             try:
                 if steps:
                     _advance(hook, call, steps)
-            finally:  # a signal handler may have raised in the hook
+            except BaseException:  # a signal handler has raised in the hook
+                _abandon(steps)
+                raise
+            finally:
                 del args, kwargs, steps
                 call.release()
         return call.take_result()
@@ -191,7 +194,10 @@ def attach(original: Function, hook: Hook, name: str = "", *, is_async: bool = F
             try:
                 if steps:
                     _advance(hook, call, steps)
-            finally:  # a signal handler may have raised in the hook
+            except BaseException:  # a signal handler has raised in the hook
+                _abandon(steps)
+                raise
+            finally:
                 del args, kwargs, steps
                 awaited = None
                 call.release()
@@ -205,9 +211,18 @@ def _advance(hook: Hook, call: Call, steps: Steps | None = None) -> Steps | None
     try:
         steps = steps or hook(call)
         return None if next(steps, True) else steps
-    except Exception as error:  # noqa: BLE001 - the program runs in any case
-        switch_off(hook, error)
+    except BaseException as error:
+        _abandon(steps)
+        if not isinstance(error, Exception):
+            raise
+        switch_off(hook, error)  # the program runs in any case
         return None
+
+
+def _abandon(steps: Steps | None) -> None:
+    """End an interrupted hook now. Python discards what a signal handler raises in a finalizer."""
+    if steps:
+        steps.close()
 
 
 @cache

@@ -79,6 +79,7 @@ HOOKS = {  # a module: the file in hooks/ and its function
     "falcon.asgi.app": "frameworks.trace_async_falcon",
     "fastapi.routing": "starlette.find_included_routes",
     "flask.app": "flask.trace_requests",
+    "graphql.execution": "graphql.follow_operations",
     "http.client": "http_client.trace_calls",
     "httpx": "httpx.trace_calls",
     "httpx2": "httpx.trace_calls",

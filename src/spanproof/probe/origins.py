@@ -29,6 +29,8 @@ ROWS: Final = "spanproof.orm.origin_rows"
 LOAD: Final = "spanproof.orm.load"
 OWNER: Final = "spanproof.orm.owner"
 EAGER_PATH: Final = "spanproof.orm.eager_path"
+LOOKUP: Final = "spanproof.orm.lookup"
+WIDGET: Final = "spanproof.orm.widget"
 OF_LAZY_LOADS: Final = (RELATION, FIX, DECLARATION, ORIGIN, RUN, ROWS, LOAD, OWNER)
 
 _DEPTH_MAX: Final = 8  # a tree or a linked list has paths of any length

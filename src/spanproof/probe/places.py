@@ -62,7 +62,6 @@ NOWHERE: Final = Place(LIBRARY)
 caller: Final[ContextVar[Place]] = ContextVar("spanproof.caller", default=NOWHERE)
 made_at: Final[Notes[Place]] = Notes()  # by handler, if a line makes it of a library's class
 
-_CALLERS_MAX: Final = 8  # with the outermost
 _FILES_MAX: Final = 2**14
 _SOURCE_BYTES_MAX: Final = 2**22
 _PLAIN_LIBRARY: Final = LIBRARY, None
@@ -169,27 +168,6 @@ def _find_loop(sender: FrameType, own_rank: int, passed: list[FrameType]) -> Pla
     return None
 
 
-def describe_callers(place: Place) -> str:
-    """Return the user's frames that led to a place, innermost first, as `file:line function`.
-
-    Beyond the request's dispatcher only a test counts, since the rest is the same in each request.
-    """
-    lines: list[str] = []
-    is_beyond = False
-    frame: FrameType | None = sys._getframe(1)
-    while frame is not None:
-        code = frame.f_code
-        rank = (_files.get(code.co_filename) or _examine(code.co_filename))[0]
-        if rank > LIBRARY:
-            is_beyond = True
-        elif rank == USER and (not is_beyond or code.co_name.startswith("test")):
-            own = _locate_frame(frame, rank)
-            if own[1:3] != place[1:3]:
-                lines[_CALLERS_MAX - 1 :] = [f"{own.path}:{own.line} {own.function}"]
-        frame = frame.f_back or find_waiting_frame(frame)
-    return "\n".join(lines)
-
-
 def is_outside_jobs(frame: FrameType | None) -> bool:
     """Return whether this frame certainly runs for a tool, a fixture or a test's own line.
 
@@ -237,6 +215,10 @@ def _locate_frame(frame: FrameType, rank: int, line: int = 0) -> Place:
         lines = read_text(peek(template, "_debug_info"))
         return Place(rank, code.co_filename, _find_template_line(lines, line))
     return Place(rank, code.co_filename, line, getattr(code, "co_qualname", code.co_name))
+
+
+def locate_caller(frame: FrameType) -> Place:
+    return _locate_frame(frame, USER)
 
 
 @lru_cache(1024)

@@ -11,7 +11,8 @@ from contextvars import ContextVar
 from itertools import islice
 from typing import Any, Final
 
-from .checkouts import CHECKOUTS, Checkout, Checkouts, write_place
+from .callers import find_callers
+from .checkouts import CHECKOUTS, Checkout, Checkouts, write_place, write_stack
 from .files import TOOL, USER
 from .guard import Call, Steps
 from .objects import Notes, get_class_name, read_text
@@ -62,14 +63,14 @@ def take_connection(
     """
     pool = _pools.get(owner) or _pools.put(owner, _Pool())
     root, work = _find_request()
-    place, is_django = _locate(work)
+    place, callers, is_django = _locate(work)
     facts = {
         "place": write_place(place),
         "function": place.function,
         "library": "django" if is_django else library,
         "capacity": capacity,
     }
-    checkout = Checkout(facts, _identify_runner())
+    checkout = Checkout(facts, write_stack(place, callers), _identify_runner())
     inherited = tuple(one for one in _taken.get() if not one.end)[-_EARLIER_MAX:]
     if work:
         work.checkouts = work.checkouts or Checkouts()
@@ -129,8 +130,8 @@ def _find_request() -> tuple[Span, Work] | tuple[None, None]:
     return None, None
 
 
-def _locate(work: Work | None) -> tuple[Place, bool]:
-    """Return the program's line, and whether Django is between it and the pool."""
+def _locate(work: Work | None) -> tuple[Place, str, bool]:
+    """Return the program's line, its callers, and whether Django is between it and the pool."""
     start, is_django = sys._getframe(1), False
     # These two count as tools, at which the search for a line would end.
     for frame in islice(walk_frames(start), 12):
@@ -140,7 +141,7 @@ def _locate(work: Work | None) -> tuple[Place, bool]:
     place = find_caller({ORIGIN: ""}, start)  # with an origin, it looks for no loop
     if work and place.rank not in (USER, TOOL) and work.handler.rank < place.rank:
         place = work.handler
-    return place, is_django
+    return place, find_callers(place, start).text, is_django
 
 
 def _identify_runner() -> tuple[int, int]:
@@ -178,13 +179,14 @@ def _describe_making(pool: _Pool, work: Work, database: dict[str, Any]) -> dict[
 
 def _list_holders(pool: _Pool) -> list[dict[str, Any]]:
     counts: Counter[tuple[str, str, bool]] = Counter()
-    longest: dict[object, int] = {}
+    oldest: dict[object, Checkout] = {}
     for checkout, root in pool.held.copy().values():
         name, has_ended = (root.name, root.is_finished) if root else ("", False)
         key = name, checkout.facts["place"], has_ended
         counts[key] += 1
-        longest[key] = max(longest.get(key, 0), checkout.count_ms())
+        oldest[key] = min(oldest.get(key, checkout), checkout, key=lambda one: one.start)
     return [
-        {"request": key[0], "place": key[1], "has_ended": key[2], "n": n, "ms": longest[key]}
-        for key, n in counts.most_common(_HOLDERS_MAX)
+        {"request": key[0], "place": key[1], "has_ended": key[2], "n": n}
+        | {"ms": oldest[key].count_ms(), "stack": oldest[key].stack}
+        for key, n in counts.most_common()[:_HOLDERS_MAX]  # with a number, it imports `heapq`
     ]

@@ -14,10 +14,12 @@ from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from .calls import note_response
+from .former import SECOND_NAMES
 from .guard import Call
 from .masks import mask_own_query
 from .objects import read_number
 from .places import NOWHERE, Place, caller, locate_definition
+from .routes import expand_catch_all
 from .sampling import watch
 from .spans import CONSUMER, SERVER, Span, Work, adopt, current, find_parent
 from .system import read_clock
@@ -176,9 +178,16 @@ def simplify_pattern(route: str) -> str:
     return re.sub(r"(?<!\[)\^|\$$|\\Z|\\(?=[.-])", "", named)
 
 
-def note_status(span: Span, status: object) -> None:
-    if number := read_number(status):
-        note_response(span, number)
+def note_status(span: Span, status: object, content_type: str = "") -> None:
+    """The answer also shows whether a catch-all route has served an endpoint or a page."""
+    if not (number := read_number(status)):
+        return
+    note_response(span, number)
+    route, path = span.attributes.get("http.route", ""), span.attributes.get("url.path", "")
+    if (own := expand_catch_all(route, path, number, content_type)) != route:
+        span.attributes.setdefault(SECOND_NAMES, span.name)
+        span.attributes["http.route"] = own
+        span.name = span.name.replace(route, own, 1)  # GraphQL's operation may follow it
 
 
 def begin_response(span: Span) -> None:

@@ -211,7 +211,8 @@ def _end_step(work: Work, key: int, start: int, first: Reading | None) -> None:
     blocked, unclear = measure_block(usage, unclear, excused)
     # Samples miss the step's last moments, and do not count the time in the framework alone.
     if blocked and sum(places.values()) >= BLOCKED_NS / 2:
-        attributes = {f"{_BLOCKED}.ms": blocked // 10**6, **places.most_common(1)[0][0].describe()}
+        # With a number, `most_common` imports `heapq`, which the program could see.
+        attributes = {f"{_BLOCKED}.ms": blocked // 10**6, **places.most_common()[0][0].describe()}
         if unclear:
             attributes[UNCLEAR] = -(-unclear // 10**6)
         work.root.events += ((_BLOCKED, start, attributes),)

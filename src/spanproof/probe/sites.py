@@ -50,7 +50,7 @@ class CallSite:
 
 
 class ClassSite(NamedTuple):
-    """A view, an admin, a form or an admin's filter, for which a library builds the query."""
+    """A view, admin or form, or an admin's filter or rows, for which a library builds the query."""
 
     kind: str
     place: Place
@@ -188,6 +188,8 @@ def describe_sites(sites: Sites, model: type, accessor: str) -> Iterator[dict[st
             yield _describe_call(call, model, accessor) | {
                 "kind": kind,
                 "is_optional": since != call.offset and flow.is_optional(call.offset, since),
+                "is_one_exit": id(code) in anchors and flow.is_one_exit(call.offset, since),
+                "has_twin": flow.has_twin(call.offset, (get_class_name(model), "get_queryset")),
                 "is_given": not is_outward and id(code) not in anchors,
             }
             if is_outward:

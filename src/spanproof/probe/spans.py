@@ -261,7 +261,7 @@ class Work:
         for place, expected, step in seen:
             places[expected or place] += weigh_step(step, usage)
         if places:
-            place = places.most_common(1)[0][0]
+            place = places.most_common()[0][0]  # with a number, it imports `heapq`
             activity = "code" if place.path else "expected"
             attributes = {"spanproof.sampled": activity, **place.describe()}
             unclear = measure_unclear(usage, [step for *_, step in seen], counts_other_threads=True)

@@ -12,6 +12,7 @@ from .system import Held
 
 _TEXT_MAX: Final = 16_000
 _DEPTH_MAX: Final = 4
+_MYSQL: Final = frozenset({"mysql", "mariadb"})
 # Its key never leaves the process, so no value can be guessed. Copying it is faster than keying.
 _HASH: Final = blake2s(b"values", digest_size=8, key=Held.urandom(16))
 
@@ -34,22 +35,28 @@ _PLAIN_MODULES: Final = frozenset({"datetime", "decimal", "ipaddress", "uuid", "
 
 def read_statement(statement: str, system: str) -> tuple[str, str, str]:
     """Return its operation, its text with `?` for each literal, and those literals."""
-    is_mysql = system in {"mysql", "mariadb"}
+    is_mysql = system in _MYSQL
     if len(statement) <= _TEXT_MAX:
         return _mask(statement, is_mysql)
     operation, text, literals = _mask(statement[:_TEXT_MAX], is_mysql)
     return operation, text, f"{literals}{hash(statement):x}"
 
 
+def mark_literals(statement: str, system: str) -> tuple[str, list[str]]:
+    """Return its text with NUL for each literal, since `?` may be a placeholder; and those."""
+    _operation, text, literals = _mask(statement[:_TEXT_MAX], system in _MYSQL, "\0")
+    return text, literals.split("\0")
+
+
 @lru_cache(512)
-def _mask(statement: str, is_mysql: bool) -> tuple[str, str, str]:
+def _mask(statement: str, is_mysql: bool, mark: str = "?") -> tuple[str, str, str]:
     literals: list[str] = []
 
     def replace(token: re.Match[str]) -> str:
         if token[1]:
             return token[1]
         literals.append(token[0])
-        return "?"
+        return mark
 
     text = re.sub("(?is)" + _TOKENS["mysql" if is_mysql else ""], replace, statement)
     tokens = re.finditer(f"(?s){_COMMENT}|([A-Za-z]{{1,20}})", text)

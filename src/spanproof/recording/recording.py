@@ -16,6 +16,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask
 from spanproof.calls.attributes import CallAttributes
+from spanproof.calls.funnels import Funnels
 from spanproof.errors import ExtractError, TraceError, UsageError
 from spanproof.formats.how import AS_USUAL, How, Options
 from spanproof.formats.reading import Reading, Unsettled
@@ -107,6 +108,7 @@ class Recording:
         given = source if isinstance(source, Order) else None
         self.vouched, self.threads = given.vouched if given else NOTHING, NOTHING_KNOWN
         self.thresholds = DEFAULT_THRESHOLDS
+        self.funnels: Funnels | None = None  # internal: those of the whole, for a part
         self.trace, self.extent = trace, Extent.ALL
         if self.how.where and given:
             raise UsageError("an Order cannot be filtered", "pass its table instead")
@@ -159,6 +161,7 @@ class Recording:
         other = Recording(self.source, names=self.names, trace=self.trace)
         other.how, other._contents = self.how, contents
         other.vouched, other.threads, other.thresholds = vouched, threads, self.thresholds
+        other.funnels = self.funnels
         if "mappings" in vars(self):
             other.mappings = self.mappings
         return other
@@ -272,7 +275,8 @@ class Recording:
     @property
     def context(self) -> Context:
         """Internal: all but its contents."""
-        return Context(self.how, self.vouched, self.threads, self.thresholds, self.mappings)
+        assumed = self.vouched, self.threads, self.thresholds
+        return Context(self.how, *assumed, self.mappings, self.funnels)
 
     @property
     def circles(self) -> Circles:
@@ -368,7 +372,7 @@ class Recording:
     @cached_property
     def call_attributes(self) -> CallAttributes:
         """Internal: by row of `spans`, what its attributes say of a remote call."""
-        return CallAttributes(self.spans, self.identity)
+        return CallAttributes(self.spans, self.identity, self.funnels)
 
     @cached_property
     def labels(self) -> Labels:
@@ -513,6 +517,7 @@ class Context(NamedTuple):
     threads: Threads
     thresholds: Thresholds
     mappings: list[Mapping]
+    funnels: Funnels | None = None
 
     def for_workers(self) -> Context:
         """Without the caller's functions, which other processes cannot call."""
@@ -524,6 +529,7 @@ class Context(NamedTuple):
         recording = Recording(Mixed(), names=False)
         recording.how, recording.vouched, recording.threads = self.how, self.vouched, self.threads
         recording.thresholds, recording.mappings = self.thresholds, self.mappings
+        recording.funnels = self.funnels
         recording._contents = contents  # noqa: SLF001 - it is being made
         return recording
 

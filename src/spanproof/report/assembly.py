@@ -40,7 +40,10 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         judgements = [mark_later(each, plan.known.outdated) for each in judgements]
         plan = replace(plan, gate=spare_later(plan.gate, judgements, plan.registry))
         judgements = [_limit_findings(each, plan.limit) for each in judgements]
-    findings, explained = fold_causes(judgements, plan.registry, spared=plan.gate.later_codes)
+    is_local = plan.project is not None
+    findings, explained = fold_causes(
+        judgements, plan.registry, spared=plan.gate.later_codes, is_local=is_local
+    )
     counts = {code: n for each in judgements for code, n in each.counts.items()}
     failing = find_failing(judgements, explained, plan.gate, plan.registry)
     results = tuple(
@@ -69,6 +72,7 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         later_codes=plan.gate.later_codes,
         requests=tuple(sorted(judged.requests.items())),
         hides_minor=has_many and not plan.gate.counts_minor,
+        is_local=is_local,
         accepted=tuple(accepted.values()),
         registry=Registry(tuple(replace(c, find=None, concerns=None) for c in plan.registry.own)),
     )
@@ -165,7 +169,8 @@ def _name(
     )
     affected = dict(impact.requests)
     n_in_routes = sum(max(judged.in_routes[route], n) for route, n in affected.items())
-    details = (describe_tests(tests), *finding.details) if tests else finding.details
+    details = (*finding.details, *_describe_funnel(finding, own))
+    details = (describe_tests(tests), *details) if tests else details
     named = NamedFinding(
         code=finding.code,
         severity=finding.severity,
@@ -226,6 +231,13 @@ def _find_culprit(finding: Finding, spans: list[NamedSpan]) -> int:
 def _find_source(finding: Finding, spans: list[NamedSpan]) -> SourceLine | None:
     """Return the line to fix, by default the first that its spans name."""
     return finding.source or next((span.source for span in spans if span.source), None)
+
+
+def _describe_funnel(finding: Finding, spans: list[NamedSpan]) -> list[str]:
+    """Say why the line to fix is not the one that the spans name."""
+    source = None if finding.fix else _find_source(finding, spans)
+    funnels = [span.funnel for span in spans if span.funnel and span.source == source]
+    return [f"The call passes through {one}, as many others do." for one in funnels[:1]]
 
 
 def _extend_evidence(

@@ -4,17 +4,21 @@ Those probes named some requests, queries and errors otherwise, and saw less. To
 the difference on each span (`FormerSpan`). A finding is known if it would have had the names of an
 entry then, so it matches no more loosely than in that release. The one exception is a message that
 only the program's `__str__` can give: then the operation and the class of the error must be equal.
+
+The second release, 34c29b81, differs less, so its keys can be listed (`identify_renamed`).
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
+from spanproof.findings.faults import NamedFinding, hash_names, identify
 from spanproof.findings.spans import FormerSpan
 
 _ORIGIN: Final = "status.origin"
+_OF_THIRD_PROBES: Final = ("pattern.n_plus_one", 5)  # a revision that came with them
 _BARE_STATUS: Final = "HTTP 500"
 # These were also found in a job, so they did not need the span of a request.
 _OF_JOBS: Final = ("pattern.duplicate_query", "pattern.n_plus_one", "pattern.slow_query")
@@ -39,6 +43,44 @@ def match_former_names(code: str, key: str, spans: Sequence[FormerSpan]) -> re.P
     return re.compile("|".join([re.escape(key), *choices]), re.DOTALL)
 
 
+def is_before_third_probes(outdated: Mapping[str, int]) -> bool:
+    """Whether a baseline is older than Node's jobs, and the names below a catch-all route."""
+    code, revision = _OF_THIRD_PROBES
+    return outdated.get(code, revision) < revision
+
+
+def identify_renamed(finding: NamedFinding) -> list[str]:
+    """Return the other identities that the second release of the probes may have given it."""
+    key, keys = finding.key, set[str]()
+    for span in filter(None, (one.second for one in finding.former)):
+        if finding.code != _ORIGIN:
+            keys.update(*(_rename_request(key, *pair) for pair in span.requests))
+            continue
+        for now, former in span.operations:
+            service, found, message = key.partition(f" {now} ")
+            if found:
+                keys.add(f"{service} {former} {span.error or message}")
+    return sorted(hash_names(finding.code, one) for one in keys - {key})
+
+
+def list_renamed(findings: Iterable[NamedFinding]) -> dict[str, list[str]]:
+    """Return the former identities of their series, by today's."""
+    series = (one for finding in findings for one in finding.series or (finding,))
+    return {identify(one): former for one in series if (former := identify_renamed(one))}
+
+
+def find_renamed(
+    former: Iterable[str], baseline: frozenset[str], outdated: Mapping[str, int]
+) -> frozenset[str]:
+    """Return those of these identities that a baseline has, if it is old enough to mean them."""
+    return baseline.intersection(former) if is_before_third_probes(outdated) else frozenset()
+
+
+def was_unseen_by_second(code: str, spans: Sequence[FormerSpan]) -> bool:
+    """As `was_unseen`. The calls of a queue's job were seen, as those of a script."""
+    return code not in _OF_JOBS and any(one.second and one.second.is_unseen for one in spans)
+
+
 def was_unseen(code: str, spans: Sequence[FormerSpan]) -> bool:
     """Whether the first probes did not record what it takes to make this finding."""
     if code in _NEW_IN_NODE and any(span.is_of_node for span in spans):
@@ -59,9 +101,13 @@ def _list_keys(key: str, spans: Sequence[FormerSpan]) -> Iterator[str]:
     yield from map(re.escape, keys)
     for now, former in {pair for span in spans for pair in span.requests}:
         for one in keys:
-            if one.endswith(f" {now}"):
-                yield re.escape(one.removesuffix(now) + former)
-            yield re.escape(re.sub(f"(?<= ){re.escape(now)}(?![^ ])", _quote(former), one))
+            yield from map(re.escape, _rename_request(one, now, former))
+
+
+def _rename_request(key: str, now: str, former: str) -> Iterator[str]:
+    if key.endswith(f" {now}"):
+        yield key.removesuffix(now) + former
+    yield re.sub(f"(?<= ){re.escape(now)}(?![^ ])", _quote(former), key)
 
 
 def _quote(replacement: str) -> str:

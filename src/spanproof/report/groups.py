@@ -11,6 +11,7 @@ from spanproof.findings.durations import plural
 from spanproof.findings.faults import Fault, NamedFinding, write_help
 from spanproof.findings.harm import Impact
 from spanproof.findings.printable import printable
+from spanproof.findings.standings import rank_kind
 from spanproof.findings.verdicts import find_harm
 from spanproof.report.model import CheckResult, Report
 from spanproof.report.results import counted
@@ -87,7 +88,12 @@ def groups(report: Report, n_shown_max: int = sys.maxsize) -> list[Group]:
         effects.setdefault((finding.code, finding.explained_by), []).append(finding)
     found += (_make_group(report, code, own, cause) for (code, cause), own in effects.items())
     found = _add_unlisted(report, found)
-    return sorted(found, key=lambda group: (bool(group.explained_by), group.harm))
+
+    def rank(group: Group) -> tuple[bool, int]:
+        kind = rank_kind(group.harm, group.about, is_local=report.is_local)
+        return bool(group.explained_by), kind
+
+    return sorted(found, key=rank)
 
 
 def _make_group(report: Report, code: str, findings: list[NamedFinding], cause: str = "") -> Group:

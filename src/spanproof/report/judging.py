@@ -11,10 +11,11 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 import numpy as np
 
+from spanproof.calls.funnels import Sending, find_funnels
 from spanproof.drawing.spans import SpanLines
 from spanproof.findings import FINDINGS_MAX, Harm, Judgement
 from spanproof.findings.harm import Receiver
-from spanproof.findings.spans import NamedSpan
+from spanproof.findings.spans import FormerSpan, NamedSpan
 from spanproof.guards.budget import Budget
 from spanproof.order.clocks import clocks_of
 from spanproof.order.vouched import Vouched
@@ -30,6 +31,9 @@ if TYPE_CHECKING:
     from spanproof.scale.parted import Parted
 
 R = TypeVar("R", Recording, "Parted")
+_OF_SECOND_PROBES: Final = [
+    f"spanproof.former.second.{key}" for key in ("names", "error", "unseen")
+]
 THREADED_FROM: Final = 50_000  # spans; with fewer, threads mostly wait for the interpreter's lock
 _FINDING_BYTES: Final = 4000  # with its spans, while the report is made
 _ONE_TRACE: Final = "only one trace was checked, so conflicts with other traces were not looked for"
@@ -54,6 +58,7 @@ class _Overview(NamedTuple):
     services: frozenset[object]
     used_mappings: frozenset[str]
     n_traces: int
+    sendings: frozenset[Sending]  # only of parts, since a whole recording finds its own funnels
 
     def merged(self, other: _Overview) -> _Overview:
         return _Overview(
@@ -61,6 +66,7 @@ class _Overview(NamedTuple):
             self.services | other.services,
             self.used_mappings | other.used_mappings,
             self.n_traces + other.n_traces,
+            self.sendings | other.sendings,
         )
 
 
@@ -86,25 +92,10 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
     registry = plan.registry
     look = partial(_look_over, None if plan.checks else registry, with_mappings=with_mappings)
     overview = recording.run(collect(look, _Overview.merged))
+    if overview.sendings and not isinstance(recording, Recording):
+        recording = recording.with_funnels(find_funnels(overview.sendings))
     checks = plan.checks or [name for name in registry.checks if name in overview.checks]
-    limit = plan.limit
-    if limit is None and not isinstance(recording, Recording):  # count them before listing all
-        limit = FINDINGS_MAX
-    n_threads = _count_threads(plan, recording, checks)
-    running = run_checks(recording, checks, limit, plan.budget, registry, at_once=n_threads > 1)
-    work = together([running, count_repairs()])
-    judgements, repairs = (
-        recording.run(work, n_threads) if isinstance(recording, Recording) else recording.run(work)
-    )
-    wanted = plan.known.one_by_one
-    if limit != plan.limit:
-        wanted = {code for each in judgements for code in each.counts}
-    if again := _find_incomplete(wanted, judgements):
-        if not isinstance(recording, Recording):
-            _refuse_long_list([each for each in judgements if each.check in again], recording)
-        listed = recording.run(run_checks(recording, again, None, plan.budget, registry))
-        complete = dict(zip(again, listed, strict=True))
-        judgements = [complete.get(each.check, each) for each in judgements]
+    judgements, repairs = _run_checks(plan, recording, checks)
     judgements = [_restrict(each, plan) for each in judgements]
     counts = _count_requests(judgements, registry), _count_in_routes(judgements)
     judgements, requests, in_routes = recording.run(
@@ -123,6 +114,31 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
         inputs = (replace(inputs[0], remarks=(*inputs[0].remarks, *remarks)), *inputs[1:])
     amounts = overview.n_traces, len(overview.services), requests, in_routes
     return Judged(tuple(judgements), inputs, repairs, *amounts)
+
+
+def _run_checks(
+    plan: Plan, recording: Recording | Parted, checks: Sequence[str]
+) -> tuple[list[Judgement], dict[str, int]]:
+    """Return the judgements and the counts of repairs. A check that lists too few runs again."""
+    limit, registry = plan.limit, plan.registry
+    if limit is None and not isinstance(recording, Recording):  # count them before listing all
+        limit = FINDINGS_MAX
+    n_threads = _count_threads(plan, recording, checks)
+    running = run_checks(recording, checks, limit, plan.budget, registry, at_once=n_threads > 1)
+    work = together([running, count_repairs()])
+    judgements, repairs = (
+        recording.run(work, n_threads) if isinstance(recording, Recording) else recording.run(work)
+    )
+    wanted = plan.known.one_by_one
+    if limit != plan.limit:
+        wanted = {code for each in judgements for code in each.counts}
+    if again := _find_incomplete(wanted, judgements):
+        if not isinstance(recording, Recording):
+            _refuse_long_list([each for each in judgements if each.check in again], recording)
+        listed = recording.run(run_checks(recording, again, None, plan.budget, registry))
+        complete = dict(zip(again, listed, strict=True))
+        judgements = [complete.get(each.check, each) for each in judgements]
+    return judgements, repairs
 
 
 def _count_threads(plan: Plan, recording: Recording | Parted, checks: Sequence[str]) -> int:
@@ -199,6 +215,7 @@ def _look_over(among: Registry | None, recording: Recording, *, with_mappings: b
         frozenset(identity.service_names[number] for number in numbers),
         frozenset(mapping.name for mapping in mappings),
         identity.n_traces,
+        recording.call_attributes.list_sendings() if recording.is_part else frozenset(),
     )
 
 
@@ -287,24 +304,31 @@ def _count_in_own_routes(
     return count_in_routes(recording.requests, wanted)
 
 
+def _read_former(recording: Recording, row: int, *, with_first: bool) -> FormerSpan | None:
+    if not (with_first or recording.mentions(*_OF_SECOND_PROBES)):
+        return None
+    from spanproof.calls.former_spans import read_former_span
+
+    return read_former_span(recording.requests, row, with_first=with_first)
+
+
 def _name_own_spans(
     positions: np.ndarray, recording: Recording, *, with_stacks: bool, with_former: bool
 ) -> dict[int, NamedSpan]:
-    if with_former:
-        from spanproof.calls.former_spans import read_former_span
-
     lines, rows = SpanLines(recording.spans), recording.find_rows(positions)
-    requests = recording.requests if lines.has_tests else None
+    attributes = recording.call_attributes
+    requests = recording.requests if attributes.has_tests else None
     return {
         position: NamedSpan(
             lines(row),
             lines.trace_id(row),
             recording.input_of(row),
             lines.stack(row) if with_stacks else (),
-            lines.source(row),
-            lines.read_callers(row),
-            requests.attributes.test.at(requests.entry[row]) if requests else "",
-            read_former_span(recording.requests, row) if with_former else None,
+            attributes.read_source(row),
+            attributes.read_callers(row),
+            attributes.test.at(requests.entry[row]) if requests else "",
+            _read_former(recording, row, with_first=with_former),
+            attributes.read_funnel(row),
         )
         for position, row in zip(positions.tolist(), rows.tolist(), strict=True)
         if row >= 0

@@ -18,7 +18,12 @@ from spanproof.findings import Harm
 from spanproof.findings.faults import NamedFinding, identify
 from spanproof.guards.reading import read_json
 from spanproof.report.fingerprints import RELEASED_CODES, RELEASED_REVISIONS, fingerprint, subject
-from spanproof.report.former_names import had_same_harm, match_former_names
+from spanproof.report.former_names import (
+    find_renamed,
+    had_same_harm,
+    identify_renamed,
+    match_former_names,
+)
 from spanproof.report.revisions import find_outdated
 from spanproof.topics.registry import BUILT_IN, REVISIONS, Registry
 from spanproof.topics.requests.codes import CODES as OF_REQUESTS
@@ -82,6 +87,9 @@ class Known(NamedTuple):
             any_harm = is_minor or not had_same_harm(series.code, series.former)
             if any(names.fullmatch(one.names) for one in entries if any_harm or not one.is_minor):
                 return True
+        renamed = find_renamed(identify_renamed(series), self.identities, self.outdated)
+        if renamed - self.minor or (renamed and is_minor):
+            return True
         if not is_minor and identify(series) in self.minor:
             return False
         return self.has(identify(series), fingerprint(series))
@@ -121,12 +129,18 @@ def known(
         of,
         {one.fingerprint: one.code for one in entries},
         frozenset(one.identity for one in entries),
-        frozenset(one.fingerprint for one in entries if not one.identity),
+        frozenset(one.fingerprint for one in entries if _has_only_fingerprint(one)),
         frozenset(BUILT_IN.list_codes()) - codes,
         frozenset(one.identity for one in entries if one.is_minor),
         find_outdated(revisions),
         by_code if is_former else None,
     )
+
+
+def _has_only_fingerprint(entry: _Entry) -> bool:
+    """The identity that release 0.3.0 gave a race is its fingerprint, and it still has that."""
+    is_of_race = entry.code.startswith("replay.")
+    return not entry.identity or (is_of_race and entry.identity == entry.fingerprint)
 
 
 def _read(path: Path) -> tuple[list[_Entry], frozenset[str], dict[str, int], bool]:

@@ -94,6 +94,7 @@ class Report:
     later_codes: frozenset[str] = frozenset()  # likewise
     requests: tuple[tuple[Receiver, int], ...] = ()  # internal; if a finding needs them
     hides_minor: bool = False  # internal; whether the short forms only count minor findings
+    is_local: bool = False  # internal; whether `findings` have the order for a developer's requests
     cases: CasesByFinding = field(default_factory=CasesByFinding, compare=False)  # internal
     accepted: tuple[NamedFinding, ...] = ()  # internal; by the comment that is their `source`
     faults: tuple[Fault, ...] = field(init=False, compare=False)  # internal; of `findings`

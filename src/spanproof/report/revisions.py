@@ -3,7 +3,7 @@
 A rule gets a new revision when it begins to find more than a release did. Each finding states the
 first revision that makes it (`Impact.revision`), and a baseline records the revisions that wrote
 it. A finding of a later revision is shown, but fails nothing until the baseline is written again.
-The same holds for a finding that the first probes could not see (former_names.py).
+The same holds for a finding that earlier probes could not see (former_names.py).
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Final
 
 from spanproof.findings import Finding, Judgement
 from spanproof.findings.verdicts import find_harm
-from spanproof.report.former_names import was_unseen
+from spanproof.report.former_names import is_before_third_probes, was_unseen, was_unseen_by_second
 from spanproof.report.gate import Gate
 from spanproof.topics.registry import REVISIONS, Registry
 
@@ -37,8 +37,10 @@ def mark_later(judgement: Judgement, outdated: Mapping[str, int]) -> Judgement:
 
     def is_later(series: Finding) -> bool:
         first = series.impact.revision
-        spans = [judgement.spans[row].former for row in series.rows]
-        is_unseen = was_unseen(series.code, [*filter(None, spans)])
+        spans = [*filter(None, (judgement.spans[row].former for row in series.rows))]
+        is_unseen = was_unseen(series.code, spans) or (
+            is_before_third_probes(outdated) and was_unseen_by_second(series.code, spans)
+        )
         return is_unseen or first > outdated.get(series.code, first)
 
     def mark(finding: Finding) -> Finding:

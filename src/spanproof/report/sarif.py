@@ -179,9 +179,12 @@ def _fix(fix: Fix, root: Path | None) -> dict[str, Any]:
     """An empty region is a point of insertion: SARIF 2.1.0, sections 3.55 to 3.57."""
     path = relocate_fix(fix, root).place.path
     replacements = []
-    for line, before, text in fix.insertions:
+    for line, before, text, removed in fix.insertions:
         column = len(before.encode("utf-16-le")) // 2 + 1
-        region = {"startLine": line, "startColumn": column, "endColumn": column}
+        end = column + len(removed.encode("utf-16-le")) // 2
+        region = {"startLine": line, "startColumn": column, "endColumn": end}
+        if removed.endswith(("\r", "\n")):
+            region |= {"endLine": line + 1, "endColumn": 1}
         replacements.append({"deletedRegion": region, "insertedContent": {"text": text}})
     return {
         "description": {"text": _escape(printable(str(fix), _MESSAGE_MAX))},

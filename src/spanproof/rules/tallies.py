@@ -33,6 +33,7 @@ from spanproof.table.grouping import Groups, number_keys
 
 UNCLEAR: Final = "machine_was_busy"  # in the evidence
 _WHY_UNCLEAR: Final = "The machine was busy, which alone can explain this time."
+_WHY_AT_START: Final = "It happens only while the server starts, or while it imports a module."
 _ADDRESS: Final = re.compile(r"\b\d{1,3}(?:\.\d{1,3}){3}\b|(?<=:)\d{4,5}\b")  # differs between runs
 _IPV6: Final = r"(?<!\S)\[?(?:[\da-f]{0,4}:){2,7}[\da-f]{0,4}\]?(?!\S)"
 _ROUTES_MAX: Final = 5  # in a sentence
@@ -76,7 +77,7 @@ class Total(NamedTuple):
     case, if the rule can count them. `n_expected` of the cases do no harm. `revision` is the first
     revision of the rule that finds any of them. `lines` has the cost of the cases at each line.
     `entered` are the requests by which `requests` entered the system. A busy machine may explain
-    `n_unclear` of the cases.
+    `n_unclear` of the cases, and `n_at_start` are part of a server's start.
     """
 
     n_cases: int
@@ -93,6 +94,7 @@ class Total(NamedTuple):
     lines: Counter[SourceLine] = Counter()  # noqa: RUF012 - never changed
     entered: Counter[tuple[Receiver, str]] = Counter()  # noqa: RUF012 - never changed
     n_unclear: int = 0
+    n_at_start: int = 0
 
     @property
     def source(self) -> SourceLine | None:
@@ -114,6 +116,7 @@ class Total(NamedTuple):
             entered=self.entered + other.entered,
             n_expected=self.n_expected + other.n_expected,
             n_unclear=self.n_unclear + other.n_unclear,
+            n_at_start=self.n_at_start + other.n_at_start,
             revision=min(self.revision, other.revision),
             lines=self.lines + other.lines,
         )
@@ -141,6 +144,9 @@ class Total(NamedTuple):
         if self.n_unclear >= self.n_cases:
             impact, evidence = impact._replace(harm=Harm.MINOR), evidence | {UNCLEAR: True}
             more["details"] = *more.get("details", ()), _WHY_UNCLEAR
+        elif self.n_at_start >= self.n_cases:
+            impact = impact._replace(harm=Harm.MINOR)
+            more["details"] = *more.get("details", ()), _WHY_AT_START
         return Finding.of(
             codes,
             code,
@@ -294,9 +300,15 @@ def tally(
         cost_ns=cost_ns,
         revisions=revisions,
         unclear=unclear,
+        at_start=_are_at_start(requests, marked[0] if marked else spans),
         counter=RequestCounter(requests, spans),
         sum_lines=partial(_sum_lines, requests, located, cost_ns),
     )
+
+
+def _are_at_start(requests: Requests, rows: Integers) -> Mask:
+    is_marked = requests.attributes.is_start_up
+    return np.asarray(is_marked[rows] | is_marked[requests.entry[rows]])
 
 
 def _sum_lines(
@@ -334,6 +346,7 @@ def sum_cases(
     cost_ns: Numbers | None = None,
     revisions: Integers | None = None,
     unclear: Mask | None = None,
+    at_start: Mask | None = None,
     counter: RequestCounter | None = None,
     sum_lines: Callable[[Int32], Counter[SourceLine]] = lambda _members: Counter(),
 ) -> Tally:
@@ -357,6 +370,7 @@ def sum_cases(
             revision=1 if revisions is None else int(revisions[groups.members(k)].min()),
             lines=sum_lines(groups.members(k)),
             n_unclear=0 if unclear is None else int(unclear[groups.members(k)].sum()),
+            n_at_start=0 if at_start is None else int(at_start[groups.members(k)].sum()),
         )
         for k, case in enumerate(find_worst(groups, ranks).tolist())
     ]

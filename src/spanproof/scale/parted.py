@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeVar
 import numpy as np
 
 from spanproof.arrays import Int64
+from spanproof.calls.funnels import Funnels
 from spanproof.errors import TraceError
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.reading import Reading, Unsettled
@@ -78,6 +79,12 @@ class Parted:
     def with_thresholds(self, thresholds: Thresholds) -> Parted:
         """The same parts, for checks of requests that use other thresholds."""
         return self._with(self._settings.with_thresholds(thresholds))
+
+    def with_funnels(self, funnels: Funnels) -> Parted:
+        """The same parts, each of which knows the funnels of all."""
+        settings = copy(self._settings)
+        settings.funnels = funnels
+        return self._with(settings)
 
     def _with(self, settings: Recording) -> Parted:
         other = copy(self)

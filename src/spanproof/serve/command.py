@@ -25,7 +25,9 @@ _FOR_OTHER_SERVER: Final = re.compile(
 )
 _PROXIES: Final = ("all_proxy", "grpc_proxy", "http_proxy", "https_proxy")  # gRPC uses the last
 _RELAYED: Final = ("SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2")
-_GROUP_S: Final = 2  # in which a command ends by itself if SIGINT went to the whole group
+# In this time, a command ends by itself if SIGINT went to the whole group. Gunicorn first waits
+# 2 s for an open connection. Source: Gunicorn 27, `util.close_graceful`.
+_GROUP_S: Final = 4
 
 
 def point_exporters(

@@ -336,10 +336,14 @@ REVISIONS: Final = {
     "pattern.queue": 2,  # waits that end when another request releases a slot
     # 2: 10 fast calls instead of 30, queries at once, short IN lists. 3: inserts of a few rows.
     # 4: prepared statements, HTTP calls at once, operations that dominate a request.
-    "pattern.n_plus_one": 4,
+    # 5: five queries at once from one line, and queries for each item that look like pages.
+    "pattern.n_plus_one": 5,
     "pattern.slow_query": 2,  # prepared statements, and a statement that is only often slow
     "pattern.missing_index": 2,  # an index of another method, collation or order
     "pattern.duplicate_query": 2,  # prepared statements
+    # Races that were taken for a worse one: in the same function, or through the same helper.
+    **dict.fromkeys(("replay.lasting_damage", "replay.guard_passed_twice", "replay.deadlock"), 2),
+    **dict.fromkeys(("replay.overwritten_column", "replay.wrong_rows", "replay.server_error"), 2),
     "skew.explained": 2,  # children that start slightly early
     "pattern.backlog": 2,  # a consumer that has stopped
     "status.origin": 2,  # an error that nearly every request handles; an unreported timeout

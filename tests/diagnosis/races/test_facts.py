@@ -37,7 +37,8 @@ def show_steps(*steps, n_max=24, cause=CAUSE):
     ("n_max", "more"),
     [
         (1, []),
-        (5, []),
+        (3, []),
+        (5, ["DELETE card"]),
         (6, ["COMMIT", "SELECT member with a lock", "DELETE card"]),
         (7, ["COMMIT", "SELECT member with a lock", "DELETE card", "INSERT credit"]),
         (8, ["COMMIT", "SELECT member with a lock", "DELETE card", "INSERT credit"]),
@@ -59,6 +60,13 @@ def test_a_long_schedule_loses_the_steps_that_matter_least(n_max, more):
         "A SELECT credit",
         "A cache set",
     ]
+
+
+def test_of_a_long_loop_the_turn_with_the_race_is_shown():
+    turns = [step._replace() for _ in range(50) for step in (STALE, SAVE)]
+    shown, n_hidden = choose_steps(make_race(steps=[*turns, STALE, MISSED, SAVE]), CAUSE, 12)
+    assert ([step for step, _words in shown], n_hidden) == ([STALE, MISSED, SAVE], 100)
+    assert shown[-1][0] is SAVE
 
 
 def test_reads_of_what_nobody_writes_are_counted_but_savepoints_are_not():

@@ -4,6 +4,7 @@ import pytest
 from tests.support.race_worlds import make_answer, make_step
 from tests.support.racy_views import (
     ROWS,
+    add_tag,
     add_unique_tag,
     redeem,
     rename,
@@ -278,6 +279,25 @@ def test_a_race_is_at_its_read_if_its_write_is_right():
     assert prove(stage(ROWS, spend)).is_at_read
     assert prove(stage_kind(Kind.STALE_READ)).is_at_read
     assert not prove(stage(ROWS, redeem)).is_at_read
+
+
+def test_a_race_that_only_adds_rows_needs_those_that_it_reads():
+    def close(db):
+        db.exists("session", key="a")
+        db.exists("card", used=False)
+        if not db.exists("event", kind="closed"):
+            db.insert("event", kind="closed")
+        db.exists("member", name="first")
+
+    assert "the rows that the requests need: card." in prove(stage(ROWS, close, pause=3)).test
+
+
+def test_get_or_create_is_mentioned_only_if_the_code_has_it():
+    def view(db):
+        return db.get_or_create("tag", name="red")
+
+    assert "_or_create" not in prove(stage(ROWS, add_tag)).advice
+    assert "(your get_or_create() does so already)" in prove(stage(ROWS, view)).advice
 
 
 def test_notes_name_the_repetitions_and_a_file_that_dev_does_not_watch():

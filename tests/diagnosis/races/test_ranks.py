@@ -14,7 +14,7 @@ from tests.support.staged_races import (
 from spanproof.diagnosis.races.kinds import Kind
 from spanproof.diagnosis.races.proofs import write_proof
 from spanproof.diagnosis.races.ranking import drop_incidental, has_right_rows, list_crashes
-from spanproof.findings import replays
+from spanproof.findings import races
 from spanproof.probe.races.serving.messages import Failure
 
 pytestmark = pytest.mark.every_case
@@ -30,30 +30,30 @@ def rank(race, other_route="POST /a", lasting=None):
 @pytest.mark.parametrize(
     ("kind", "code"),
     [
-        (Kind.DEADLOCK, replays.DEADLOCK),
-        (Kind.UNHANDLED_CONFLICT, replays.SERVER_ERROR),
-        (Kind.CHECK_THEN_UPDATE, replays.GUARD_PASSED_TWICE),
-        (Kind.WRITE_SKEW, replays.GUARD_PASSED_TWICE),
-        (Kind.FULL_ROW_SAVE, replays.OVERWRITTEN_COLUMN),
-        (Kind.LOST_UPDATE, replays.WRONG_ROWS),
-        (Kind.CHECK_THEN_INSERT, replays.WRONG_ROWS),
-        (Kind.PARTIAL_WRITE, replays.WRONG_ROWS),
+        (Kind.DEADLOCK, races.DEADLOCK),
+        (Kind.UNHANDLED_CONFLICT, races.SERVER_ERROR),
+        (Kind.CHECK_THEN_UPDATE, races.GUARD_PASSED_TWICE),
+        (Kind.WRITE_SKEW, races.GUARD_PASSED_TWICE),
+        (Kind.FULL_ROW_SAVE, races.OVERWRITTEN_COLUMN),
+        (Kind.LOST_UPDATE, races.WRONG_ROWS),
+        (Kind.CHECK_THEN_INSERT, races.WRONG_ROWS),
+        (Kind.PARTIAL_WRITE, races.WRONG_ROWS),
     ],
 )
 def test_lasting_damage_comes_before_each_other_rank(kind, code, paused):
     race = stage_kind(kind, paused=paused)
     assert rank(race) == code
-    assert rank(race, lasting=Failure(make_visit().request, None)) == replays.LASTING_DAMAGE
+    assert rank(race, lasting=Failure(make_visit().request, None)) == races.LASTING_DAMAGE
 
 
 def test_a_crash_with_right_rows_is_a_server_error_only_within_one_route():
     race = stage(ROWS, add_unique_tag)
-    assert rank(race, "POST /a") == replays.SERVER_ERROR
-    assert rank(race, "POST /b") == replays.HARMLESS
+    assert rank(race, "POST /a") == races.SERVER_ERROR
+    assert rank(race, "POST /b") == races.HARMLESS
 
 
 def test_a_check_that_both_pass_is_harmless_if_the_rows_are_right():
-    assert rank(stage(ROWS, lambda db: add_unique_tag(db, on_duplicate=201))) == replays.HARMLESS
+    assert rank(stage(ROWS, lambda db: add_unique_tag(db, on_duplicate=201))) == races.HARMLESS
 
 
 def test_a_second_mail_is_as_bad_as_a_second_row():
@@ -62,7 +62,7 @@ def test_a_second_mail_is_as_bad_as_a_second_row():
             db.update("card", used=True)
             db.send("mail")
 
-    assert rank(stage(ROWS, welcome)) == replays.WRONG_ROWS
+    assert rank(stage(ROWS, welcome)) == races.WRONG_ROWS
 
 
 @pytest.mark.parametrize(("status", "is_right"), [(500, True), (409, True), (200, False)])
@@ -84,10 +84,10 @@ def test_a_crash_counts_only_if_no_serial_order_has_it(raced, a_first, b_first, 
 @pytest.mark.parametrize(
     ("refusal_of_a", "refusal_of_b", "code"),
     [
-        (409, 400, replays.GUARD_PASSED_TWICE),
-        (409, 200, replays.WRONG_ROWS),
-        (200, 409, replays.WRONG_ROWS),
-        (200, 200, replays.WRONG_ROWS),
+        (409, 400, races.GUARD_PASSED_TWICE),
+        (409, 200, races.WRONG_ROWS),
+        (200, 409, races.WRONG_ROWS),
+        (200, 200, races.WRONG_ROWS),
     ],
 )
 def test_a_guard_must_show_in_the_answer_of_each_request(refusal_of_a, refusal_of_b, code):
@@ -99,7 +99,7 @@ def test_a_guard_can_show_in_the_target_of_a_redirect():
     def view(db):
         return make_answer(302, "/done" if redeem(db) == 200 else "/used")
 
-    assert rank(stage(ROWS, view)) == replays.GUARD_PASSED_TWICE
+    assert rank(stage(ROWS, view)) == races.GUARD_PASSED_TWICE
 
 
 def test_a_guard_is_not_passed_twice_if_one_gets_another_answer_in_the_race():
@@ -107,19 +107,19 @@ def test_a_guard_is_not_passed_twice_if_one_gets_another_answer_in_the_race():
         status = redeem(db)
         return 500 if db.count("credit") > 1 else status
 
-    assert rank(stage(ROWS, view)) == replays.WRONG_ROWS
+    assert rank(stage(ROWS, view)) == races.WRONG_ROWS
 
 
 @pytest.mark.parametrize(
     ("columns", "code"),
     [
-        (["price"], replays.OVERWRITTEN_COLUMN),
-        (["last_name"], replays.OVERWRITTEN_COLUMN),
-        (["order_total"], replays.OVERWRITTEN_COLUMN),
-        (["position", "price"], replays.OVERWRITTEN_COLUMN),
-        (["last_page"], replays.WRONG_ROWS),
-        (["order"], replays.WRONG_ROWS),
-        (["sort", "position"], replays.WRONG_ROWS),
+        (["price"], races.OVERWRITTEN_COLUMN),
+        (["last_name"], races.OVERWRITTEN_COLUMN),
+        (["order_total"], races.OVERWRITTEN_COLUMN),
+        (["position", "price"], races.OVERWRITTEN_COLUMN),
+        (["last_page"], races.WRONG_ROWS),
+        (["order"], races.WRONG_ROWS),
+        (["sort", "position"], races.WRONG_ROWS),
     ],
 )
 def test_an_overwritten_column_ranks_lower_if_it_only_keeps_a_place(columns, code):
@@ -143,7 +143,7 @@ def test_a_column_counts_as_overwritten_although_one_order_has_the_same_cells():
             db.insert("offer", price=2)
 
     rows = {"member": {"name": "first", "price": 1}}
-    assert rank(stage(rows, rename_and_mail, discount)) == replays.OVERWRITTEN_COLUMN
+    assert rank(stage(rows, rename_and_mail, discount)) == races.OVERWRITTEN_COLUMN
 
 
 @pytest.mark.parametrize(
@@ -158,7 +158,7 @@ def test_a_race_in_sessions_caches_or_logs_is_harmless(table, is_left_out):
     def count(db):
         db.update(table, n=db.get(table).n + 1)
 
-    code = replays.HARMLESS if is_left_out else replays.WRONG_ROWS
+    code = races.HARMLESS if is_left_out else races.WRONG_ROWS
     assert rank(stage({table: {"n": 0}}, count)) == code
 
 

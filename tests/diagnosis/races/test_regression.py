@@ -38,6 +38,12 @@ def test_a_double_click_is_one_function():
     )
 
 
+def test_the_name_has_the_ends_of_the_routes_and_that_of_the_write_first():
+    visits = make_visit("POST /api/v1/shops/<shop>/orders/<id>/pay"), make_visit("PUT /ticket")
+    test = write_test(visits, [], 0, is_django=False, is_of_second=True)
+    assert "def test_put_ticket_during_post_shops_orders_pay_has_no_race(client):" in test
+
+
 def test_two_requests_race_for_the_last_place_in_django():
     visits = (
         make_visit("POST /a", test="tests/test_a.py::test_a"),
@@ -49,7 +55,7 @@ def test_two_requests_race_for_the_last_place_in_django():
         "",
         "",
         "@pytest.mark.django_db",
-        "def test_post_a_has_no_race(client):",
+        "def test_post_a_during_put_b_has_no_race_at_its_limit(client):",
         "    # Fill in: the set-up of test_a.py::test_a.",
         "    for _ in range(3):  # until one place is left",
         '        client.post("/a")',

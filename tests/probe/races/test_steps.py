@@ -24,6 +24,7 @@ ROUTE = Route("PostgreSQL", "", None, frozenset({"a", "s.B", "c d"}), frozenset(
     [
         ('SELECT a.x FROM s."B" JOIN a', "read", ("s.B", "a")),
         ("/* UPDATE */ SELECT 'SET' FROM \"c d\"", "read", ("c d",)),
+        ('SELECT (SELECT count(*) FROM a) FROM s."B"', "read", ("s.B", "a")),
         ("SELECT * FROM a, view", "read", ()),
         ("SELECT * FROM a FOR NO KEY UPDATE", "lock", ("a",)),
         ("SELECT pg_try_advisory_xact_lock(1)", "lock", ()),

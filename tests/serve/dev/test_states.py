@@ -19,8 +19,12 @@ pytestmark = pytest.mark.every_case
 LAST_CASE = 5  # its position in the store
 KNOWN = SimpleNamespace(code=N_PLUS_ONE, identity="known", fingerprint="known")
 OTHER = SimpleNamespace(code=N_PLUS_ONE, identity="other", fingerprint="other")
+FORMER = SimpleNamespace(code=N_PLUS_ONE, identity="former", fingerprint="former")
 SUMMARY = SimpleNamespace(
-    last=Arrival(LAST_CASE, 0), entries=[KNOWN], description=SimpleNamespace(code=N_PLUS_ONE)
+    last=Arrival(LAST_CASE, 0),
+    entries=[KNOWN],
+    description=SimpleNamespace(code=N_PLUS_ONE),
+    renamed={"known": ["former"]},
 )
 FIX = Fix(SourceLine("shop/views.py", 10), "where the books are selected, see a.py:3, too", 0)
 CARD = TerminalCard(
@@ -75,6 +79,7 @@ def test_requests_and_edits_decide_the_state(watch, state, change):
     ("decision", "state", "is_due_to_change"),
     [
         (Decision("muted", 0, [KNOWN]), "muted", True),
+        (Decision("muted", 0, [FORMER]), "muted", True),
         (Decision("muted", 9, [OTHER]), "open", False),
         (Decision("resolved", LAST_CASE + 1, []), "resolved", True),
         (Decision("resolved", LAST_CASE, []), "regressed", False),

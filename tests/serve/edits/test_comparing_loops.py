@@ -16,7 +16,9 @@ from tests.support.edited_code import (
     make_request,
 )
 
-from spanproof.serve.edits.comparing import Doubt, compare_cases, doubt_loops
+from spanproof.serve.edits.comparing import compare_cases
+from spanproof.serve.edits.loops import doubt_loops
+from spanproof.serve.edits.signs import Doubt
 
 pytestmark = pytest.mark.every_case
 FIXED = None
@@ -133,8 +135,10 @@ def test_fewer_calls_for_fewer_rows_are_no_fix_whatever_else_has_changed(judge, 
     [
         (20, KEPT_LINE, {JOIN: 1, AUTHOR: 2}, FIXED),
         (20, REWRITTEN_LINE, {BOOKS: 1, AUTHOR: 1}, FIXED),
-        (20, REWRITTEN_LINE, {BOOKS: 1, AUTHOR: 2}, Doubt.STILL_LOOPS),
-        (20, KEPT_LINE, {BOOKS: 1, AUTHOR: 1}, Doubt.STILL_LOOPS),
+        (20, REWRITTEN_LINE, {BOOKS: 1, AUTHOR: 2}, Doubt.FEWER_CALLS),
+        (20, KEPT_LINE, {BOOKS: 1, AUTHOR: 1}, Doubt.FEWER_CALLS),
+        (20, KEPT_LINE, {JOIN: 1, AUTHOR: 10}, FIXED),
+        (20, KEPT_LINE, {JOIN: 1, AUTHOR: 11}, Doubt.STILL_LOOPS),
         (None, KEPT_LINE, {JOIN: 1, AUTHOR: 1}, FIXED),
         (None, KEPT_LINE, {JOIN: 1, AUTHOR: 2}, Doubt.STILL_LOOPS),
         (None, REWRITTEN_LINE, {BOOKS: 1, AUTHOR: 1}, Doubt.STILL_LOOPS),
@@ -160,9 +164,10 @@ def test_another_call_by_http_is_neither_the_loop_nor_its_replacement(judge):
 @pytest.mark.parametrize("rows", [20, None])
 def test_a_cache_is_a_fix_if_the_loop_repeated_the_same_values(judge, rows):
     assert judge(make_loop(rows, n_distinct=3), {AUTHOR: 3}, rows) is FIXED
-    assert judge(make_loop(rows, n_distinct=3), {AUTHOR: 4}, rows) is Doubt.STILL_LOOPS
-    assert judge(make_loop(rows, n_distinct=20), {AUTHOR: 3}, rows) is Doubt.STILL_LOOPS
-    assert judge(make_loop(rows, n_distinct=0), {AUTHOR: 3}, rows) is Doubt.STILL_LOOPS
+    doubt = Doubt.FEWER_CALLS if rows else Doubt.STILL_LOOPS
+    assert judge(make_loop(rows, n_distinct=3), {AUTHOR: 4}, rows) is doubt
+    assert judge(make_loop(rows, n_distinct=20), {AUTHOR: 3}, rows) is doubt
+    assert judge(make_loop(rows, n_distinct=0), {AUTHOR: 3}, rows) is doubt
 
 
 def test_a_cache_needs_a_known_list_or_an_edit_of_its_file(judge):
@@ -172,12 +177,12 @@ def test_a_cache_needs_a_known_list_or_an_edit_of_its_file(judge):
 
 def test_fewer_lazy_loads_are_no_cache(judge):
     old = make_loop(loop=LAZY_AUTHOR, n_distinct=3)
-    assert judge(old, {LAZY_AUTHOR: 3}, 20) is Doubt.STILL_LOOPS
+    assert judge(old, {LAZY_AUTHOR: 3}, 20) is Doubt.FEWER_CALLS
 
 
 def test_calls_of_another_finding_are_not_left_over(judge):
     assert judge(make_loop(), {BOOKS: 1, AUTHOR: 9}, 20, taken=[AUTHOR]) is FIXED
-    assert judge(make_loop(), {BOOKS: 1, AUTHOR: 9}, 20, taken=[COVER]) is Doubt.STILL_LOOPS
+    assert judge(make_loop(), {BOOKS: 1, AUTHOR: 9}, 20, taken=[COVER]) is Doubt.FEWER_CALLS
 
 
 @pytest.mark.parametrize(
@@ -190,10 +195,70 @@ def test_calls_of_another_finding_are_not_left_over(judge):
         ({ALL_AUTHORS: 2}, 20, FIXED),
         ({ALL_AUTHORS._replace(relation="Book.author"): 1}, 1, Doubt.STILL_LOOPS),
         ({JOIN: 2}, 2, FIXED),
+        ({ALL_AUTHORS: 20}, 20, Doubt.STILL_LOOPS),
+        ({JOIN: 20}, 20, Doubt.STILL_LOOPS),
+        ({JOIN: 1, MOVED_AUTHOR: 20}, 20, Doubt.STILL_LOOPS),
     ],
 )
 def test_a_loop_that_has_moved_is_still_there(judge, calls, rows, expected):
     assert judge(make_loop(), calls, rows) is expected
+
+
+@pytest.mark.parametrize("rows", [20, 10])
+def test_the_eager_loads_of_another_lazy_load_are_a_replacement(judge, rows):
+    prefetch = ALL_AUTHORS._replace(relation="Shelf.books", is_batch=True)
+    assert judge(make_loop(loop=LAZY_AUTHOR), {prefetch: 3}, rows) is FIXED
+    assert judge(make_loop(loop=LAZY_AUTHOR), {prefetch: 11}, rows) is Doubt.STILL_LOOPS
+
+
+def test_a_loop_may_move_into_a_function_that_made_the_same_call_before(judge):
+    old = make_case(make_request({BOOKS: 1, AUTHOR: 20, MOVED_AUTHOR: 2}, 20), AUTHOR)
+    assert judge(old, {BOOKS: 1, MOVED_AUTHOR: 22}, 20) is Doubt.STILL_LOOPS
+    assert judge(old, {BOOKS: 1, MOVED_AUTHOR: 3}, 20) is FIXED
+
+
+@pytest.mark.parametrize(
+    ("origins", "expected"),
+    [
+        ({"login": 3, "header": 1}, FIXED),
+        ({"login": 4, "header": 2}, FIXED),  # on other data
+        ({"edited login": 3, "header": 1}, FIXED),
+        ({"login": 3, "header": 1, "loop": 2}, Doubt.STILL_LOOPS),
+        ({"login": 3, "header": 1, "edited loop": 3}, Doubt.STILL_LOOPS),
+        ({"edited login": 3, "header": 1, "edited loop": 3}, Doubt.STILL_LOOPS),
+        ({"login": 23, "header": 1}, Doubt.STILL_LOOPS),
+    ],
+)
+def test_other_origins_of_the_same_call_are_not_its_loop(judge, origins, expected):
+    before = make_request({AUTHOR: 20}, origins={AUTHOR: {"loop": 20, "login": 3, "header": 1}})
+    old = make_case(before, AUTHOR, bystanders={AUTHOR: ["login", "header"]})
+    calls = {JOIN: 1, AUTHOR: sum(origins.values())}
+    assert judge(old, calls, origins={AUTHOR: origins}) is expected
+
+
+def test_the_list_of_an_origin_is_known_better_than_by_its_length(judge):
+    lists, selected = {"Book": [8], "Tag": [20]}, ("Book", 8)
+    assert judge(make_loop(lists), {JOIN: 1}, {"Book": [8]}) is Doubt.NO_SIGN
+    assert judge(make_loop(lists, selected=selected), {JOIN: 1}, {"Book": [8]}) is FIXED
+    for now in ({"Book": [0], "Tag": [20]}, {"Book": [8], "Tag": [0]}):
+        assert judge(make_loop(lists, selected=selected), {JOIN: 1}, now) is Doubt.FEWER_ROWS
+
+
+@pytest.mark.parametrize(
+    ("route", "function", "expected"),
+    [
+        ("/api/:name", JOIN.function, FIXED),
+        ("/api/:name", "views.py count_books", Doubt.OTHER_URL),
+        ("/api/*rest", JOIN.function, Doubt.OTHER_URL),
+        ("/api/<path:rest>", JOIN.function, Doubt.OTHER_URL),
+        ("/api/{rest:path}", JOIN.function, Doubt.OTHER_URL),
+        ("/api/[[...rest]]", JOIN.function, Doubt.OTHER_URL),
+    ],
+)
+def test_another_endpoint_of_the_same_route_confirms_nothing(judge, route, function, expected):
+    old, calls = make_loop(name="GET /api/shelf?n=1"), {JOIN._replace(function=function): 1}
+    assert judge(old, calls, 1, name="GET /api/count?n=1", route=route) is expected
+    assert judge(old, {JOIN: 1}, 1, name="GET /api/shelf?n=2", route=route) is FIXED
 
 
 def test_batches_without_a_table_can_be_a_loop_too(judge):
@@ -301,6 +366,13 @@ def test_a_finding_is_better_if_one_of_its_loops_is_fixed(compare):
     old = make_case(make_request({BOOKS: 1, AUTHOR: 20, COVER: 20}, 20), AUTHOR, COVER)
     assert compare(old, {COVER: 45}, 45) == "better"
     assert compare(old, {COVER: 15}, 15) == "same"
+
+
+def test_calls_that_are_only_too_few_to_be_reported_make_it_no_better(project):
+    old = make_case(make_request({BOOKS: 1, AUTHOR: 8, COVER: 2}, 8), AUTHOR, COVER)
+    of_other_fix = JOIN._replace(tables=("shelf", "cover"))
+    new = make_case(make_request({**old.request.calls, of_other_fix: 1}, 8), AUTHOR)
+    assert compare_cases("loops", old, new, project) == "same"
 
 
 def test_a_case_whose_calls_are_not_known_has_not_grown(compare):

@@ -115,6 +115,18 @@ def test_a_line_outside_the_project_or_none_at_all_has_no_text(project):
         assert [line.text for line in case.loops.values()] == [0]
 
 
+@pytest.mark.parametrize(
+    ("n_in_loop", "n_elsewhere", "n_counted"), [(9, 4, 9), (9, 5, 14), (5, 4, 5), (4, 4, 8)]
+)
+def test_a_few_calls_from_another_line_are_no_part_of_a_loop(
+    project, n_in_loop, n_elsewhere, n_counted
+):
+    window = Window()
+    window.request(make_loop(n_in_loop) + make_loop(n_elsewhere, line=1))
+    [case] = list_cases(project, window, "pattern.n_plus_one")
+    assert [case.request.calls[loop] for loop in case.loops] == [n_counted]
+
+
 def test_fewer_than_three_calls_in_a_request_are_no_loop_of_its_case(project):
     window = Window()
     for n_queries in (9, 3, 2):

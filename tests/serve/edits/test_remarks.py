@@ -22,8 +22,8 @@ from spanproof.findings.fixes import Fix
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.spans import SourceLine
 from spanproof.serve.edits import remarks
-from spanproof.serve.edits.comparing import Doubt, Sign
 from spanproof.serve.edits.records import Outcome, Visit
+from spanproof.serve.edits.signs import Doubt, Sign
 
 pytestmark = pytest.mark.every_case
 LINE = SourceLine("views.py", 2)
@@ -61,10 +61,10 @@ def test_a_fix_says_what_changed(sign, status, text):
 
 
 def test_a_fixed_loop_has_figures_only_where_they_are_true():
-    assert remarks.describe_fixed_loop(26, 1, has_fewer_rows=False).text == "26 → 1 query"
-    assert remarks.describe_fixed_loop(26, 0, has_fewer_rows=False).text == "26 → 0 queries"
-    assert remarks.describe_fixed_loop(26, 1, has_fewer_rows=True).text == "the loop is gone"
-    assert remarks.describe_fixed_loop(0, 0, has_fewer_rows=False).text == "fewer calls"
+    assert remarks.describe_fixed_loop(26, 1, is_shorter=False).text == "26 → 1 query"
+    assert remarks.describe_fixed_loop(26, 0, is_shorter=False).text == "26 → 0 queries"
+    assert remarks.describe_fixed_loop(26, 1, is_shorter=True).text == "the loop is gone"
+    assert remarks.describe_fixed_loop(0, 0, is_shorter=False).text == "fewer calls"
 
 
 def test_a_trend_has_the_figures_of_its_kind_of_fault():
@@ -81,7 +81,7 @@ def test_each_doubt_has_its_reason_and_only_a_running_loop_is_unchanged():
     assert outcomes[Doubt.OTHER_URL].text == "repeat GET /books, which had it"
     assert outcomes[Doubt.RULE_UNSURE].text == "it made a pool"
     lacking = {doubt for doubt in Doubt if outcomes[doubt].lacks_rows}
-    assert lacking == {Doubt.FEWER_ROWS, Doubt.STILL_LOOPS, Doubt.NO_SIGN}
+    assert lacking == {Doubt.FEWER_ROWS, Doubt.STILL_LOOPS, Doubt.FEWER_CALLS, Doubt.NO_SIGN}
     assert outcomes.pop(Doubt.STILL_LOOPS).change == "same"
     assert {outcome.change for outcome in outcomes.values()} == {"unconfirmed"}
 
@@ -176,7 +176,7 @@ def test_a_line_says_what_is_left_after_a_change(change, findings, remark):
 
 
 def test_a_fix_does_not_hide_a_loop_over_a_short_list():
-    remark = "a; still open: another N+1, which a longer list would show"
+    remark = "a; still open: an earlier N+1, which is too small to be reported this time"
     assert describe(None, {"a": "fixed", "b": "same"}) == ("fixed", remark)
 
 

@@ -5,7 +5,8 @@ from tests.support.field_worlds import INTERNAL
 from tests.support.marked_requests import WEB
 from tests.support.race_plans import make_proof
 
-from spanproof.findings.replays import LASTING_DAMAGE, RECORD, SPAN, Record, encode_record
+from spanproof.findings.races import LASTING_DAMAGE
+from spanproof.findings.replays import RECORD, SPAN, Record, encode_record
 from spanproof.serve.edits import remarks
 from spanproof.serve.edits.records import BACK, Outcome
 

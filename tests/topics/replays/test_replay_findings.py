@@ -9,9 +9,11 @@ import pytest
 from tests.support.paths import ROOT
 
 import spanproof
-from spanproof.findings.replays import BY_HARM, RECORD, Record, encode_record
+from spanproof.findings.races import BY_HARM
+from spanproof.findings.replays import RECORD, Record, Row, describe_skip, encode_record
 from spanproof.mcp.findings import list_findings
 from spanproof.report.banner import describe_faults, describe_outcome
+from spanproof.report.known import baseline_of
 from spanproof.topics.replays.codes import CODES
 
 CLUB = ROOT / "tests/data/replays/club.jsonl.gz"
@@ -70,6 +72,57 @@ def test_all_but_the_harmless_fail_a_build_on_request(tmp_path, code):
     record = Record("POST /a", 1, PROOFS[code])
     verdicts = [check(tmp_path, record, fail_on=level).verdict.word for level in (None, "bug")]
     assert verdicts == ["passed", "passed" if code == "replay.harmless" else "failed"]
+
+
+def make_record(code, **fields):
+    return Record("POST /a", 1, msgspec.structs.replace(PROOFS[code], **fields))
+
+
+def write_baseline(folder, *records, **fields):
+    text, _n_faults = baseline_of(check(folder, *records).findings)
+    (path := folder / "known.json").write_text(json.dumps(json.loads(text) | fields))
+    return str(path)
+
+
+def test_a_baseline_with_the_former_key_knows_the_races_that_it_stood_for(tmp_path):
+    first, second = (make_record(BY_HARM[1], key=key, former_key="old") for key in "ab")
+    other = make_record(BY_HARM[1], key="c", former_key="other")
+    old = write_baseline(tmp_path, make_record(BY_HARM[1], key="old"))
+    report = check(tmp_path, first, second, other, baseline=old)
+    assert [one.key.split()[-1] for one in report.findings] == ["c"]
+    report = check(tmp_path, first, second, baseline=write_baseline(tmp_path, first))
+    assert [one.key.split()[-1] for one in report.findings] == ["b"]
+
+
+@pytest.mark.parametrize(("former_key", "verdict"), [("old", "passed"), ("", "failed")])
+def test_a_race_that_a_worse_one_hid_does_not_fail_an_old_baseline(tmp_path, former_key, verdict):
+    worse = make_record(BY_HARM[0], key="old")
+    hidden = make_record(BY_HARM[4], key="new", former_key=former_key)
+    old = write_baseline(tmp_path, worse, revisions={})
+    report = check(tmp_path, worse, hidden, baseline=old, fail_on="bug")
+    assert ([one.code for one in report.findings], report.verdict.word) == ([BY_HARM[4]], verdict)
+
+
+def test_a_finding_has_the_lines_of_helpers_and_json_has_all_steps(tmp_path):
+    read = Row("A", "SELECT card", "app.py", 3, "spend", "read", ("db.py", 5, "load"))
+    write, rest = Row("A", "UPDATE card", "app.py", 7, "spend", "write"), Row("B", "SELECT page")
+    fields = {"schedule": [read, write], "steps": [read, rest, write], "n_hidden": 1}
+    [finding] = check(tmp_path, make_record(BY_HARM[1], handler=None, **fields)).findings
+    assert [str(frame.place) for frame in finding.frames] == ["app.py:3", "app.py:7", "db.py:5"]
+    assert str(finding.source) == "app.py:7"
+    assert "(1 other statement is not shown; --json has all)" in finding.details
+    assert [len(finding.evidence[key]) for key in ("schedule", "all_steps")] == [2, 3]
+    assert finding.evidence["schedule"][0]["sent_by"] == {"path": "db.py", "line": 5}
+
+
+def test_the_reason_for_a_skip_comes_before_a_list_of_routes():
+    routes = [f"POST /{n}" for n in range(9)]
+    assert (
+        describe_skip(routes[:1], "", "you skipped it") == "POST /0 was not raced: you skipped it"
+    )
+    sentence = describe_skip(routes, "", "you skipped it")
+    assert sentence.startswith("9 routes were not raced: you skipped it. They are POST /0, ")
+    assert sentence.endswith("POST /7 and 1 more")
 
 
 @pytest.mark.parametrize("text", ["", "{", "[]", '{"proof": {"code": "replay.deadlock"}}'])

@@ -13,6 +13,7 @@ from tests.support.lazy_loads import (
     PRIZES,
     REVIEWS,
     TAGS,
+    VOTES,
     find_loop,
     find_loops,
     load,
@@ -421,3 +422,22 @@ def test_only_a_relationship_of_sqlalchemy_can_be_a_backref(origin, step):
 def test_without_a_line_to_edit_the_finding_is_at_the_line_that_loads(query):
     finding = find_loop([query] * 12)
     assert (finding.fix, finding.source.line) == (None, 20)
+
+
+@pytest.mark.parametrize(
+    ("is_called", "n_reviews", "has_edit"), [(True, 3, False), (True, 4, True), (False, 3, True)]
+)
+def test_a_helper_gets_no_prefetches_that_cost_as_much_as_they_save(is_called, n_reviews, has_edit):
+    """Two prefetches save 2 or 3 queries. The loads of another origin make the series long."""
+    caller = make_site("find_book", 30, "caller", function="show", is_for_model=False)
+    origin = make_origin(make_site("get", function="find_book"), *[caller] * is_called)
+    votes = [load(REVIEWS, VOTES, origin=origin, n_rows=1)] * n_reviews
+    other = make_origin(make_site(line=50, function="other"))
+    queries = [
+        load(REVIEWS, origin=origin, n_rows=1),
+        *votes,
+        *[load(REVIEWS, VOTES, origin=other)] * 12,
+    ]
+    (finding,) = (one for one in find_loops(queries) if one.fix.place.line == 10)
+    assert bool(finding.fix.edit) == has_edit
+    assert ("other callers" in finding.advice) != has_edit

@@ -1,19 +1,26 @@
 """What counts as sent before a commit, and what the finding says about it."""
 
+from types import SimpleNamespace
+
 import pytest
 from tests.support.field_worlds import CLIENT, CONSUMER, PRODUCER
 from tests.support.rule_scenes import API, WEB, Scene, at_line
 
+import spanproof
 from spanproof import Harm
+from spanproof.report.known import list_entries
+from spanproof.serve.faults.decisions import Decided
+from spanproof.serve.faults.states import Decision
 
 pytestmark = pytest.mark.every_case
 
+CODE = "pattern.sent_before_commit"
 WRITE = "UPDATE shop_categories SET name = ?"
 
 
 def play(steps, about=None, system="celery"):
     """`W` writes, `send` is a message, and `>` marks a command of Redis. Each takes 90 ms."""
-    scene = Scene("pattern.sent_before_commit")
+    scene = Scene(CODE)
     request = scene.serve(0, 2000)
     for nth, step in enumerate(steps.split(", ")):
         if step == "send":
@@ -101,3 +108,51 @@ def test_the_call_that_carries_a_send_is_part_of_its_finding():
     scene.get(scene.spans[3], 201, 80, "broker/publish")
     (added,) = scene.find().operations - alone
     assert "broker" in " ".join(added)
+
+
+@pytest.mark.parametrize(
+    ("steps", "n_series"),
+    [
+        ("BEGIN, W, >DEL menu, >SET category:? ?, >DEL index, >DEL menu, COMMIT", [3]),
+        ("BEGIN, W, >DEL menu, COMMIT, BEGIN, W, >DEL index, COMMIT", [0, 0]),
+        ("BEGIN, W, >DEL menu, >DEL map, COMMIT, BEGIN, W, >DEL map:?, >DEL index, COMMIT", [2, 2]),
+        ("BEGIN, W, >DEL menu, >DEL index, >DEL ?, COMMIT", [0, 2]),  # a hidden key is minor
+        ("BEGIN, W, >DEL menu, >DEL index, send, >PUBLISH news ?, COMMIT", [0, 0, 2]),
+    ],
+)
+def test_the_cache_commands_of_one_transaction_are_one_finding(steps, n_series):
+    assert [len(finding.series) for finding in play(steps).find_all()] == n_series
+
+
+@pytest.mark.parametrize(("line", "n_findings"), [(4, 1), (5, 2)])
+def test_so_are_those_of_one_line(line, n_findings):
+    scene = play("BEGIN, W, >DEL menu, COMMIT, BEGIN, W, >DEL index, COMMIT")
+    scene.spans[3].attributes |= at_line(4)
+    scene.spans[7].attributes |= at_line(line)
+    assert len(scene.find_all()) == n_findings
+
+
+def test_joined_commands_keep_their_lines_and_the_identities_that_baselines_know():
+    scene = play("BEGIN, W, >DEL menu, >DEL index, COMMIT", at_line(3))
+    scene.spans[3].attributes |= at_line(4)
+    scene.spans[4].attributes |= at_line(5)
+    finding = scene.find()
+    assert finding.message.endswith("(2 times): DEL index (and 1 more command)")
+    assert finding.details[-1] == "Also before the commit: DEL menu at views.py:4"
+    assert [frame.line for frame in finding.frames] == [5, 3, 4]
+    alone = (play(f"BEGIN, W, >DEL {key}, COMMIT").find() for key in ("index", "menu"))
+    assert [(one.identity, one.subject) for one in finding.series] == [
+        (one.identity, one.subject) for one in alone
+    ]
+
+
+@pytest.mark.parametrize(("muted", "is_muted"), [(("menu", "index"), True), (("index",), False)])
+def test_joined_commands_are_muted_if_each_was(muted, is_muted):
+    def list_own(*keys):
+        scene = play(f"BEGIN, W, {', '.join(f'>DEL {key}' for key in keys)}, COMMIT")
+        return list_entries(*spanproof.check(scene.table, only=CODE).findings)
+
+    mutes = {key: Decision("muted", 0, list_own(key)) for key in muted}
+    description, entries = SimpleNamespace(code=CODE, origin=""), list_own("menu", "index")
+    summary = SimpleNamespace(entries=entries, description=description, renamed={})
+    assert Decided(mutes).find(SimpleNamespace(id="", summary=summary)).covers(summary) == is_muted

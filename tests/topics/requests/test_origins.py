@@ -75,7 +75,7 @@ def test_one_origin_takes_over_a_stored_fault_and_the_other_gets_its_own(tmp_pat
         [other] = check(("/a", [send(**{"spanproof.orm.name": "django"})] * 12)).findings
         assert identities.assign_fault(other) not in (first, second)
         (path := tmp_path / "known.json").write_text(baseline_of([before])[0])
-        assert identities.is_known(first, known((), path))
+        assert identities.is_known(first, known((), path), {})
 
 
 def test_an_origin_is_muted_if_each_of_its_loops_was():
@@ -83,7 +83,7 @@ def test_an_origin_is_muted_if_each_of_its_loops_was():
     mutes = {one.key: Decision("muted", 0, list_entries(one)) for one in check(*loops).findings}
     [origin] = check(("/a", [load()] * 12), ("/b", [load()] * 12)).findings
     description = SimpleNamespace(code=origin.code, origin=origin.key)
-    summary = SimpleNamespace(entries=list_entries(origin), description=description)
+    summary = SimpleNamespace(entries=list_entries(origin), description=description, renamed={})
     fault = SimpleNamespace(id="", summary=summary)
     assert Decided(mutes).find(fault).covers(summary)
     mutes.popitem()

@@ -104,3 +104,34 @@ def test_a_blocked_loop_has_the_line_that_blocks_longest_in_all(tmp_path):
     [finding] = spanproof.check(path, only="pattern.blocked_server").findings
     assert (str(finding.source), finding.n_cases) == ("main.py:11", 3)
     assert finding.details[1] == "1 of these blocks, of up to 500 ms, is at main.py:12."
+
+
+@pytest.mark.parametrize(
+    ("line", "table", "place"), [(5, "books", 21), (5, "users", 5), (6, "books", 6)]
+)
+def test_a_funnel_that_blocks_is_named_at_the_caller_of_its_longest_call(
+    line, table, place, tmp_path
+):
+    def describe(number, kind, ms, facts):
+        values = ({"intValue" if type(v) is int else "stringValue": v} for v in facts.values())
+        attributes = [{"key": k, "value": value} for k, value in zip(facts, values, strict=True)]
+        times = {"startTimeUnixNano": 10**18, "endTimeUnixNano": 10**18 + ms * 10**6}
+        ids = {"traceId": f"{1:032x}", "spanId": f"{number:016x}"}
+        return {**ids, **times, "name": "GET /", "kind": kind, "attributes": attributes}
+
+    def send(caller, table, ms):
+        facts = {"db.system.name": "sqlite", "db.query.text": f"SELECT id FROM {table}"}
+        facts |= {"code.line.number": 5, "spanproof.code.callers": f"main.py:{caller} show"}
+        return describe(caller, 3, ms, file | facts) | {"parentSpanId": f"{1:016x}"}
+
+    file = {"code.file.path": "main.py"}
+    block = describe(
+        1, 2, 1000, file | {"code.line.number": line, "spanproof.blocked_loop.ms": 500}
+    )
+    request = block | {"attributes": [], "events": [{"attributes": block["attributes"]}]}
+    spans = [request, send(20, "users", 1), send(21, table, 500), send(22, "users", 1)]
+    (path := tmp_path / "spans.json").write_text(
+        json.dumps({"resourceSpans": [{"scopeSpans": [{"spans": spans}]}]})
+    )
+    [finding] = spanproof.check(path, only="pattern.blocked_server").findings
+    assert finding.source.line == place

@@ -8,11 +8,12 @@ assignments of the saving function, and any sign that they are set elsewhere mea
 from __future__ import annotations
 
 import ast
-import linecache
 import re
 from typing import Final
 
-from spanproof.probe.races.model import Step
+from spanproof.diagnosis.races.kinds import Cause, Kind
+from spanproof.diagnosis.races.scopes import read_function
+from spanproof.probe.races.model import DJANGO, Step
 
 _OF_EVERY_SAVE: Final = r"(?i)(?:^|_)(?:updated?|modified|changed|edited)(?:_|$)"  # as `auto_now`
 
@@ -33,6 +34,14 @@ def list_update_fields(write: Step, changed: list[str], undone: str) -> list[str
         return []  # the list would still overwrite it
     further = [field for field in assigned if f"{field}_id" not in changed]
     return [*dict.fromkeys(changed + further)]
+
+
+def is_fixed_at_save(cause: Cause) -> bool:
+    """Return whether one edit of the function that saves ends the race for all its callers."""
+    has_own_fields = cause.kind is Kind.FULL_ROW_SAVE and not cause.is_shared
+    if cause.write.orm != DJANGO or not (has_own_fields or cause.is_counter):
+        return False
+    return bool(_list_assigned(cause.write))
 
 
 def _list_assigned(write: Step) -> list[str]:
@@ -63,19 +72,3 @@ def _list_filled(node: ast.AST) -> list[ast.expr]:
         case ast.Assign(targets=targets, value=ast.Call(func=ast.Attribute(attr="save"))):
             return targets  # as in `note = form.save(commit=False)`
     return []
-
-
-def read_function(path: str, line: int) -> list[ast.AST]:
-    """Return all nodes of the innermost function around that line."""
-    linecache.checkcache(path)
-    try:
-        tree = ast.parse("".join(linecache.getlines(path)))
-    except (SyntaxError, ValueError):
-        return []
-    functions = [
-        node
-        for node in ast.walk(tree)  # it goes by depth, so the innermost comes last
-        if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef))
-        and node.lineno <= line <= (node.end_lineno or 0)
-    ]
-    return [*ast.walk(functions[-1])] if functions else []

@@ -20,10 +20,19 @@ def place_transaction(read: Step, write: Step) -> str:
     path, _line, function = caller
     if rank_file(path) <= APPLICATION:
         is_named = not function.startswith("<")
-        return f", for example around {function}() in {PurePath(path).name}" if is_named else ""
+        return f", for example around {name_function(caller)}" if is_named else ""
     if re.search(r"/(?:rest_framework|django/views/generic)/", path):
         return f", for example around the view's inherited {function}()"
     return ", for example around the view and its decorators"
+
+
+def name_function(frame: Frame) -> str:
+    path, _line, function = frame
+    return (
+        PurePath(path).name
+        if function.startswith("<")
+        else f"{function}() in {PurePath(path).name}"
+    )
 
 
 def is_read_outside_view(read: Step, write: Step) -> bool:

@@ -13,9 +13,9 @@ from collections.abc import Iterable, Iterator
 from collections.abc import Set as AbstractSet
 from typing import Final, NamedTuple
 
-from spanproof.diagnosis.races.assignments import read_function
 from spanproof.diagnosis.races.facts import SENSITIVE_NAME
-from spanproof.probe.races.model import DJANGO, SQLITE, Race, Row, Step
+from spanproof.diagnosis.races.scopes import read_function
+from spanproof.probe.races.model import DJANGO, SQLITE, Frame, Race, Row, Step
 
 _OF_A_STATE: Final = (
     r"(?i)(?:^|_)(?:state|status|stage|phase|active|archived|current|default|deleted|enabled"
@@ -129,14 +129,17 @@ def list_keys(read: Step, table: str) -> list[Key]:
     return [*dict.fromkeys(keys)]
 
 
-def find_constants(read: Step, fields: dict[str, str], added: Row) -> set[str]:
+def find_constants(
+    read: Step, fields: dict[str, str], added: Row, caller: Frame | None = None
+) -> set[str]:
     """Return the columns that the source of the read compares with a constant.
 
     SQL has only placeholders for them. `fields` has the columns by their names in the code. A
     literal counts only if the `added` row has it, and one for a foreign key is a test's.
+    If a helper sends the read, its `caller` may pass the constant.
     """
     constants = set()
-    for name, value in _list_comparisons(read):
+    for name, value in (*_list_comparisons(read), *_list_arguments(caller)):
         column = fields.get(name, "")
         if not column or column.endswith("_id"):
             continue
@@ -153,7 +156,7 @@ def _list_comparisons(read: Step) -> Iterator[tuple[str, ast.expr]]:
     """Yield each field that its function names in a query, with the value."""
     nodes = read_function(read.path, read.line)
     calls = (node for node in nodes if isinstance(node, ast.Call))
-    ends = (call.end_lineno or 0 for call in calls if _spans(call, read))
+    ends = (call.end_lineno or 0 for call in calls if _spans(call, read.line))
     last_line = max(ends, default=read.line)
     for node in nodes:
         match node:
@@ -166,5 +169,12 @@ def _list_comparisons(read: Step) -> Iterator[tuple[str, ast.expr]]:
                     yield name, value
 
 
-def _spans(node: ast.expr, step: Step) -> bool:
-    return node.lineno <= step.line <= (node.end_lineno or 0)
+def _list_arguments(caller: Frame | None) -> Iterator[tuple[str, ast.expr]]:
+    path, line, _function = caller or ("", 0, "")
+    for node in read_function(path, line):
+        if isinstance(node, ast.Call) and _spans(node, line):
+            yield from ((keyword.arg or "", keyword.value) for keyword in node.keywords)
+
+
+def _spans(node: ast.expr, line: int) -> bool:
+    return node.lineno <= line <= (node.end_lineno or 0)

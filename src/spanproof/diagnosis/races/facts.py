@@ -28,9 +28,10 @@ class _Relevance(IntEnum):
     """Steps are shown in this order of need, for as long as all of one level fit."""
 
     ESSENTIAL = auto()
+    DAMAGE = auto()  # a write to the table of the race, or to one that ends wrong
     SAME_TABLE = auto()  # or a lock, or a commit
     OTHER_WRITE = auto()
-    OTHER = auto()
+    OTHER = auto()  # only in a schedule that is short as a whole
     NONE = auto()
 
 
@@ -107,29 +108,50 @@ def choose_steps(race: Race, cause: Cause, n_max: int) -> tuple[list[tuple[Step,
 
     Reads of what neither writes are left out, and so is the middle of a long schedule.
     """
+    steps = [step for step, _words in list_all_steps(race, cause)]
+    levels = _rate_steps(steps, cause, _list_wrong_tables(race))
+    chosen: tuple[list[tuple[Step, str]], int] = [], 0
+    last = _Relevance.OTHER if len(steps) <= n_max else _Relevance.OTHER_WRITE
+    for limit in sorted(level for level in {*levels} if level <= last):
+        shown = [step for step, level in zip(steps, levels, strict=True) if level <= limit]
+        folded = [*_fold_repeats(shown, cause)]
+        if len(folded) <= n_max or limit is _Relevance.ESSENTIAL:
+            chosen = folded, len(steps) - len(shown)
+    return chosen
+
+
+def list_all_steps(race: Race, cause: Cause) -> list[tuple[Step, str]]:
+    """Return each step with its words, in the order of `choose_steps`."""
     ordered = race.run.steps if cause.kind is Kind.DEADLOCK else _order_by_effect(race.run.steps)
-    steps = [step for step in ordered if step.action != model.NEUTRAL]
-    levels = _rate_steps(steps, cause)
-    last = _Relevance.ESSENTIAL  # these are shown even if they are too many
-    for limit in (_Relevance.SAME_TABLE, _Relevance.OTHER_WRITE, _Relevance.OTHER):
-        if sum(level <= limit for level in levels) <= n_max:
-            last = limit
-    shown = [step for step, level in zip(steps, levels, strict=True) if level <= last]
-    return [*_fold_repeats(shown, cause)], len(steps) - len(shown)
+    return [(step, _name_step(step, cause)) for step in ordered if step.action != model.NEUTRAL]
 
 
-def _rate_steps(steps: list[Step], cause: Cause) -> list[_Relevance]:
+def _list_wrong_tables(race: Race) -> set[str]:
+    """Return those that end as after neither serial order."""
+    a_first, b_first = (
+        {change.table for change in list_differences(run.outcome, race.run.outcome)}
+        for run in race.serial.values()
+    )
+    return a_first & b_first
+
+
+def _rate_steps(steps: list[Step], cause: Cause, wrong: set[str]) -> list[_Relevance]:
     writes = [step for step in steps if step.action == model.WRITE]
     written = {table for step in writes for table in step.tables[:1]}
-    blamed = {(step.path, step.line, step.verb) for step in (cause.read, cause.write) if step}
-    theirs = (step for step in writes if step.worker != cause.write.worker)
-    missed = next((step for step in theirs if cause.table in step.tables[:1]), None)
+    blamed = [step for step in (cause.read, cause.lock and cause.lock.step, cause.write) if step]
+    theirs = [step for step in steps if step.worker != cause.write.worker]
+    missed = (s for s in theirs if s.action == model.WRITE and cause.table in s.tables[:1])
+    # Of a loop, one turn shows the race. The other worker may run the same lines.
+    twins = (next((s for s in theirs if _is_repetition(s, one)), None) for one in blamed)
+    essential = {*map(id, (*blamed, *twins, next(missed, None)))}
 
     def rate(step: Step) -> _Relevance:
-        if step is missed or (step.path, step.line, step.verb) in blamed:
+        if id(step) in essential or step.error or step.has_waited:
             return _Relevance.ESSENTIAL
-        if step.error or step.has_waited:
-            return _Relevance.ESSENTIAL
+        if any(_is_repetition(step, one) for one in blamed):
+            return _Relevance.DAMAGE
+        if step.action == model.WRITE and not {cause.table, *wrong}.isdisjoint(step.tables[:1]):
+            return _Relevance.DAMAGE
         if step.action == model.READ and not written.issuperset(step.tables[:1]):
             return _Relevance.NONE
         if cause.table in step.tables[:1] or step.action in (model.COMMIT, model.LOCK):
@@ -141,15 +163,23 @@ def _rate_steps(steps: list[Step], cause: Cause) -> list[_Relevance]:
     return list(map(rate, steps))
 
 
+def _is_repetition(step: Step, other: Step) -> bool:
+    return (step.place, step.callers, step.text) == (other.place, other.callers, other.text)
+
+
 def _fold_repeats(steps: list[Step], cause: Cause) -> Iterator[tuple[Step, str]]:
     """Yield one step, with its words, for all in a row that would be shown alike."""
-    groups = groupby(steps, lambda s: (s.worker, s.path, s.line, _name_step(s, cause)))
+    plain = map(_drop_line_of_commit, steps)
+    groups = groupby(plain, lambda s: (s.worker, s.place, s.callers, _name_step(s, cause)))
     for (*_place, words), group in groups:
         equal = list(group)
         shown = next((step for step in equal if step is cause.write), equal[0])
-        if shown.action == model.COMMIT and shown.orm == model.DJANGO:  # its line is only a `with`
-            shown = shown._replace(path="", line=0)
         yield shown, f"{words} ({len(equal)} times)" if len(equal) > 1 else words
+
+
+def _drop_line_of_commit(step: Step) -> Step:
+    is_only_with = step.action == model.COMMIT and step.orm == model.DJANGO  # its line is a `with`
+    return step._replace(path="", line=0, function="", callers=()) if is_only_with else step
 
 
 def _order_by_effect(steps: tuple[Step, ...]) -> tuple[Step, ...]:
@@ -181,7 +211,7 @@ def _name_step(step: Step, cause: Cause) -> str:
     if step.error:
         remarks.append(step.error)
     if step is cause.read:
-        remarks.append("stale")
+        remarks.append("stale, from before the lock" if cause.is_read_before_lock else "stale")
     return f"{_name_action(step)} ({'; '.join(remarks)})" if remarks else _name_action(step)
 
 

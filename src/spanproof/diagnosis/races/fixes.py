@@ -6,6 +6,8 @@ Sources: PostgreSQL, "Transaction Isolation"; SQLAlchemy, "Transactions with SQL
 
 from __future__ import annotations
 
+import linecache
+import re
 from collections.abc import Set as AbstractSet
 from typing import Final, NamedTuple
 
@@ -19,6 +21,7 @@ from spanproof.diagnosis.races.constraints import (
     list_keys,
 )
 from spanproof.diagnosis.races.kinds import Cause, Kind
+from spanproof.diagnosis.races.lines import find_helper_call
 from spanproof.diagnosis.races.locks import Names, advise_lock
 from spanproof.probe.races.model import (
     BUSY,
@@ -34,7 +37,7 @@ from spanproof.probe.races.model import (
 _INSERT_ONCE: Final = {
     DJANGO: (
         "put only the write into a transaction.atomic(), catch IntegrityError outside it, and go "
-        "on as if the check had found the row (a get_or_create() does so already)"
+        "on as if the check had found the row"
     ),
     SQLALCHEMY: (
         "put only the write, without the check, into session.begin_nested(), and on "
@@ -84,7 +87,7 @@ def advise_briefly_on_save(cause: Cause, race: Race) -> str:
 def _list_notes(cause: Cause) -> list[str]:
     write = cause.write
     needs_lock = cause.kind in _FROM_STALE_READS or write.error == BUSY
-    if not needs_lock:
+    if cause.lock or not needs_lock:
         return []
     name = "transaction.atomic()" if write.orm == DJANGO else "a transaction"
     notes = [f"{name} alone does not cure this, since both can still read first"]
@@ -127,6 +130,8 @@ def _choose_fix(cause: Cause, race: Race, changed_elsewhere: AbstractSet[str]) -
     lock = advise_lock(cause, race, names)
     if kind is Kind.FULL_ROW_SAVE:
         return _advise_on_save(cause, names, lock, saver=write.worker)
+    if cause.lock and not (cause.is_counter or write.error):  # the code means to rely on it
+        return lock
     if kind is Kind.CHECK_THEN_INSERT:
         return _advise_on_insert(cause, race, names, changed_elsewhere) or lock
     if cause.is_counter:
@@ -208,7 +213,7 @@ def _advise_on_insert(
         return []
     keys = list_keys(read, cause.table)
     columns = {names.fields.get(key.column, key.column): key.column for key in keys}
-    constants = find_constants(read, columns, seen.raced[0])
+    constants = find_constants(read, columns, seen.raced[0], find_helper_call(read, write))
     if not (constraint := choose_constraint(keys, constants, seen)):
         return []
     return [
@@ -224,6 +229,11 @@ def _advise_on_duplicate(write: Step, names: Names) -> str:
     """
     if write.orm == SQLALCHEMY and write.system == SQLITE and not write.has_begun:
         return _INSERT_OR_NOTHING.format(names.model)
+    call = re.search(
+        r"(?<=\.)a?(?:get|update)_or_create", linecache.getline(write.path, write.line)
+    )
+    if call and write.orm == DJANGO and write.error != DUPLICATE:
+        return f"{_INSERT_ONCE[write.orm]} (your {call[0]}() does so already)"
     return _INSERT_ONCE[write.orm]
 
 

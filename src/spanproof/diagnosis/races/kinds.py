@@ -37,6 +37,7 @@ from spanproof.diagnosis.races.stale_reads import (
     find_stale_read,
     list_stale_reads,
 )
+from spanproof.diagnosis.races.taken_locks import TakenLock
 from spanproof.probe.races import model
 from spanproof.probe.races.comparing import list_differences, list_leftovers
 from spanproof.probe.races.model import Ending, Outcome, Race, Raised, Run, Step, Value, name_other
@@ -91,6 +92,16 @@ class Cause(NamedTuple):
     is_shared: bool = False  # the other worker saves through the same line
     first_read: Step | None = None  # of the stale reads of `table`; a lock must come before it
     is_in_loop: bool = False  # its worker repeats the write, by the same callers
+    lock: TakenLock | None = None  # one that the code takes in vain
+
+    @property
+    def lacks_own_row(self) -> bool:
+        """Whether the two workers write no common row, which a lock could protect."""
+        return self.kind in (Kind.WRITE_SKEW, Kind.MIXED_WRITES, Kind.CHECK_THEN_INSERT)
+
+    @property
+    def is_read_before_lock(self) -> bool:
+        return bool(self.lock and self.lock.is_late)
 
 
 def add_loading(race: Race) -> Race:
@@ -135,10 +146,13 @@ def list_cells(outcome: Outcome | None) -> dict[Cell, Value]:
 
 
 def find_cause(race: Race) -> Cause:
-    """Return the kind of the race, with all that its fix depends on."""
-    cause = _classify(race)
-    first_read = _find_first_read(race.run, cause)
-    return cause._replace(first_read=first_read, is_in_loop=_is_in_loop(race.run, cause.write))
+    """Return the kind of the race, with what its fix depends on. `blaming.py` goes on from it."""
+    return add_details(race.run, _classify(race))
+
+
+def add_details(run: Run, cause: Cause) -> Cause:
+    first_read = _find_first_read(run, cause)
+    return cause._replace(first_read=first_read, is_in_loop=_is_in_loop(run, cause.write))
 
 
 def _find_first_read(run: Run, cause: Cause) -> Step | None:
@@ -249,7 +263,7 @@ def _find_partial_write(race: Race, name: str) -> Cause | None:
     if any(run.outcome.answers[name].visible == answer.visible for run in race.serial.values()):
         return None  # a serial order refuses it alike, so it is meant to keep some writes
     leftovers = list_leftovers(name, race.run.outcome, race.serial)
-    for write in _list_writes(race.run, name):
+    for write in list_writes(race.run, name):
         if write.tables[0] in leftovers:
             return Cause(Kind.PARTIAL_WRITE, write, None, write.tables[0])
     return None
@@ -259,9 +273,9 @@ def _find_skipped_work(race: Race, name: str) -> Cause | None:
     answer, steps = race.run.outcome.answers[name], race.run.list_steps(name)
     if answer.is_failure or answer.is_refusal:  # it says that it has stopped
         return None
-    if _list_writes(race.run, name):
+    if list_writes(race.run, name):
         return None
-    if not all(_list_writes(run, name) for run in race.serial.values()):
+    if not all(list_writes(run, name) for run in race.serial.values()):
         return None  # it can have nothing to do without a race
     return Cause(Kind.SKIPPED_WORK, steps[-1]) if steps else None
 
@@ -363,13 +377,13 @@ def _find_outdated_check(race: Race) -> Cause | None:
     # The writes to a table that ends wrong come first.
     for write in sorted(_list_suspects(race), key=lambda step: step.tables[0] not in wrong):
         if read := find_stale_read(run, write, write.tables[0]):
-            kind = _name_check(race, read, write)
+            kind = name_check(race, read, write)
             is_caught = kind is Kind.CHECK_THEN_INSERT and write.error == model.DUPLICATE
             return Cause(kind, write, read, write.tables[0], is_caught=is_caught)
     return None
 
 
-def _name_check(race: Race, read: Step, write: Step) -> Kind:
+def name_check(race: Race, read: Step, write: Step) -> Kind:
     is_guarded = bool(_count_unstopped(race))
     if write.verb == "INSERT":
         # A count or a maximum is about many rows, so no unique key can stand in for it.
@@ -418,7 +432,7 @@ def _list_suspects(race: Race) -> list[Step]:
     left_out, unstopped = _count_left_out(race), _count_unstopped(race)
     writes = [
         write
-        for write in _list_writes(race.run, race.run.schedule.first)
+        for write in list_writes(race.run, race.run.schedule.first)
         # An insert that the other one has seen, and so left out, is not the fault.
         if write.verb != "INSERT" or ("INSERT", write.tables[0]) not in left_out
     ]
@@ -442,10 +456,10 @@ def _count_guarded(race: Race, name: str) -> _Writes:
 
 
 def _count_writes(run: Run, name: str) -> _Writes:
-    return Counter((write.verb, write.tables[0]) for write in _list_writes(run, name))
+    return Counter((write.verb, write.tables[0]) for write in list_writes(run, name))
 
 
-def _list_writes(run: Run, name: str) -> list[Step]:
+def list_writes(run: Run, name: str) -> list[Step]:
     return [step for step in run.list_steps(name) if _is_write(step)]
 
 

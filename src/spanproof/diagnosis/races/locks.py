@@ -10,12 +10,13 @@ import re
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from spanproof.diagnosis.races.callers import is_read_outside_view, place_transaction
-from spanproof.diagnosis.races.kinds import Cause, Kind
-from spanproof.probe.races.model import DJANGO, NEUTRAL, SQLITE, Race, Step
+from spanproof.diagnosis.races.callers import is_read_outside_view, name_function, place_transaction
+from spanproof.diagnosis.races.kinds import Cause
+from spanproof.diagnosis.races.lines import find_helper_call
+from spanproof.diagnosis.races.taken_locks import TakenLock, is_exclusive_lock
+from spanproof.probe.races.model import DJANGO, NEUTRAL, SQLITE, Race, Step, name_other
 
 _HAS_TRANSACTION_MODE: Final = 5, 1  # Django
-_WITHOUT_OWN_ROW: Final = (Kind.WRITE_SKEW, Kind.MIXED_WRITES, Kind.CHECK_THEN_INSERT)
 _NOT_LOCKABLE: Final = (  # PostgreSQL refuses FOR UPDATE with these
     r"(?i)^SELECT DISTINCT\b|\b(?:GROUP BY|UNION|INTERSECT|EXCEPT)\b|\bOVER ?\("
     r"|\b(?:count|sum|avg|max|min)\("
@@ -55,7 +56,7 @@ def choose_lock(cause: Cause, steps: list[Step], django_version: tuple[int, ...]
         if any((step.verb, step.action) == ("BEGIN", NEUTRAL) for step in steps):
             return Lock.IN_THE_LISTENER
         return Lock.EMPTY_UPDATE if (read or steps[0]).has_begun else Lock.BEGIN_IMMEDIATE
-    if cause.kind in _WITHOUT_OWN_ROW:
+    if cause.lacks_own_row:
         return Lock.SHARED_ROW
     if cause.is_in_loop:
         return Lock.ALL_IN_ORDER
@@ -64,6 +65,8 @@ def choose_lock(cause: Cause, steps: list[Step], django_version: tuple[int, ...]
     is_only_joined = read.tables[:1] != (cause.table,)
     if is_only_joined or re.search(_NOT_LOCKABLE, read.text):
         return Lock.OWN_QUERY
+    if is_exclusive_lock(read):  # each worker has locked a row of its own
+        return Lock.SHARED_ROW
     return Lock.AT_THE_READ
 
 
@@ -72,6 +75,8 @@ def advise_lock(cause: Cause, race: Race, names: Names, *, is_brief: bool = Fals
 
     If it `is_brief`, that line has no second clause.
     """
+    if cause.lock:
+        return _word_for_taken(cause.lock, cause)
     write, read, steps = cause.write, cause.first_read, race.run.list_steps(cause.write.worker)
     lock = choose_lock(cause, steps, race.setup.django_version)
     where = ""
@@ -82,6 +87,29 @@ def advise_lock(cause: Cause, race: Race, names: Names, *, is_brief: bool = Fals
     if write.system == SQLITE:
         return [_word_for_sqlite(lock, write, names) + where]
     return _word_for_postgresql(lock, cause, steps, names, where)
+
+
+def _word_for_taken(lock: TakenLock, cause: Cause) -> list[str]:
+    """Return how to make use of the lock that the code already takes."""
+    step, table, other = lock.step, cause.table, name_other(cause.write.worker)
+    its = f"the lock that {name_function(step.place)} already takes" if step.path else "the lock"
+    is_on_row = table in step.tables[:1] and not cause.lacks_own_row  # any UPDATE waits for it
+    if lock.is_released:
+        first = f"keep {its} until all writes are done, by committing only then"
+    elif not cause.read:
+        return [f"in the code of both, take {its} before the first write"]
+    elif lock.is_late:
+        # A query leaves the objects of a session as they are ("Populate Existing").
+        how = "refresh_from_db()" if cause.write.orm == DJANGO else "session.refresh(row)"
+        how = "by repeating the query" if cause.lacks_own_row else f"as with {how}"
+        first = f"read {table} again after {its}, {how}, and check and use only the new values"
+    elif lock.is_shared:
+        return [f"in the code of {other} too, read {table} only after {its}"]
+    else:
+        return [f"in the code of {other}, before its first read of {table}, take {its}"]
+    if lock.is_shared or is_on_row:
+        return [first]
+    return [first, f"take that lock in the code of {other} too, before its first read of {table}"]
 
 
 def _word_for_postgresql(
@@ -107,9 +135,17 @@ def _word_for_postgresql(
         return [f"{what}, using {in_order}{where}", "locking them one by one could deadlock"]
     if lock is Lock.OWN_QUERY:
         what = f"before the stale read, lock the row of {cause.table} in a query of its own"
-    else:
-        what = f"lock the row of {cause.table} at the stale read"
-    return [f"{what}, using {how}{where}"]
+        return [f"{what}, using {how}{where}"]
+    what = f"lock the row of {cause.table} at the stale read"
+    return [f"{what}, using {how}{where}", *_mention_helper(cause)]
+
+
+def _mention_helper(cause: Cause) -> list[str]:
+    """Say where the query is, if the line that names the stale read only calls it."""
+    read = cause.read
+    if not read or not find_helper_call(read, cause.write):
+        return []
+    return [f"that query is in {name_function(read.place)}, so let it lock for this caller only"]
 
 
 def _word_for_sqlite(lock: Lock, write: Step, names: Names) -> str:

@@ -5,22 +5,51 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from collections.abc import Set as AbstractSet
+from itertools import takewhile
 from pathlib import Path
 from typing import Final, Literal, NamedTuple, cast
 
+from spanproof.diagnosis.races.blaming import blame
 from spanproof.diagnosis.races.callers import is_in_middleware
-from spanproof.diagnosis.races.facts import Fact, Subject, choose_steps, list_facts, name_row
+from spanproof.diagnosis.races.facts import (
+    Fact,
+    Subject,
+    choose_steps,
+    list_all_steps,
+    list_facts,
+    name_row,
+)
 from spanproof.diagnosis.races.fixes import advise, advise_briefly_on_save
+from spanproof.diagnosis.races.funnels import skip_wrappers
+from spanproof.diagnosis.races.keys import identify, identify_as_released
 from spanproof.diagnosis.races.kinds import Cause, Kind, add_loading, find_cause, list_cells
-from spanproof.diagnosis.races.ranking import drop_incidental, has_right_rows, list_crashes, rank
+from spanproof.diagnosis.races.lines import Lines, is_call_of_helper
+from spanproof.diagnosis.races.ranking import (
+    drop_incidental,
+    has_right_rows,
+    is_session,
+    list_crashes,
+    rank,
+)
 from spanproof.diagnosis.races.regression import write_test
 from spanproof.diagnosis.races.text import name_databases, shorten_path, summarise_cause
-from spanproof.findings import replays
+from spanproof.findings import races
 from spanproof.findings.credentials import HIDDEN
+from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.findings.replays import Proof, Row
 from spanproof.probe.races.masking import VARIES
-from spanproof.probe.races.model import DJANGO, NAMES, SQLALCHEMY, Outcome, Race, Raised, name_other
+from spanproof.probe.races.model import (
+    CACHE,
+    DJANGO,
+    NAMES,
+    Frame,
+    Outcome,
+    Race,
+    Raised,
+    Step,
+    name_other,
+)
 from spanproof.probe.races.serving.messages import Failure, Request, Visit
 
 _ADDING: Final = r'(?i)\bSET "?(\w+)"? ?= ?[^,]*\b\1"? [+-] '  # the database computes the new value
@@ -29,6 +58,7 @@ _UNWATCHED: Final = (
     "file, also save one in that folder."
 )
 _STEPS_MAX: Final = 12
+_ALL_STEPS_MAX: Final = 1000
 _FACTS_MAX: Final = 3
 _ROWS_MAX: Final = 4
 _NAME_MAX: Final = 120
@@ -36,12 +66,16 @@ _ANSWER_MAX: Final = 112
 
 
 class _Diagnosis(NamedTuple):
-    """What is decided of a race before it is worded. `race` has only the changes to show."""
+    """What is decided of a race before it is worded. `race` has only the changes to show.
+
+    `former_cause` is the one that release 0.3.0 found.
+    """
 
     race: Race
     cause: Cause
     code: str
     lasting: Failure | None
+    former_cause: Cause
 
 
 def write_proof(
@@ -60,10 +94,18 @@ def write_proof(
     shown, cause = diagnosis.race, diagnosis.cause
     writer, partner = _put_writer_first(visits, cause)
     advice = advise(cause, shown, changed_elsewhere)
-    rows = sorted(name_row(change) for change in shown.run.outcome.changes if change.old)
+    is_django, is_of_b = cause.write.orm == DJANGO, cause.write.worker == NAMES[1]
+    rows = _list_needed_rows(shown, cause)
+    lines = Lines(shown, cause)
+    key = identify(cause, writer.route, lines)
+    former = diagnosis.former_cause
+    former_key = identify_as_released(former, _put_writer_first(visits, former)[0].route)
+    steps, n_hidden = choose_steps(shown, cause, _STEPS_MAX)
+    all_steps = list_all_steps(shown, cause)[:_ALL_STEPS_MAX] if n_hidden else []
+    places = [lines.locate(step) for step in (cause.read, cause.write) if step]
     return Proof(
         code=diagnosis.code,
-        key=_identify(cause, writer.route),
+        key=key,
         kind=cause.kind.value,
         message=_write_message(diagnosis, visits),
         gist=printable(_write_gist(diagnosis), 300),
@@ -72,15 +114,19 @@ def write_proof(
         routes=(writer.route, partner.route),
         database=name_databases(shown),
         table=cause.table or "".join(cause.write.tables[:1]),
-        schedule=_list_rows(shown, cause),
+        schedule=_list_rows(steps, cause, lines),
         outcomes=[*_list_outcomes(shown, lasting)],
         advice="; ".join(advice.helps),
-        notes=[*_list_notes(cause, advice.notes, n_before)],
-        test=write_test(visits, rows[:_ROWS_MAX], n_before, is_django=cause.write.orm == DJANGO),
+        notes=[*_list_notes(places[-1], advice.notes, n_before)],
+        test=write_test(visits, rows, n_before, is_django=is_django, is_of_second=is_of_b),
         trace_id=writer.trace_id,
         span_id=writer.span_id,
-        handler=writer.handler if _is_view_apart(writer, cause) else None,
-        is_at_read=cause.kind is Kind.STALE_READ or bool(re.search(_ADDING, cause.write.text)),
+        handler=writer.handler if _is_view_apart(writer, cause, places) else None,
+        is_at_read=_is_at_read(cause),
+        is_before_lock=cause.is_read_before_lock,
+        former_key=former_key if former_key != key else "",
+        n_hidden=n_hidden,
+        steps=_list_rows(all_steps, cause, lines),
     )
 
 
@@ -91,7 +137,7 @@ def describe_overwrite(race: Race, lasting: Failure | None, visits: tuple[Visit,
     proof those are other requests.
     """
     diagnosis = _diagnose(race, lasting, visits)
-    if diagnosis.code != replays.OVERWRITTEN_COLUMN:
+    if diagnosis.code != races.OVERWRITTEN_COLUMN:
         return ""
     message = _write_message(diagnosis, visits)
     fix = advise_briefly_on_save(diagnosis.cause, diagnosis.race)
@@ -103,14 +149,15 @@ def _diagnose(race: Race, lasting: Failure | None, visits: tuple[Visit, Visit]) 
     essential = drop_incidental(whole)
     # A harmless race is about what was dropped.
     shown = whole if has_right_rows(essential) else essential
-    cause = find_cause(shown)
+    former_cause = find_cause(shown)
+    cause = blame(shown := skip_wrappers(shown))
     if cause.kind is Kind.FULL_ROW_SAVE and cause.columns:  # the fix keeps `updated_at` too
         cells = list_cells(whole.serial[cause.write.worker].alone)
         columns = dict.fromkeys(column for table, _key, column in cells if table == cause.table)
         cause = cause._replace(columns=tuple(columns))
     is_double = visits[0].route == visits[1].route
     code = rank(essential, cause, does_last=bool(lasting), is_double=is_double)
-    return _Diagnosis(shown, cause, code, lasting)
+    return _Diagnosis(shown, cause, code, lasting, former_cause)
 
 
 def _put_writer_first(visits: tuple[Visit, Visit], cause: Cause) -> tuple[Visit, Visit]:
@@ -118,42 +165,42 @@ def _put_writer_first(visits: tuple[Visit, Visit], cause: Cause) -> tuple[Visit,
     return (a, b) if cause.write.worker == NAMES[0] else (b, a)
 
 
-def _is_view_apart(writer: Visit, cause: Cause) -> bool:
+def _list_needed_rows(race: Race, cause: Cause) -> list[str]:
+    """Return the rows that the race changes, or else the last tables that are read before it."""
+    if changed := sorted(name_row(change) for change in race.run.outcome.changes if change.old):
+        return changed[:_ROWS_MAX]
+    steps = race.run.list_steps(cause.write.worker)
+    earlier = takewhile(lambda step: step is not cause.write, steps)
+    read = (table for step in earlier if step.system != CACHE for table in step.tables[:1])
+    return [*dict.fromkeys(t for t in read if t != cause.table and not is_session(t))][-_ROWS_MAX:]
+
+
+def _is_at_read(cause: Cause) -> bool:
+    if cause.kind is Kind.STALE_READ or cause.is_read_before_lock:
+        return True
+    return bool(re.search(_ADDING, cause.write.text))
+
+
+def _is_view_apart(writer: Visit, cause: Cause, places: list[Frame]) -> bool:
     """Return whether the view leads to the race, but is in none of the files that are shown."""
     path, _line = writer.handler
     if not path:
         return False
     if cause.write.orm == DJANGO and is_in_middleware(cause.write):  # any view would race there
         return False
-    return all(step.path != path for step in (cause.read, cause.write) if step)
+    return all(shown != path for shown, _line, _function in places)
 
 
-def _list_notes(cause: Cause, of_advice: list[str], n_before: int) -> Iterator[str]:
+def _list_notes(write: Frame, of_advice: list[str], n_before: int) -> Iterator[str]:
     if n_before:
-        yield f"A was first sent {n_before:,} times, so that one place was left."
+        yield f"A was first sent {plural(n_before, 'time')}, so that one place was left."
     yield from (f"Note: {note}." for note in of_advice)
-    if Path(shorten_path(cause.write.path)).is_absolute():
+    if Path(shorten_path(write[0])).is_absolute():
         yield _UNWATCHED
 
 
 def name_request(request: Request) -> str:
     return printable(f"{request.method} {request.path}", _NAME_MAX)
-
-
-def _identify(cause: Cause, route: str) -> str:
-    """Return the stale write without its line, which an edit moves.
-
-    SQLAlchemy writes at any later flush, so there its place says less than what it writes.
-    """
-    write = cause.write
-    table = "".join(write.tables[:1]) or cause.table
-    if write.orm == SQLALCHEMY and cause.columns:
-        return f"{table}.{cause.columns[0]}"
-    if write.orm == SQLALCHEMY and cause.read:
-        write = cause.read
-    elif write.orm == SQLALCHEMY:
-        return f"{table} in {route}"
-    return f"{table} in {shorten_path(write.path)} {write.function}"
 
 
 def _write_message(diagnosis: _Diagnosis, visits: tuple[Visit, Visit]) -> str:
@@ -163,18 +210,18 @@ def _write_message(diagnosis: _Diagnosis, visits: tuple[Visit, Visit]) -> str:
 
 
 def _write_gist(diagnosis: _Diagnosis) -> str:
-    race, cause, code, lasting = diagnosis
+    race, cause, code, lasting, _former_cause = diagnosis
     wrong = next(_describe_wrong_rows(race), "")
     if lasting:
         return f"afterwards {_describe_failure(lasting)}"
-    if code == replays.DEADLOCK:
+    if code == races.DEADLOCK:
         return "they deadlock, and the database aborts one"
-    if code == replays.GUARD_PASSED_TWICE:
+    if code == races.GUARD_PASSED_TWICE:
         passing = f"both get past {_describe_guard(race, cause.write.worker)}"
         return f"{passing}; {wrong}" if wrong else passing
-    if code == replays.OVERWRITTEN_COLUMN:
+    if code == races.OVERWRITTEN_COLUMN:
         return f"it writes an old value back; {wrong}"
-    if code == replays.HARMLESS and wrong:
+    if code == races.HARMLESS and wrong:
         return f"only a log, a session or a record of use differs; {wrong}"
     if crashes := list_crashes(race):
         crash = _describe_crash(race.run.outcome.answers[crashes[0]].error, cause.write.error)
@@ -287,14 +334,13 @@ def _state(fact: Fact) -> str:
     return f"{fact.label} is {fact.raced}"
 
 
-def _list_rows(race: Race, cause: Cause) -> list[Row]:
-    steps, _n_hidden = choose_steps(race, cause, _STEPS_MAX)
+def _list_rows(steps: list[tuple[Step, str]], cause: Cause, lines: Lines) -> list[Row]:
     rows = []
-    for step, text in steps[: 3 * _STEPS_MAX]:
+    for step, text in steps:
         worker = cast("Literal['A', 'B']", step.worker)
         role: Literal["", "read", "write"] = "read" if step is cause.read else ""
         role = "write" if step is cause.write else role
-        rows.append(
-            Row(worker, printable(text, _NAME_MAX), step.path, step.line, step.function, role)
-        )
+        place = lines.locate(step)
+        inner = step.place if is_call_of_helper(place, step) else None
+        rows.append(Row(worker, printable(text, _NAME_MAX), *place, role, inner))
     return rows

@@ -13,7 +13,7 @@ import re
 from typing import Final
 
 from spanproof.diagnosis.races.kinds import Cause, Kind, has_same_rows, list_cells
-from spanproof.findings import replays
+from spanproof.findings import races
 from spanproof.probe.races.masking import TIME
 from spanproof.probe.races.model import NAMES, Change, Outcome, Race, Run, name_other
 
@@ -33,17 +33,17 @@ def rank(race: Race, cause: Cause, *, does_last: bool, is_double: bool) -> str:
     is_double  both requests go to one route
     """
     if does_last:
-        return replays.LASTING_DAMAGE
+        return races.LASTING_DAMAGE
     if cause.kind is Kind.DEADLOCK:
-        return replays.DEADLOCK
+        return races.DEADLOCK
     if has_right_rows(race):
         # A single user can cause a double submission, so that crash is likely to be seen.
-        return replays.SERVER_ERROR if is_double and list_crashes(race) else replays.HARMLESS
+        return races.SERVER_ERROR if is_double and list_crashes(race) else races.HARMLESS
     if all(_passes_guard(race, name) for name in NAMES):
-        return replays.GUARD_PASSED_TWICE
+        return races.GUARD_PASSED_TWICE
     if cause.kind is Kind.FULL_ROW_SAVE and not _is_only_bookkeeping(race):
-        return replays.OVERWRITTEN_COLUMN
-    return replays.WRONG_ROWS
+        return races.OVERWRITTEN_COLUMN
+    return races.WRONG_ROWS
 
 
 def has_right_rows(race: Race) -> bool:

@@ -27,20 +27,30 @@ _TEXT_MAX: Final = 60  # characters of a value
 _COMMENT_MAX: Final = 70  # characters; the rest of a line that a terminal breaks has no "#"
 _ITEMS_MAX: Final = 30
 _DEPTH_MAX: Final = 5
+_WORDS_MAX: Final = 3  # of a path, in the name of the test
 _FORM, _PARTS = "application/x-www-form-urlencoded", "multipart/form-data"
 
 
 def write_test(
-    visits: tuple[Visit, Visit], rows: list[str], n_before: int, *, is_django: bool
+    visits: tuple[Visit, Visit],
+    rows: list[str],
+    n_before: int,
+    *,
+    is_django: bool,
+    is_of_second: bool = False,
 ) -> str:
-    """`rows` names those that the requests need. The first was sent `n_before` times before."""
-    first = visits[0]
+    """`rows` names those that the requests need. The first was sent `n_before` times before.
+
+    The name begins with the route of the stale write: the second if it `is_of_second`.
+    """
     calls = [*dict.fromkeys(_write_call(visit, is_django=is_django) for visit in visits)]
-    words = re.findall("[a-z0-9]+", re.sub(r"<.*?>|{.*?}", "", first.route.lower()))
+    routes = [visit.route for visit in (reversed(visits) if is_of_second else visits)]
+    limit = "_at_its_limit" if n_before else ""
+    name = "_during_".join(map(_name_route, dict.fromkeys(routes)))
     lines = ["from spanproof.testing import assert_no_race", "", ""]
     if is_django:
         lines = ["import pytest", *lines, "@pytest.mark.django_db"]
-    lines.append(f"def test_{'_'.join(words[:6])}_has_no_race(client):")
+    lines.append(f"def test_{name}_has_no_race{limit}(client):")
     for gap in _list_gaps(visits, rows):
         lines += (f"    # {line}" for line in wrap(printable(gap, 200), _COMMENT_MAX))
     if gaps := [text for text in (HIDDEN, _TO_FILL_IN) if text in "".join(calls)]:
@@ -55,6 +65,12 @@ def write_test(
     return "\n".join(
         (*lines, "    assert_no_race(", *(f"        lambda: {c}," for c in calls), "    )")
     )
+
+
+def _name_route(route: str) -> str:
+    """Return its method and its last words, since those of an API all begin alike."""
+    words = re.findall("[a-z0-9]+", re.sub(r"<.*?>|{.*?}", "", route.lower()))
+    return "_".join((*words[:1], *words[1:][-_WORDS_MAX:]))
 
 
 def _list_gaps(visits: tuple[Visit, Visit], rows: list[str]) -> Iterator[str]:

@@ -18,7 +18,7 @@ _NO_ROWS: Final = r"(?i)^SELECT (?:count\(|EXISTS|[%?$]\w* AS)"
 
 def list_stale_reads(run: Run, write: Step, table: str) -> list[Step]:
     """Return the stale reads that the same worker has made before the write."""
-    earlier = run.steps[: _find_number(run, write)]
+    earlier = run.steps[: find_number(run, write)]
     return [
         step
         for number, step in enumerate(earlier)
@@ -34,7 +34,7 @@ def find_stale_read(run: Run, write: Step, table: str = "") -> Step | None:
 
 def find_saved_read(run: Run, write: Step, table: str) -> Step | None:
     """Return the read that has loaded the saved object, if it is known and stale."""
-    number = _find_number(run, write) - write.loaded_before  # if unknown, the write itself
+    number = find_number(run, write) - write.loaded_before  # if unknown, the write itself
     return run.steps[number] if _is_stale(run, number, table) else None
 
 
@@ -47,6 +47,11 @@ def find_loading(run: Run, write: Step, table: str) -> Step | None:
     return candidates[-1] if candidates else None
 
 
+def misses_own_table(run: Run, read: Step) -> bool:
+    """Return whether it is stale in the table that it selects from, and not only in a join."""
+    return bool(read.tables) and _is_stale(run, find_number(run, read), read.tables[0])
+
+
 def _loads_rows(read: Step, table: str) -> bool:
     """Return whether it does more than join the table, count its rows or test for one."""
     if read.action == model.LOCK:
@@ -54,7 +59,7 @@ def _loads_rows(read: Step, table: str) -> bool:
     return read.tables[0] == table and not re.search(_NO_ROWS, read.text)
 
 
-def _find_number(run: Run, wanted: Step) -> int:
+def find_number(run: Run, wanted: Step) -> int:
     """Return its place in the run, where the steps of a loop can be equal to each other."""
     return next(number for number, step in enumerate(run.steps) if step is wanted)
 

@@ -9,14 +9,18 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from spanproof.diagnosis.races.blaming import blame
 from spanproof.diagnosis.races.facts import choose_steps, list_facts
 from spanproof.diagnosis.races.fixes import advise
-from spanproof.diagnosis.races.kinds import Cause, Kind, add_loading, find_cause, has_same_rows
+from spanproof.diagnosis.races.funnels import skip_wrappers
+from spanproof.diagnosis.races.kinds import Cause, Kind, add_loading, has_same_rows
+from spanproof.diagnosis.races.lines import Lines, is_call_of_helper
 from spanproof.findings.printable import printable
+from spanproof.findings.races import count_hidden
 from spanproof.probe.files import find_installed
 from spanproof.probe.races import model
 from spanproof.probe.races.masking import VARIES
-from spanproof.probe.races.model import NAMES, Outcome, Race, name_other
+from spanproof.probe.races.model import NAMES, Frame, Outcome, Race, name_other
 
 _SUMMARIES: Final = {
     Kind.DEADLOCK: "A and B each wait for a lock that the other holds",
@@ -34,13 +38,16 @@ _SUMMARIES: Final = {
     Kind.MIXED_WRITES: "{other} runs while {actor} has made only a part of its changes",
 }
 _CAUGHT: Final = "{other} adds the row to {table} first, but {actor} goes on as if it had added it"
+_BEFORE_LOCK: Final = (
+    "{actor} reads {table} before it takes its lock, and misses a change of {other}"
+)
 _STEPS_MAX: Final = 24
 _FACTS_MAX: Final = 10
 
 
 def describe_race(race: Race) -> str:
     """Return the message with which `assert_no_race` fails."""
-    cause = find_cause(race := add_loading(race))
+    cause = blame(race := skip_wrappers(add_loading(race)))
     advice = advise(cause, race)
     systems = name_databases(race)
     failures = [
@@ -62,7 +69,8 @@ def describe_race(race: Race) -> str:
 
 def summarise_cause(cause: Cause) -> str:
     is_cached = cause.read and cause.read.system == model.CACHE
-    return (_CAUGHT if cause.is_caught else _SUMMARIES[cause.kind]).format(
+    summary = _BEFORE_LOCK if cause.is_read_before_lock else _SUMMARIES[cause.kind]
+    return (_CAUGHT if cause.is_caught else summary).format(
         actor=cause.write.worker,
         other=name_other(cause.write.worker),
         table="a key of the cache" if is_cached else cause.table,
@@ -80,13 +88,21 @@ def shorten_path(path: str) -> str:
 
 def _list_steps(race: Race, cause: Cause) -> list[str]:
     shown, n_hidden = choose_steps(race, cause, _STEPS_MAX)
-    rows = []
+    lines, rows = Lines(race, cause), []
     for step, what in shown:
-        place = f"{shorten_path(step.path)}:{step.line}" if step.path else ""
-        source = printable(_read_source(step.path, step.line), 80) if step.path else ""
-        rows.append([step.worker, what, place, source])
-    rest = f"  ({n_hidden} other {'statement is' if n_hidden == 1 else 'statements are'} not shown)"
-    return [*_align(rows), rest] if n_hidden else _align(rows)
+        place = lines.locate(step)
+        rows.append([step.worker, what, *_quote(place)])
+        if is_call_of_helper(place, step) and (step is cause.read or step is cause.write):
+            rows.append(["", "  sent by", *_quote(step.place)])
+    return [*_align(rows), f"  ({count_hidden(n_hidden)})"] if n_hidden else _align(rows)
+
+
+def _quote(frame: Frame) -> tuple[str, str]:
+    """Return its place and its source."""
+    path, line, _function = frame
+    if not path:
+        return "", ""
+    return f"{shorten_path(path)}:{line}", printable(_read_source(path, line), 80)
 
 
 def _read_source(path: str, number: int) -> str:

@@ -33,7 +33,7 @@ from spanproof.topics.registry import BUILT_IN
 _SPANS_MAX: Final = 20
 _ITEMS_MAX: Final = 40  # services, details, and entries of evidence
 _DEPTH_MAX: Final = 9
-_SHOWN_APART: Final = ("schedule", "regression_test", "request", "gist")  # of a race
+_SHOWN_APART: Final = ("schedule", "all_steps", "regression_test", "request", "gist")  # of a race
 _MOMENT_NS: Final = 10**18  # as in `words`, anything greater is no duration
 
 

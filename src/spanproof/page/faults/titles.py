@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from spanproof.calls.label_words import shorten
 from spanproof.calls.reasons import is_address
-from spanproof.findings.durations import roughly
+from spanproof.findings.durations import plural, roughly
 from spanproof.findings.faults import NamedFinding, name_kind
 from spanproof.findings.printable import abridge, printable
 
@@ -57,12 +57,21 @@ def write_title(finding: NamedFinding) -> Title:
     services = [facts.fill("{service}"), callee, *at_fault, *finding.services]
     parts = (
         finding.headline or facts.fill(*about.headings) or name_kind(about),
-        facts.fill(about.gist) or ("" if statement else finding.message),
+        _count_loop(finding) or facts.fill(about.gist) or ("" if statement else finding.message),
         statement,
         next(filter(None, services), ""),
         facts.fill("{request}", "{operation}"),
     )
     return Title._make(printable(abridge(part, _CHARACTERS_MAX), _CHARACTERS_MAX) for part in parts)
+
+
+def _count_loop(finding: NamedFinding) -> str:
+    """Return what stands before a statement that is only one of its loop, or else ""."""
+    n_all, clues = finding.impact.n_repeats, finding.clues
+    if finding.about.measure != "loops" or n_all in (0, clues.get("calls")):
+        return ""
+    noun = "query" if clues.get("shape") in ("statement", "operation") else "call"
+    return f"{plural(n_all, noun)}, such as"
 
 
 def _spell(key: str, value: object) -> object:

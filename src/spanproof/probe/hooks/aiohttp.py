@@ -93,7 +93,10 @@ def trace_requests(web: Any) -> None:
     @around(web.StreamResponse, "_write_headers")
     def start_response(call: Call) -> Steps:
         if span := find_request():
-            note_status(span, peek(response := call.get(0), "_status"))
+            headers = peek(response := call.get(0), "_headers")
+            is_plain = type(headers) is sys.modules["multidict"].CIMultiDict
+            content_type = read_text(headers.get("Content-Type")) if is_plain else ""
+            note_status(span, peek(response, "_status"), content_type)
             is_ready = is_a(peek(response, "_body"), (bytes, bytearray))
             (end_response if is_ready else begin_response)(span)
         yield

@@ -43,14 +43,15 @@ def trace_requests(module: Any) -> None:
         if "http.route" not in span.attributes:  # middleware may have resolved it
             _note_match(span, peek(request, "resolver_match"))
         response = call.result
-        note_status(span, peek(response, "status_code"))
+        header = peek_item(peek(response, "headers", "_store"), "content-type")
+        content_type = read_text(header[1]) if count_items(header) == 2 else ""
+        note_status(span, peek(response, "status_code"), content_type)
         is_streamed = (
             peek(response, "streaming") is True and peek(response, "file_to_stream") is None
         )
         if is_owner and is_streamed:
             stream = _streams.put(response, Stream(span, is_served=False))
-            header = peek_item(peek(response, "headers", "_store"), "content-type")
-            stream.content_type = read_text(header[1]) if count_items(header) == 2 else ""
+            stream.content_type = content_type
             stream.pause()
             _unread.put(response, value=True)
         elif is_owner or not (call.error is None or is_a(call.error, Exception)):

@@ -16,6 +16,7 @@ from ..origins import Node, Step
 from ..places import NOWHERE, Place, find_caller, locate_definition, made_at
 from ..sites import ClassSite, Library, Sites, add_site, is_default_query, serves_only
 from ..spans import current, find_parent
+from .django_widgets import follow_widgets, locate_admin
 
 DJANGO: Final = Library(
     "django.db.models.", "django.shortcuts", "django.contrib.contenttypes.fields"
@@ -133,11 +134,13 @@ def follow_forms(module: Any) -> None:
     def bind(call: Call) -> Steps:
         if (queryset := peek(call.get(2, "field"), "_queryset")) is not None:
             # The admin and generic views generate their forms, from a class of the user or none.
-            bases = map(locate_definition, list_bases(type(call.get(1, "form"))))
+            bases = [*map(locate_definition, list_bases(type(form := call.get(1, "form"))))]
             place = min(*bases, _locate_handler(), key=lambda one: one.rank)
             site = ClassSite("form", place, field=read_text(call.get(3, "name")))
             if (chain := chains.get(queryset)) and site not in chain.sites:
-                chains.put(queryset, chain._replace(sites=(*chain.sites, site)))
+                admin = None if place in bases else locate_admin(form)
+                rows = (ClassSite("rows", admin, field=site.field),) if admin else ()
+                chains.put(queryset, chain._replace(sites=(*chain.sites, site, *rows)))
             yield
 
 
@@ -152,6 +155,7 @@ def follow_admin_lists(module: Any) -> None:
 
 def follow_admins(module: Any) -> None:
     """A model that is registered without a class of its own has only that line."""
+    follow_widgets(module)
 
     @around(module.BaseModelAdmin, "__init__")
     def register(call: Call) -> Steps:

@@ -58,11 +58,17 @@ def make_origin(queryset: object, chain: Chain, *, is_streamed: bool) -> Origin:
         chain.sites,
         chain.step.name if chain.step else "",
         orm="django",
-        traits=tuple(name for name, holds in traits.items() if holds),
+        traits=(*(name for name, holds in traits.items() if holds), *_list_prefetched(queryset)),
         joins=tuple(_list_joins(joins)),
         ordering=ordering,
         manager=read_text(peek(options, "default_manager", "name")),
     )
+
+
+def _list_prefetched(queryset: object) -> Iterator[str]:
+    """A `Prefetch` with `to_attr` leaves the collection itself unloaded."""
+    for lookup in peek(queryset, "_prefetch_related_lookups") or ():
+        yield f"prefetched:{read_text(lookup) or read_text(peek(lookup, 'prefetch_to'))}"
 
 
 def _list_joins(joins: Any) -> Iterator[str]:

@@ -42,6 +42,7 @@ from ..places import read_frames
 from ..sites import CallSite, Library, Sites, add_site, list_keys
 from ..spans import current
 from ..tests import RunningTest
+from .sqlalchemy_lookups import follow_lookups, note_select
 
 _DEPRECATING: Final = ("typing_extensions", "warnings", "_py_warnings")  # wrap SQLModel's methods
 _SQLALCHEMY: Final = Library("sqlalchemy.", "flask_sqlalchemy", "sqlmodel.", *_DEPRECATING)
@@ -104,6 +105,7 @@ def follow_objects(module: Any) -> None:
     read_frames("sqlalchemy/orm/strategies.py", "_load_for_path")(_read_eager_loader)
     read_frames("sqlalchemy/orm/state.py", "_load_expired")(_read_expired)
     read_frames("sqlalchemy/orm/session.py", "execute", "scalars", "scalar")(_read_statement)
+    follow_lookups()
 
 
 def _count_rows(_strategy: object, rows: object, _keywords: object) -> None:
@@ -149,7 +151,10 @@ def _start_result(call: Call) -> Steps:
 
 def _describe_result(context: object, frames: list[FrameType]) -> _Result | None:
     if (state := peek(context, "refresh_state")) is not None:  # it is about to get a new `runid`
-        _reloaded.put(state, _locate(state))
+        # `refresh()` drops all that the origin could load eagerly, unless it names attributes.
+        asker = next((one for one in frames if one.f_code.co_name == "refresh"), None)
+        is_dropped = asker and asker.f_locals.get("attribute_names") is None
+        _reloaded.put(state, (None, None) if is_dropped else _locate(state))
         return None
     path = peek(context, "compile_state", "current_path", "path") or ()
     if (state := peek(context, "load_options", "_lazy_loaded_from")) is not None:
@@ -271,5 +276,7 @@ def _read_expired(frame: FrameType, attributes: dict[str, Any]) -> None:
 
 
 def _read_statement(frame: FrameType, attributes: dict[str, Any]) -> None:
-    if (chain := _chains.get(frame.f_locals.get("statement"))) and chain.sites:
-        attributes.setdefault(BUILT_AT, list_keys(chain.sites))
+    statement = frame.f_locals.get("statement")
+    if BUILT_AT not in attributes and (chain := _chains.get(statement)) and chain.sites:
+        attributes[BUILT_AT] = list_keys(chain.sites)
+        note_select(statement, attributes[BUILT_AT], attributes)

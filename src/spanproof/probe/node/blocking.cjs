@@ -54,7 +54,9 @@ function takeSample() {
 function weigh(sample, before) {
   const { places, nRunning } = readStack(sample.holder);
   if (nRunning === 0) return [];
-  const running = sample.holder.stack.filter((site) => !site.isAsync()).map(describeSite);
+  const running = sample.holder.stack
+    .filter((site) => !site.isAsync())
+    .map((site) => describeSite(site));
   if (running.some((code) => code.isLoader)) return [];
   const [wall, cpu] = [Number(sample.ticks - before.ticks), sample.cpu - before.cpu];
   const inner = running.slice(0, running.indexOf(places[0]));
@@ -65,7 +67,7 @@ function weigh(sample, before) {
   const isWait = inner.some(({ file }) => WAITING.test(file));
   const time = wall < cpu || isWait ? wall : cpu;
   // The probe's own time does not count. But its hook is also the first code after a long query.
-  if (time < BLOCKED && inner.some(({ rank }) => rank === PROBE)) return [];
+  if (time < BLOCKED && !isWait && inner.some(({ rank }) => rank === PROBE)) return [];
   return [places[0], time, isWait ? time - cpu : 0];
 }
 

@@ -1,34 +1,29 @@
 // Starts the spans of calls. Each function returns undefined for a call that is not recorded.
 // Source: OpenTelemetry semantic conventions 1.37, for database and HTTP client spans.
 
+const { notePlaces } = require("./callers.cjs");
 const { createContext, findDriverEntry } = require("./entries.cjs");
 const { findJob } = require("./jobs.cjs");
 const ownSdk = require("./own_sdk.cjs");
+const { hashPlaceholders } = require("./placeholders.cjs");
 const { describeCode } = require("./scripts.cjs");
 const { CLIENT, INTERNAL, MS, Span, findParent } = require("./spans.cjs");
 const { reportUnseen } = require("./spool.cjs");
 const { hashValues, readStatement } = require("./statements.cjs");
 const { bind, follow, wrap } = require("./wrapping.cjs");
 
-const N_CALLERS_MAX = 8;
-
 // The first release of this probe used the official instrumentations. They had none for the other
 // drivers, and reached neither the modules of Jest nor the bundles of Next.js, which leave out pg.
 const FORMER_DRIVERS = new Set(["knex", "mysql2", "pg"]);
 
+// These ORMs build on Knex or Kysely. Their words count if the application calls their package.
+const MAPPER = /^(?:(objection|bookshelf)$|@adonisjs\/(lucid)$|@(mikro-orm)\/)/;
+
 const numbers = new WeakMap();
 let nConnections = 0;
 
-/** The innermost ones, and the outermost, as `file:line function`. */
-function describeCallers([place, ...others]) {
-  const callers = others.filter(({ file, line }) => file !== place.file || line !== place.line);
-  callers.splice(N_CALLERS_MAX - 1, callers.length - N_CALLERS_MAX);
-  return callers.map(({ file, line, name }) => `${file}:${line} ${name}`).join("\n") || undefined;
-}
-
 /** A span with its place in the program, which has not begun yet. */
 function createCall(name, attributes, entry, kind = CLIENT) {
-  const place = entry.places[0];
   entry.awaitsCall = false;
   if (ownSdk.isExporting()) return undefined;
   const parent = findParent() ?? findJob(entry);
@@ -37,11 +32,8 @@ function createCall(name, attributes, entry, kind = CLIENT) {
     parent.work.noteLoading();
     return undefined;
   }
-  Object.assign(attributes, describeCode(place));
-  if (place && !parent.work.series.has(place)) {
-    parent.work.series.add(place); // only the first call of a loop
-    attributes["spanproof.code.callers"] = describeCallers(entry.places);
-  }
+  notePlaces(attributes, entry, parent.work);
+  parent.work.noteEntry?.(entry);
   return new Span(name, kind, attributes, parent);
 }
 
@@ -57,17 +49,22 @@ function describeDatabase(system, connection, { database, host, port } = {}) {
   };
 }
 
-/** Gives a span its statement. `values` count only for the hash by which duplicates are found. */
+/** Gives a span its statement. `values` count only for hashes, which show duplicates and pages. */
 function noteStatement(span, statement, values) {
   const { attributes } = span;
-  const { operation, text, literals, table } = readStatement(
-    statement,
-    attributes["db.system.name"],
-  );
+  const system = attributes["db.system.name"];
+  const { operation, text, literals, sources, table } = readStatement(statement, system);
+  const hash = hashValues(literals, values);
   span.name = operation;
   span.table = table;
   attributes["db.query.text"] = text;
-  attributes["spanproof.query.values_hash"] = hashValues(literals, values);
+  attributes["spanproof.query.values_hash"] = hash;
+  attributes["spanproof.query.placeholder_hashes"] =
+    hash && sources && hashPlaceholders(sources, values, system, hashValues);
+}
+
+function findMapper({ called = "" }) {
+  return MAPPER.exec(called)?.slice(1).find(Boolean);
 }
 
 function wasUnseen(driver, orm) {
@@ -87,7 +84,7 @@ function startQuery(driver, database, statement, values, entry) {
     findParent()?.work.noteLoading(); // an ORM connects, or inspects or changes the schema
     return undefined;
   }
-  database["spanproof.orm.name"] = entry.orm;
+  database["spanproof.orm.name"] = findMapper(entry) ?? entry.orm;
   if (wasUnseen(driver, entry.orm)) database["spanproof.former.unseen"] = true;
   const span = createCall("query", database, entry);
   if (span) noteStatement(span, statement, values);

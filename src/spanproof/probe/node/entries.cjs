@@ -4,6 +4,7 @@
 // promise would bridge that, but would cost more than the query. So the hooks take one stack where
 // the application enters the library, and the context carries it to the driver.
 
+const { joinTrails } = require("./callers.cjs");
 const { findParent } = require("./spans.cjs");
 const { captureStack, readStack } = require("./stacks.cjs");
 const { getContext, isObject, wrap } = require("./wrapping.cjs");
@@ -41,11 +42,22 @@ function findEntry(above, orm) {
   const entry = readStack(captureStack(N_FRAMES, above));
   // If only a library uses the ORM, as Payload does, the ORM's words would not help.
   entry.orm = entry.nRunning > 0 ? (orm ?? entry.orm) : known?.orm;
+  if (entry.places.length === 0) entry.called = known?.called;
   entry.outer = known?.isOuter ? known : known?.outer;
   entry.turn = findParent(context) ? undefined : findTurn();
+  entry.trail = findTrail(entry, known);
+  entry.items ??= entry.others?.items ?? known?.items;
   if (known && entry.places.length === 0) entry.places = known.places;
   if (known?.isTool) entry.isTool = true;
   return entry;
+}
+
+/** The frames that a call shows. Those of other packages count only if the application has none. */
+function findTrail({ places, others }, known) {
+  const hasKnownPlaces = known?.places.length > 0;
+  if (places.length > 0) return joinTrails(places, hasKnownPlaces ? known.trail : undefined);
+  if (known?.trail?.length > 0 && (hasKnownPlaces || others.nRunning === 0)) return known.trail;
+  return others.places.length > 0 ? joinTrails(others.places, known?.trail) : places;
 }
 
 /** For a driver. The first call after an entry is what it was made for, and needs no stack. */
@@ -75,17 +87,20 @@ function leave({ job } = {}) {
 }
 
 /** The calls that a library makes for these methods get the line of their caller. */
-function enter(owner, names, orm) {
-  wrap(owner, names, (_self, _values, above) => ({
-    context: expectCall(findEntry(above, orm)),
-  }));
+function enter(owner, names, orm, library) {
+  wrap(owner, names, (_self, _values, above) => {
+    const entry = findEntry(above, orm);
+    if (entry.nRunning > 0) entry.called ??= library; // the stack begins below its method
+    return { context: expectCall(entry) };
+  });
 }
 
 /** Likewise for methods that run a function of the application, as in a transaction. */
-function enterAround(owner, names, orm) {
+function enterAround(owner, names, orm, library) {
   wrap(owner, names, (self, _values, above) => {
     const entry = recall(self, above, orm);
     if (entry === getContext().entry) return undefined; // the ORM's own, as around a save
+    if (entry.nRunning > 0) entry.called ??= library;
     entry.isOuter = true;
     return { context: createContext(entry) };
   });

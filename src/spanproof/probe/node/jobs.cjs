@@ -7,27 +7,32 @@
 // A frame of JavaScript has no identity, so a new call of the function has to be inferred. Either
 // its caller is on the stack again, or a line runs again that no loop of the application encloses.
 
-const { readFileSync } = require("node:fs");
 const path = require("node:path");
+const { mayBeInLoop } = require("./loops.cjs");
 const { encode } = require("./otlp.cjs");
-const { INTERNAL, MS, Span, Work } = require("./spans.cjs");
+const { INTERNAL, MS, Span, Work, readTicks } = require("./spans.cjs");
 const { writeLine } = require("./spool.cjs");
 
 // `dev` stores a job's root when no new version has come for 10 s, and checks it within a minute.
 const PAUSE = 5000n * MS;
 const AGE = 30_000n * MS;
+const START = 120_000n * MS;
 const STARTERS = new Set(["onApplicationBootstrap", "onModuleInit"]);
-const LOOP =
-  /\b(for|while)\s*(await\s*)?\(|\bdo\s*\{|([mM]ap|[eE]ach)\w*\(|\.(every|filter|reduce|some|times)\(|Array\.from|Promise\.all/;
 
 const jobs = new Map(); // by the definition of a function: the last job that ran it
+let start; // of a server: the stacks that it has had, and the time by which it is over
+
+/** The name of the job that runs the function of this place. */
+function nameJob({ name, file }) {
+  return name === "<anonymous>" ? path.basename(file) : name;
+}
 
 /** No hook sees its end, so each call is written at once, with the root as it is so far. */
 class Job extends Work {
   stacks = new Set();
 
-  constructor({ name, file }, test, turn) {
-    super(new Span(name === "<anonymous>" ? path.basename(file) : name, INTERNAL, {}));
+  constructor(place, test, turn) {
+    super(new Span(nameJob(place), INTERNAL, {}));
     this.root.attributes["spanproof.former.unseen"] = true; // the first release had no jobs
     this.test = test;
     this.turn = turn;
@@ -46,32 +51,37 @@ class Job extends Work {
   add(span) {
     this.running.delete(span);
     if (span.end > this.root.end) this.root.end = span.end;
-    writeLine(`{${encode(span)}}\n{"open":"${this.root.id}",${encode(this.root)}}`);
+    writeLine(`{${encode(span)}}\n${this.#encodeRoot()}`);
+  }
+
+  markAsStart() {
+    if (this.test || this.isOver()) return;
+    this.root.attributes["spanproof.start_up"] = true;
+    writeLine(this.#encodeRoot());
+  }
+
+  #encodeRoot() {
+    return `{"open":"${this.root.id}",${encode(this.root)}}`;
   }
 }
 
-/** Whether its line, or one that encloses it by its indentation, looks like a loop. */
-function readLoop({ file, line }) {
-  let lines;
-  try {
-    lines = readFileSync(file, "utf8").split("\n", line);
-  } catch {
-    return true;
-  }
-  let depth = Infinity;
-  for (const text of lines.reverse()) {
-    const indent = text.search(/\S/);
-    if (indent < 0 || indent >= depth || /^\s*(\/[/*]|\*)/.test(text)) continue;
-    if (LOOP.test(text)) return true;
-    // A line such as `) {` continues a statement that begins above it at the same depth.
-    depth = /^\s*[)\]{}`]/.test(text) ? indent + 1 : indent;
-  }
-  return false;
+/** The jobs that run when a process first listens belong to its start, and so may later ones. */
+function noteListening() {
+  if (start) return;
+  start = { stacks: new Set(), end: readTicks() + START };
+  for (const job of new Set(jobs.values())) job.markAsStart();
 }
 
-function isInLoop(place) {
-  place.isInLoop ??= readLoop(place);
-  return place.isInLoop;
+/** The start has ended when the server gives a proper answer. */
+function noteServing() {
+  if (start) start.end = 0n;
+}
+
+/** A start does nothing twice. A job that begins with a known stack is a timer's or a worker's. */
+function followStart(job, stack) {
+  if (!start || readTicks() > start.end) return;
+  if (job.stacks.size === 0 && !start.stacks.has(stack)) job.markAsStart();
+  start.stacks.add(stack);
 }
 
 function chooseJob(entry) {
@@ -90,10 +100,11 @@ function chooseJob(entry) {
     job.isOver() ||
     (test && job.test && test.line !== job.test.line) ||
     (entry.nCalled >= own.length && entry.turn !== job.turn) ||
-    (entry.nRunning > 0 && job.stacks.has(stack) && !own.some(isInLoop))
+    (entry.nRunning > 0 && job.stacks.has(stack) && !own.some(mayBeInLoop))
   ) {
     job = new Job(own.at(-1), test, entry.turn);
   }
+  followStart(job, stack);
   job.stacks.add(stack);
   // A function that returns a promise without awaiting it is missing from later stacks.
   for (const { definition } of own) jobs.set(definition, job);
@@ -109,4 +120,4 @@ function findJob(entry) {
   return entry.job?.root;
 }
 
-module.exports = { findJob };
+module.exports = { findJob, nameJob, noteListening, noteServing };

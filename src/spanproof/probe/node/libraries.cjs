@@ -36,15 +36,21 @@ const HELPERS = new Set(
     mquery mssql mysql2 next node-fetch nuxi nuxt objection p-limit p-map p-queue p-retry pg
     playwright pm2 postgres prisma request require-in-the-middle retry-as-promised rxjs sequelize
     slonik standard-as-callback superagent supertest tap tarn tinypool ts-node ts-node-dev tslib tsx
-    typeorm typescript undici vite vite-node vitest webpack`),
+    typeorm typescript undici vite vite-node vitest webpack dataloader graphql bullmq
+    graphile-worker pg-boss react-router @sveltejs/kit @trpc/server argon2 bcrypt bcryptjs
+    @noble/hashes`),
 );
 const HELPER_FAMILIES =
-  /^(@(aws-sdk|babel|fastify|jest|mikro-orm|nestjs|nuxt|opentelemetry|playwright|prisma|react-router|remix-run|sequelize|smithy|vitest)\/|(bookshelf|jest|pg|sequelize)-)/;
+  /^(@(apollo|aws-sdk|babel|envelop|fastify|graphql-tools|jest|mikro-orm|nestjs|nuxt|opentelemetry|playwright|prisma|react-router|remix-run|sequelize|smithy|vitest)\/|(bookshelf|jest|pg|sequelize)-)/;
 
-/** The package of a file in node_modules. A hidden folder there has a tool's output. */
+// A project that forks an ORM, or writes a plugin for one, publishes it in its own scope.
+const FORK = /^@[^/]+\/(bookshelf|drizzle-orm|knex|kysely|objection|sequelize|typeorm)$/;
+const PLUGIN = /^@[^/]+\/(bookshelf|knex|kysely|objection|sequelize|typeorm)-/;
+
+/** The package of a file in node_modules, or its original. A hidden folder has a tool's output. */
 function findPackage(file) {
   const name = /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(file.replace(/\\/g, "/"))?.[1];
-  return name?.startsWith(".") ? undefined : name;
+  return name?.startsWith(".") ? undefined : name?.replace(FORK, "$1");
 }
 
 function listBundled(text) {
@@ -54,7 +60,7 @@ function listBundled(text) {
 /** Whether a package is a driver, ORM, framework or tool, and so never the application. */
 function isInfrastructure(name) {
   const groups = [INSTRUMENTATIONS, UNTRACED_DRIVERS, DISPATCHERS, HELPERS];
-  return groups.some((group) => group.has(name)) || HELPER_FAMILIES.test(name);
+  return groups.some((group) => group.has(name)) || HELPER_FAMILIES.test(name) || PLUGIN.test(name);
 }
 
 module.exports = {

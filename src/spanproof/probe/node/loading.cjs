@@ -18,8 +18,11 @@ const HOOKS = {
   ...require("./hooks/frameworks.cjs"),
   ...require("./hooks/mysql2.cjs"),
   ...require("./hooks/orms.cjs"),
+  ...require("./hooks/passwords.cjs"),
   ...require("./hooks/pg.cjs"),
   ...require("./hooks/postgres.cjs"),
+  ...require("./hooks/queues.cjs"),
+  ...require("./hooks/routers.cjs"),
 };
 
 const hooks = RULES.map(({ hook, packages: [name] }) => guarded(`tracing ${name}`, HOOKS[hook]));
@@ -27,7 +30,7 @@ let mainPackage; // an installed application may be a bundle
 
 /** Rewritten code calls this. It is on `process`, which Jest copies into its sandbox. */
 function runHook(number, subject, detail) {
-  return hooks[number](subject, runHook, detail);
+  return hooks[number](subject, runHook, detail, RULES[number].packages[0]);
 }
 
 /** The text to compile for this source, which may be bytes; undefined if it stays as it is. */

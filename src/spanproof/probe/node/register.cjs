@@ -8,12 +8,13 @@
 //   entries, stacks, jobs         say which line made a call, and which trace it belongs to
 //   blocking                      finds the line that blocks the event loop
 //   unseen, sockets               report what no hook records
+//   children, settings            keep the probe in the processes that this one starts
 //   official/                     runs OpenTelemetry's instrumentations for further libraries
 
 const fs = require("node:fs");
 const { isMainThread } = require("node:worker_threads");
 
-// Programs that only start the application. They pass NODE_OPTIONS on to it.
+// Programs that only start the application. They only pass the probe on to it.
 const MANAGER =
   /\/(bin|dist|releases)\/(npm|npx|yarn|yarnpkg|pnpm|pnpx|corepack)(-[^/]+)?\.[cm]?js$/;
 const LAUNCHER = /\/node_modules\/(nodemon|tsx|cross-env|concurrently|npm-run-all2?|dotenv-cli)\//;
@@ -33,10 +34,14 @@ function start(script) {
     if (process.versions.bun || process.versions.deno) {
       return reportUnseen("`dev` does not trace Bun and Deno");
     }
+    const isLauncher = MANAGER.test(script) || LAUNCHER.test(script);
+    require("./children.cjs").watchChildren(isLauncher);
+    if (isLauncher) return require("node:module").syncBuiltinESMExports();
     // All files are loaded now, since a loader such as tsx would later compile them.
     require("./scripts.cjs").noteMainScript(script);
     require("./hooks/http_server.cjs").watchServers();
     require("./hooks/http_client.cjs").watchClients();
+    require("./hooks/passwords.cjs").watchHashing();
     require("./sockets.cjs").watchSockets();
     require("./unseen.cjs").watchProcess();
     require("./imports.cjs").watchImports();
@@ -46,10 +51,12 @@ function start(script) {
   })();
 }
 
+// An empty value switches the probe off.
+if (process.env.SPANPROOF_SPOOL === undefined) require("./settings.cjs").restoreVariables();
+
 // A second copy, as under a nested `dev` of another installation, would double every span.
 const LOADED = Symbol.for("spanproof.probe");
 if (process.env.SPANPROOF_SPOOL && !process[LOADED]) {
   Object.defineProperty(process, LOADED, { value: true });
-  const script = findScript();
-  if (!MANAGER.test(script) && !LAUNCHER.test(script)) start(script);
+  start(findScript());
 }

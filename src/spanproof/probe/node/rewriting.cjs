@@ -34,6 +34,20 @@ function inPrototype(method) {
   };
 }
 
+/** Calls the hook whenever a function or a method of this name runs. */
+function inFunction(name) {
+  const head = String.raw`${name}(?: ?= ?(?:async )?function)? ?\([^()]*\) ?\{`;
+  return {
+    pattern: new RegExp(String.raw`(?<=[\s.;}]|\\n)${head}`, "g"),
+    insert: (call, found) => `${found}${call("0")};`,
+  };
+}
+
+/** Hands over the value of each expression that the pattern matches. */
+function inValue(pattern) {
+  return { pattern, insert: (call, value) => `(${call(value)},${value})` };
+}
+
 // The function that a lazy PrismaPromise will run (runtime/core/request/createPrismaPromise.ts).
 const PRISMA_PROMISE = {
   pattern:
@@ -55,6 +69,15 @@ const DATA_LOADER = {
   pattern: /(?<=\s)_proto(?=\.loadMany = function)/g,
   insert: (call, prototype) => `Object(${prototype},${call(prototype)})`,
 };
+// Bookshelf makes its classes by `extend` (lib/model.js, lib/collection.js), and has a mixin for
+// the methods of a many-to-many relation (lib/relation.js).
+const BOOKSHELF_CLASS = inValue(
+  /(?<=^module\.exports = )BookshelfModel|^BookshelfCollection(?=\.)/gm,
+);
+const BOOKSHELF_PIVOT = {
+  pattern: /^module\.exports = Relation;/gm,
+  insert: (call, statement) => `${call("PivotHelpers")};${statement}`,
+};
 // GraphQL passes the errors of resolvers through this (src/error/locatedError.ts).
 const RESOLVER_ERROR = {
   pattern: /function locatedError\((\w+), nodes, path\) \{/g,
@@ -64,6 +87,30 @@ const RESOLVER_ERROR = {
 const NEXT_FETCH = {
   pattern: /(?<=[\s;,])globalThis(?=\.fetch ?=[^=])/g,
   insert: (call) => `Object(${call("globalThis")}??globalThis)`,
+};
+// SvelteKit gives the event its route (src/runtime/server/respond.js).
+const SVELTEKIT_ROUTE = {
+  pattern: /(?<=([\w$]+)\.route ?= ?\{\s*id: ?)[\w$]+\.id(?=\s*\})/g,
+  insert: (call, id, event) => `(${call(`${event},${id}`)},${id})`,
+};
+// React Router and Remix copy the parameters of a request's matches (server-runtime/server.ts).
+const REACT_ROUTER_MATCHES = inValue(/(?<=Object\.assign\([\w$]+, ?)[\w$]+(?=\[0\]\.params\))/g);
+// AdonisJS gives the context its route (src/server/factories/route_finder.ts).
+const ADONIS_ROUTE = inValue(/(?<=ctx\.route = )route\.route(?=;)/g);
+// `isBatchCall ? opts.path.split(",") : [opts.path]` in tRPC 10 and 11 (http/contentType.ts).
+const TRPC_PATH = {
+  pattern:
+    /(?<=[=,] ?)[\w$]+(?= ?\? ?(?:decodeURIComponent\()?([\w$]+\.path)\)?\.split\(\\?["'`],\\?["'`]\) ?: ?\[)/g,
+  insert: (call, isBatch, path) => `(${call(path)},${isBatch})`,
+};
+const TRPC_FORMATTER = {
+  pattern: /(?<=[\s,]|\\n)(?!this\b)[\w$]+(?=\.errorFormatter\()/g,
+  insert: (call, config) => `Object(${call(config)}??${config})`,
+};
+// graphile-worker calls a task in a closure (src/worker.ts).
+const GRAPHILE_TASK = {
+  pattern: /(?<=await )[\w$]+(?=\(([\w$]+)\.payload,)/g,
+  insert: (call, task, job) => `(${call(`${task},${job}`)}??${task})`,
 };
 
 // The hook, the packages, a text that the code must have, and the edit.
@@ -101,6 +148,11 @@ const RULES = [
   ["knexBuilder", "knex", "_statements", inClass("withRecursive", true)],
   ["knexTransaction", "knex", "_evaluateContainer", inClass("_evaluateContainer", true)],
   ["knexRunner", "knex", "ensureConnection", inClass("queryArray")],
+  ["bluebird", "bluebird", "_settlePromiseFromHandler", inPrototype("_settlePromises")],
+  ["bookshelf", "bookshelf", "_handleEager", BOOKSHELF_CLASS],
+  ["bookshelf", "bookshelf", "_processPivot", BOOKSHELF_PIVOT],
+  ["objection", "objection", "withGraphFetched", inClass("withGraphJoined")],
+  ["mikroOrm", "@mikro-orm/core", "getUnitOfWork", inClass("getEntityFactory")],
   ["mongoose", "mongoose", "_mongooseOptions", inPrototype("populate")],
   ["dataLoader", "dataloader", "_batchLoadFn", DATA_LOADER],
   ["axios", "axios", "paramsSerializer", inClass("getUri")],
@@ -113,6 +165,33 @@ const RULES = [
   ["nextRoute", "next", "instrumentationOnRequestError", inClass("onRequestError")],
   ["nextFetch", "next", ".__nextPatched", NEXT_FETCH],
   ["viteModules", "vite", "runInlinedModule", inClass("runExternalModule")],
+  ["svelteKitRoute", "@sveltejs/kit", "x-sveltekit-normalize", SVELTEKIT_ROUTE],
+  [
+    "reactRouterRoute",
+    "react-router @remix-run/server-runtime",
+    "handleDataRequest",
+    REACT_ROUTER_MATCHES,
+  ],
+  ["adonisRoute", "@adonisjs/http-server", "ctx.routeKey", ADONIS_ROUTE],
+  ["trpcProcedures", "@trpc/server", "Batching is not enabled", TRPC_PATH],
+  ["trpcFormatter", "@trpc/server", "httpStatus:", TRPC_FORMATTER],
+  ["bullmqWorker", "bullmq", "callProcessJob", inClass("callProcessJob")],
+  ["pgBossManager", "pg-boss", "Workers are disabled", inClass("createJob")],
+  ["pgBoss", "pg-boss", "class PgBoss", inClass("stop")],
+  ["pgBossTelemetry", "pg-boss", "unobserveQueues", inClass("unobserveQueues")],
+  ["graphileTask", "graphile-worker", "Unsupported task", GRAPHILE_TASK],
+  ["passwordHash", "bcryptjs", "BCRYPT_SALT_LEN", inFunction("_crypt")],
+  ["passwordHash", "@noble/hashes", "asyncTick", inFunction("(?:argon2|pbkdf2|scrypt)Init")],
+  // The functions in which other queues run a job.
+  ["otherWorker", "agenda @hokify/agenda @pulsecron/pulse", "lockedJobs", inFunction("runOrRetry")],
+  ["otherWorker", "bee-queue", "_getNextJob", inFunction("_runJob")],
+  ["otherWorker", "better-queue", "prototype._startBatch", inFunction("_startBatch")],
+  ["otherWorker", "bree", "closeWorkerAfterMs", inFunction("createWorker")],
+  ["otherWorker", "bull", "Missing process handler", inFunction("processJob")],
+  ["otherWorker", "faktory-worker", "faktory-worker:worker", inFunction("handle")],
+  ["otherWorker", "groupmq", "groupmq", inFunction("processSingleJob")],
+  ["otherWorker", "node-resque", "No job defined for class", inFunction("perform")],
+  ["otherWorker", "sqs-consumer", "handleMessageBatch", inFunction("execute(?:Batch)?Handler")],
 ].map(([hook, packages, mark, edit], number) => ({
   hook,
   packages: packages.split(" "),

@@ -6,7 +6,8 @@ const { PROJECT, createLocator, toPath } = require("./source_maps.cjs");
 const { findParent } = require("./spans.cjs");
 
 // The ranks of code. INSTALLED is that of an application in node_modules, as Directus can be.
-const [USER, INSTALLED, LIBRARY, DISPATCHER, NODE, PROBE] = [0, 1, 2, 3, 4, 5];
+// OTHER is that of any other package that may do the application's work, as better-auth does.
+const [USER, INSTALLED, OTHER, LIBRARY, DISPATCHER, NODE, PROBE] = [0, 1, 2, 3, 4, 5, 6];
 
 // Code that bundlers add, React's copies of frames, and the client that Prisma generates.
 const GENERATED =
@@ -32,8 +33,8 @@ function noteMainScript(file) {
 
 function rankFile(file, library) {
   if (DISPATCHERS.has(library)) return DISPATCHER;
-  if (library) return isInstalledApplication && !isInfrastructure(library) ? INSTALLED : LIBRARY;
-  return GENERATED.test(file) ? LIBRARY : USER;
+  if (library && !isInfrastructure(library)) return isInstalledApplication ? INSTALLED : OTHER;
+  return library || GENERATED.test(file) ? LIBRARY : USER;
 }
 
 function describeFile(file) {
@@ -49,7 +50,10 @@ function describeFile(file) {
     rank,
     file,
     library,
-    orm: rank === LIBRARY ? ORM.exec(library ?? path.basename(file))?.[0] : undefined,
+    orm:
+      rank === LIBRARY || rank === OTHER
+        ? ORM.exec(library ?? path.basename(file))?.[0]
+        : undefined,
     isLoader,
     isTool: TOOL.test(inProject),
     isTest: TEST.test(inProject) || (whole === mainScript && MAIN_TEST.test(whole)),
@@ -71,16 +75,17 @@ function describePlace(site, script) {
 
 /**
  * Its `rank` and `file`. The application's code also has a `line`, and the `name` and `definition`
- * of its function; that is a *place*, and one call site always gives the same object.
+ * of its function; that is a *place*, and one call site always gives the same object. So
+ * does the code of another package, if OTHER is `wanted`.
  */
-function describeSite(site) {
+function describeSite(site, wanted = INSTALLED) {
   const name = site.getScriptNameOrSourceURL() ?? "";
   let script = scripts.get(name);
   if (!script) {
     script = { name, code: describeFile(toPath(name)) };
     scripts.set(name, script);
   }
-  if (script.code.rank > INSTALLED) return script.code;
+  if (script.code.rank > Math.max(wanted, INSTALLED)) return script.code;
   const hash = site.getScriptHash?.(); // a development server reloads code under the same name
   if (!script.places || script.hash !== hash) {
     if (script.places || site.isEval()) findParent()?.work.noteLoading();
@@ -104,6 +109,7 @@ module.exports = {
   DISPATCHER,
   INSTALLED,
   NODE,
+  OTHER,
   PROBE,
   USER,
   describeCode,

@@ -12,7 +12,7 @@ const { mapStack } = require("./source_maps.cjs");
 const { guarded, reportUnseen, writeLine } = require("./spool.cjs");
 const { getContext, isObject, peek, runIn } = require("./wrapping.cjs");
 
-const [INTERNAL, SERVER, CLIENT, PRODUCER] = [1, 2, 3, 4]; // SpanKind in OTLP
+const [INTERNAL, SERVER, CLIENT, PRODUCER, CONSUMER] = [1, 2, 3, 4, 5]; // SpanKind in OTLP
 const MS = 1_000_000n;
 const CLOCK_STEP_MIN = 100n * MS;
 const LOADING_MIN = 100n * MS;
@@ -134,7 +134,7 @@ class Span {
 class Work {
   epoch = findEpoch();
   running = new Set();
-  series = new Set(); // the places that have been given their callers
+  series = new Map(); // by the callers of a call: how many calls have had them, and more
   #pausedAt = 0n; // when a span last ended, or one that is no call began
   #reading = undefined; // from that time; none if a call has begun since
   lateDelay = 0n; // for which the thread has waited for a processor since the root ended
@@ -192,7 +192,7 @@ class Request extends Work {
   #sizes = new Set();
   #nSpans = 0;
   #idleSince = 0n;
-  #hasLoaded = false;
+  #excuse = ""; // names the time since the last call, if that is no fault
   #isOver = false; // later waits for a processor cannot bring it back
 
   /** What goes on right after the answer is still its work. A timer that it has set is not. */
@@ -256,24 +256,19 @@ class Request extends Work {
     if (table && this.#sizes.size < N_LISTS_MAX) this.#sizes.add(`${table}=${nRows}`);
   }
 
-  /** Code is being compiled or loaded, or an ORM is starting. That is no fault of this request. */
-  noteLoading() {
-    this.#hasLoaded = true;
+  /** Code is being loaded, an ORM is starting, or a password is hashed. That time is no fault. */
+  noteLoading(name = "loading code") {
+    this.#excuse = name;
   }
 
   #explainTime(until) {
     const since = this.#idleSince || this.root.start;
     const isLate = this.root.end && until > this.root.end;
-    if (this.#hasLoaded && !isLate && this.running.size === 0 && until - since >= LOADING_MIN) {
-      const span = new Span(
-        "loading code",
-        INTERNAL,
-        { "spanproof.sampled": "expected" },
-        this.root,
-      );
+    if (this.#excuse && !isLate && this.running.size === 0 && until - since >= LOADING_MIN) {
+      const span = new Span(this.#excuse, INTERNAL, { "spanproof.sampled": "expected" }, this.root);
       this.write(Object.assign(span, { start: since, end: until }), "ended");
     }
-    this.#hasLoaded = false;
+    this.#excuse = "";
   }
 }
 
@@ -285,6 +280,7 @@ function findParent({ span } = getContext()) {
 
 module.exports = {
   CLIENT,
+  CONSUMER,
   INTERNAL,
   MS,
   PRODUCER,

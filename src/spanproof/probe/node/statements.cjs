@@ -2,6 +2,7 @@
 
 const { createHash, hash, randomBytes } = require("node:crypto");
 const { isDate, isProxy, isUint8Array } = require("node:util").types;
+const { LITERAL, listSources } = require("./placeholders.cjs");
 const { isObject } = require("./wrapping.cjs");
 
 const TEXT_MAX = 16_000;
@@ -38,18 +39,19 @@ const SET_UP =
   /^(?:SELECT (?:\* FROM )?(?:version|current_schema|(?:current_)?database)\(\)|SET (?:client_min_messages|standard_conforming_strings|time.zone)|WITH ranges AS \(\s*SELECT pg_range)/i;
 
 function parse(statement, tokens) {
-  let literals = statement.slice(TEXT_MAX);
-  const masked = statement.slice(0, TEXT_MAX).replace(tokens, (token, ...rest) => {
+  const literals = [];
+  const marked = statement.slice(0, TEXT_MAX).replace(tokens, (token, ...rest) => {
     if (rest.at(-1).kept) return token;
-    literals += `\0${token}`;
-    return "?";
+    literals.push(token);
+    return LITERAL;
   });
-  const text = masked.replace(RANDOM_ALIAS, '"alias"');
+  const text = marked.replaceAll(LITERAL, "?").replace(RANDOM_ALIAS, '"alias"');
   const words = text.replace(new RegExp(COMMENT, "g"), " ");
   return {
     operation: /[a-z]{1,20}/i.exec(words)?.[0].toUpperCase() ?? "query",
     text,
-    literals,
+    literals: [statement.slice(TEXT_MAX), ...literals].join("\0"),
+    sources: listSources(marked, literals),
     table: /\bFROM\s+([\w."`]+)/i.exec(words)?.[1].replace(/["`]/g, ""),
     isSetUp: SET_UP.test(words),
     isAboutSchema: ABOUT_SCHEMA.test(words),

@@ -1,4 +1,4 @@
-// Reports the drivers that are loaded but not traced, where sockets.cjs could not notice them.
+// Reports the drivers and workers that are not traced, where sockets.cjs could not notice them.
 
 const net = require("node:net");
 const { UNTRACED_DRIVERS, findPackage } = require("./libraries.cjs");
@@ -25,6 +25,10 @@ function reportUntraced(library, reason = "") {
   reportUnseen(`${library} is loaded, but its queries are not traced${reason && `: ${reason}`}`);
 }
 
+function reportWorker(name, reason = "") {
+  reportUnseen(`a worker of ${name} runs, but its jobs are not traced${reason && `: ${reason}`}`);
+}
+
 function listCallingLibraries() {
   return captureStack(100).stack.flatMap((site) => describeSite(site).library ?? []);
 }
@@ -36,6 +40,8 @@ const notePackage = guarded("watching libraries", (name) => {
   official.notePackage(name);
   // The hook of Knex records the queries of any driver that Knex loads.
   if (UNTRACED_DRIVERS.has(name) && !listCallingLibraries().includes("knex")) reportUntraced(name);
+  // Only a worker loads this package. hooks/queues.cjs notices those of other queues.
+  if (name === "@temporalio/worker" && !ownSdk.isExporting()) reportWorker("Temporal");
 });
 
 function noteFile(file) {
@@ -57,4 +63,4 @@ function watchProcess() {
   wrap(net.Socket.prototype, "connect", checkConnection);
 }
 
-module.exports = { noteFile, notePackage, watchProcess };
+module.exports = { noteFile, notePackage, reportWorker, watchProcess };

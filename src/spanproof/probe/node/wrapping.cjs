@@ -76,13 +76,12 @@ function wrap(owner, names, observe) {
 function runCatching(plan, after, method, self, values) {
   let result;
   try {
-    result = apply(method, self, values);
+    result = runIn(plan.context ?? getContext(), method, self, values);
   } catch (error) {
     after(plan.threw, error);
     throw error;
   }
-  after(plan.returned, result);
-  return result;
+  return after(plan.returned, result) ?? result;
 }
 
 const notify = guarded("following a callback", (observe, values) => observe?.(...values));

@@ -280,7 +280,8 @@ class Handle:
     ) -> Step:
         """The keys of a cache count as its tables."""
         what = CACHE, "", READ if is_read else WRITE, verb, (key,) if key else (), verb
-        return Step(self.name, *what, *origin.place, is_in_transaction=False, access=access)
+        step = Step(self.name, *what, *origin.place, is_in_transaction=False, access=access)
+        return step._replace(callers=origin.callers)
 
     def _uses(self, system: str) -> bool:
         return any(route.system == system for route in self._routes.values())

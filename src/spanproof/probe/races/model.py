@@ -131,6 +131,10 @@ class Step(NamedTuple):
     has_begun: bool = False  # SQLite's driver was in a transaction; by default only after a write
     access: Access | None = None  # if it is known
 
+    @property
+    def place(self) -> Frame:
+        return self.path, self.line, self.function
+
 
 class Ending(NamedTuple):
     """What the caller of a function gets.

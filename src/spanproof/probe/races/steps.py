@@ -5,7 +5,7 @@ from __future__ import annotations
 import linecache
 import re
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextvars import ContextVar
 from functools import cache, lru_cache
 from operator import attrgetter
@@ -69,7 +69,10 @@ def read_sql(statement: str, route: Route) -> Statement:
     verb, masked, _literals = read_statement(statement, "")
     text = drop_comments(masked)
     action = _choose_action(verb, text)
-    sources = re.findall(r'(?i)\b(?:FROM|INTO|UPDATE) (?:[\w"]+\.)?"?(\w+)', text)
+    found = [*re.finditer(r'(?i)\b(?:FROM|INTO|UPDATE) (?:[\w"]+\.)?"?(\w+)', text)]
+    if action != WRITE:  # a subquery among the columns stands before the query's own table
+        found.sort(key=lambda one: text.count("(", 0, one.end()) > text.count(")", 0, one.end()))
+    sources = [one[1] for one in found]
     words = [word.lower().strip('"') for word in sources + re.findall(r'"[^"]*"|\w+', statement)]
     has_routine = not {name.lower() for name in route.routines}.isdisjoint(words)
     if action == READ and has_routine:  # a view or a function may read any table
@@ -169,10 +172,17 @@ def choose_place(stack: tuple[Frame, ...]) -> Frame:
             break  # beyond the view is only middleware
         if _is_library(path) and rank_path(path) > APPLICATION:  # such as a generic view
             ranked.append((_LIBRARY_RANK, frame))
-        elif rank_path(path) <= APPLICATION and not _passes_on(frame):
+        elif rank_path(path) <= APPLICATION and not passes_on(frame):
             is_test = rank_path(path) == USER and frame == stack[-1]
             ranked.append((_TEST_RANK if is_test else rank_path(path), frame))
     return min(ranked, key=lambda pair: pair[0], default=(0, ("", 0, "")))[1]
+
+
+def choose_caller(callers: Sequence[Frame]) -> Frame:
+    """Return the place among some frames of `list_callers`. They begin in a view or in a test."""
+    is_of_test = any(_is_of_tests(path) for path, _, _ in callers[:1])
+    beyond = () if is_of_test else (("<server>", 0, ""),)
+    return choose_place((*reversed(callers), *beyond))
 
 
 @lru_cache(1024)
@@ -205,7 +215,7 @@ def _is_library(path: str) -> bool:
     return bool(installed) and not installed.startswith((*_PLUMBING, "spanproof/"))
 
 
-def _passes_on(frame: Frame) -> bool:
+def passes_on(frame: Frame) -> bool:
     """Return whether this line only hands a call on to the superclass.
 
     A model's own `save` writes for its callers, each of which needs a fix of its own.

@@ -14,7 +14,7 @@ from spanproof.findings.fixes import LINE_MAX, Fix, Insertion
 from spanproof.report.diffs.conflicts import has_conflict
 from spanproof.report.diffs.edits import list_insertions
 from spanproof.report.diffs.modules import Module, parse, read_module, split_lines
-from spanproof.report.project.files import is_source
+from spanproof.report.project.files import is_source, read_source
 from spanproof.report.source_lines import make_relative
 
 _CONTEXT: Final = 2  # lines
@@ -23,7 +23,8 @@ _CONTEXT: Final = 2  # lines
 def add_diff(fix: Fix, project: Path) -> Fix:
     """The fix stays without one if the source no longer has the call that the program made."""
     if (place := make_relative(fix.place, project)) is None:
-        return fix
+        installed = read_source(project, fix.place.path)  # it gets no diff
+        return fix._replace(place=fix.place._replace(path=installed.path)) if installed else fix
     fix = fix._replace(place=place)
     if fix.edit is None or not (place.path.endswith(".py") and is_source(place.path)):
         return fix
@@ -40,8 +41,8 @@ def add_diff(fix: Fix, project: Path) -> Fix:
 def _write_diff(module: Module, insertions: tuple[Insertion, ...]) -> str:
     """Return "" if it could not be shown as it is, since then it could not be applied either."""
     lines = module.lines.copy()
-    for line, before, text in reversed(sorted(insertions, key=lambda one: one[:2])):  # noqa: C413 - equal ones too
-        lines[line - 1] = before + text + lines[line - 1][len(before) :]
+    for line, before, text, removed in reversed(sorted(insertions, key=lambda one: one[:2])):  # noqa: C413 - equal ones too
+        lines[line - 1] = before + text + lines[line - 1][len(before) + len(removed) :]
     if parse(changed := "".join(lines)) is None:
         return ""
     names = f"a/{module.path}", f"b/{module.path}"

@@ -8,16 +8,20 @@ from itertools import pairwise
 from typing import Final
 
 from spanproof.findings.fixes import Call, Edit, Insertion
+from spanproof.report.diffs.batches import list_batch_insertions
 from spanproof.report.diffs.imports import provide_names
 from spanproof.report.diffs.modules import Module, get_last_line, name_node
 
 _CALL_MAX: Final = 80  # characters in one line
 _FUNCTIONS: Final = (ast.FunctionDef, ast.AsyncFunctionDef)
 _EAGER: Final = ("fetch_mode", "options", "prefetch_related", "select_related")
+_NARROWING: Final = ("all", "distinct", "exclude", "filter", "order_by")  # in Django
 
 
 def list_insertions(module: Module, edit: Edit, line: int) -> list[Insertion]:
     """Return none if the source is not as expected."""
+    if edit.position == "loop":
+        return list_batch_insertions(module, edit.batches, line)
     if edit.position in ("view", "admin"):
         return _add_method(module, edit, line)
     node = _find_call(module, edit, line)
@@ -30,7 +34,8 @@ def list_insertions(module: Module, edit: Edit, line: int) -> list[Insertion]:
 
     calls = [Call(call.method, tuple(map(spell, call.arguments))) for call in edit.calls]
     if edit.position == "after":
-        own = _append_calls(module, node, calls)
+        nodes = [node, *_list_twins(module, node)]
+        own = [one for query in nodes for one in _append_calls(module, query, calls)]
     else:
         own = _prepend_calls(module, node, edit, calls) if isinstance(node, ast.Call) else []
     setup = _insert_setup(module, node, spell(edit.setup)) if edit.setup else []
@@ -86,6 +91,29 @@ def _find_call(module: Module, edit: Edit, line: int) -> ast.expr | None:
     # Had the running program called an eager load next, that call would have been the place.
     is_edited = any(getattr(n, "value", None) is found[0] and name_node(n) in _EAGER for n in nodes)
     return None if is_edited else found[0]
+
+
+def _list_twins(module: Module, node: ast.expr) -> list[ast.expr]:
+    """If its function returns that query, list the other returns that begin theirs in that way."""
+    for function in (one for one in ast.walk(module.tree) if isinstance(one, _FUNCTIONS)):
+        inner = [*ast.walk(function)]
+        results = [one.value for one in inner if isinstance(one, ast.Return) and one.value]
+        if node in results and not any(isinstance(one, _FUNCTIONS) for one in inner[1:]):
+            start = _find_start(node)
+            others = (one for one in results if one is not node and isinstance(one, ast.Call))
+            return [one for one in others if start and _find_start(one) == start]
+    return []
+
+
+def _find_start(query: ast.expr) -> str:
+    """Return its code without the calls that narrow it, or "" if a variable may hold any model."""
+    while name_node(query) in _NARROWING and isinstance(query, ast.Call):
+        if not isinstance(query.func, ast.Attribute):
+            break
+        query = query.func.value
+    code = ast.unparse(query)
+    is_known = re.fullmatch(r"[A-Z]\w*\.objects|super\(\)\.get_queryset\(\w*\)", code)
+    return code if is_known else ""
 
 
 def _append_calls(module: Module, node: ast.expr, calls: list[Call]) -> list[Insertion]:

@@ -135,7 +135,7 @@ def _is_taken(nodes: list[ast.AST], home: str, name: str) -> bool:
 
 def _find_neighbour(imports: list[_Import], home: str) -> ast.stmt | None:
     """Return the import at the top of the file below which one of this module is safe."""
-    if home == "sqlalchemy.orm":
+    if home in ("sqlalchemy", "sqlalchemy.orm"):
         near = [one for one in imports if "sqlalchemy" in (one.source or one.name)] or imports
     else:
         near = [one for one in imports if one.source == home]

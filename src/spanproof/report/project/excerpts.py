@@ -81,7 +81,7 @@ def _list_frames(finding: NamedFinding) -> Iterator[CodeFrame]:
 
 
 def read_frame(frame: CodeFrame, project: Path, ran_at_ns: int) -> CodeFrame | None:
-    """Return None if it is not the project's. It gets its text as it was then, if known."""
+    """Return None if its file may not be read. It gets its text as it was then, if known."""
     if (file := read_source(project, frame.path, ran_at_ns)) is None:
         return None
     function, label = printable(frame.function.partition(".<locals>.<")[0]), printable(frame.label)

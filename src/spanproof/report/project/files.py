@@ -1,4 +1,6 @@
-"""The guard on source files: only code and templates below the project's folder are read.
+"""The guard on source files: only code and templates are read, and only in two places.
+
+Those are the project's folder, and installed packages, since the application may be one of them.
 
 A process keeps the versions that it has read, since a span names a line as it was then.
 """
@@ -14,6 +16,7 @@ from pathlib import Path, PurePosixPath
 from typing import Final, NamedTuple
 
 from spanproof.findings.spans import SourceLine
+from spanproof.probe.files import APPLICATION, rank_file
 from spanproof.report.source_lines import make_relative
 
 CODE: Final = (".py", ".js", ".cjs", ".mjs", ".jsx", ".ts", ".cts", ".mts", ".tsx")
@@ -21,12 +24,16 @@ _TEMPLATES: Final = (
     ".html", ".htm", ".djhtml", ".jinja", ".jinja2", ".j2", ".mako", ".ejs", ".hbs", ".njk", ".pug",
 )  # fmt: skip
 _OTHER_TEMPLATES: Final = (".txt", ".xml")  # only in a folder of templates
+# The package, and the path within it. That of npm may have a scope.
+_INSTALLED: Final = re.compile(
+    r"(.*/(?:site-packages|dist-packages|node_modules)/((?:@[^/]++/)?[^/]++))(.*)", re.DOTALL
+)
 _VERSIONS_MAX: Final = 50  # of a file; they share their equal lines
 _BYTES_MAX: Final = 2**21
 
 
 class SourceFile(NamedTuple):
-    """`path` is relative to the project, and `changed_ns` is when the file last changed."""
+    """`path` is relative to the project if it is below that. `changed_ns` is its last change."""
 
     path: str
     lines: tuple[str, ...]
@@ -42,6 +49,16 @@ def is_source(relative: str) -> bool:
     return not is_hidden and ("templates" in parts or not relative.endswith(_OTHER_TEMPLATES))
 
 
+def find_package(path: str) -> str:
+    """Return the folder of the installed package that has this source file, or "".
+
+    The libraries that the probe knows, such as Django, are never the application.
+    """
+    found = _INSTALLED.fullmatch(path.replace(os.sep, "/"))
+    is_application = found and is_source(found[2] + found[3]) and rank_file(path) <= APPLICATION
+    return path[: found.end(1)] if found and is_application else ""
+
+
 def read_source(project: Path, path: str, at_ns: int = 0) -> SourceFile | None:
     """Return it as it was at that time, if that is known, and else as it is."""
     versions = list_versions(project, path)
@@ -50,15 +67,19 @@ def read_source(project: Path, path: str, at_ns: int = 0) -> SourceFile | None:
 
 
 def list_versions(project: Path, path: str) -> list[SourceFile]:
-    """The current one is last. There is none unless the path leads to the project's source."""
+    """The current one is last. There is none unless the guard allows the path."""
     place = make_relative(SourceLine(path, 0), project)
-    if place is None or not is_source(place.path):
+    is_own = place is not None and is_source(place.path)
+    if not (path := place.path if place and is_own else _resolve_installed(project, path)):
         return []
     try:
-        status = (file := project / place.path).stat()
+        status = (file := project / path).stat()
         if status.st_size >= _BYTES_MAX:
             return []
-        current = _read_lines(project, place.path, read_change_time(status), status.st_size)
+        changed_ns = read_change_time(status)
+        if not is_own and changed_ns == _read_first_change(file):
+            changed_ns = 1  # the oldest version, since its installation is no edit
+        current = _read_lines(project, path, changed_ns, status.st_size)
     except OSError:
         return []
     versions = _find_versions(file)
@@ -68,6 +89,23 @@ def list_versions(project: Path, path: str) -> list[SourceFile]:
     if versions[-1:] != [current]:
         versions[:] = [*versions[1 - _VERSIONS_MAX :], current]
     return versions.copy()
+
+
+def _resolve_installed(project: Path, path: str) -> str:
+    """Return the path of an installed source file after resolving its links, or ""."""
+    try:
+        file, root = Path(os.path.realpath(project / path)), os.path.realpath(project)
+        if not (find_package(str(file)) and file.is_file()):
+            return ""
+    except (OSError, ValueError):
+        return ""
+    return (file.relative_to(root) if file.is_relative_to(root) else file).as_posix()
+
+
+@lru_cache(4096)
+def _read_first_change(file: Path) -> int:
+    """Return the time of change that it had when this process first asked."""
+    return read_change_time(file.stat())
 
 
 def follow_line(project: Path, place: SourceLine, since_ns: int) -> int:

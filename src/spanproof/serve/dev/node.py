@@ -8,9 +8,11 @@ from __future__ import annotations
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import tempfile
+from base64 import urlsafe_b64encode
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
@@ -42,6 +44,29 @@ _PROGRAMS: Final = frozenset(
     }
 )
 _SHEBANG: Final = re.compile(rb"#!.*[/ ](?:node|nodejs|ts-node|tsx)(?:\s|$)")
+_SHELL_SHEBANG: Final = re.compile(rb"#!.*[/ ](?:ba|da|z)?sh(?:\s|$)")
+# These may run a script that replaces NODE_OPTIONS, before any probe could prepare for that.
+_RUNNERS: Final = frozenset(
+    {"bash", "dash", "env", "just", "make", "mise", "pnpm", "sh", "task", "turbo", "yarn", "zsh"}
+)
+_VARIABLES: Final = "SPANPROOF_SPOOL", "SPANPROOF_NODE_PACKAGES", "OTEL_EXPORTER_OTLP_ENDPOINT"
+# It takes its own folder out of PATH, so the application sees the usual one.
+_SHIM: Final = """#!{shell}
+spanproof_path=":$PATH:" spanproof_own=":${{0%/node}}:"
+while case $spanproof_path in *"$spanproof_own"*) ;; *) false ;; esac; do
+  spanproof_path=${{spanproof_path%%"$spanproof_own"*}}:${{spanproof_path#*"$spanproof_own"}}
+done
+spanproof_path=${{spanproof_path#:}}
+PATH=${{spanproof_path%:}}
+case "$NODE_OPTIONS $*" in
+  *spanproof-*/../register.cjs* | *--permission* | *--experimental-permission*) ;;
+  *) export NODE_OPTIONS={option}"${{NODE_OPTIONS:+ $NODE_OPTIONS}}" ;;
+esac
+case $1 in --run | --run=*) # Node then starts a shell without running the probe
+  spanproof_path=$(command -v node) && PATH=${{0%/node}}:$PATH exec "$spanproof_path" "$@" ;;
+esac
+exec node "$@"
+"""
 _STDERR: Final = 2  # the descriptor, since sys.stderr may have none
 
 
@@ -53,11 +78,15 @@ def is_node_command(words: Sequence[str]) -> bool:
         return is_node_command([w for w in words[1:] if "=" not in w and not w.startswith("-")])
     if re.sub(r"\.(?:cmd|exe)$", "", Path(words[0]).name.lower()) in _PROGRAMS:
         return True
-    if not (program := shutil.which(words[0])):
+    return _has_shebang(words[0], _SHEBANG)
+
+
+def _has_shebang(name: str, shebang: re.Pattern[bytes]) -> bool:
+    if not (program := shutil.which(name)):
         return False
     try:
         with Path(program).open("rb") as file:
-            return bool(_SHEBANG.match(file.readline(256)))
+            return bool(shebang.match(file.readline(256)))
     except OSError:
         return False
 
@@ -118,16 +147,49 @@ def install_packages() -> Path:
 
 def add_probe(environment: Mapping[str, str], packages: Path | None) -> dict[str, str]:
     """A copy of the environment in which Node loads the probe, before the user's own options."""
-    # In NODE_OPTIONS only double quotes group, and inside them a backslash escapes.
-    escaped = re.sub(r'(["\\])', r"\\\1", str(_START_UP_FILE))
-    option = f'--require="{escaped}"'  # without `=`, Next.js would join it with the user's own
-    options = environment.get("NODE_OPTIONS", "")
     changed = dict(environment)
-    changed["NODE_OPTIONS"] = options if option in options else f"{option} {options}".rstrip()
     changed.pop("SPANPROOF_NODE_PACKAGES", None)
     if packages is not None:
         changed["SPANPROOF_NODE_PACKAGES"] = str(packages.absolute())
+    option, options = _write_option(changed), environment.get("NODE_OPTIONS", "")
+    changed["NODE_OPTIONS"] = options if option in options else f"{option} {options}".rstrip()
     return changed
+
+
+def has_probe(options: str) -> bool:
+    """Return whether these options of Node load it."""
+    return bool(re.search(r"spanproof-[\w-]+[\\/]+\.\.[\\/]+register\.cjs", options))
+
+
+def install_shim(environment: Mapping[str, str], words: Sequence[str]) -> dict[str, str]:
+    """Write a program `node` that restores the probe's option, and then runs the real one.
+
+    Return the variables that the command needs for it. Usually there are none, since the probe
+    of npm or the like gives it to the shells that it starts (`probe/node/children.cjs`).
+    """
+    if os.name != "posix" or not shutil.which("node", path=environment.get("PATH", "")):
+        return {}
+    shim = Path(environment["SPANPROOF_SPOOL"], "bin", "node")
+    shim.parent.mkdir(exist_ok=True)
+    # dash would drop variables with names such as `a.b`. With -p, bash reads no start-up file.
+    shell = "/bin/bash -p" if Path("/bin/bash").exists() else "/bin/sh"
+    option = shlex.quote(_write_option(environment))
+    shim.write_bytes(os.fsencode(_SHIM.format(shell=shell, option=option)))
+    shim.chmod(0o755)
+    is_runner = Path(words[0]).name in _RUNNERS or _has_shebang(words[0], _SHELL_SHEBANG)
+    is_runner |= is_node_command(words[:1]) and "".join(words[1:2]).startswith("--run")
+    may_run_node = Path("package.json").exists() or "NODE_OPTIONS" in " ".join(words)
+    return {"PATH": f"{shim.parent}:{environment['PATH']}"} if is_runner and may_run_node else {}
+
+
+def _write_option(environment: Mapping[str, str]) -> str:
+    """Its path also carries the probe's variables; `probe/node/settings.cjs` says how and why."""
+    settings = json.dumps({name: environment[name] for name in _VARIABLES if name in environment})
+    folder = f"spanproof-{urlsafe_b64encode(settings.encode()).decode().rstrip('=')}"
+    file = _START_UP_FILE.parent / folder / ".." / _START_UP_FILE.name
+    # In NODE_OPTIONS only double quotes group, and inside them a backslash escapes.
+    escaped = re.sub(r'(["\\])', r"\\\1", str(file))
+    return f'--require="{escaped}"'  # without `=`, Next.js would join it with the user's own
 
 
 def _find_cache() -> Path:

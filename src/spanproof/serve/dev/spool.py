@@ -165,7 +165,7 @@ class Spool:
             try:
                 self.read(math.inf if is_last else time.monotonic())
             except OSError as error:
-                self._note_loss(f"cannot read the probes' files: {error.strerror or error}")
+                self.note_loss(f"cannot read the probes' files: {error.strerror or error}")
             self._n_readings += 1
 
     def read(self, now: float) -> None:
@@ -234,7 +234,7 @@ class Spool:
             self._remarks.add(line.remark)
             self._warn(line.remark)
         elif line.unseen:
-            self._note_loss(line.unseen, line.library, is_hook_off=line.is_hook_off)
+            self.note_loss(line.unseen, line.library, is_hook_off=line.is_hook_off)
 
     def _take_telemetry(
         self, writer: str, line: _Line, now: float
@@ -270,12 +270,13 @@ class Spool:
                 try:
                     yield writer, msgspec.json.decode(text, type=_Line)
                 except (msgspec.DecodeError, UnicodeDecodeError):
-                    self._note_loss("a process was ended while it wrote spans, or the disk is full")
+                    self.note_loss("a process was ended while it wrote spans, or the disk is full")
             if is_last:
                 file.path.unlink()
                 self._taken.remove(file)
 
-    def _note_loss(self, sentence: str, library: str = "", *, is_hook_off: bool = False) -> None:
+    def note_loss(self, sentence: str, library: str = "", *, is_hook_off: bool = False) -> None:
+        """Warn once that something was not seen, which makes the verdict unknown."""
         if sentence not in self._unseen and len(self._unseen) < _NOTICES_MAX:
             self._unseen[sentence] = library
             if library not in self._seen:

@@ -32,10 +32,7 @@ _STATIC: Final = re.compile(
 _FOLD_S_MIN: Final = 1.0
 _FOLD_S_MAX: Final = 60.0
 _RECENT_MAX: Final = 3  # lines that a request may repeat, as when a page polls several routes
-_SEE_THE_PAGE: Final = (
-    "the page has the fix of each race that gets only one line here, "
-    "unless a worse race at the same write replaces it"
-)
+_SEE_THE_PAGE: Final = "for the schedule and the fix of a race that has only one line, see the page"
 _SEND_AGAIN: Final = (
     "to confirm the fix of a race, let the server reload and send its request again"
 )

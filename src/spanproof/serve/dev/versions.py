@@ -4,6 +4,7 @@ A process has the code that was on the disk when it started. Templates are read 
 runs, and so is all code under the development servers of Next.js and Vite.
 Otherwise a restart without an edit keeps the version, and so does an edit without a restart.
 A migration that changes an index counts as an edit, which all processes have at once.
+The code is that in the project's folder, and in the installed packages of `installed.py`.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ import os
 import re
 import time
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import islice
 from pathlib import Path
@@ -20,6 +21,7 @@ from typing import Final
 
 from spanproof.guards.stopwatch import SLOWDOWN_MAX, measure_slowdown
 from spanproof.report.project.files import CODE, is_source, read_change_time, read_source
+from spanproof.serve.dev.installed import InstalledFiles
 from spanproof.serve.dev.writers import read_pid
 
 _ENTRIES_MAX: Final = 50_000
@@ -53,6 +55,7 @@ class CodeVersions:
         self._project = project
         self._paths = re.compile(re.escape(os.fsencode(project)) + rb'/[^"\\:]++')
         self._kept: tuple[int, set[bytes]] = 0, set()
+        self._installed, self._started_ns = InstalledFiles(), time.time_ns()
         self._writers: dict[str, int] = {}
         self._migration = 0
         self._templates: list[str] = []
@@ -72,7 +75,7 @@ class CodeVersions:
             self._reloading.add(writer)
         if writer not in self._writers:
             if self._code_ns is None:
-                self._code_ns = self._scan()
+                self._code_ns = max(self._scan(), self._scan_installed())
             self._writers[writer] = self._code_ns
             if len(self._writers) > _WRITERS_MAX:
                 del self._writers[next(iter(self._writers))]
@@ -93,13 +96,15 @@ class CodeVersions:
         )
         return max(self._writers[writer], self._migration)
 
-    def keep_sources(self, version: int, spans: Iterable[bytes]) -> None:
+    def keep_sources(self, version: int, spans: Sequence[bytes]) -> None:
         """Read the files that these spans name, so that their lines can be found after an edit."""
         if version > self._kept[0]:
             self._kept = version, set()
         for path in {path for span in spans for path in self._paths.findall(span)} - self._kept[1]:
             self._kept[1].add(path)
             read_source(self._project, os.fsdecode(path))
+        for installed in self._installed.list_new(spans):
+            read_source(self._project, installed)
 
     def _list_edits(self, writer: str) -> list[int]:
         """When each file was edited that this process reads again."""
@@ -109,13 +114,13 @@ class CodeVersions:
             return self._template_times
         if self._source_times is None:
             if time.time_ns() > self._scanned_ns + _RELOAD_NS:  # for new files
-                self._code_ns = self._scan()
+                self._scan()
             self._source_times = [*_read_times(self._sources)]
         return self._source_times
 
     def _scan(self) -> int:
         """In a folder that is too large to search, each new process counts as an edit."""
-        paths = [*islice(self._list_entries(), _ENTRIES_MAX)]
+        paths = [*islice(_list_entries([str(self._project)]), _ENTRIES_MAX)]
         prefix = f"{self._project}{os.sep}"
         sources = [one for one in paths if is_source(one.removeprefix(prefix).replace(os.sep, "/"))]
         self._sources, self._scanned_ns = sources, time.time_ns()
@@ -123,16 +128,25 @@ class CodeVersions:
         latest = time.time_ns() if len(paths) == _ENTRIES_MAX else 0
         return _make_version(max([latest, *_read_times(sources)]), is_sure=True)
 
-    def _list_entries(self) -> Iterator[str]:
-        """Level by level, without hidden folders, links to folders and installed packages."""
-        folders = deque([str(self._project)])
-        while folders:
-            with suppress(OSError), os.scandir(folders.popleft()) as entries:
-                for entry in entries:
-                    yield entry.path
-                    is_skipped = entry.name.startswith(".") or entry.name in _SKIPPED
-                    if not is_skipped and entry.is_dir(follow_symlinks=False):
-                        folders.append(entry.path)
+    def _scan_installed(self) -> int:
+        """Return the version that the edits of installed packages give, or 0 if there are none."""
+        packages = self._installed.packages
+        paths = [*packages, *islice(_list_entries(packages), _ENTRIES_MAX)]
+        sources = [path for path in paths if is_source(path.rpartition(os.sep)[2])]
+        edited = max(_read_times(sources), default=0)
+        return _make_version(edited, is_sure=True) if edited > self._started_ns else 0
+
+
+def _list_entries(tops: Iterable[str]) -> Iterator[str]:
+    """Level by level, without hidden folders, links to folders and installed packages."""
+    folders = deque(tops)
+    while folders:
+        with suppress(OSError), os.scandir(folders.popleft()) as entries:
+            for entry in entries:
+                yield entry.path
+                is_skipped = entry.name.startswith(".") or entry.name in _SKIPPED
+                if not is_skipped and entry.is_dir(follow_symlinks=False):
+                    folders.append(entry.path)
 
 
 def _read_times(paths: list[str]) -> Iterator[int]:

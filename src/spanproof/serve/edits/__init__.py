@@ -4,6 +4,7 @@
 a new window with each version. So a fault's newest card describes only the newest code.
 
 `measuring.py` turns the requests of a window into the values of `records.py`. `comparing.py`
-compares a request with a fault's last case, `remarks.py` words the results, and `following.py`
-keeps them for each route. A race is decided by its replay instead (`replays.py`).
+compares a request with a fault's last case, with `loops.py` for an N+1 and `signs.py` for what both
+need. `remarks.py` words the results, and `following.py` keeps them for each route. A race is
+decided by its replay instead (`replays.py`).
 """

@@ -15,10 +15,10 @@ from spanproof.findings.verdicts import Code
 from spanproof.page.documents.findings import Change
 from spanproof.recording import Recording
 from spanproof.serve.dev.versions import is_certain
-from spanproof.serve.edits import comparing, remarks
-from spanproof.serve.edits.comparing import Doubt, Sign
+from spanproof.serve.edits import comparing, loops, remarks
 from spanproof.serve.edits.measuring import Measurements
 from spanproof.serve.edits.records import BACK, Case, Outcome, Request, RouteState, Visit
+from spanproof.serve.edits.signs import Doubt, Sign, has_fewer_rows, was_edited
 from spanproof.serve.faults.database import Database
 from spanproof.serve.faults.exposure import Affected
 from spanproof.serve.judge.checking import Answer
@@ -194,13 +194,13 @@ class Follower:
 
     def _is_worth_telling(self, outcome: Outcome, state: RouteState) -> bool:
         """Return False for a doubt about a fault that nobody has tried to fix."""
-        return outcome.change != "unconfirmed" or comparing.was_edited(state.newest, self._project)
+        return outcome.change != "unconfirmed" or was_edited(state.newest, self._project)
 
     def _note_same_code(self, name: str, about: Code, state: RouteState, request: Request) -> None:
         """Note that the code which had the fault lacks it now, because of the data or by chance."""
         old = state.choose_case(request)
         if about.measure == "loops":
-            doubt = comparing.doubt_loops(old, request, self._project, ())
+            doubt = loops.doubt_loops(old, request, self._project, ())
             lacks_rows = doubt is not None and doubt.shows_short_list
             outcome = state.outcome._replace(lacks_rows=lacks_rows)
             self._store(name, request, replace(state, outcome=outcome))
@@ -225,17 +225,15 @@ class Follower:
         open_faults = {fault for fault in states if not states[fault].is_settled}
         still_there = open_faults & visit.cases.keys()
         taken = [loop for fault in still_there for loop in visit.cases[fault].loops]
-        doubt = comparing.doubt_loops(old, request, self._project, taken)
+        doubt = loops.doubt_loops(old, request, self._project, taken)
         if doubt is None:
             # The last fix of a request gives the whole gain.
             n_before = old.request.n_queries if taken else state.first_queries[old.request.name]
-            has_fewer_rows = comparing.has_fewer_rows(old.request, request)
-            return remarks.describe_fixed_loop(
-                n_before, request.n_queries, has_fewer_rows=has_fewer_rows
-            )
+            is_shorter = has_fewer_rows(old.request, request)
+            return remarks.describe_fixed_loop(n_before, request.n_queries, is_shorter=is_shorter)
         for new_fault in sorted(visit.cases.keys() - open_faults):
             pairs = product(old.loops, visit.cases[new_fault].loops)
-            if any(comparing.is_alike(loop, new_loop) for loop, new_loop in pairs):
+            if any(loops.may_have_become(loop, new_loop) for loop, new_loop in pairs):
                 states[new_fault] = state
                 return remarks.REPLACED
         return remarks.describe_doubt(doubt, "loops", old, request)

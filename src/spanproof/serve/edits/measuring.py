@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import zlib
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import lru_cache
@@ -13,7 +13,9 @@ from typing import Final
 
 import numpy as np
 
+from spanproof.calls.funnels import Stack
 from spanproof.calls.keys import find_keys
+from spanproof.calls.origins import decode_origin
 from spanproof.calls.routes import name_requests
 from spanproof.calls.tables import read_query
 from spanproof.findings import Finding, Harm, Judgement
@@ -24,17 +26,18 @@ from spanproof.recording import Recording
 from spanproof.report.project.excerpts import shorten_names
 from spanproof.report.project.files import read_source
 from spanproof.serve.edits.doubts import list_doubts, name_index
+from spanproof.serve.edits.origins import choose_origins, keep_origins
 from spanproof.serve.edits.records import Call, Case, CodeLine, Request
 from spanproof.serve.faults.cases import spell_ids
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.hashes import id_words
 from spanproof.topics.registry import BUILT_IN
+from spanproof.topics.requests.n_plus_one.places import choose_place
 from spanproof.vocabulary import calls as names
 
 _AFTER_START: Final = "Only the first request after a start has it. Send the request again."
 OF_GROWTH: Final = ("index", "shape", "size", "stream", "pool", "connection")  # measures
 _CALLS_MAX: Final = 300  # kinds in one request
-_REPEATS_MIN: Final = 3
 
 
 def excuse_first_requests(judgement: Judgement, recording: Recording) -> Judgement:
@@ -73,7 +76,9 @@ class Measurements:
         self._attributes = self._requests.attributes
         self._calls = rows_where(self._requests.is_call & (self._requests.local_parent >= 0))
         self._keys = find_keys(self._requests, self._calls)
-        self._loops: dict[int, dict[Call, CodeLine]] = {}  # by the id of a finding
+        self._examples: dict[int, dict[tuple[Call, int], int]] = {}  # by the id of a finding
+        self._stacks: dict[Stack, int] = {}  # their origins
+        self._lines: dict[SourceLine | None, CodeLine] = {}
 
     def list_requests(self, positions: Mapping[str, int]) -> Iterator[tuple[int, int, Request]]:
         """Those of these traces, as they ended: its row, its trace's position, and the request."""
@@ -93,6 +98,8 @@ class Measurements:
         for nth, row in enumerate(rows.tolist()):
             route = f"{requests.service.at(row)} · {routes.at(nth)}"
             method, url = attributes.method.at(row), attributes.read_target(row)
+            every = Counter({call: own.total() for call, own in calls[row].items()})
+            counts = dict(every.most_common(_CALLS_MAX))
             request = Request(
                 name=printable(f"{method} {url}" if method and url else routes.at(nth)),
                 route=printable(shorten_names(self._project, route)),
@@ -101,11 +108,12 @@ class Measurements:
                 duration_ns=int(requests.duration[row]),
                 n_queries=max(int(n_queries[row]), 0),
                 version=int(version.at(row)),
-                calls=dict(calls[row].most_common(_CALLS_MAX)),
+                calls=counts,
                 rows=_parse_sizes(attributes.texts(names.ROW_COUNTS).at(row)),
                 doubts=list_doubts(attributes, row, queries[entries == row].tolist()),
                 lost_ns=int(times.lost[nth]),
                 unclear_ns=int(times.unclear[nth]),
+                origins={call: dict(calls[row][call]) for call in counts},
             )
             yield row, int(position[nth]), request
 
@@ -120,12 +128,12 @@ class Measurements:
         )
         if finding.about.measure == "index":  # one serves all routes, so it needs no signature
             index = name_index(own.clues["table"], own.clues["column"])
-            return Case(request, queries=self._find_loops(own), files=files, index=index)
+            return Case(request, queries=self._find_queries(own), files=files, index=index)
         if finding.about.measure in OF_GROWTH:
             line = self._read_line(own.source)
             return Case(
                 request,
-                queries=self._find_loops(own),
+                queries=self._find_queries(own),
                 lines=[line],
                 files=files,
                 signature=frozenset({line.text}),
@@ -138,60 +146,121 @@ class Measurements:
                 files=files,
                 signature=frozenset({self._read_line(own.source).text}),
             )
-        loops = {
-            call: line
-            for call, line in self._find_loops(finding).items()
-            if request.calls.get(call, 0) >= _REPEATS_MIN
-        }
+        return self._describe_loops(finding, request, files, own.clues.get("distinct_calls", 0))
+
+    def _describe_loops(
+        self, finding: NamedFinding, request: Request, files: list[str], n_distinct: int
+    ) -> Case:
+        shown = self._find_examples(finding)
+        is_of_origin = bool(finding.fix) and "lookup" not in finding.clues
+        # An origin is named after its service and its query, and primes tell equal ones apart.
+        queries = filter(None, map(self._name_query, shown.values() if is_of_origin else ()))
+        own = (hash_line(one) for one in queries if finding.identity.rstrip("'").endswith(one))
+        chosen = choose_origins(request, shown, next(own, None))
+        request, calls = keep_origins(request, chosen), {call for call, _origin in chosen}
+        # A call's example is one of its loop, unless those that are shown are of another request.
+        examples = sorted(shown, key=chosen.__contains__)
+        rows = {call: shown[call, origin] for call, origin in examples if call in calls}
+        n_rows = self._attributes.lazy_loads.n_rows[[*rows.values()]].max(initial=0)
+        lines = []
+        if not is_of_origin and len(rows) == 1:  # the callers that it shows may be a bystander's
+            callers = self._attributes.read_stack(*rows.values())[1:]
+            places = [
+                *(frame.place for frame in finding.excerpts),
+                *(SourceLine(one.file, one.line) for one in callers),
+            ]
+            lines = [*map(self._read_line, dict.fromkeys(places))]
         return Case(
             request,
-            loops,
-            n_distinct=own.clues.get("distinct_calls", 0),
-            lines=[] if finding.fix or len(loops) > 1 else [*map(self._read_line, places)],
-            files=files,
-            signature=frozenset(call.statement for call in loops),
+            {call: self._read_line(self._attributes.read_source(rows[call])) for call in rows},
+            n_distinct=n_distinct,
+            lines=lines,
+            files=sorted({*files, *(line.path for line in lines if line.text)}),
+            signature=frozenset(call.statement for call in rows),
+            bystanders={
+                call: [origin for origin in request.origins[call] if (call, origin) not in chosen]
+                for call in rows
+            },
+            selected=(finding.clues.get("model", ""), int(n_rows)) if is_of_origin else None,
         )
 
-    def _find_loops(self, finding: NamedFinding) -> dict[Call, CodeLine]:
-        if id(finding) not in self._loops:
+    def _find_queries(self, finding: NamedFinding) -> dict[Call, CodeLine]:
+        return {
+            call: self._read_line(self._attributes.read_source(row))
+            for (call, _origin), row in self._find_examples(finding).items()
+        }
+
+    def _find_examples(self, finding: NamedFinding) -> dict[tuple[Call, int], int]:
+        """Return a row for each call and origin among the spans that the finding shows."""
+        if id(finding) not in self._examples:
             spans = [at for one in finding.series or (finding,) for at in one.positions]
             rows = self._requests.wrapped[self._recording.find_rows(np.array(spans, np.int64))]
-            places = rows_where(np.isin(self._calls, rows)).tolist()
-            examples = {self._name_call(place): self._calls[place] for place in places}
-            self._loops[id(finding)] = {
-                call: self._read_line(self._attributes.read_source(row))
-                for call, row in examples.items()
+            self._examples[id(finding)] = {
+                (self._name_call(place), self._name_origin(row)): row
+                for place in rows_where(np.isin(self._calls, rows)).tolist()
+                for row in [int(self._calls[place])]
             }
-        return self._loops[id(finding)]
+        return self._examples[id(finding)]
 
-    def _count_calls(self, entries: np.ndarray) -> dict[int, Counter[Call]]:
-        entry, counts = self._requests.entry, {row: Counter[Call]() for row in entries.tolist()}
+    def _count_calls(self, entries: np.ndarray) -> dict[int, dict[Call, Counter[int]]]:
+        """Return the numbers by request, call and origin."""
+        entry, attributes = self._requests.entry, self._attributes
+        counts = {row: defaultdict[Call, Counter[int]](Counter) for row in entries.tolist()}
         places = rows_where(mask_of(entries, len(self._requests))[entry[self._calls]])
         rows = self._calls[places]
-        keys = names.SOURCE_FILE, names.SOURCE_FUNCTION, names.RELATION
-        columns = (self._attributes.texts(key).codes[rows] for key in keys)
-        alike = Groups.by(places, entry[rows], self._keys.number[places], *columns)
+        origins = np.array([*map(self._name_origin, rows.tolist())], np.int64)
+        texts = (
+            attributes.sender.file,
+            attributes.sender.function,
+            attributes.relation,
+            attributes.eager_path,
+        )
+        columns = (one.codes[rows] for one in texts)
+        alike = Groups.by(places, entry[rows], self._keys.number[places], origins, *columns)
         for place, n in zip(alike.first.tolist(), alike.sizes.tolist(), strict=True):
-            counts[int(entry[self._calls[place]])][self._name_call(place)] += n
-        return counts
+            row = int(self._calls[place])
+            counts[int(entry[row])][self._name_call(place)][self._name_origin(row)] += n
+        return {row: dict(own) for row, own in counts.items()}
 
     def _name_call(self, place: int) -> Call:
-        keys = names.SOURCE_FILE, names.SOURCE_FUNCTION, names.RELATION
-        file, function, relation = (self._attributes.texts(k).at(self._calls[place]) for k in keys)
+        """By its sender, since its source depends on the other requests of the window."""
+        row, attributes = self._calls[place], self._attributes
         return Call(
             *_read_key(self._keys.spell(place)),
-            f"{PurePath(file).name} {function}",
-            relation,
-            bool(self._attributes.is_batch[self._calls[place]]),
+            f"{PurePath(attributes.sender.file.at(row)).name} {attributes.sender.function.at(row)}",
+            attributes.relation.at(row),
+            bool(attributes.is_batch[row] or attributes.eager_path.at(row)),
         )
 
+    def _name_origin(self, row: int) -> int:
+        if query := self._name_query(row):
+            return hash_line(query)
+        if (stack := self._attributes.read_stack(row)) not in self._stacks:
+            texts = (self._read_line(SourceLine(one.file, one.line)).text for one in stack)
+            named = zip((one.function for one in stack), texts, strict=True)
+            self._stacks[stack] = hash_line(repr([*named]))
+        return self._stacks[stack]
+
+    def _name_query(self, row: int) -> str:
+        """Return the name of the query that selected the object of a lazy load, or ""."""
+        return _name_place(self._attributes.lazy_loads.origin.at(row))
+
     def _read_line(self, source: SourceLine | None) -> CodeLine:
-        path, line = source or ("", 0)
-        if (file := read_source(self._project, path, self._version)) and 0 < line <= len(
-            file.lines
-        ):
-            return CodeLine(file.path, line, hash_line(file.lines[line - 1]))
-        return CodeLine(path, line, 0)
+        if source not in self._lines:
+            path, line = source or ("", 0)
+            file = read_source(self._project, path, self._version)
+            if file and 0 < line <= len(file.lines):
+                self._lines[source] = CodeLine(file.path, line, hash_line(file.lines[line - 1]))
+            else:
+                self._lines[source] = CodeLine(path, line, 0)
+        return self._lines[source]
+
+
+@lru_cache(1024)
+def _name_place(text: str) -> str:
+    origin = decode_origin(text) if text else None
+    place = choose_place(origin) if origin else None
+    return place.name if place else ""
 
 
 @lru_cache(1024)

@@ -20,7 +20,7 @@ class Call(NamedTuple):
     tables: tuple[str, ...]
     function: str  # with the name of its file
     relation: str  # that an ORM loads lazily
-    is_batch: bool = False
+    is_batch: bool = False  # as with `executemany`, or an eager load
 
     @property
     def first_table(self) -> str | None:
@@ -32,6 +32,7 @@ class Request(Struct, frozen=True):
     """What is compared of a request or a task.
 
     `name` has the method and the URL. `rows` has the sizes of its lists, by model or table.
+    `origins` splits the number of each call by where it comes from (origins.py).
     `doubts` says why this request cannot show that a fault is gone (doubts.py).
     A busy machine has taken `lost_ns` of its duration, and perhaps `unclear_ns` (calls/delays.py).
     """
@@ -48,6 +49,7 @@ class Request(Struct, frozen=True):
     doubts: dict[str, str] = {}
     lost_ns: int = 0
     unclear_ns: int = 0
+    origins: dict[Call, dict[int, int]] = {}
 
     @property
     def own_ns(self) -> int:
@@ -72,6 +74,8 @@ class Case(Struct, frozen=True):
     lines       those of its frames, and `files` has that of its fix too
     signature   what the routes share that one edit fixes
     index       the table and the column of a missing one
+    bystanders  the other origins of the calls of its loops; `request.calls` does not count them
+    selected    of lazy loads: the model of their origin, and how many objects that selected
     """
 
     request: Request
@@ -84,6 +88,8 @@ class Case(Struct, frozen=True):
     signature: frozenset[int] = frozenset()
     queries: dict[Call, CodeLine] = {}
     index: str = ""
+    bystanders: dict[Call, list[int]] = {}
+    selected: tuple[str, int] | None = None
 
 
 class Outcome(NamedTuple):

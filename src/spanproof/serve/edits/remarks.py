@@ -22,8 +22,8 @@ from spanproof.findings.spans import SourceLine
 from spanproof.findings.verdicts import Code, Measure
 from spanproof.page.documents.findings import Change
 from spanproof.report.source_lines import name_source
-from spanproof.serve.edits.comparing import Doubt, Sign, Trend
 from spanproof.serve.edits.records import Case, Outcome, Request, Visit
+from spanproof.serve.edits.signs import Doubt, Sign, Trend, has_fewer_rows
 from spanproof.serve.judge.messages import Served
 
 # The line of a request has the first of these changes that one of its faults has.
@@ -58,11 +58,13 @@ def describe_doubt(doubt: Doubt, measure: Measure, old: Case, now: Request) -> O
     if doubt is Doubt.RULE_UNSURE:  # the request carries the rule's reason
         text = now.doubts[measure if measure in now.doubts else old.index]
     else:
+        why = "this list is shorter" if has_fewer_rows(before, now) else "too small to be reported"
         text = {
             Doubt.OTHER_URL: f"repeat {before.name}, which had it",
             Doubt.ENDED_EARLY: "this request may have ended before that code",
             Doubt.FEWER_ROWS: "this request has too few rows to show it",
-            Doubt.STILL_LOOPS: "the N+1 is still there, but this list is shorter",
+            Doubt.STILL_LOOPS: f"the N+1 is still there, but {why}",
+            Doubt.FEWER_CALLS: "the loop makes fewer calls for the same list, but has not gone",
             Doubt.NO_SIGN: "the loop did not run, but its list may just be empty",
             Doubt.NO_QUERY_LESS: "every query runs at least as often as before",
             Doubt.HARDLY_FASTER: f"it is hardly faster, {_write_times(before, now)}",
@@ -92,9 +94,9 @@ def describe_fix(sign: Sign, about: Code, old: Case, now: Request) -> Outcome:
     return Outcome("fixed", text)
 
 
-def describe_fixed_loop(n_before: int, n_now: int, *, has_fewer_rows: bool) -> Outcome:
+def describe_fixed_loop(n_before: int, n_now: int, *, is_shorter: bool) -> Outcome:
     """Return the outcome of a fixed N+1, with the numbers of its request's queries."""
-    if has_fewer_rows:  # the figures would claim too much
+    if is_shorter:  # the figures would claim too much
         return Outcome("fixed", "the loop is gone")
     return Outcome("fixed", _write_counts(n_before, n_now))
 
@@ -176,7 +178,9 @@ def _decide_change(visit: Visit) -> _Decision:
             return _Decision("worse", earlier)
         if has_more_queries and change == "back":
             return _Decision("back", earlier)  # the same change, but now the line shows the counts
-        if has_fewer_queries and change == "fixed":
+        # A few calls that had counted with a fixed loop can be "back" as a finding of their own.
+        is_any_fixed = any(outcome.change == "fixed" for outcome in visit.outcomes.values())
+        if has_fewer_queries and is_any_fixed and change != "worse":
             return _Decision("better", earlier)  # it is only better while another loop is left
     if change == "unconfirmed" and visit.request.has_failed:
         return _Decision("")  # the crash says enough
@@ -235,7 +239,7 @@ def _describe_rest(visit: Visit, change: Change, *, is_after_start: bool) -> str
         # A request without an N+1 gets "same" for a loop that is too short to be reported.
         has_short_loop = any(outcome.change == "same" for outcome in visit.outcomes.values())
         if change == "fixed" and has_short_loop:
-            return "still open: another N+1, which a longer list would show"
+            return "still open: an earlier N+1, which is too small to be reported this time"
         if not change and is_after_start:
             return "slow, probably because the application has just started"
         return ""

@@ -23,6 +23,7 @@ from spanproof.page.faults.diagrams import assign_pictures, draw_diagram
 from spanproof.page.faults.ignoring import choose_services
 from spanproof.page.faults.spans import RecordedSpans
 from spanproof.recording import Recording
+from spanproof.report.former_names import list_renamed
 from spanproof.report.known import list_entries
 from spanproof.serve.faults.cases import CASE, spell_ids
 from spanproof.serve.faults.exposure import Affected
@@ -179,11 +180,14 @@ def _describe_fault(fault: Fault, findings: list[NamedFinding], place: int) -> S
         harm=int(replace(example, impact=example.impact._replace(is_rare=False)).harm),
         rare_below=example.impact.rare_below,
         cost_ns=example.impact.cost_ns,
+        n_repeats=example.impact.n_repeats,
+        is_cached=example.impact.is_cached,
         entries=[
             entry._replace(subject=_encodable(entry.subject), names=_encodable(entry.names))
             for one in list(named.values())[:ENTRIES_MAX]
             for entry in list_entries(one)
         ][:ENTRIES_MAX],
+        renamed=list_renamed(list(named.values())[:ENTRIES_MAX]),
     )
 
 

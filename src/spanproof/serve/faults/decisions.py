@@ -48,8 +48,13 @@ class Decided:
 
     def find_name(self, fault: StoredFault) -> str:
         """A fault that is found anew may get its id from another of its routes."""
-        own = (one for one in fault.summary.entries if one.code == fault.summary.description.code)
-        earlier = (self._names[one.identity] for one in own if one.identity in self._names)
+        own = [one for one in fault.summary.entries if one.code == fault.summary.description.code]
+        identities = [one.identity for one in own]
+        # The identity that release 0.3.0 gave a race is its fingerprint.
+        identities += (one.fingerprint for one in own if one.code.startswith("replay."))
+        renamed = fault.summary.renamed
+        identities += (former for one in own for former in renamed.get(one.identity, ()))
+        earlier = (self._names[one] for one in identities if one in self._names)
         name = fault.id if fault.id in self.faults else next(earlier, fault.id)
         origin = fault.summary.description.origin
         is_taken = origin and name in self.faults and self.faults[name].origin

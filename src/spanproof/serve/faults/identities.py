@@ -19,6 +19,7 @@ from typing import Final
 
 from spanproof.findings.faults import NamedFinding, hash_names, identify
 from spanproof.report.fingerprints import fingerprint
+from spanproof.report.former_names import find_renamed
 from spanproof.report.known import Known
 
 _IDENTITIES_MAX: Final = 100_000
@@ -59,18 +60,23 @@ class Identities:
             return [identify_fault(finding)]
         if finding.fix:
             return [*filter(None, [self._find(identify(finding))])]
-        found = {self._find(identify(one)) for one in finding.series or (finding,)}
+        found = {name: self._find(name) for name in map(identify, finding.series or (finding,))}
         # `assign_fault` keeps a loop apart from an origin that repeats the same statement.
-        return sorted(
-            {identify(finding) if self._find(_name_claim(f)) else f for f in found} - {""}
-        )
+        apart = {name for name, fault in found.items() if self._find(_name_claim(fault))}
+        return sorted({name if name in apart else fault for name, fault in found.items()} - {""})
 
-    def is_known(self, fault: str, known: Known) -> bool:
-        """Whether the baseline has all that was seen of a fault."""
+    def is_known(self, fault: str, known: Known, renamed: dict[str, list[str]]) -> bool:
+        """Whether the baseline has all that was seen of a fault. `renamed` is its summary's."""
         if not known.baseline:
             return False
         series = self._list(fault)
-        return all(known.has(*hashes) for hashes in series) if series else fault in known.baseline
+        if not series:
+            return fault in known.baseline
+        return all(
+            known.has(identity, released)
+            or find_renamed(renamed.get(identity, ()), known.identities, known.outdated)
+            for identity, released in series
+        )
 
     def compact(self) -> None:
         self._execute(

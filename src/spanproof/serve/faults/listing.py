@@ -103,6 +103,8 @@ def list_cards(snapshot: Snapshot, *, is_dev: bool = False) -> Listing:
     for fault in shown:
         overview = never_rare if states[fault.id] == "regressed" else snapshot.overview
         standings[fault.id] = fault.rank_locally(overview) if is_dev else fault.rank(overview)[0]
+    if is_dev:
+        shown.sort(key=lambda fault: standings[fault.id])
     shown.sort(key=lambda fault: states[fault.id] not in ACTIVE)
     by_recency = sorted(
         shown,

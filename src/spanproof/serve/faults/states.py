@@ -114,6 +114,7 @@ class Decision(msgspec.Struct, frozen=True, omit_defaults=True):
         if self.entries and all(one.code != summary.description.code for one in self.entries):
             return True
         known = {one.identity or one.fingerprint for one in self.entries}
+        known |= {now for now, former in summary.renamed.items() if known.intersection(former)}
         own = (one for one in summary.entries if one.code == summary.description.code)
         return all(one.identity in known or one.fingerprint in known for one in own)
 

@@ -64,6 +64,8 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     harm         the worst, without regard to rarity, or 0 if that of its code is all that is known
     entries      for a baseline: its own, and those of the symptoms that it explains
     upgraded_at  the last arrival of which a release without cards kept only examples, or 0
+    n_repeats    as in `Impact`, and so is `is_cached`; the newest, as on its card
+    renamed      by the identity of an entry: those that it had before a probe renamed its request
     """
 
     description: Description
@@ -87,6 +89,9 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     cost_ns: float = 0
     entries: list[BaselineEntry] = []
     upgraded_at: int = 0
+    n_repeats: int = 0
+    is_cached: bool = False
+    renamed: dict[str, list[str]] = {}
 
     @property
     def count(self) -> int:
@@ -135,6 +140,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
             cost_ns=old.cost_ns + new.cost_ns,
             entries=sorted(entries.values())[:ENTRIES_MAX],
             upgraded_at=max(old.upgraded_at, new.upgraded_at),
+            renamed=dict([*(old.renamed | new.renamed).items()][:ENTRIES_MAX]),
         )
 
     def write_message(self) -> str:

@@ -17,7 +17,8 @@ import numpy as np
 
 from spanproof.errors import UsageError
 from spanproof.findings import Harm, Severity
-from spanproof.findings.harm import Impact, Standing
+from spanproof.findings.harm import Impact
+from spanproof.findings.standings import Standing, rank_kind, weigh_fault
 from spanproof.findings.verdicts import find_harm
 from spanproof.page.documents.findings import Card
 from spanproof.serve.faults.cases import CASE
@@ -90,30 +91,34 @@ class StoredFault(NamedTuple):
     watch: Watch
     is_ignored: bool
 
-    def rank(self, overview: Overview) -> tuple[Standing, tuple[int, int], int, str]:
+    def rank(
+        self, overview: Overview, *, is_local: bool = False
+    ) -> tuple[Standing, tuple[int, int], int, str]:
         """Its place in one report of all windows; the least comes first."""
-        summary, severity = self.summary, Severity(self.summary.severity)
-        description = summary.description
-        if summary.n_cases < summary.rare_below and overview.has_many_requests:
-            harm = Harm.MINOR
-        elif summary.harm:
-            harm = Harm(summary.harm)
-        else:
-            harm = find_harm(severity, BUILT_IN.about(description.code), Impact())
-        cost_ns = min(round(summary.cost_ns), _COST_MAX)
-        standing = Standing.of(harm, cost_ns, severity, is_cause=description.is_cause)
-        if description.code == INCIDENT:  # the newest first, for as long as it is followed
+        summary, description = self.summary, self.summary.description
+        code, about = description.code, BUILT_IN.about(description.code)
+        impact = Impact(
+            harm=Harm(summary.harm) if summary.harm else None,
+            cost_ns=min(round(summary.cost_ns), _COST_MAX),
+            is_rare=summary.n_cases < summary.rare_below and overview.has_many_requests,
+            n_repeats=summary.n_repeats,
+            is_cached=summary.is_cached,
+        )
+        harm = find_harm(Severity(summary.severity), about, impact)
+        weight = weigh_fault(code, harm, impact, summary.n_cases, is_local=is_local)
+        if code == INCIDENT:  # the newest first, for as long as it is followed
             harm = Harm.ERROR if self.watch.exposures else Harm.FAILURE
-            standing = standing._replace(harm=harm, minus_cost_ns=-summary.first.time_ns)
+            weight = summary.first.time_ns
+        kind = rank_kind(harm, about, is_local=is_local)
+        standing = Standing(kind, -weight, not description.is_cause, -summary.severity, harm)
         return standing, description.order, summary.first.time_ns, self.id
 
     def rank_locally(self, overview: Overview) -> Standing:
         """A developer tries a page once or twice, so traffic to other pages makes no fault rare."""
         exposures = self.watch.exposures
-        is_common = any(_COMMON_ONE_IN * one.n_affected >= one.n_requests for one in exposures)
-        return self.rank(msgspec.structs.replace(overview, n_many=None) if is_common else overview)[
-            0
-        ]
+        if any(_COMMON_ONE_IN * one.n_affected >= one.n_requests for one in exposures):
+            overview = msgspec.structs.replace(overview, n_many=None)
+        return self.rank(overview, is_local=True)[0]
 
     def describe(self, overview: Overview, decision: Decision | None) -> StoredFinding:
         summary, description = self.summary, self.summary.description

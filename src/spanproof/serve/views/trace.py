@@ -23,6 +23,7 @@ from spanproof.page.documents.findings import Mark
 from spanproof.page.documents.trace import Traces
 from spanproof.recording import Recording
 from spanproof.report.project.excerpts import read_frame
+from spanproof.report.project.files import find_package
 from spanproof.serve.api.parameters import parse_trace_id
 from spanproof.serve.api.schemas import (
     TRACE_ID,
@@ -180,7 +181,8 @@ def _add_source(traces: Traces, project: Path) -> None:
     ran_at_ns = 1000 * max((head.start_us for head in traces.traces), default=0)
     for frames in (stack.frames for stack in traces.stacks):
         for nth, frame in enumerate(frames):
-            if own := read_frame(CodeFrame(frame.file, frame.line), project, ran_at_ns):
+            own = read_frame(CodeFrame(frame.file, frame.line), project, ran_at_ns)
+            if own and not find_package(frame.file):  # in a stack, most of those are libraries
                 frames[nth] = msgspec.structs.replace(frame, source=own.text)
 
 

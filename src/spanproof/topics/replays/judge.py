@@ -7,20 +7,31 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from operator import add
-from typing import Final
+from typing import Final, NamedTuple
 
 from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.durations import plural
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.harm import Impact
-from spanproof.findings.replays import BY_HARM, FORMAT, HARMLESS, Extent, Proof, describe_skip
-from spanproof.probe.files import find_installed, rank_file
+from spanproof.findings.races import BY_HARM, HARMLESS, count_hidden
+from spanproof.findings.replays import FORMAT, Extent, Proof, Row, describe_skip
+from spanproof.probe.files import APPLICATION, find_installed, rank_file
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
 from spanproof.topics.replays.codes import CODES
 from spanproof.topics.replays.records import Stored, list_records
 
 _REASONS_MAX: Final = 12
+
+
+class _Found(NamedTuple):
+    proof: Proof
+    service: str
+    position: int
+
+    @property
+    def subject(self) -> str:
+        return f"{self.service} {self.proof.former_key or self.proof.key}"
 
 
 def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
@@ -30,7 +41,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
 
 def analyse(limit: int | None) -> Steps[Judgement]:
     stored: list[Stored] = yield from collect(_read_part, add)
-    best: dict[tuple[str, str, bool], tuple[tuple[int, int], Finding]] = {}
+    best: dict[tuple[str, str, bool], tuple[tuple[int, int], _Found]] = {}
     skipped: dict[tuple[str, Extent], dict[str, None]] = {}
     proofs = [one.record.proof for one in stored if one.record and one.record.proof]
     proven = {route for proof in proofs for route in proof.routes}
@@ -48,14 +59,15 @@ def analyse(limit: int | None) -> Steps[Judgement]:
             rank = record.version, -BY_HARM.index(proof.code)
             key = service, proof.key, proof.code == HARMLESS
             if key not in best or rank >= best[key][0]:
-                best[key] = rank, _describe(proof, service, position)
+                best[key] = rank, _Found(proof, service, position)
     # What is left of a race after its fix does not replace it, or no report would list the fix.
-    findings = [
-        finding
-        for (service, write, _is_harmless), (rank, finding) in best.items()
+    found = [
+        one
+        for (service, write, _is_harmless), (rank, one) in best.items()
         if rank >= best.get((service, write, False), (rank,))[0]
     ]
-    findings.sort(key=lambda one: BY_HARM.index(one.code))
+    found.sort(key=lambda one: BY_HARM.index(one.proof.code))
+    findings = [_describe(*one, _find_revision(one, found[:n])) for n, one in enumerate(found)]
     names = "raced_requests", "raced_pairs", "schedules"
     covered = dict(zip(names, map(sum, zip(*tried, strict=True)), strict=False))
     lacking = "; ".join(_list_gaps(skipped))
@@ -77,7 +89,17 @@ def _list_gaps(skipped: dict[tuple[str, Extent], dict[str, None]]) -> Iterator[s
         yield f"not fully raced for other reasons: {plural(n, 'more route')}"
 
 
-def _describe(proof: Proof, service: str, position: int) -> Finding:
+def _find_revision(found: _Found, worse: list[_Found]) -> int:
+    """Return 2 if release 0.3.0 may have taken it for one of these, by its key or by its read."""
+    has_funnel = any(row.inner for row in found.proof.schedule) or found.proof.former_key
+    is_merged = (
+        one.subject == found.subject or (has_funnel and one.proof.routes == found.proof.routes)
+        for one in worse
+    )
+    return 2 if any(is_merged) else 1
+
+
+def _describe(proof: Proof, service: str, position: int, revision: int) -> Finding:
     first, second = proof.requests
     who = f"A and B are both {first}" if first == second else f"A is {first}, and B is {second}"
     steps = (
@@ -87,16 +109,21 @@ def _describe(proof: Proof, service: str, position: int) -> Finding:
     details = (
         f"{who}. This schedule showed it twice, on a copy of the {proof.database} database:",
         *steps,
+        *([f"({count_hidden(proof.n_hidden)}; --json has all)"] if proof.n_hidden else []),
         *proof.outcomes,
         *proof.notes,
     )
     labels = {"read": "reads what the other request then changes", "write": "writes"}
+    if proof.is_before_lock:
+        labels["read"] = "reads before it takes the lock"
+    rows = [row for row in proof.schedule if row.role and row.path]
     frames = [
         CodeFrame(row.path, row.line, row.function, f"{row.request} {labels[row.role]}")
-        for row in proof.schedule
-        if row.role and row.path
+        for row in rows
     ]
-    blamed = frames[:1] if proof.is_at_read else frames[-1:]
+    own = [frame for frame in frames if rank_file(frame.path) <= APPLICATION] or frames
+    blamed = own[:1] if proof.is_at_read else own[-1:]
+    frames += (CodeFrame(*row.inner, f"sends that {row.role}") for row in rows if row.inner)
     if proof.handler:
         view = CodeFrame(*proof.handler, "its view", is_caller=True)
         if not blamed or rank_file(view.path) < rank_file(blamed[0].path):  # a generic view writes
@@ -113,10 +140,8 @@ def _describe(proof: Proof, service: str, position: int) -> Finding:
         "table": proof.table,
         "requests": [first, second],
         "request": {"trace_id": proof.trace_id, "span_id": proof.span_id},
-        "schedule": [
-            {key: getattr(row, key) for key in ("request", "text", "path", "line", "role")}
-            for row in proof.schedule
-        ],
+        "schedule": [*map(_export_row, proof.schedule)],
+        **({"all_steps": [*map(_export_row, proof.steps)]} if proof.steps else {}),
         "regression_test": proof.test,
     }
     return Finding.of(
@@ -127,12 +152,21 @@ def _describe(proof: Proof, service: str, position: int) -> Finding:
         evidence,
         details=details,
         advice=proof.advice,
-        subject=f"{service} {proof.key}",
+        subject=_Found(proof, service, position).subject,
         identity=f"{service} {proof.key}",
         source=blamed[0].place if blamed else None,
         frames=tuple(frames),
         place=service,
-        impact=Impact(Harm.MINOR if CODES[proof.code].harm is Harm.MINOR else None),
+        impact=Impact(
+            Harm.MINOR if CODES[proof.code].harm is Harm.MINOR else None, revision=revision
+        ),
+    )
+
+
+def _export_row(row: Row) -> dict[str, object]:
+    fields = {key: getattr(row, key) for key in ("request", "text", "path", "line", "role")}
+    return (
+        fields | {"sent_by": {"path": row.inner[0], "line": row.inner[1]}} if row.inner else fields
     )
 
 

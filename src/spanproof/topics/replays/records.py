@@ -7,7 +7,8 @@ from typing import NamedTuple
 
 import msgspec
 
-from spanproof.findings.replays import BY_HARM, FORMAT, RECORD, Format, Record
+from spanproof.findings.races import BY_HARM
+from spanproof.findings.replays import FORMAT, RECORD, Format, Record
 from spanproof.recording import Recording
 from spanproof.table.grouping import rows_where
 

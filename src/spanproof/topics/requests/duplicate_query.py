@@ -14,7 +14,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
 
@@ -25,6 +25,7 @@ from spanproof.calls.outgoing import find_calls
 from spanproof.calls.pauses import have_origins, measure_pauses
 from spanproof.calls.requests import Requests
 from spanproof.findings import Finding, Harm
+from spanproof.findings.frames import CodeFrame, label_place
 from spanproof.findings.harm import RARE_CASES, Impact
 from spanproof.recording import Recording
 from spanproof.rules.cases import number_rows
@@ -43,7 +44,13 @@ from spanproof.rules.tallies import (
 from spanproof.table.grouping import Groups, rows_where
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.n_plus_one.limits import POLL
-from spanproof.topics.requests.wording import describe_cost, name_place, name_unit
+from spanproof.topics.requests.wording import (
+    describe_cost,
+    label_loops,
+    name_loops,
+    name_place,
+    name_unit,
+)
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
@@ -90,7 +97,7 @@ def tally_duplicates(part: Recording) -> Tally:
         lines = map(requests.attributes.read_source, own[: 10 * MAJOR.default].tolist())
         sources = [str(line) for line in dict.fromkeys(lines) if line]
         facts = {"queries": int(own.size)} | ({"sources": sources[:4]} if sources[1:] else {})
-        return describe_outgoing(Operation(requests, own[1]), own, facts)
+        return _describe_run(requests, own, facts)
 
     return tally(
         requests,
@@ -103,6 +110,17 @@ def tally_duplicates(part: Recording) -> Tally:
         cost_ns=cases.sum(cost[cases.rows]),
         revisions=np.where(requests.attributes.prepared.borrows[first], 2, 1),
         located=runs.rows[runs.bounds[longest] + 1],
+    )
+
+
+def _describe_run(requests: Requests, calls: Int32, facts: dict[str, Any]) -> Example:
+    """The second call is the first duplicate. The one before it may have other callers."""
+    call, attributes = Operation(requests, calls[1]), requests.attributes
+    loops = attributes.read_lines_in_loops(calls, call.row)
+    example = describe_outgoing(call, calls, facts | {"in_loops": loops} if loops else facts)
+    return example._replace(
+        culprit=1 if attributes.read_stack(calls[0]) == attributes.read_stack(call.row) else 2,
+        operations=example.operations | name_loops(call.service, call.request, loops),
     )
 
 
@@ -155,38 +173,47 @@ def _describe(limits: Thresholds, total: Total) -> Finding:
     )
     harm = Harm.MINOR if facts["queries"] < limits[MAJOR] else None
     sources = facts.get("sources")
+    own = [CodeFrame(*total.source)] if total.source else []
+    loops = [frame for line, label in label_loops(total) for frame in label_place(line, label)]
     return total.finding(
         CODES,
         "pattern.duplicate_query",
         message,
         {"requests": total.n_cases},
         details=(f"They are made at {', '.join(sources)}.",) if sources else (),
-        impact=Impact(harm, rare_below=limits[RARE_CASES]),
+        frames=(*own, *loops) if loops else (),
+        impact=Impact(harm, rare_below=limits[RARE_CASES], n_repeats=facts["queries"]),
         is_of_worst_case=True,
     )
 
 
 def list_duplicates(found: Mapping[str, Tally], limits: Thresholds) -> Iterator[Finding]:
-    """An ORM may load one object with several statements, which are then repeated equally often."""
+    """Statements that one request repeats equally often are one finding.
+
+    An ORM may load one object with several, and a loop may check several things for each item.
+    """
     loads: dict[tuple[object, ...], list[Finding]] = {}
     for finding in join_routes(found["queries"], partial(_describe, limits)):
-        key = (
-            finding.rows[0],
-            finding.evidence["queries"],
-            finding.source,
-            finding.evidence["requests"],
-        )
+        n_queries = finding.evidence["queries"]
+        # Small counts are equal by chance, so those must also have one line.
+        source = finding.source if n_queries < limits[MAJOR] else bool(finding.source)
+        key = finding.rows[0], n_queries, source, finding.evidence["requests"]
         loads.setdefault(key, []).append(finding)
     for findings in loads.values():
         findings.sort(key=lambda finding: finding.identity)
         lead, *others = findings
         if others:
             cost = sum(finding.impact.cost_ns for finding in findings)
-            details = (f"It also repeats {finding.evidence['call']}" for finding in others)
+            details = (_describe_other(finding, lead) for finding in others)
             series = [one for finding in findings for one in finding.series or [finding]]
             lead = replace(lead, impact=lead.impact._replace(cost_ns=cost))
             lead = join_series(lead, series, *details)
         yield lead
+
+
+def _describe_other(finding: Finding, lead: Finding) -> str:
+    line = f" (at {finding.source})" if finding.source != lead.source else ""
+    return f"It also repeats {finding.evidence['call']}{line}"
 
 
 RULE: Final = Rule({"queries": tally_duplicates}, list_duplicates, (QUERIES, MAJOR))

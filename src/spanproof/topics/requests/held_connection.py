@@ -19,7 +19,7 @@ from spanproof.findings.frames import label_place
 from spanproof.rules.searches import Rule, describe_each
 from spanproof.rules.tallies import Total
 from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.pooling import Misuse, tally_checkouts
+from spanproof.topics.requests.pooling import Misuse, SkipFunnels, name_function, tally_checkouts
 from spanproof.topics.requests.wording import advise, name_place
 
 if TYPE_CHECKING:
@@ -34,14 +34,15 @@ _ADVICE: Final = {
 }
 
 
-def _judge(checkout: Checkout) -> Misuse | None:
+def _judge(checkout: Checkout, skip_funnels: SkipFunnels) -> Misuse | None:
     is_usual = checkout.library == "django" and not checkout.sends_events
     # Two chunks may happen to go out during one query of a task beside the stream.
     is_brief = checkout.after_ms > checkout.ms + _CLOSING_MS
     if checkout.chunks < 2 or checkout.has_cursor or is_usual or is_brief:
         return None
     facts = {"chunks": checkout.chunks, "held_ns": checkout.ms * 10**6}
-    return Misuse(checkout.place, checkout.function, facts, holder=checkout.place)
+    name = name_function(checkout.place, checkout.function)
+    return Misuse(skip_funnels(checkout.place, checkout.stack), name, facts, checkout.place)
 
 
 def _describe(total: Total) -> Finding:

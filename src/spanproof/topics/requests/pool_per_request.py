@@ -18,7 +18,7 @@ from spanproof.findings.frames import label_place
 from spanproof.rules.searches import Rule
 from spanproof.rules.tallies import Tally, Total, join_routes
 from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.pooling import Misuse, tally_checkouts
+from spanproof.topics.requests.pooling import Misuse, SkipFunnels, name_function, tally_checkouts
 from spanproof.topics.requests.wording import name_place
 from spanproof.vocabulary.thresholds import Thresholds
 
@@ -26,10 +26,13 @@ if TYPE_CHECKING:
     from spanproof.calls.checkouts import Checkout
 
 
-def _judge(checkout: Checkout) -> Misuse | None:
-    if checkout.makers < 2 or checkout.is_shared:
-        return None
-    return Misuse(checkout.made_at, checkout.made_in, {})
+def _blame_maker(checkout: Checkout) -> Misuse:
+    """The line that makes the pool is the one to fix, whoever calls it."""
+    return Misuse(checkout.made_at, name_function(checkout.made_at, checkout.made_in), {})
+
+
+def _judge(checkout: Checkout, _skip: SkipFunnels) -> Misuse | None:
+    return None if checkout.makers < 2 or checkout.is_shared else _blame_maker(checkout)
 
 
 def _describe(total: Total) -> Finding:
@@ -45,8 +48,8 @@ def _describe(total: Total) -> Finding:
     )
 
 
-def _judge_reuse(checkout: Checkout) -> Misuse | None:
-    return Misuse(checkout.made_at, checkout.made_in, {}) if checkout.is_shared else None
+def _judge_reuse(checkout: Checkout, _skip: SkipFunnels) -> Misuse | None:
+    return _blame_maker(checkout) if checkout.is_shared else None
 
 
 def list_makers(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[Finding]:

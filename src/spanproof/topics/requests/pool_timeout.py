@@ -34,7 +34,7 @@ from spanproof.rules.searches import Across, Rule, describe_each
 from spanproof.rules.tallies import Example, Tally, Total, find_worst, merge_tallies, tally
 from spanproof.table.grouping import Groups, rows_where
 from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.pooling import Misuse, tally_checkouts
+from spanproof.topics.requests.pooling import Misuse, SkipFunnels, name_function, tally_checkouts
 from spanproof.topics.requests.wording import name_first_wait, name_holder, name_pool_errors
 
 if TYPE_CHECKING:
@@ -45,13 +45,14 @@ _HOLDERS_MAX: Final = 5
 _Open = tuple[str, str, str, int, int]
 
 
-def _judge(checkout: Checkout) -> Misuse | None:
+def _judge(checkout: Checkout, skip_funnels: SkipFunnels) -> Misuse | None:
     if not checkout.holders:
         return None
     holders = [
         {
             "request": h.request,
-            "at": h.place,
+            "at": skip_funnels(h.place, h.stack),
+            "recorded_at": h.place,
             "n": h.n,
             "held_ns": h.ms * 10**6,
             "ended": h.has_ended,
@@ -59,7 +60,8 @@ def _judge(checkout: Checkout) -> Misuse | None:
         for h in checkout.holders[:_HOLDERS_MAX]
     ]
     first, facts = checkout.holders[0], {"known_by": "checkouts", "holders": holders}
-    return Misuse(first.place, first.request, facts, cost_ns=checkout.ms * 10**6)
+    place, name = skip_funnels(first.place, first.stack), name_function(first.place, first.request)
+    return Misuse(place, name, facts, cost_ns=checkout.ms * 10**6)
 
 
 def _search_transactions() -> Steps[tuple[Tally, dict[str, int]]]:
@@ -174,7 +176,7 @@ def _describe(total: Total) -> Finding:
         frames=label_place(first["at"], "takes the connections that are held"),
     )
     operations = (
-        name_holder(service, first["request"], first["at"]),
+        name_holder(service, first["request"], first.get("recorded_at", first["at"])),
         name_pool_errors(service),
         name_first_wait(service, facts["operation"]),
     )

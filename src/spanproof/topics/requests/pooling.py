@@ -22,13 +22,20 @@ if TYPE_CHECKING:
 
 
 class Misuse(NamedTuple):
-    """`place` is the `file:line` to fix. `holder` is where it took the connection that it keeps."""
+    """`place` is the `file:line` to fix. `holder` is where it took the connection that it keeps.
+
+    Only `place` is moved past funnels, since other requests must not change the `name` or `holder`.
+    """
 
     place: str
-    function: str
+    name: str
     facts: dict[str, Any]
     holder: str = ""
     cost_ns: int = 0
+
+
+SkipFunnels = Callable[[str, str], str]
+"""From a place and its stack to the place to fix."""
 
 
 def name_function(place: str, function: str) -> str:
@@ -44,7 +51,7 @@ def _drop_delay(checkout: Checkout, lost_ns: int) -> Checkout:
 
 
 def tally_checkouts(
-    part: Recording, field: str, judge: Callable[[Checkout], Misuse | None]
+    part: Recording, field: str, judge: Callable[[Checkout, SkipFunnels], Misuse | None]
 ) -> Tally:
     """By service, function and route. A case is a request. Only those with the field are read."""
     requests = part.requests
@@ -57,9 +64,8 @@ def tally_checkouts(
     for row in rows_where(texts.may_contain([f'"{field}"'.encode()]) & requests.timed).tolist():
         lost_ns = int(requests.delays.time_spans(np.array([row])).lost[0])
         for checkout in decode_checkouts(texts.at(row)):
-            if misuse := judge(_drop_delay(checkout, lost_ns)):
-                name = name_function(misuse.place, misuse.function)
-                cases.setdefault((row, name), (misuse, checkout))
+            if misuse := judge(_drop_delay(checkout, lost_ns), requests.attributes.skip_funnels):
+                cases.setdefault((row, misuse.name), (misuse, checkout))
     if not cases:
         return {}
     rows, names = np.array([row for row, _name in cases], np.int32), [name for _row, name in cases]

@@ -21,7 +21,7 @@ from spanproof.findings.frames import label_place
 from spanproof.rules.searches import Rule
 from spanproof.rules.tallies import Tally, Total, join_names, join_routes
 from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.pooling import Misuse, name_function, tally_checkouts
+from spanproof.topics.requests.pooling import Misuse, SkipFunnels, name_function, tally_checkouts
 from spanproof.topics.requests.wording import join_route_names, name_place
 from spanproof.vocabulary.thresholds import Thresholds
 
@@ -29,15 +29,16 @@ if TYPE_CHECKING:
     from spanproof.calls.checkouts import Checkout
 
 
-def _judge(checkout: Checkout) -> Misuse | None:
+def _judge(checkout: Checkout, skip_funnels: SkipFunnels) -> Misuse | None:
     if not (checkout.within and checkout.capacity):
         return None
+    place = skip_funnels(checkout.place, checkout.stack)
     facts = {
-        "first_at": checkout.within,
+        "first_at": skip_funnels(checkout.within, checkout.within_stack),
         "first_in": name_function(checkout.within, checkout.within_function),
-        "second_at": checkout.place,
+        "second_at": place,
     }
-    return Misuse(checkout.place, checkout.function, facts, holder=checkout.within)
+    return Misuse(place, name_function(checkout.place, checkout.function), facts, checkout.within)
 
 
 def _describe(total: Total) -> Finding:

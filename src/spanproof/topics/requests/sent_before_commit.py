@@ -8,13 +8,18 @@
 
 A send is taken to be about the last write before it. Only transactions that commit count: that of
 a test is rolled back, and a message before a rollback may well report the failure.
-The key is the service, what is sent, and the function that sends it.
+The key is the service, what is sent, and the function that sends it. A task or a message is a
+finding of its own. Cache commands are one finding if they share a transaction or a line, since one
+hook after the commit takes them all. Each key and route keeps its identity, as a series.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+from functools import cache, partial
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -33,23 +38,29 @@ from spanproof.calls.transactions import (
     name_table,
 )
 from spanproof.findings import Finding, Harm
+from spanproof.findings.durations import plural
 from spanproof.findings.frames import label_place
 from spanproof.findings.harm import Impact
+from spanproof.findings.spans import SourceLine
 from spanproof.recording import Recording
-from spanproof.rules.searches import Rule, describe_each
+from spanproof.rules.searches import Rule
 from spanproof.rules.tallies import (
     Example,
     Tally,
     Total,
     describe_outgoing,
+    describe_with_template,
+    join_routes,
+    join_series,
     number_operations,
     tally,
+    unite_totals,
 )
-from spanproof.table.grouping import Groups, mask_of, rows_where
+from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
 from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.wording import name_place
+from spanproof.topics.requests.wording import join_route_names, name_place
 from spanproof.vocabulary.otlp import SpanKind
-from spanproof.vocabulary.thresholds import MS
+from spanproof.vocabulary.thresholds import MS, Thresholds
 
 _TASK_QUEUES: Final = ("celery", "dramatiq", "sidekiq", "bullmq")
 _RISKS: Final = {
@@ -76,15 +87,49 @@ def tally_early_sends(part: Recording) -> Tally:
     if not (cases := list(_list_cases(requests))):
         return {}
     sends, _writes, commits = np.array(cases, np.int32).T.copy()
-    keys = (
+    group = number_keys(
         number_operations(requests, sends),
         requests.masked_name.codes[sends],
-        attributes.source_function.codes[sends],
+        attributes.sender.function.codes[sends],
     )
     early_ns = requests.start[commits] - requests.start[sends]
-    return tally(
-        requests, sends, keys, lambda nth: _describe_case(requests, cases[nth]), sizes=(early_ns,)
-    )
+    describe = cache(lambda nth: _describe_case(requests, cases[nth]))
+    totals = tally(requests, sends, (group,), describe, sizes=(early_ns,))
+    firsts = Groups.by(np.arange(sends.size), group).first.tolist()
+    examples = {int(group[nth]): describe(nth) for nth in firsts}
+    partners = _find_partners(examples, zip(commits.tolist(), group.tolist(), strict=True))
+    return {
+        name: total._replace(partners=frozenset(partners[name])) for name, total in totals.items()
+    }
+
+
+def _find_partners(
+    examples: Mapping[int, Example], cases: Iterable[tuple[int, int]]
+) -> dict[tuple[str, ...], set[str]]:
+    """Return, by the name of a total, the keys of the cache commands in one transaction with it.
+
+    A case is given by the row of its commit, and by the number of its example.
+    """
+    by_commit: dict[int, set[int]] = defaultdict(set)
+    for commit, number in cases:
+        if _changes_cache(examples[number]):
+            by_commit[commit].add(number)
+    partners: dict[tuple[str, ...], set[str]] = defaultdict(set)
+    for numbers in set(map(frozenset, by_commit.values())):
+        together = [examples[number] for number in numbers]
+        for one in together:  # each names the least of its harm, which is enough to connect all
+            alike = (other.key for other in together if _is_hidden(other) == _is_hidden(one))
+            partners[one.name].add(repr(min(alike)))
+    return partners
+
+
+def _changes_cache(example: Example) -> bool:
+    return str(example.facts["sent"]).startswith("cache")
+
+
+def _is_hidden(example: Example) -> bool:
+    """Such a command is minor, and must not make a serious finding new to a baseline."""
+    return bool(example.facts["is_key_hidden"])
 
 
 def _list_cases(requests: Requests) -> Iterator[_Case]:
@@ -154,7 +199,7 @@ def _search_request(
     """`rows` are its messages and cache commands, ordered by start."""
     start, owners = requests.start, {row: one for one in transactions for row in one.writes}
     writes = sorted(owners, key=lambda row: (start[row], requests.tiebreak[row]))
-    starts, cache = start[writes].tolist(), None
+    starts, use = start[writes].tolist(), None
     for row in rows.tolist():
         if not (n_before := bisect_left(starts, start[row])):
             continue
@@ -164,8 +209,8 @@ def _search_request(
         if requests.end[write] > start[row] + MS:  # another thread sends, while this one waits
             continue
         if not is_message[row]:
-            cache = cache or _CacheUse(requests, rows[~is_message[rows]])
-            if not cache.is_early(row, own):
+            use = use or _CacheUse(requests, rows[~is_message[rows]])
+            if not use.is_early(row, own):
                 continue
         yield _Case(row, write, own.end)
 
@@ -234,7 +279,7 @@ def _describe_case(requests: Requests, case: _Case) -> Example:
     example = describe_outgoing(send, [case.write, case.send, case.commit], facts)
     transport = rows_where((requests.caller == case.send) & requests.is_call)
     return example._replace(
-        key=(*example.key, attributes.source_function.at(case.send)),
+        key=(*example.key, attributes.sender.function.at(case.send)),
         culprit=2,
         roles=("", "writes", "too early", "commits"),
         operations=example.operations | {Operation(requests, row).in_route for row in transport},
@@ -251,7 +296,7 @@ def _advise(sent: str, orm: str, library: str) -> str:
     return f"{act} after the commit, for example in an on_commit hook"
 
 
-def _describe(total: Total) -> Finding:
+def _describe(total: Total, more: str = "") -> Finding:
     facts, n = total.worst.facts, total.n_cases
     sent, written_at = facts["sent"], facts["written_at"]
     act = "changes the cache" if sent.startswith("cache") else f"sends a {sent}"
@@ -266,7 +311,7 @@ def _describe(total: Total) -> Finding:
     return total.finding(
         CODES,
         "pattern.sent_before_commit",
-        f"{name_place(total)} {act} before its transaction commits{times}: {facts['call']}",
+        f"{name_place(total)} {act} before its transaction commits{times}: {facts['call']}{more}",
         {"sends": n},
         details=tuple(details),
         advice=_advise(sent, facts["orm"], facts["library"]),
@@ -275,4 +320,48 @@ def _describe(total: Total) -> Finding:
     )
 
 
-RULE: Final = Rule({"sends": tally_early_sends}, describe_each(_describe))
+def list_early_sends(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[Finding]:
+    for totals in _join_cache_commands(found["sends"].values()):
+        if len({total.worst.key for total in totals}) > 1:
+            yield _describe_commands(totals)
+        else:
+            yield from join_routes({total.worst.name: total for total in totals}, _describe)
+
+
+def _join_cache_commands(totals: Iterable[Total]) -> list[list[Total]]:
+    """Return the totals of each finding. Tasks and messages come first, since they do more harm."""
+    joined: list[tuple[set[object], list[Total]]] = []
+    for total in sorted(totals, key=lambda total: total.worst.name):
+        worst, own = total.worst, [total]
+        links: set[object] = {repr(worst.key), *total.partners}
+        if _changes_cache(worst) and worst.source:
+            links.add((worst.key[0], worst.source, _is_hidden(worst)))
+        for linked in [one for one in joined if not links.isdisjoint(one[0])]:
+            joined.remove(linked)
+            links, own = links | linked[0], linked[1] + own
+        joined.append((links, own))
+    return sorted((own for _links, own in joined), key=lambda own: _changes_cache(own[0].worst))
+
+
+def _describe_commands(totals: list[Total]) -> Finding:
+    """The lead is chosen by its name, so that another run has the same fingerprint."""
+    lead, *others = totals = sorted(totals, key=lambda total: total.worst.name)
+    whole = unite_totals(totals)._replace(worst=lead.worst, rank=lead.rank)
+    n_more = len({total.worst.key for total in totals}) - 1
+    describe = partial(_describe, more=f" (and {plural(n_more, 'more command')})")
+    finding = describe_with_template(describe, whole, lead.worst.key)
+    by_line: dict[SourceLine | None, dict[str, None]] = defaultdict(dict)
+    for total in (total for total in others if total.worst.key != lead.worst.key):
+        by_line[total.source][total.worst.facts["call"]] = None
+    details = [
+        f"Also before the commit: {', '.join(calls)}" + (f" at {line}" if line else "")
+        for line, calls in by_line.items()
+    ]
+    if routes := sorted({total.worst.route for total in others} - {lead.worst.route}):
+        details.append(f"It also occurs in {join_route_names(routes)}.")
+    frames = (frame for line in by_line for frame in label_place(line, "changes the cache too"))
+    finding = replace(finding, frames=finding.frames and (*finding.frames, *frames))
+    return join_series(finding, [*map(_describe, totals)], *details)
+
+
+RULE: Final = Rule({"sends": tally_early_sends}, list_early_sends)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from spanproof.findings.durations import plural, roughly
@@ -11,10 +11,11 @@ from spanproof.vocabulary.otlp import SpanKind
 
 PAGES: Final = {
     "django": "slice the queryset, as in [:50], or use a Paginator",
-    **dict.fromkeys(("sqlalchemy", "kysely", "knex"), "add .limit(50)"),
+    **dict.fromkeys(("sqlalchemy", "kysely", "knex", "lucid", "objection"), "add .limit(50)"),
     "drizzle": "add .limit(50), or limit: 50 in findMany()",
     **dict.fromkeys(("prisma", "typeorm"), "add take: 50"),
-    "sequelize": "add limit: 50",
+    **dict.fromkeys(("sequelize", "mikro-orm"), "add limit: 50"),
+    "bookshelf": "call fetchPage({ pageSize: 50 })",
 }
 
 
@@ -63,6 +64,21 @@ def name_pool_errors(service: str) -> tuple[str, ...]:
 def name_holder(service: str, route: str, place: str) -> tuple[str, ...]:
     """The operation of requests that keep a connection which they took at this place."""
     return "holder", service, route, place
+
+
+def name_loops(service: str, route: str, lines: Iterable[str]) -> set[tuple[str, ...]]:
+    """The operations of the calls that these lines make for each item, which two rules know."""
+    return {("loop", service, route, line) for line in lines}
+
+
+def label_loops(total: Total) -> list[tuple[str, str]]:
+    """The lines other than its own that run for each item, with their label."""
+    lines = total.worst.facts.get("in_loops", ())
+    return [
+        (line, "makes such calls for each item")
+        for line in lines
+        if line != str(total.worst.source)
+    ]
 
 
 def name_first_wait(service: str, route: str) -> tuple[str, ...]:

@@ -395,6 +395,39 @@ def refreshed():
     return [book.refresh_from_db() or book.author.name for book in Book.objects.all()]  # fix: refreshed
 
 
+@route
+def one_of_two_returns(is_staff=True):
+    books = Book.objects.order_by("id")  # fix: one_of_two_returns
+    if is_staff:
+        return [book.author.name for book in books.filter(year__gt=0)]
+    return [book.author.name for book in books.filter(year=0)]
+
+
+@route
+def after_early_return(word=""):
+    books = Book.objects.order_by("id")
+    if word:
+        return [books.count()]
+    return [book.author.name for book in books.filter(year__gt=0)]  # fix: after_early_return
+
+
+def list_for(is_staff):
+    if is_staff:
+        return Book.objects.order_by("id")  # fix: twin_returns
+    return Book.objects.filter(year=0)
+
+
+@route
+def twin_returns():
+    return [book.author.name for book in list_for(True)]
+
+
+@route
+def prefetch_is_there():
+    books = Book.objects.prefetch_related("tags")  # fix: prefetch_is_there
+    return [[*one.tags.values_list("id", flat=True)] for one in books]
+
+
 class Filtering(admin.ModelAdmin):  # fix: admin/__main__/prize/
     list_filter = ("author",)
 

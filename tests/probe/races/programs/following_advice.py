@@ -119,6 +119,50 @@ class TestDjango:
         locked = eval("Player.objects." + quote(r"in a query of its own, using (\S+),", advice))
         assert_no_race(transaction.atomic(lambda: locked.get(pk=1) and score(players)))
 
+    def test_a_query_wrapper_is_no_place(self):
+        def pass_on(execute, *arguments):
+            return execute(*arguments)
+
+        def score_wrapped():
+            with connection.execute_wrapper(pass_on):
+                score()
+
+        text = race(score_wrapped, kind="lost update")
+        assert "player = players.get(pk=1)" in text
+        assert "execute(" not in text
+
+    @on_postgres
+    @pytest.mark.parametrize("locked", [Team, Player])
+    def test_a_read_from_before_the_lock(self, locked):
+        def win_once(again="id(player)"):
+            player = Player.objects.get(pk=1)
+            with transaction.atomic():
+                locked.objects.select_for_update().get(pk=1)
+                eval(again)
+                if player.points:
+                    return False
+                Plan.objects.filter(state="free").exists()
+                Plan.objects.create(member=1, state="won")
+                Player.objects.filter(pk=1).update(points=F("points") + 1)
+            return True
+
+        Team.objects.create(pk=1)
+        advice = race(win_once, kind="check, then update")
+        assert re.search(r"club_player \(stale, from before the lock\).*player = Player", advice)
+        assert "help: read club_player again after the lock" in advice
+        assert "using select_for_update" not in advice
+        assert_no_race(lambda: win_once("player." + quote(r"as with (\S+),", advice)))
+
+    @on_postgres
+    def test_a_lock_that_ends_before_the_write(self):
+        def score_later():
+            with transaction.atomic():
+                player = Player.objects.select_for_update().get(pk=1)
+            Player.objects.filter(pk=1).update(name=player.name + "x")
+
+        assert "help: keep the lock that score_later()" in race(score_later, kind="lost update")
+        assert_no_race(transaction.atomic(score_later))
+
     def test_a_check_with_a_constant(self):
         def subscribe(member):
             if not Plan.objects.filter(member=member, state="active").exists():
@@ -199,6 +243,21 @@ def test_a_lock_in_sqlalchemy(engine):
         assert_no_race(move)
     else:
         assert_no_race(lambda: move(quote(r"(session\.execute\(text.*?\)\))", advice)))
+
+
+@on_postgres
+def test_a_read_from_before_the_lock_in_sqlalchemy(engine):
+    def mark(again="id(row)"):
+        with Session(engine) as session:
+            row = session.get(Seat, 1)
+            session.execute(text("SELECT pg_advisory_xact_lock(1)"))
+            eval(again)
+            row.state += "x"
+            session.commit()
+
+    advice = race(mark, kind="lost update")
+    assert "with_for_update" not in advice
+    assert_no_race(lambda: mark(quote(r"again after the lock .*? as with (\S+),", advice)))
 
 
 def test_a_partial_index_in_sqlalchemy(engine):

@@ -16,7 +16,7 @@ from tests.support.race_plans import (
 )
 
 from spanproof.diagnosis.races.kinds import Kind
-from spanproof.findings.replays import (
+from spanproof.findings.races import (
     DEADLOCK,
     GUARD_PASSED_TWICE,
     HARMLESS,

@@ -23,19 +23,19 @@ export const GROUPS = /** @type {const} */ ({
     one: "makes requests fail",
     many: "make requests fail",
   },
-  risky: {
-    tone: "warning",
-    icon: "findings",
-    name: "waste or risk",
-    one: "wastes or risks work",
-    many: "waste or risk work",
-  },
   raced: {
     tone: "warning",
     icon: "findings",
     name: "proven race",
     one: "is a race to judge",
     many: "are races to judge",
+  },
+  risky: {
+    tone: "warning",
+    icon: "findings",
+    name: "waste or risk",
+    one: "wastes or risks work",
+    many: "waste or risk work",
   },
   slow: { tone: "warning", icon: "slow", name: "time lost", one: "costs time", many: "cost time" },
   invalid: {

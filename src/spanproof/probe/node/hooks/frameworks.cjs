@@ -3,6 +3,8 @@
 
 const { subscribe } = require("node:diagnostics_channel");
 const { enter } = require("../entries.cjs");
+const { findPackage } = require("../libraries.cjs");
+const { hasRules, rewrite } = require("../rewriting.cjs");
 const { noteCompiled } = require("../source_maps.cjs");
 const { findParent, hasFailedCall, readText } = require("../spans.cjs");
 const { guarded, report } = require("../spool.cjs");
@@ -98,10 +100,11 @@ function nestErrors({ prototype }) {
   wrap(prototype, "next", (_, [error]) => noteFormerException(error));
 }
 
-/** The answer has the status 200. Resolvers also throw to refuse a request, which is no crash. */
+/** The status is usually 200. Resolvers also throw to refuse a request, which is no crash. */
 function resolverError(error) {
   const isBug = /^(Range|Reference|Type)Error$/.test(readText(error, "name"));
   if (isBug || hasFailedCall(error) || hasFailedCall(peek(error, "cause"))) noteCrash(error);
+  else findParent()?.work.noteRefusal?.(error);
 }
 
 /** A page that streams has sent its status by now. An error page would replace the route. */
@@ -145,9 +148,12 @@ function nextFetch(realm) {
 
 /** Vite's ESModulesEvaluator runs server code by `new AsyncFunction`, which no other hook sees. */
 function viteModules({ prototype }) {
-  wrap(prototype, "runInlinedModule", (_, [, code]) => {
+  wrap(prototype, "runInlinedModule", (_, values) => {
+    const [, code] = values;
     const name = /\/\/# sourceURL=(.*)/.exec(code.slice(code.lastIndexOf("//# sourceURL=")))?.[1];
     if (name) noteCompiled(name, code);
+    const library = name && findPackage(name); // Vite compiles SvelteKit too
+    if (library && hasRules(library)) values[1] = rewrite(code, library);
     findParent()?.work.noteLoading();
     report({ reloads: true });
   });

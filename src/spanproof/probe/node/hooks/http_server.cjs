@@ -4,8 +4,10 @@
 const http = require("node:http");
 const net = require("node:net");
 const { countRequests, startWatchdog } = require("../blocking.cjs");
+const { noteListening, noteServing } = require("../jobs.cjs");
 const { maskOwnQuery } = require("../masks.cjs");
 const ownSdk = require("../own_sdk.cjs");
+const { expandCatchAll, nameProcedures } = require("../routes.cjs");
 const { Request, SERVER, Span } = require("../spans.cjs");
 const { peek, runIn, wrap } = require("../wrapping.cjs");
 const { readOperation } = require("./graphql.cjs");
@@ -27,14 +29,25 @@ function readHeader({ rawHeaders }, name) {
   return at < 0 ? "" : rawHeaders[at + 1];
 }
 
+/** Headers that `writeHead` gets are stored only as text. */
+function isHtml(response) {
+  const type = http.OutgoingMessage.prototype.getHeader.call(response, "content-type");
+  return /^content-type: text\/html/im.test(peek(response, "_header") ?? `content-type: ${type}`);
+}
+
 class HttpRequest extends Request {
   exception = undefined; // the first that its framework has caught
   hasCrashed = false;
+  procedures = undefined; // of tRPC, with commas between them
+  #failedProcedure = undefined; // the first exception
+  #refusal = undefined;
   beforeEnd = undefined; // for a framework whose route is known only then
   // What the first release of this probe had, for its baselines (calls/former_spans.py).
   formerRoute = undefined; // if it may be another one; "" for none
   lastMount = undefined; // which named a request of Express that reached no route
   hadException = false;
+  #secondName = undefined; // likewise for the second release
+  #hasInnerRoute = false;
 
   constructor(message) {
     const [, path, query] = /^([^?]*)\??(.*)/s.exec(message.url);
@@ -73,11 +86,58 @@ class HttpRequest extends Request {
     this.noteRoute(route);
   }
 
+  /** For a framework that runs within any server. It may handle further requests for this one. */
+  noteInnerRoute(route) {
+    if (!this.#hasInnerRoute) this.#rename(route);
+    this.#hasInnerRoute = true;
+  }
+
+  /** An error of GraphQL that explains a status of 500, if the server answers with that. */
+  noteRefusal(error) {
+    this.#refusal ??= error;
+  }
+
+  noteFailedProcedure(error) {
+    this.#failedProcedure ??= error;
+  }
+
+  /** For a route that neither of the first two releases found. */
+  #rename(route) {
+    const { attributes, name } = this.root;
+    if (typeof route !== "string" || route === attributes["http.route"]) return;
+    this.#secondName ??= name;
+    this.formerRoute ??= attributes["http.route"] ?? this.lastMount ?? "";
+    this.noteRoute(route);
+  }
+
+  #nameEndpoint(response) {
+    const { "http.route": route, "url.path": path } = this.root.attributes;
+    if (this.procedures) this.#rename(nameProcedures(route, path, this.procedures));
+    else if (route)
+      this.#rename(expandCatchAll(route, path, response.statusCode, () => isHtml(response)));
+  }
+
+  #recordException(statusCode) {
+    const { root } = this;
+    if (this.exception && (this.hasCrashed || statusCode >= 500)) {
+      root.recordException(this.exception);
+    } else if (this.#failedProcedure) {
+      root.recordException(this.#failedProcedure);
+      if (statusCode >= 500)
+        root.attributes["spanproof.former.second.error"] = `HTTP ${statusCode}`;
+      else root.attributes["spanproof.former.second.unseen"] = true;
+    } else if (this.#refusal && statusCode >= 500) {
+      root.recordException(this.#refusal);
+      root.attributes["spanproof.former.second.error"] = `HTTP ${statusCode}`;
+    }
+  }
+
   #describeFormer(statusCode) {
     const { attributes, events, name } = this.root;
     const route = this.formerRoute ?? attributes["http.route"] ?? this.lastMount ?? "";
     const former = `${attributes["http.request.method"]} ${route}`.trimEnd();
     if (former !== name) attributes["spanproof.former.names"] = former;
+    attributes["spanproof.former.second.names"] = this.#secondName;
     if (events.every((event) => event.name !== "exception") || this.hadException) return;
     if (statusCode >= 500) attributes["spanproof.former.error"] = "status";
     else attributes["spanproof.former.unseen"] = true;
@@ -93,20 +153,23 @@ class HttpRequest extends Request {
     this.root.name += ` (${operation.name})`;
   }
 
-  finish({ req: message, statusCode }) {
+  finish(response) {
     if (this.root.end) return;
+    const { req: message, statusCode } = response;
     countRequests(-1);
+    if (statusCode < 500) noteServing();
     const page = peek(message, NEXT_META, "match", "definition", "pathname");
     if (page !== "/_error" && page !== "/500") this.noteNewRoute(page);
     this.beforeEnd?.();
+    this.#nameEndpoint(response);
     this.#nameOperation();
     for (const span of [...this.running].reverse()) span.endEarly?.();
-    if (this.exception && (this.hasCrashed || statusCode >= 500))
-      this.root.recordException(this.exception);
+    this.#recordException(statusCode);
     this.root.noteStatus(statusCode);
     this.#describeFormer(statusCode);
     this.root.finish();
-    this.body = this.exception = this.beforeEnd = undefined; // a socket may keep its context
+    // A socket may keep its context.
+    this.body = this.exception = this.#failedProcedure = this.#refusal = this.beforeEnd = undefined;
   }
 }
 
@@ -156,7 +219,9 @@ function copyBody(message, [chunk]) {
 function watchServers() {
   wrap(net.Server.prototype, "emit", start); // which both kinds of server inherit
   wrap(net.Server.prototype, "listen", (server) => {
-    if ("requestTimeout" in server && !ownSdk.isExporting()) startWatchdog();
+    if (!("requestTimeout" in server) || ownSdk.isExporting()) return;
+    startWatchdog();
+    noteListening();
   });
   wrap(http.ServerResponse.prototype, "end", endResponse);
   wrap(http.ServerResponse.prototype, "writeHead destroy", (response) => ({

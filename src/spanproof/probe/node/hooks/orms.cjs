@@ -146,6 +146,41 @@ function knexRunner({ prototype }) {
   run(prototype, "run stream", "knex", (runner) => runner.builder);
 }
 
+/** It runs all pending callbacks in the context of the first, which may be another request's. */
+function bluebird({ prototype }) {
+  const contexts = new WeakMap(); // by the promise that a callback will settle
+  const returned = (promise) => void (isObject(promise) && contexts.set(promise, getContext()));
+  wrap(prototype, "_then", () => ({ returned }));
+  wrap(prototype, "_settlePromiseFromHandler", (_, values) => ({
+    context: contexts.get(values[3]),
+  }));
+}
+
+/** Model, Collection and PivotHelpers. Many frames of plugins may be between them and a hook. */
+function bookshelf(subject) {
+  if (patched.has(subject)) return;
+  patched.add(subject);
+  const names = `attach count create destroy detach fetch fetchAll fetchOne fetchPage load refresh
+    save updatePivot`;
+  enterAround(subject.prototype ?? subject, names, "knex", "bookshelf");
+}
+
+/** A query runs when it is awaited. It is made without its constructor, but always by `init`. */
+function objection(QueryBuilder) {
+  if (!QueryBuilder.prototype.withGraphFetched) return;
+  wrap(QueryBuilder, "init", (_, [query], above) => remember(query, above, "knex"));
+  run(QueryBuilder.prototype, "execute", "knex");
+}
+
+/** EntityManager. */
+function mikroOrm({ prototype }) {
+  if (!prototype.findAndCount) return;
+  const names = `count find findAll findAndCount findByCursor findOne findOneOrFail flush insert
+    insertMany nativeDelete nativeUpdate populate refresh upsert upsertMany`;
+  enter(prototype, names, undefined, "@mikro-orm/core");
+  enterAround(prototype, "transactional");
+}
+
 function mongoose({ prototype }) {
   if (!Object.hasOwn(prototype, "toConstructor")) return; // it is not Query
   const names = `countDocuments deleteMany deleteOne distinct find findOne findOneAndDelete
@@ -165,6 +200,8 @@ function axios({ prototype }) {
 
 module.exports = {
   axios,
+  bluebird,
+  bookshelf,
   dataLoader,
   drizzleDatabase,
   drizzleQuery,
@@ -173,7 +210,9 @@ module.exports = {
   knexRunner,
   knexTransaction,
   kysely,
+  mikroOrm,
   mongoose,
+  objection,
   prisma,
   prismaCollection,
   prismaPromise,

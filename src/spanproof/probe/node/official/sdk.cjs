@@ -58,8 +58,17 @@ function findMongooseCall({ instrumentationScope, attributes }, parent) {
   return call;
 }
 
+/** pg-boss makes spans for any SDK, but its jobs and queries have those of the probe's hooks. */
+function isOfHookedQueue({ instrumentationScope }) {
+  return instrumentationScope.name === "pg-boss";
+}
+
 function start(original, outer) {
   const parent = findParent({ span: copies.get(outer) });
+  if (isOfHookedQueue(original)) {
+    copies.set(original, parent);
+    return;
+  }
   const span = createCopy(original, findMongooseCall(original, parent) ?? parent);
   if (!span) {
     original.spanContext().traceFlags = 0;
@@ -74,7 +83,7 @@ function start(original, outer) {
 
 function end(original) {
   const span = copies.get(original);
-  if (!span || span.end) return;
+  if (!span || span.end || isOfHookedQueue(original)) return;
   const time = span.work.readClock();
   copyAttributes(original, span);
   span.name = original.name;

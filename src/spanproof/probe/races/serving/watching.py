@@ -14,11 +14,12 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
 from ... import otlp, spool, writes
+from ...callers import find_callers
 from ...connections import Database
 from ...guard import Call, Steps, attach, guarded
 from ...objects import is_a, peek, peek_item
 from ...origins import ORM
-from ...places import NOWHERE, describe_callers, walk_frames
+from ...places import walk_frames
 from ...spans import CLIENT, INTERNAL, SERVER, Span, current, recorded
 from ...statements import drop_comments, read_statement
 from ...system import Held, read_clock
@@ -170,7 +171,7 @@ def _describe_unknown_store(database: Database) -> str:
 
 def _park_if_new(recording: Recording, span: Span, write: str, route: str) -> None:
     """Park a fork in the middle of a request, unless this write has been seen from these lines."""
-    if _is_new((write, describe_callers(NOWHERE) or route)):
+    if _is_new((write, find_callers().text or route)):
         with _excuse_time(span), _forking:
             recording.is_under_way = True
             _park(recording)

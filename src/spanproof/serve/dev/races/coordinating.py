@@ -41,6 +41,7 @@ _JOBS_MAX: Final = 4  # at once; each has a database, and connections to it
 _QUIET_S: Final = 2  # the user counts as busy for so long after a request
 _TICK_S: Final = 0.1
 _CLEANING_S: Final = 20  # that the forks get to remove their copies, at the end
+_ONLY_PYTHON: Final = "nothing was raced (--races covers only Python, not Node)"
 # A request may well have written, in a way that the probe names as not checked.
 _NOTHING_RACED: Final = "nothing was raced (send a request that writes with Django or SQLAlchemy)"
 _ADMITTED_MAX: Final = 1000
@@ -138,12 +139,12 @@ class Coordinator:
         self.skip()
         self._thread.join()
 
-    def store_totals(self, service: str) -> None:
+    def store_totals(self, service: str, *, is_node: bool = False) -> None:
         """Store what was raced in all. Call it after the end; `service` is only a default."""
         self._service = self._service or service
         progress = self._progress
         if not (progress.n_requests or self._skips):
-            self._save(Record(skipped=_NOTHING_RACED))
+            self._save(Record(skipped=_ONLY_PYTHON if is_node else _NOTHING_RACED))
         self._save(Record(tried=(progress.n_requests, progress.n_pairs, progress.n_schedules)))
 
     def _run(self) -> None:

@@ -21,7 +21,8 @@ from msgspec.structs import replace
 from spanproof.diagnosis.races.kinds import Kind
 from spanproof.diagnosis.races.proofs import describe_overwrite, write_proof
 from spanproof.findings.printable import printable
-from spanproof.findings.replays import BY_HARM, HARMLESS, OVERWRITTEN_COLUMN, Proof, Record, Verdict
+from spanproof.findings.races import BY_HARM, HARMLESS, OVERWRITTEN_COLUMN
+from spanproof.findings.replays import Proof, Record, Verdict
 from spanproof.probe.races.model import Race
 from spanproof.probe.races.serving.messages import Failure, Result
 from spanproof.serve.dev.races.footprints import Footprint

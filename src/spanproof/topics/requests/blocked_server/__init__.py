@@ -15,6 +15,7 @@ from functools import partial, reduce
 from typing import Final
 
 from spanproof.calls.operation import Operation
+from spanproof.calls.requests import Requests
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.spans import SourceLine
@@ -29,6 +30,7 @@ from spanproof.rules.tallies import (
     tally,
     unite_totals,
 )
+from spanproof.table.grouping import rows_where
 from spanproof.topics.requests.blocked_server.holds import HOLDS, TIME, search_holds
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.wording import advise, name_place
@@ -58,8 +60,9 @@ def tally_probed(part: Recording) -> Tally:
         }
         source = SourceLine(path, int(blocks.line[case])) if path else None
         key, operations = (request.service, request.request), frozenset({request.in_request})
+        place = source and _skip_funnels(requests, request.row, source)
         return Example(
-            key, [request.row], facts, source=source, operations=operations, part=str(source)
+            key, [request.row], facts, source=place, operations=operations, part=str(source)
         )
 
     if not rows.size:
@@ -75,6 +78,16 @@ def tally_probed(part: Recording) -> Tally:
         cost_ns=blocks.ms * MS,
         unclear=blocks.is_unclear,
     )
+
+
+def _skip_funnels(requests: Requests, entry: int, line: SourceLine) -> SourceLine:
+    """If the blocking line sends calls, return the place of its longest one in this request."""
+    attributes = requests.attributes
+    rows = rows_where((requests.entry == entry) & (attributes.sender.line == line.line))
+    rows = rows[attributes.sender.file.take(rows).matches(line.path.__eq__)]
+    if not rows.size:
+        return line
+    return attributes.read_source(rows[requests.duration[rows].argmax()]) or line
 
 
 def list_blockers(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[Finding]:

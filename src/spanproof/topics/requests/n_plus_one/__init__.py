@@ -13,33 +13,50 @@ joins them into findings:
 - Lazy loads are joined by their *origin*, the query that selected their objects. `places.py` finds
   its line and `loads.py` what is loaded. `eager.py` and `rewrites.py` say what to change, and
   `origins.py` words that.
-- Other series are joined by their loop, and get their advice from `advice.py`.
+- Other series are joined by their loop (`joining.py`). `advice.py` advises on them, `rounds.py`
+  chooses among nested loops, `lookups.py` knows SQLAlchemy's, and `widgets.py` those of the admin.
 """
 
 from __future__ import annotations
 
-import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Any, Final
+from typing import Final, NamedTuple
 
 from spanproof.findings import Finding
 from spanproof.findings.cases import add_cases
 from spanproof.findings.durations import plural, roughly
-from spanproof.findings.frames import label_place, parse_place
-from spanproof.findings.harm import unite
+from spanproof.findings.frames import label_place
+from spanproof.findings.harm import Harm, Impact, unite
 from spanproof.findings.spans import SourceLine
 from spanproof.recording.steps import Steps, collect
 from spanproof.rules.searches import Across, Rule
-from spanproof.rules.tallies import Tally, Total, describe_with_template, join_names, join_series
+from spanproof.rules.tallies import Example, Total, describe_with_template, join_names, join_series
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.n_plus_one.advice import advise_loop, has_few_values
-from spanproof.topics.requests.n_plus_one.limits import CALLS, THRESHOLDS
+from spanproof.topics.requests.n_plus_one.joining import (
+    find_caller,
+    join_loops,
+    name_code,
+    rank_series,
+)
+from spanproof.topics.requests.n_plus_one.limits import CALLS, MANY, THRESHOLDS
+from spanproof.topics.requests.n_plus_one.lookups import add_fix
+from spanproof.topics.requests.n_plus_one.rounds import name_loop
 from spanproof.topics.requests.n_plus_one.tallying import Loops, tally_loops
-from spanproof.topics.requests.wording import describe_cost, join_route_names, name_place, name_unit
+from spanproof.topics.requests.n_plus_one.widgets import point_at_admin
+from spanproof.topics.requests.wording import (
+    describe_cost,
+    join_route_names,
+    label_loops,
+    name_place,
+    name_unit,
+)
 from spanproof.vocabulary.thresholds import Thresholds
+
+_CACHED_READS: Final = 50  # from so many on, the reads of a cache are never minor
 
 
 def search_loops() -> Steps[tuple[Loops, dict[str, int]]]:
@@ -47,40 +64,17 @@ def search_loops() -> Steps[tuple[Loops, dict[str, int]]]:
 
 
 def list_loops(found: Mapping[str, Loops | None], _limits: Thresholds) -> Iterator[Finding]:
-    """Loops of different routes are one finding if their leads are the same code."""
     if not (loops := found["loops"]):  # the search was skipped
         return
-    findings: dict[tuple[str, ...], list[Total]] = defaultdict(list)
-    for loop in _join_series({n: one for n, one in loops.series.items() if not one.worst.part}):
-        findings[_name_code(loop)] += loop
-    for names, series in findings.items():
-        yield _describe_loop(sorted(series, key=_rank, reverse=True), names)
+    without_origin = {name: one for name, one in loops.series.items() if not one.worst.part}
+    for names, series in join_loops(without_origin).items():
+        # A statement that an eager loader adds is only an effect of the one that the program wrote.
+        series.sort(
+            key=lambda one: ("eager_path" not in one.worst.facts, rank_series(one)), reverse=True
+        )
+        yield add_fix(point_at_admin(_describe_loop(series, names), series[0]), series)
     if loops.usages:
         yield from _list_origins(loops)
-
-
-def _name_code(loop: list[Total]) -> tuple[str, ...]:
-    lead = max(loop, key=_rank)
-    # A lookup by one column is made in many places: all else must be equal too.
-    is_common = not re.search(r"(?i)\b(?:JOIN|AND|OR)\b", lead.worst.key[1])
-    others = sorted({one.worst.key[1] for one in loop}) * is_common
-    source = _find_caller(lead) or lead.worst.facts.get("source")
-    return *lead.worst.key, *([str(source)] if source else others)
-
-
-def _find_caller(series: Total) -> SourceLine | None:
-    """If a helper makes the call, return the line further out at which the fix belongs.
-
-    That is the loop. But an ORM's query is often in a method that many loops reach, and that needs
-    one fix for all. A lookup by id is a helper even there, so its caller counts.
-    """
-    facts = series.worst.facts
-    loop, caller = facts.get("loop", ""), facts.get("called_at", "")
-    if not caller or "relation" in facts or series.source != series.worst.source:
-        return None
-    if "orm" in facts and caller != loop and facts.get("query_kind") != "lookup":
-        return None
-    return parse_place(caller if "orm" in facts else loop)
 
 
 def _list_origins(loops: Loops) -> Iterator[Finding]:
@@ -94,28 +88,11 @@ def _list_origins(loops: Loops) -> Iterator[Finding]:
         origins[total.worst.key[0], total.worst.part].append(total)
     for name, series in origins.items():
         route = usages[name].worst.route
-        series.sort(key=lambda one: (one.worst.route == route, _rank(one)), reverse=True)
-        loop = _describe_loop(series, _name_code(series))
+        series.sort(key=lambda one: (one.worst.route == route, rank_series(one)), reverse=True)
+        loop = _describe_loop(series, name_code(series))
         loop = replace(loop, identity=join_names(name), series=loop.series or (loop,))
+        loop = replace(loop, impact=loop.impact._replace(n_repeats=usages[name].worst.n_loads))
         yield describe_origin(loop, usages[name], loops.uses, name_unit(series[0]))
-
-
-def _join_series(found: Tally) -> Iterable[list[Total]]:
-    """The connected components of the series and their partners."""
-    loops = {name: [total] for name, total in found.items()}
-    for name, total in found.items():
-        for key in total.partners:
-            small, large = sorted((loops[name], loops[name[0], key, name[2]]), key=len)
-            if small is not large:
-                large += small
-                loops.update((one.worst.name, large) for one in small)
-    return {id(loop): loop for loop in loops.values()}.values()
-
-
-def _rank(series: Total) -> tuple[Any, ...]:
-    """The lead has most calls, and then the most specific statement."""
-    _service, key = series.worst.key
-    return series.worst.facts["calls"], len(key.split(" FROM ", 1)[-1]), key, series.worst.route
 
 
 def _describe_loop(series: list[Total], names: tuple[str, ...]) -> Finding:
@@ -126,6 +103,7 @@ def _describe_loop(series: list[Total], names: tuple[str, ...]) -> Finding:
     busiest = {one.worst.route: one for one in sorted(series, key=lambda one: one.n_cases)}
     whole = lead._replace(
         n_cases=sum(one.n_cases for one in busiest.values()),
+        n_at_start=sum(one.n_at_start for one in busiest.values()),
         requests=unite(one.requests for one in series),
         entered=unite(one.entered for one in series),
         n_spans=sum(one.n_spans for one in series),
@@ -169,64 +147,103 @@ def _describe_other(series: Total, lead: Total) -> str:
     return f"{route} also repeats {facts['call']}{lazily} ({facts['calls']:,} times{line})"
 
 
+class _Request(NamedTuple):
+    """The calls of a loop in its worst request."""
+
+    examples: list[Example]
+    n_calls: int
+    n_by_line: Counter[SourceLine]
+    noun: str
+
+
 def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Finding:
     """Its sentences count the calls of the `others` too, if they are in the same request."""
     facts = total.worst.facts
     examples = [total.worst, *(one.worst for one in others if _shares_request(one, total))]
-    alike = [example.facts for example in examples]
-    n_calls, wait_ns = (sum(own[key] for own in alike) for key in ("calls", "worst_cost_ns"))
-    wait_ns = min(wait_ns, facts["request_ns"])
-    is_query = facts["shape"] in ("statement", "operation")
-    few = f", only {facts['distinct_calls']:,} distinct" if has_few_values(total) else ""
-    few, noun = few * (len(alike) == 1), "query" if is_query else "call"
-    unit = name_unit(total)
-    message = (
-        f"{plural(n_calls, noun)} in one {unit}{few}: "
-        f"{name_place(total)} repeats {facts['call']}{more and f' (and {more})'}"
-        f"{describe_cost(total, unit) * (total.n_cases > 1)}"
+    request = _Request(
+        examples,
+        sum(one.facts["calls"] for one in examples),
+        sum((Counter(dict(one.n_by_line)) for one in examples), Counter[SourceLine]()),
+        "query" if facts["shape"] in ("statement", "operation") else "call",
     )
-    detail = (
-        f"These {'queries' if is_query else 'calls'} take {roughly(wait_ns)}"
-        f" in a {unit} of {roughly(facts['request_ns'])}."
-    )
-    evidence = {"requests": total.n_cases, "all_calls": total.n_spans}
-    details: tuple[str, ...] = (detail,) if facts["worst_cost_ns"] else ()
-    n_by_line = sum((Counter(dict(one.n_by_line)) for one in examples), Counter[SourceLine]())
-    if n_by_line and facts.keys() & {"orm", "loop"}:  # its frames give each line's count
-        n = n_by_line.total() if all(one.n_by_line for one in examples) else n_calls
-        maker = "a loop" if len(examples) * len(n_by_line) > 1 else "one line"
-        verb = "makes"
-        if n < CALLS.default <= n_calls:  # no line has enough of them to be a finding by itself
-            n, maker, verb = n_calls, "several lines", "make"
-        message = f"{name_place(total)}: {maker} {verb} {plural(n, noun)} in one {unit}"
-        message += f"{', such as' if len(examples) > 1 else ':'} {facts['call']}"
-        if few:
-            n_equal = facts["calls"] - facts["distinct_calls"]
-            details += (f"{n_equal:,} of them are exact duplicates.",)
-    if sources := facts.get("other_sources"):
-        details += (f"Some of them are made at {', '.join(sources)}.",)
-    if outer := _find_caller(total):
-        details = (
-            f"The {'queries' if is_query else 'calls'} are made at {total.source}.",
-            *details,
-        )
-    if (loop := facts.get("loop")) and loop != str(outer or total.source):
-        details = (f"The loop is at {loop}.", *details)
+    if has_frames := bool(request.n_by_line and facts.keys() & {"orm", "loop"}):
+        message, n_named = _word_by_lines(total, request)
+    else:
+        message, n_named = _word_by_route(total, request, more), request.n_calls
+    counts = ((line, plural(n, request.noun)) for line, n in request.n_by_line.items())
+    labels: list[tuple[str | SourceLine, str]] = [
+        *counts,
+        (name_loop(facts), "the loop"),
+        *label_loops(total),
+    ]
     finding = total.finding(
         CODES,
         "pattern.n_plus_one",
         message,
-        evidence,
-        details=details,
+        {"requests": total.n_cases, "all_calls": total.n_spans},
+        details=tuple(_list_details(total, request, has_frames=has_frames)),
         advice=advise_loop(total),
-        frames=(
-            *(f for line, n in n_by_line.items() for f in label_place(line, plural(n, noun))),
-            *label_place(loop, "the loop"),
-        ),
-        brief=f"{facts['operation']} makes {plural(n_calls, noun)}",
+        frames=tuple(frame for line, label in labels for frame in label_place(line, label)),
+        brief=f"{facts['operation']} makes {plural(request.n_calls, request.noun)}",
+        impact=_weigh_loop(total, request, n_named),
         is_of_worst_case=True,
     )
-    return replace(finding, source=outer) if outer else finding
+    return replace(finding, source=find_caller(total) or finding.source)
+
+
+def _weigh_loop(total: Total, request: _Request, n_calls: int) -> Impact:
+    facts = total.worst.facts
+    is_cached = "is_probed_cache" in facts
+    # A few equal reads, as of a setting, are what a cache is for.
+    is_cheap = is_cached and has_few_values(total) and facts["calls"] < _CACHED_READS
+    # A few lines that each look up a row of one table are no loop.
+    is_scattered = "orm" in facts and "loop" not in facts and "relation" not in facts
+    is_scattered &= 0 < request.n_by_line.total() < CALLS.default <= n_calls < MANY.default
+    harm = Harm.MINOR if is_cheap or is_scattered else None
+    return Impact(harm, n_repeats=n_calls, is_cached=is_cached)
+
+
+def _word_by_route(total: Total, request: _Request, more: str) -> str:
+    facts, unit = total.worst.facts, name_unit(total)
+    few = f", only {facts['distinct_calls']:,} distinct" if _repeats_itself(total, request) else ""
+    return (
+        f"{plural(request.n_calls, request.noun)} in one {unit}{few}: "
+        f"{name_place(total)} repeats {facts['call']}{more and f' (and {more})'}"
+        f"{describe_cost(total, unit) if total.n_cases > 1 else ''}"
+    )
+
+
+def _word_by_lines(total: Total, request: _Request) -> tuple[str, int]:
+    """Return the message and its number of calls. The frames give each line's count."""
+    examples, n_calls, n_by_line, noun = request
+    n = n_by_line.total() if all(one.n_by_line for one in examples) else n_calls
+    maker = "a loop makes" if len(examples) * len(n_by_line) > 1 else "one line makes"
+    if n < CALLS.default <= n_calls:  # no line has enough of them to be a finding by itself
+        n, maker = n_calls, "several lines make"
+    message = f"{name_place(total)}: {maker} {plural(n, noun)} in one {name_unit(total)}"
+    return f"{message}{', such as' if len(examples) > 1 else ':'} {total.worst.facts['call']}", n
+
+
+def _repeats_itself(total: Total, request: _Request) -> bool:
+    return has_few_values(total) and len(request.examples) == 1
+
+
+def _list_details(total: Total, request: _Request, *, has_frames: bool) -> Iterator[str]:
+    facts, nouns = total.worst.facts, "queries" if request.noun == "query" else "calls"
+    outer, loop = find_caller(total), name_loop(facts)
+    if loop and loop != str(outer or total.source):
+        yield f"The loop is at {loop}."
+    if outer:
+        yield f"The {nouns} are made at {total.source}."
+    if facts["worst_cost_ns"]:
+        whole_ns = facts["request_ns"]
+        wait_ns = min(sum(one.facts["worst_cost_ns"] for one in request.examples), whole_ns)
+        whole = f"{name_unit(total)} of {roughly(whole_ns)}"
+        yield f"These {nouns} take {roughly(wait_ns)} in a {whole}."
+    if has_frames and _repeats_itself(total, request):
+        yield f"{facts['calls'] - facts['distinct_calls']:,} of them are exact duplicates."
+    if sources := facts.get("other_sources"):
+        yield f"Some of them are made at {', '.join(sources)}."
 
 
 RULE: Final = Rule({"loops": Across("loops", search_loops)}, list_loops, THRESHOLDS)

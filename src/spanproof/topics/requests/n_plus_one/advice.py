@@ -5,14 +5,24 @@ from __future__ import annotations
 import re
 from enum import Enum, auto
 from itertools import islice
-from typing import Final
+from typing import Any, Final
 
 from spanproof.rules.tallies import Total
 from spanproof.topics.requests.n_plus_one.backrefs import advise_configuring
 from spanproof.topics.requests.n_plus_one.limits import CALLS
+from spanproof.topics.requests.n_plus_one.lookups import (
+    advise_lookup,
+    advise_refresh,
+    is_lookup,
+    write_batch,
+)
 from spanproof.topics.requests.n_plus_one.node_advice import advise_in_node
 from spanproof.topics.requests.n_plus_one.rewrites import EXPIRED
+from spanproof.topics.requests.n_plus_one.widgets import advise_widgets
 
+OR_LOADER: Final = (
+    "; or use a DataLoader in the resolver, which loads only if the field is asked for"
+)
 _FIXES_MAX: Final = 3
 _READ_PREFETCHED: Final = (
     ", and read that attribute here, since filter() and order_by() bypass any prefetch"
@@ -85,6 +95,8 @@ class _Remedy(Enum):
     ONE_CALL = auto()  # they are other calls without a statement
     LOAD_BEFORE = auto()  # their origin is known, and no eager load fits it
     IN_NODE = auto()  # the probe of Node.js has seen which ORM makes them, if any
+    LOADER = auto()  # GraphQL calls a resolver for each item, so the program has no loop
+    BY_KEY = auto()  # the probe has seen for which column SQLAlchemy is asked
     MOVE_OUT = auto()  # an ORM selects rows that are no relation
     BY_STATEMENT = auto()  # the kind of the statement decides
 
@@ -130,10 +142,18 @@ def advise_loop(lead: Total, *others: Total) -> str:
     loop = [lead, *others]
     writes = (series for series in loop if series.worst.facts.get("query_kind") in _WRITES)
     write = next(writes, lead)
-    if any(series.worst.facts.get("fix") == "expire_on_commit=False" for series in loop):
+    reads = [series.worst.facts for series in loop if is_lookup(series.worst.facts)]
+    if "admin" in lead.worst.facts:
+        advice = advise_widgets(loop)
+    elif refresh := next((facts for facts in reads if facts["lookup"] == "refresh"), None):
+        advice = advise_refresh(refresh, loop)
+    elif any(series.worst.facts.get("fix") == "expire_on_commit=False" for series in loop):
         advice = EXPIRED  # which also loads their relations again
     elif _is_lazy_load(lead):
-        advice = _advise_eager_loading(loop)
+        advice = _advise_eager_loading(loop) + (OR_LOADER if _is_in_resolver(lead) else "")
+    elif _choose_remedy(lead) is _Remedy.BY_KEY:
+        each = (_advise_series(one) for one in loop if _choose_remedy(one) is _Remedy.BY_KEY)
+        advice = "; then ".join(islice(dict.fromkeys(each), _FIXES_MAX))
     elif _choose_remedy(lead) is _Remedy.MOVE_OUT and _choose_cache(lead) is _Cache.NO_USE:
         return _advise_series(write)  # the advice for a write is more specific than that
     else:
@@ -141,9 +161,16 @@ def advise_loop(lead: Total, *others: Total) -> str:
     return advice if write is lead else f"{advice}; then {_advise_series(write)}"
 
 
+def _is_in_resolver(series: Total) -> bool:
+    """Node's ORMs have their own words for that."""
+    return "in_graphql" in series.worst.facts and series.language != "nodejs"
+
+
 def _choose_remedy(series: Total) -> _Remedy:
     facts = series.worst.facts
     kind = facts.get("query_kind", "")
+    if _is_in_resolver(series) and not facts.get("is_internal"):
+        return _Remedy.LOADER
     if facts.get("at_once"):
         return _Remedy.LIST_ENDPOINT
     if facts.get("is_internal"):
@@ -156,6 +183,8 @@ def _choose_remedy(series: Total) -> _Remedy:
         return _Remedy.LOAD_BEFORE
     if series.language == "nodejs" and facts.keys() & {"orm", "has_no_orm"}:
         return _Remedy.IN_NODE
+    if is_lookup(facts):
+        return _Remedy.BY_KEY
     if kind == "select" and facts.get("orm") in _BY_ORM:
         return _Remedy.MOVE_OUT
     return _Remedy.BY_STATEMENT
@@ -169,6 +198,8 @@ def _choose_cache(series: Total) -> _Cache:
         return _Cache.NO_USE
     if facts["distinct_calls"] == 1:
         return _Cache.RUN_ONCE
+    if _choose_remedy(series) in (_Remedy.LOADER, _Remedy.BY_KEY):
+        return _Cache.NO_USE  # these ask only once for each key
     if _choose_remedy(series) is _Remedy.MOVE_OUT:
         leaves_loop = facts["distinct_calls"] >= CALLS.default
         return _Cache.NO_USE if leaves_loop else _Cache.ALONE
@@ -191,12 +222,32 @@ def _write_remedy(series: Total) -> str:
     orm, kind = facts.get("orm", ""), facts.get("query_kind", "")
     if remedy is _Remedy.IN_NODE:
         return advise_in_node(orm, kind, is_in_graphql="in_graphql" in facts) or _GENERAL[kind]
+    if remedy is _Remedy.LOADER:
+        return _advise_loader(facts)
+    if remedy is _Remedy.BY_KEY:
+        return advise_lookup(facts)
     if remedy is not _Remedy.BY_STATEMENT:
         return _REMEDIES[remedy]
     if for_orm := _BY_ORM.get(orm, {}).get(kind):
         return for_orm
     examples = "" if "loop" in facts else _BY_LANGUAGE.get(kind, {}).get(series.language, "")
     return f"{_GENERAL[kind]}: {examples}" if examples else _GENERAL[kind]
+
+
+def _advise_loader(facts: dict[str, Any]) -> str:
+    kind = facts.get("query_kind", "")
+    if kind in _WRITES:
+        return _GENERAL[kind]
+    if is_lookup(facts):
+        how = write_batch(facts)
+    elif kind in ("count", "aggregate"):
+        how = "one GROUP BY"
+    else:
+        how = "one IN (…)" if kind else "one call"
+    return (
+        "the resolver runs once for each item: let a DataLoader collect the keys, "
+        f"and load them all with {how}"
+    )
 
 
 def _is_lazy_load(total: Total) -> bool:

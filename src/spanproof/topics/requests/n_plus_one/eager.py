@@ -20,12 +20,16 @@ _WITHOUT_JOINS: Final = frozenset({
 
 
 class EagerLoad(NamedTuple):
-    """`n_saved` is of the worst request. The `joined` paths need no query of their own."""
+    """It adds `n_added` queries to the worst request, and saves `n_saved` more than that.
+
+    The `joined` paths need no query of their own.
+    """
 
     calls: tuple[Call, ...]
     imports: tuple[tuple[str, str], ...]
     joined: frozenset[Names]
     n_saved: int
+    n_added: int
 
 
 def can_join(traits: Collection[str]) -> bool:
@@ -40,10 +44,10 @@ def plan_eager_load(usage: Usage) -> EagerLoad:
     lazy = {name_path(path) for path in starts if not path[-1].is_eager}
     separate = {name_path(path) for path in starts if any(step.kind != "join" for step in path)}
     joined = steps.keys() - separate if can_join(usage.traits) else set()
-    n_saved = sum(n for demand, n in case.loads.items() if demand.kind == "plain")
-    n_saved -= case.n_runs * sum(case.n_tables.get(names, 1) for names in lazy - joined)
+    n_added = case.n_runs * sum(case.n_tables.get(names, 1) for names in lazy - joined)
+    n_saved = sum(n for demand, n in case.loads.items() if demand.kind == "plain") - n_added
     if case.origin.orm == "sqlalchemy":
-        return EagerLoad(*_write_options(steps, lazy), frozenset(), n_saved)
+        return EagerLoad(*_write_options(steps, lazy), frozenset(), n_saved, n_added)
     joins = {
         tuple(steps[names[: n + 1]].query_name for n in range(len(names)))
         for names in joined & lazy
@@ -55,7 +59,7 @@ def plan_eager_load(usage: Usage) -> EagerLoad:
         for method, own in (("select_related", joins), ("prefetch_related", lazy - joined))
         if own
     )
-    return EagerLoad(tuple(calls), (), frozenset(joined), n_saved)
+    return EagerLoad(tuple(calls), (), frozenset(joined), n_saved, n_added)
 
 
 def _write_options(

@@ -1,6 +1,7 @@
 """How each ORM of Node does in one query what a loop does row by row.
 
-tests/probe/node/orms applies each of these, in the ORM's oldest supported and newest release.
+tests/probe/node/orms applies each of these. For an ORM with hooks of its own in the probe, it does
+so in the oldest supported and the newest release.
 """
 
 from __future__ import annotations
@@ -64,10 +65,32 @@ _WORDS: Final = {
         "update": "update(…)",
         "delete": "delete()",
     },
+    # These lack the kinds for which the ORM has no way that works on every database.
+    "objection": {
+        "relation": "withGraphFetched(…)",
+        "keys": "whereIn(…, ids)",
+        "update": "patch(…)",
+        "delete": "delete()",
+    },
+    "bookshelf": {"relation": "withRelated: […]", "keys": 'where(…, "in", ids)'},
+    "lucid": {
+        "relation": "preload(…)",
+        "keys": "whereIn(…, ids)",
+        "insert": "db.table(…).multiInsert(rows)",  # createMany() inserts row by row
+        "update": "update(…)",
+        "delete": "delete()",
+    },
+    "mikro-orm": {
+        "relation": "populate: […]",
+        "keys": "{ $in: ids }",
+        "insert": "insertMany(…)",
+        "update": "nativeUpdate(…)",
+        "delete": "nativeDelete(…)",
+    },
 }
 _SKIPPED: Final = {  # by a write of many rows
     "typeorm": "; this skips the cascades of save() and remove()",
-    "sequelize": "; this skips the hooks of each row",
+    **dict.fromkeys(("sequelize", "lucid", "mikro-orm"), "; this skips the hooks of each row"),
 }
 
 
@@ -79,7 +102,7 @@ def advise_in_node(orm: str, kind: str, *, is_in_graphql: bool) -> str:
         return (
             f"load all rows at once, with {keys}; in a resolver, let a DataLoader collect the ids"
         )
-    if not words or kind not in _SENTENCES:
+    if ("relation" if kind == "select" else kind) not in words:
         return ""
     return _SENTENCES[kind].format(**words) + _SKIPPED.get(orm, "") * (
         kind not in ("select", "count")

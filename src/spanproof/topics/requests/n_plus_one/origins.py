@@ -14,6 +14,7 @@ from spanproof.findings.fixes import Edit, Fix
 from spanproof.findings.frames import CodeFrame, label_place
 from spanproof.findings.spans import SourceLine
 from spanproof.findings.templates import Sums, Template
+from spanproof.topics.requests.n_plus_one.advice import OR_LOADER
 from spanproof.topics.requests.n_plus_one.backrefs import (
     CONFIGURE,
     CONFIGURE_IMPORT,
@@ -23,6 +24,7 @@ from spanproof.topics.requests.n_plus_one.backrefs import (
 )
 from spanproof.topics.requests.n_plus_one.demands import Case, Demand, Usage, Use, name_path
 from spanproof.topics.requests.n_plus_one.eager import EagerLoad, plan_eager_load
+from spanproof.topics.requests.n_plus_one.limits import CALLS
 from spanproof.topics.requests.n_plus_one.rewrites import Rewrite, advise_rewrite, shorten_path
 from spanproof.topics.requests.wording import join_route_names
 
@@ -40,6 +42,7 @@ class _Obstacle(Enum):
     SEVERAL_MODELS = auto()
     STREAMED = auto()
     LAZYLOAD = auto()
+    SAVES_LITTLE = auto()
 
 
 _CAVEATS: Final = {
@@ -56,6 +59,9 @@ _CAVEATS: Final = {
     _Obstacle.SEVERAL_MODELS: "but only where it selects {model}",
     _Obstacle.STREAMED: "and give iterator() a chunk_size, which a prefetch needs",
     _Obstacle.LAZYLOAD: "in place of any lazyload() of these relationships",
+    _Obstacle.SAVES_LITTLE: (
+        "but only for this route, since it saves less than it may cost the other callers"
+    ),
 }
 
 
@@ -63,6 +69,10 @@ def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use], unit: str
     """`loop` is the finding of the origin's series. `uses` has the routes that run each line."""
     own = [use for use in uses if use.site == usage.worst.place.site.key]
     usage = usage._replace(traits=usage.traits.union(*(use.traits for use in own)))
+    routes = [*dict.fromkeys([usage.worst.route, *(s.evidence["operation"] for s in loop.series)])]
+    sharing = sorted({use.route for use in own} - {*routes})
+    if sharing or _is_in_helper(usage.worst):
+        usage = usage._replace(traits=usage.traits | {"shared"})
     case, eager = usage.worst, plan_eager_load(usage)
     others = sorted(demand for demand in usage.demands if demand.kind != "plain")
     rewrites = {demand: advise_rewrite(demand, usage, eager.joined) for demand in others}
@@ -73,10 +83,10 @@ def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use], unit: str
     if first := advise_configuring(list_backrefs(usage), is_early=is_built_early(usage)):
         steps.insert(0, first)
     advice = "; then ".join(dict.fromkeys([*steps, *(one.advice for one in rewrites.values())]))
+    if "in_graphql" in loop.evidence:
+        advice += OR_LOADER
     codes = [str(call)[1:] for call in eager.calls] or [one.code for one in rewrites.values()]
     facts = {"fix": ".".join(dict.fromkeys(codes))}
-    routes = [*dict.fromkeys([case.route, *(one.evidence["operation"] for one in loop.series)])]
-    sharing = sorted({use.route for use in own} - {*routes})
     message, remarks = (
         _write_message(case),
         (*_offer_fetch_mode(usage, fix), *_describe_cost(loop, unit)),
@@ -97,6 +107,13 @@ def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use], unit: str
         },
         series=tuple(replace(s, advice=advice, evidence=s.evidence | facts) for s in loop.series),
     )  # fmt: skip
+
+
+def _is_in_helper(case: Case) -> bool:
+    """Whether the program calls the function of the place by its name, as others may do."""
+    sites = case.origin.sites
+    later = sites[sites.index(case.place.site) + 1 :]
+    return any(site.kind in ("caller", "result") and not site.is_installed for site in later)
 
 
 def _is_superseded(usage: Usage) -> bool:
@@ -176,7 +193,11 @@ def _find_obstacle(usage: Usage, eager: EagerLoad) -> _Obstacle | None:
     is_streamed = not traits.isdisjoint(("streamed", "aiterator"))
     if is_streamed and any(call.method == "prefetch_related" for call in eager.calls):
         return _Obstacle.STREAMED
-    return _Obstacle.LAZYLOAD if "lazyload" in traits else None
+    if "lazyload" in traits:
+        return _Obstacle.LAZYLOAD
+    # One prefetch for a test's two rows saves little too, but more with real data.
+    saves_little = eager.n_added > 1 and eager.n_saved < min(eager.n_added + 1, CALLS.default)
+    return _Obstacle.SAVES_LITTLE if saves_little and "shared" in traits else None
 
 
 def _find_other_use(usage: Usage) -> _Obstacle | None:
@@ -200,6 +221,11 @@ def _advise_eager_load(usage: Usage, eager: EagerLoad) -> str:
     if site.kind == "form":
         field = f'self.fields["{site.target}"].queryset'
         advice = f"in the form's __init__, set {field} = {field}{code}"
+    elif site.kind == "rows":
+        advice = (
+            f"in formfield_for_dbfield() of {site.function or 'its ModelAdmin'}, set "
+            f'field.queryset = field.queryset{code} on the field for "{site.target}"'
+        )
     elif site.kind == "filter":
         advice = (
             f'give the filter "{site.target}" a RelatedFieldListFilter whose field_choices() reads '
@@ -214,6 +240,8 @@ def _advise_eager_load(usage: Usage, eager: EagerLoad) -> str:
             f"build the query here, and add {code}; {helper.function} "
             f"({shorten_path(helper.path)}:{helper.line}) may serve other models too"
         )
+    elif position and (site.has_twin or site.is_one_exit):
+        advice = f"add {code} to that query, and to those that other branches return"
     elif position:
         advice = f"add {code} to that query"
     else:

@@ -53,20 +53,39 @@ def choose_place(origin: Origin) -> Place | None:
     sites = [site for site in origin.sites if site.path]
     if origin.orm == "django":
         sites = [*takewhile(lambda site: site.method not in _COMBINING, sites)]
-    exact = _choose_call(origin, sites)
+    exact = _choose_for_all_exits(origin, sites)
     if exact and not exact.site.is_installed:
         return exact
     own = [site for site in sites if not site.is_installed]
     for site in reversed(own):
         if site.kind in _CLASSES:
-            place = Place(site, "", _name_origin(origin, site))
-            if site.is_for_model and site.function and site.kind in ("view", "admin"):
-                return place._replace(position="view" if site.kind == "view" else "admin")
-            return place
+            return _place_in_class(origin, site, own)
     if not own:
         return exact
     site = next((one for one in own if one.is_for_model), own[0])
     return Place(site, "", _name_origin(origin, site), None if site.kind == "call" else sites[0])
+
+
+def _place_in_class(origin: Origin, site: Site, sites: list[Site]) -> Place:
+    place = Place(site, "", _name_origin(origin, site))
+    if rows := next((one for one in sites if one.kind == "rows"), None):
+        return place._replace(site=rows)
+    if site.is_for_model and site.function and site.kind in ("view", "admin"):
+        return place._replace(position="view" if site.kind == "view" else "admin")
+    return place
+
+
+def _choose_for_all_exits(origin: Origin, sites: list[Site]) -> Place | None:
+    """If each role leaves by another return, the place is above them.
+
+    It keeps the name of the later call, by which a stored finding is known.
+    """
+    last = _choose_call(origin, sites)
+    if last and last.site.is_one_exit:
+        shared = _choose_call(origin, [site for site in sites if not site.is_one_exit])
+        if shared and shared.site.function == last.site.function:
+            return shared._replace(name=last.name)
+    return last
 
 
 def _choose_call(origin: Origin, sites: list[Site]) -> Place | None:

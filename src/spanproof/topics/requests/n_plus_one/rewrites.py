@@ -43,12 +43,7 @@ def advise_rewrite(demand: Demand, usage: Usage, joined: frozenset[Names]) -> Re
         code = f"options({way}undefer({step.owner}.{step.name}))"
         return Rewrite(code, f"add .{code}, in place of any defer() of that column")
     if demand.kind == "values":
-        code, method = f'prefetch_related("{lookup}")', demand.methods[-1]
-        instead = "a second all()" if method == "all" else f"{method}()"
-        advice = (
-            f"add .{code}; then use {step.name}.all() {there}, since {instead} ignores a prefetch"
-        )
-        return Rewrite(code, advice, 1)
+        return _advise_all(demand, usage, lookup, there)
     if demand.kind == "filtered":
         return _advise_prefetch(demand, lookup, _name_result("chosen", demand, usage), there)
     name, annotation = _write_annotation(demand, usage)
@@ -66,6 +61,16 @@ def advise_rewrite(demand: Demand, usage: Usage, joined: frozenset[Names]) -> Re
     code = annotation + f".order_by({order})" * bool(order)
     why = " (Count drops the model's own order)" * bool(order)
     return Rewrite(code, f"add .{code}{why}{use}")
+
+
+def _advise_all(demand: Demand, usage: Usage, lookup: str, there: str) -> Rewrite:
+    name = demand.path[-1].name
+    code, method = f'prefetch_related("{lookup}")', demand.methods[-1]
+    instead = "a second all()" if method == "all" else f"{method}()"
+    use = f"use {name}.all() {there}, since {instead} ignores"
+    if any(f"{trait}__".startswith(f"prefetched:{lookup}__") for trait in usage.traits):
+        return Rewrite(f"{name}.all()", f"{use} the prefetch")
+    return Rewrite(code, f"add .{code}; then {use} a prefetch", 1)
 
 
 def _joins_to_count(demand: Demand, usage: Usage) -> bool:

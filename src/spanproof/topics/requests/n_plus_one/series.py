@@ -13,6 +13,7 @@ from spanproof.arrays import Int64, Mask
 from spanproof.calls import statements
 from spanproof.calls.keys import Basis, Keys, find_keys
 from spanproof.calls.outgoing import LONG_POLL_NS, group_calls
+from spanproof.calls.pages import vary_like_pages
 from spanproof.calls.pauses import have_origins, measure_pauses
 from spanproof.calls.prepared import FETCHES
 from spanproof.calls.requests import Requests
@@ -33,8 +34,9 @@ from spanproof.topics.requests.n_plus_one.limits import (
     TIME,
 )
 from spanproof.topics.requests.n_plus_one.operations import find_operations
-from spanproof.vocabulary.thresholds import MS, Thresholds
+from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
+_FROM_ONE_LINE: Final = Threshold("from-one-line", 5, "queries at once; it follows the others")
 _MANY_MAX: Final = 30
 _HTTP_AT_ONCE: Final = 24
 _MANY_IN_REVISION_1: Final = 30
@@ -69,6 +71,8 @@ def find_series(part: Recording) -> tuple[Groups, Keys]:
 
 
 def _raise_many(limits: Thresholds) -> Thresholds:
+    """Whoever sets the number of fast calls also sets it for those at once from one line."""
+    limits = limits.with_default(_FROM_ONE_LINE, limits.with_default(MANY, limits[CALLS])[MANY])
     return limits.with_default(MANY, min(max(limits[CALLS], MANY.default), _MANY_MAX))
 
 
@@ -78,12 +82,20 @@ def find_revisions(requests: Requests, series: Groups, keys: Keys, limits: Thres
     Revision 1 needs 30 fast calls, unless another number is set, and counts none that overlap.
     It takes every statement with a list or an offset for a batch. Revision 2 does so with every
     insert of several rows. Revision 3 knows neither operations nor HTTP calls at once, and sees
-    a borrowed statement only as often and as long as it is prepared.
+    a borrowed statement only as often and as long as it is prepared. Revision 4 needs 10
+    queries at once even from one line, and knows pages only by their text.
     """
     current, prepared = _raise_many(limits), requests.attributes.prepared
     in_turn = _are_many_or_slow(requests, series, _count_in_turn(requests, series), current)
     is_new = (keys.basis == Basis.NONE) | ~requests.is_call[series.first]
     is_new |= (keys.basis == Basis.URL) & ~in_turn
+    is_newest = _are_at_once_from_one_line(requests, series, keys, current)
+    if is_newest.any():
+        is_newest &= ~_are_long_anywhere(requests, series, keys, current)
+    is_probed = requests.attributes.placeholder_hashes.present[series.first]
+    is_newest[is_probed] |= _test_statements(
+        requests, series, keys, is_probed, statements.are_pages
+    )
     n_prepared = series.sum(prepared.preparing_ns[series.rows] > 0)
     is_new |= prepared.borrows[series.first] & (n_prepared < current[MANY])
     limits = limits.with_default(MANY, _MANY_IN_REVISION_1)
@@ -92,7 +104,8 @@ def find_revisions(requests: Requests, series: Groups, keys: Keys, limits: Thres
     was_batch = statement.matches(lambda text: re.search(_BATCH_IN_REVISION_1, text))
     first = np.where(_are_many_or_slow(requests, series, n_in_turn, limits) & ~was_batch, 1, 2)
     has_rows = keys.text.only(keys.basis == Basis.STATEMENT).matches(statements.has_rows)
-    return np.select([is_new, has_rows | _are_marked_as_batches(requests, series)], [4, 3], first)
+    has_rows |= _are_marked_as_batches(requests, series)
+    return np.select([is_newest, is_new, has_rows], [5, 4, 3], first)
 
 
 def _are_many_or_slow(
@@ -109,6 +122,35 @@ def _are_many_or_slow(
 
 
 def _are_long(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Mask:
+    arguments = requests, series, keys, limits
+    return _are_long_anywhere(*arguments) | _are_at_once_from_one_line(*arguments)
+
+
+def _are_at_once_from_one_line(
+    requests: Requests, series: Groups, keys: Keys, limits: Thresholds
+) -> Mask:
+    """One line starts queries together, to one database, and most of them are for another item.
+
+    Only a probe shows this. Queries that a library makes by itself have no line, and count as one.
+    """
+    attributes = requests.attributes
+    chosen = attributes.values_hash.present[series.first]
+    chosen = keys.text.only(chosen).matches(statements.is_for_one_item)
+    if not chosen.any():
+        return chosen
+    own = series.keep(chosen)
+    line = attributes.source_file.codes[own.rows], attributes.source_line[own.rows]
+    lines = requests.by_start(
+        Groups.by(own.rows, own.number, *line, *attributes.identify_databases(own.rows))
+    )
+    is_loop = lines.sizes >= limits[_FROM_ONE_LINE]
+    is_loop &= 2 * lines.count_distinct(attributes.values_hash.codes[lines.rows]) > lines.sizes
+    is_loop &= requests.cover(lines)[1] < lines.sizes  # some overlap
+    return series.sum(mask_of(lines.first[is_loop], len(requests))[series.rows]) > 0
+
+
+def _are_long_anywhere(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Mask:
+    """Whichever lines make their calls."""
     chosen = _are_many_or_slow(requests, series, _count_in_turn(requests, series), limits)
     # Some queries at once may go to as many shards. Those for one item each do not.
     queries = ~chosen & (keys.basis >= Basis.OPERATION) & (series.sizes >= limits[MANY])
@@ -154,7 +196,9 @@ def _are_per_item(requests: Requests, series: Groups, keys: Keys, limits: Thresh
     chosen &= ~text.only(basis >= Basis.OPERATION).matches(statements.is_bookkeeping)
     chosen &= ~are_bookkeeping(requests, series.first, text.only(basis == Basis.STATEMENT))
     doubtful = text.only(chosen & (basis == Basis.STATEMENT)).matches(statements.may_be_bulk)
-    chosen[doubtful] = ~_test_statements(requests, series, keys, doubtful, _are_batches_or_pages)
+    chosen[doubtful] = ~_test_statements(requests, series, keys, doubtful, statements.are_batches)
+    doubtful &= chosen
+    chosen[doubtful] = ~_are_pages(requests, series, keys, doubtful, limits)
     if (http := chosen & (basis == Basis.URL)).any():
         calls = series.keep(http)
         n_paths = calls.count_distinct(attributes.read_paths(calls.rows).codes)
@@ -179,8 +223,19 @@ def _is_bulk(operation: str) -> bool:
     return bool(re.search(_BULK, re.split("[/.]", operation.partition(" ")[0])[-1]))
 
 
-def _are_batches_or_pages(shape: str, texts: Sequence[str]) -> bool:
-    return statements.are_batches(shape, texts) or statements.are_pages(shape, texts)
+def _are_pages(
+    requests: Requests, series: Groups, keys: Keys, chosen: Mask, limits: Thresholds
+) -> Mask:
+    """For the chosen series. What a probe saw vary counts for more than their text."""
+    attributes, own = requests.attributes, series.keep(chosen)
+    are_pages = _test_statements(requests, series, keys, chosen, statements.are_pages)
+    for nth in rows_where(attributes.placeholder_hashes.present[own.first]).tolist():
+        rows = own.members(nth)
+        columns = attributes.statement, attributes.placeholder_hashes
+        calls = zip(*(column.take(rows).to_list() for column in columns), strict=True)
+        answer = vary_like_pages(calls, attributes.returned_rows[rows].max(), limits[CALLS])
+        are_pages[nth] = are_pages[nth] if answer is None else answer
+    return are_pages
 
 
 def _test_statements(

@@ -17,7 +17,7 @@ Arrays have one of four indices, which their comments name. A *row* is a span of
 `Groups.rows`, which lists the calls of all groups, each group in the order of their starts. By
 place, `Groups.number` is the group of a call, and `Groups.position` is 0 for its first call.
 
-`tally_loops` is the entry. `_tally_shares` has the steps, and `_describe_share` the facts.
+`tally_loops` is the entry. `_tally_shares` has the steps, and `facts.py` the facts.
 """
 
 from __future__ import annotations
@@ -30,25 +30,34 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Float64, Int32, Mask
-from spanproof.calls import released, statements
+from spanproof.calls import released
 from spanproof.calls.costs import are_on_critical_path
-from spanproof.calls.keys import REDACTED_ID, Basis, Keys
-from spanproof.calls.operation import SENTENCE_ROOM, Operation
+from spanproof.calls.keys import Basis, Keys
+from spanproof.calls.operation import Operation
 from spanproof.calls.requests import Requests
 from spanproof.calls.routes import name_requests
-from spanproof.calls.tables import read_query
 from spanproof.calls.timeline import Timeline
 from spanproof.findings import ROWS_MAX
 from spanproof.recording import Recording
 from spanproof.rules.tallies import Example, Tally, find_worst, merge_tallies, tally
 from spanproof.table.grouping import Groups, number_keys, rows_where
 from spanproof.table.texts import Texts
-from spanproof.topics.requests.n_plus_one.advice import classify_statement
 from spanproof.topics.requests.n_plus_one.demands import Usage, Use
+from spanproof.topics.requests.n_plus_one.facts import (
+    Line,
+    choose_lines,
+    classify_call,
+    describe_repeats,
+    name_call,
+    read_code,
+)
 from spanproof.topics.requests.n_plus_one.limits import CALLS, IN_TESTS
+from spanproof.topics.requests.n_plus_one.lookups import describe_lookup
+from spanproof.topics.requests.n_plus_one.rounds import describe_nesting
 from spanproof.topics.requests.n_plus_one.series import find_revisions, find_series
+from spanproof.topics.requests.n_plus_one.widgets import describe_widgets
+from spanproof.topics.requests.wording import name_loops
 
-_LINES_MAX: Final = 4  # source lines that a share names
 _SHARE_MIN: Final = 3  # calls of a series that give their origin a finding
 
 
@@ -91,13 +100,6 @@ class _Shares(NamedTuple):
         """Return its key, as identities have it."""
         key, relation = self.keys.spell(share), self.relation[share]
         return f"{key} for {relation}" if relation else key
-
-
-class _Line(NamedTuple):
-    """The calls of a share that one source line makes."""
-
-    first_call: Operation
-    n_calls: int
 
 
 def tally_loops(part: Recording) -> Loops:
@@ -292,9 +294,13 @@ def _pair_overlapping(requests: Requests, calls: Groups) -> tuple[Int32, Int32]:
         Q     ━━━━━            P, which ends last. That is enough to connect all three.
         R        ━━━━━━━━      The result is [Q, R], [P, P].
 
-    A share lasts from the start of its first call to the start of its last.
+    A share lasts from the start of its first call to the start of its last. If all are started at
+    once, the next step of the first item begins only afterwards, but before the others have ended.
     """
     start, end = requests.start[calls.first], requests.start[calls.last]  # by share
+    # Only a probe's clock is exact enough for that. Others round a start down to a millisecond.
+    is_exact = requests.attributes.identify_connections(calls.first) >= 0
+    end = np.where(is_exact, calls.max(requests.end[calls.rows]), end)
     # Here the shares are the members of groups, one group for each request, sorted by start.
     by_request = Groups.by(np.arange(len(calls)), requests.entry[calls.first])
     by_request = Timeline(start, end, requests.tiebreak[calls.first]).by_start(by_request)
@@ -310,21 +316,31 @@ def _pair_overlapping(requests: Requests, calls: Groups) -> tuple[Int32, Int32]:
 def _describe_share(requests: Requests, shares: _Shares, share: int) -> Example:
     """Return a share as the example of its total. Only the worst case of each is described."""
     calls, request = shares.calls.members(share), Operation(requests, shares.request[share])
-    lines = _choose_lines(requests, calls)
-    call = lines[0].first_call
+    lines = choose_lines(requests, calls)
+    call = lines[0].example
     top, subject = _name_as_released(requests, int(shares.first_of_series[share]), request.row)
+    facts, route = _collect_facts(requests, shares, share, lines), shares.route.at(share)
+    loops = name_loops(request.service, route, facts.get("in_loops", ()))
     return Example(
         key=(request.service, shares.spell_key(share)),
         rows=[top, *calls[:ROWS_MAX]],  # the spans that the finding shows
-        culprit=1,  # an index into those: the first call is to blame
-        facts=_collect_facts(requests, shares, share, lines),
+        culprit=1 + _find_culprit(requests, calls[:ROWS_MAX], call.row),  # an index into those
+        facts=facts,
         subject=subject,
-        route=shares.route.at(share),
+        route=route,
         source=call.source,
-        operations=frozenset({call.in_route}),  # by which other rules can name it as their cause
+        operations=frozenset(
+            {call.in_route, *loops}
+        ),  # by which other rules name it as their cause
         part=shares.origin[share],  # totals that differ only in this stay apart
-        n_by_line=tuple((first_call.source, n) for first_call, n in lines if first_call.source),
+        n_by_line=tuple((example.source, n) for example, n in lines if example.source),
     )
+
+
+def _find_culprit(requests: Requests, calls: Int32, example: int) -> int:
+    """Return the index of the first call with the example's callers, which the finding shows."""
+    number = requests.attributes.number_stacks
+    return int((number(calls) == number(np.array([example]))).argmax())
 
 
 def _name_as_released(requests: Requests, first: int, request: int) -> tuple[int, tuple[str, ...]]:
@@ -341,159 +357,31 @@ def _name_as_released(requests: Requests, first: int, request: int) -> tuple[int
 
 
 def _collect_facts(
-    requests: Requests, shares: _Shares, share: int, lines: list[_Line]
+    requests: Requests, shares: _Shares, share: int, lines: list[Line]
 ) -> dict[str, Any]:
     """Return the evidence of a share, from which its message and its advice are worded."""
     calls, request = shares.calls.members(share), Operation(requests, shares.request[share])
-    call = lines[0].first_call
+    call = lines[0].example
     # `basis` says what the key is made of, such as a statement or a URL. NONE is a name like `GET`.
     basis, text = Basis(shares.keys.basis[share]), shares.keys.text.at(share)
     facts = {
         "service": request.service,
         "operation": shares.route.at(share),
-        "call": _name_call(call, basis, text),
+        "call": name_call(call, basis, text),
         "shape": "name" if basis is Basis.NONE else basis.name.lower(),
         "calls": int(calls.size),
         "worst_cost_ns": int(shares.cost_ns[share]),
         "request_ns": int(requests.duration[request.row]),
     }
     if_known = {
-        **_read_code(requests, call.row),
+        **read_code(requests, call.row),
+        "in_loops": requests.attributes.read_lines_in_loops(calls, call.row),
+        **describe_nesting(requests, calls, call.row),
+        **describe_lookup(requests, calls, call.row),
+        **describe_widgets(requests, calls),
         "at_once": basis is Basis.URL and bool(shares.is_at_once[share]),
-        **_classify_call(requests, call.row, basis, text),
-        **_describe_repeats(requests, calls, basis),
-        "other_sources": [str(line.first_call.source) for line in lines[1:]],
+        **classify_call(requests, call.row, basis, text),
+        **describe_repeats(requests, calls, basis),
+        "other_sources": [str(line.example.source) for line in lines[1:]],
     }
     return facts | {name: value for name, value in if_known.items() if value}
-
-
-def _choose_lines(requests: Requests, calls: Int32) -> list[_Line]:
-    """Return the line that makes most of these calls, and then up to 3 others that make 5 or more.
-
-    Of lines with equally many calls, that with the earlier call comes first.
-    """
-    file, line = requests.attributes.source_file.codes, requests.attributes.source_line  # by row
-    located = calls[file[calls] >= 0]
-    if not located.size:  # no call names its line, so the first stands for all
-        return [_Line(Operation(requests, calls[0]), calls.size)]
-    _lines, firsts, counts = np.unique(
-        number_keys(file[located], line[located]), return_index=True, return_counts=True
-    )
-    busiest, *others = (
-        _Line(Operation(requests, located[firsts[nth]]), int(counts[nth]))
-        for nth in np.lexsort((firsts, -counts))[:_LINES_MAX]
-    )
-    return [busiest, *(other for other in others if other.n_calls >= CALLS.default)]
-
-
-def _name_call(call: Operation, basis: Basis, key_text: str) -> str:
-    """Return what a sentence calls the repeated call."""
-    if basis is Basis.NONE:  # its key is a name such as `GET`, and the label may know more
-        return call.label
-    if basis is Basis.STATEMENT and statements.is_sql(key_text):
-        return call.label
-    if basis is Basis.URL:
-        # The label lacks the keys of the query, which may be what names the item.
-        _path, mark, query = key_text.partition("?")
-        return REDACTED_ID.sub("{id}", call.label) + (mark + query)[:SENTENCE_ROOM]
-    return statements.summarise_statement(key_text, SENTENCE_ROOM)
-
-
-def _read_code(requests: Requests, row: int) -> dict[str, Any]:
-    """Return the facts about the code that makes a call. Those that are unknown are empty."""
-    attributes = requests.attributes
-    relation, fix = attributes.read_lazy_load(row)
-    loop, caller = attributes.read_loop(row)
-    orm = attributes.orm.at(row)
-    facts: dict[str, Any] = {
-        "source": str(attributes.read_source(row) or ""),
-        "loop": loop,
-        "called_at": caller,
-        "orm": orm,
-        "relation": relation if fix else "",  # the advice for a relation is its fix
-        "fix": fix,
-        "declaration": attributes.declaration.at(row),
-    }
-    # Only a probe names the connection. If it names no ORM, then the call has used none.
-    is_probed = attributes.identify_connections(np.array([row]))[0] >= 0
-    if is_probed and not loop:  # the advice for Node.js needs these, and its probe names no loop
-        facts["has_no_orm"] = not orm
-        facts["in_graphql"] = bool(attributes.graphql_operation.at(requests.entry[row]))
-    if orm:
-        from spanproof.topics.requests.n_plus_one.loads import has_place
-
-        facts["has_origin"] = has_place(requests, row)
-    return facts
-
-
-def _classify_call(requests: Requests, row: int, basis: Basis, key_text: str) -> dict[str, Any]:
-    """Return the fact that says what kind of call it is, and so which advice fits."""
-    if basis is Basis.NONE:
-        return {"lacks_statement": bool(requests.attributes.is_database[row])}
-    if basis is Basis.NAME:
-        # A span that another service answers is a remote call, whatever its kind says.
-        is_remote = requests.is_call[row] or requests.answer[row] >= 0
-        return {"is_internal": not is_remote}
-    if basis in (Basis.OPERATION, Basis.STATEMENT):
-        return {"query_kind": classify_statement(key_text)}
-    return {}
-
-
-def _describe_repeats(requests: Requests, calls: Int32, basis: Basis) -> dict[str, Any]:
-    """Return the facts that say whether the results of these calls could be kept and used again."""
-    n_distinct = _count_distinct_reads(requests, calls, basis)
-    has_repeats = 0 < n_distinct < calls.size
-    return {
-        "distinct_calls": n_distinct,
-        "has_writes": has_repeats and _is_written_meanwhile(requests, calls),
-    }
-
-
-def _count_distinct_reads(requests: Requests, calls: Int32, basis: Basis) -> int:
-    """Return how many of these reads differ; 0 for writes, and if the spans do not show it."""
-    attributes = requests.attributes
-    if basis is Basis.URL and attributes.are_gets(calls[:1])[0]:
-        return _count_distinct_texts(attributes.read_urls(calls))
-    texts = attributes.statement.take(calls)
-    if not statements.is_read(texts.at(0)):
-        return 0  # a write, or a call without a statement, such as a POST
-    hashes = attributes.hash_query_values(calls)  # −1 where the values are not recorded
-    if hashes.min() >= 0:
-        # The same values in another database read other rows.
-        return len(set(zip(hashes, *attributes.identify_databases(calls), strict=True)))
-    if not statements.shows_values(texts.at(0)):
-        return 0  # it has placeholders, so equal texts may ask for different rows
-    return _count_distinct_texts(texts)
-
-
-def _count_distinct_texts(texts: Texts) -> int:
-    """Return their number, or 0 if all are equal: a single text may have lost its values."""
-    n_distinct = len(set(texts.codes.tolist()))
-    return n_distinct if n_distinct > 1 else 0
-
-
-def _is_written_meanwhile(requests: Requests, calls: Int32) -> bool:
-    """Return whether their request writes to one of their tables between the first and the last."""
-    statement, start = requests.attributes.statement, requests.start  # by row
-    request_of_write, all_writes = requests.remember(_list_writes)
-    request = requests.entry[calls[0]]
-    writes = all_writes[slice(*np.searchsorted(request_of_write, [request, request + 1]))]
-    is_after_first = start[writes] > start[calls[0]]
-    is_before_last = start[writes] < start[calls[-1]]
-    tables_read = set(read_query(statement.at(calls[0])).tables)
-
-    def changes_their_rows(write: str) -> bool:
-        target = read_query(write).tables[:1]  # it only reads any further tables
-        return not tables_read.isdisjoint(target)
-
-    meanwhile = statement.take(writes[is_after_first & is_before_last])
-    return bool(meanwhile.matches(changes_their_rows).any())
-
-
-def _list_writes(requests: Requests) -> tuple[Int32, Int32]:
-    """Return the request and the row of each statement that may change rows, sorted by request."""
-    statement = requests.attributes.statement
-    has_verb = statement.may_contain([b"insert ", b"update ", b"delete "])  # a fast first filter
-    rows = rows_where(statement.only(has_verb).matches(statements.is_write))
-    rows = rows[np.argsort(requests.entry[rows], kind="stable")]
-    return requests.entry[rows], rows

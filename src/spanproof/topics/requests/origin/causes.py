@@ -20,7 +20,7 @@ import re
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from enum import Enum, auto
-from itertools import chain, islice
+from itertools import chain, dropwhile, islice
 from operator import add
 from typing import Final, NamedTuple
 
@@ -34,7 +34,7 @@ from spanproof.calls.reasons import (
     without_numbers,
     without_particulars,
 )
-from spanproof.calls.stack_traces import Frame, find_application_frame, list_application_frames
+from spanproof.calls.stack_traces import Frame, list_application_frames
 from spanproof.findings import Harm
 from spanproof.findings.harm import RARE_CASES, Impact, Receiver, unite
 from spanproof.topics.requests.origin.outcomes import Outcome
@@ -152,10 +152,10 @@ def _find_shared_key(origin: Origin) -> Hashable | None:
     if failure.callee:
         return None  # its key has the callee in place of the operation, so it is joined already
     message = _mask(failure.message)
-    if frame := find_application_frame(origin.stack_trace):
+    if frames := _list_frames(origin):
         # One line that raises one type is one fault, whatever follows "KeyError:".
         error_type, _colon, _details = message.partition(":")
-        return failure.service, frame, error_type
+        return failure.service, frames[0], error_type
     if is_status_only(failure.message):
         return None  # unrelated faults say "HTTP 500" too
     return failure.service, message
@@ -212,7 +212,7 @@ def _find_account(origins: list[Origin]) -> Account | None:
 def assess(origins: list[Origin], limits: Thresholds) -> Assessment:
     """Return the decisions about these origins, which are in the order in which they began."""
     worst, account, callee = _find_worst(origins), _find_account(origins), _choose_callee(origins)
-    frames = tuple(islice(list_application_frames(worst.stack_trace), _FRAMES_MAX))
+    frames = _list_frames(worst)
     return Assessment(
         worst=worst,
         harm=worst.worst.harm,
@@ -339,6 +339,13 @@ def _choose_blamed(callee: str, account: Account | None) -> str:
     if late_callee and has_own_span:
         return late_callee  # the service that did the work, whichever name the call used
     return callee or late_callee  # a span that times out around a call names no callee itself
+
+
+def _list_frames(origin: Origin) -> tuple[Frame, ...]:
+    """Return the application's frames, from the first that is no funnel if there is one."""
+    frames = [*islice(list_application_frames(origin.stack_trace), 2 * _FRAMES_MAX)]
+    own = [*dropwhile(lambda frame: frame[:2] in origin.funnels, frames)]
+    return tuple((own or frames)[:_FRAMES_MAX])
 
 
 def _choose_advice(

@@ -96,6 +96,7 @@ class Origin(NamedTuple):
     crash: Crash | None = None  # of the worst span's request
     is_deadlock: bool = False  # all are queries that a deadlock aborted
     is_unanswered: bool = False  # the span of `failure` reports no error (unanswered.py)
+    funnels: frozenset[tuple[str, int]] = frozenset()  # the lines that its stack trace may skip
 
     @property
     def key(self) -> tuple[str, ...]:
@@ -239,6 +240,7 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
     job = requests.attributes.name.take(entry).only(
         failed[entry] & (requests.kind[entry] == SpanKind.CONSUMER)
     )
+    funnels = frozenset(frame[:2] for frame in requests.attributes.funnels)
     for own, sample in zip(members, calls, strict=True):
         at, first = int(own[0]), int(own[start[own].argmin()])
         span = Operation(requests, rows[at])
@@ -294,6 +296,7 @@ def list_origins(requests: Requests, failed: Mask, rows: Int32, logged: Logged) 
             is_deadlock=bool(is_deadlock[own].all()),
             is_unanswered=not is_marked[at],
             crash=_find_crash(requests, rows[worst]) if errors.stack_trace.at(worst) else None,
+            funnels=funnels,
         )
 
 

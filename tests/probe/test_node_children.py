@@ -1,0 +1,167 @@
+"""The probe reaches a Node process however it is started, or else that process is named."""
+
+import json
+import os
+import shutil
+import socket
+import subprocess
+import sys
+from contextlib import chdir
+
+import pytest
+from tests.support.node_packages import write_package
+from tests.support.node_runs import NodeSpool
+
+from spanproof.serve.dev import node
+from spanproof.serve.dev.unprobed import describe_unprobed, names_process
+
+NODE = shutil.which("node")
+pytestmark = [pytest.mark.skipif(not NODE, reason="needs Node"), pytest.mark.thorough]
+on_linux = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+
+CHILD = """console.log(JSON.stringify({ ...process.env, title: process.title,
+    isProbed: Symbol.for("spanproof.probe") in process }))"""
+OWN = "NODE_OPTIONS=--title=mine"
+INHERIT = "{ env, stdio: 'inherit' }"
+LISTEN = "require('net').createServer().listen({}, () => console.log(1))"
+ON_PORT = LISTEN.format("0, '127.0.0.1'")
+WAIT = "; console.log(1); process.stdin.resume()"
+
+
+@pytest.fixture
+def spool(tmp_path):
+    (folder := tmp_path / "a 'spool'").mkdir()
+    (tmp_path / "child.js").write_text(CHILD)
+    (tmp_path / "package.json").write_text(json.dumps({"scripts": {"dev": "./start.sh"}}))
+    (tmp_path / "start.sh").write_text(f"#!/bin/sh\nexport {OWN}\nnode child.js")
+    (tmp_path / "start.sh").chmod(0o755)
+    return NodeSpool(folder, tmp_path)
+
+
+def start(spool, *words):
+    """Return what the child has seen, with the environment that `dev` gives this command."""
+    environment = spool.make_environment()
+    with chdir(spool.project):
+        environment |= node.install_shim(environment, words)
+        return json.loads(subprocess.check_output(words, env=environment, timeout=120))
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        f"spawn(process.execPath, ['child.js'], {INHERIT})",
+        f"spawnSync(process.execPath, ['child.js'], {INHERIT})",
+        f"execFileSync('node', ['child.js'], {INHERIT})",
+        f"execSync('node child.js', {INHERIT})",
+        "fork('child.js', { env, execArgv: [] })",
+        "exec('node child.js', { env }).stdout.pipe(process.stdout)",
+    ],
+)
+def test_a_child_with_its_own_environment_keeps_that_and_gets_the_probe(spool, call):
+    env = {"PATH": os.environ["PATH"], "NODE_OPTIONS": "--title=mine", "OWN": "1"}
+    script = f"const env = Object.freeze({json.dumps(env)}); require('child_process').{call}"
+    seen = start(spool, "node", "-e", script)
+    assert (seen["isProbed"], seen["SPANPROOF_SPOOL"]) == (True, str(spool.folder))
+    assert (seen["title"], seen["OWN"], seen["PATH"]) == ("mine", "1", env["PATH"])
+    assert spool.read_unseen() == []
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        ["./start.sh"],
+        ["sh", "-c", f"{OWN} node child.js"],
+        ["env", OWN, "node", "child.js"],
+        ["npm", "run", "--silent", "dev"],
+        ["node", "-e", f"child_process.execSync('{OWN} node child.js', {{ stdio: 'inherit' }})"],
+        ["node", "--no-warnings", "-e", "child_process.fork('child.js', { execArgv: [] })"],
+    ],
+    ids=" ".join,
+)
+def test_a_script_may_replace_the_options(spool, words):
+    seen = start(spool, *words)
+    assert seen["isProbed"]
+    assert seen["NODE_OPTIONS"].count("register.cjs") == 1
+    assert (seen["title"] == "mine") == ("--no-warnings" not in words)
+    assert str(spool.folder) not in seen["PATH"]
+
+
+def test_a_thread_with_its_own_environment_gets_the_probe(spool):
+    seen = start(spool, "node", "-e", "new worker_threads.Worker('./child.js', { env: { A: 1 } })")
+    assert (seen["isProbed"], seen["A"], "PATH" in seen) == (True, "1", False)
+
+
+def test_node_may_run_the_script_itself(spool):
+    spool.require_node_22()
+    assert start(spool, "node", "--run", "dev")["isProbed"]
+
+
+@pytest.mark.skipif(not os.path.exists("/bin/bash"), reason="dash drops it")  # noqa: PTH110
+def test_a_variable_with_an_odd_name_survives(spool):
+    assert start(spool, "env", OWN, "a.b=1", "node", "child.js")["a.b"] == "1"
+
+
+def test_the_probe_needs_only_its_option_and_no_file_of_the_run(spool):
+    options = {"NODE_OPTIONS": spool.make_environment()["NODE_OPTIONS"]}
+    command = [NODE, spool.project / "child.js"]
+    assert json.loads(subprocess.check_output(command, env=options))["isProbed"]
+    assert spool.read_notices() == [{"started": "Node"}]
+    shutil.rmtree(spool.folder)  # as for a daemon that outlives `dev`
+    assert subprocess.check_output(command, env=options)
+
+
+def test_other_programs_and_confined_children_get_nothing(spool):
+    spool.require_node_22()
+    script = """for (const [file, ...words] of [["/usr/bin/env"], ["/bin/sh", "-c", "echo $PATH"],
+        [process.execPath, "--permission", "--no-warnings", "-p", "process.env"]])
+        console.log(`${child_process.execFileSync(file, words, { env: { PATH: "/bin" } })}`)"""
+    assert "/bin" in spool.compare("-e", script)
+
+
+def name_processes(spool, script, environment):
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    words = [NODE, "--require", "fs", script, "secret"]
+    with subprocess.Popen(words, cwd=spool.project, env=environment, **pipes) as child:
+        try:
+            assert child.stdout.readline()
+            return [one for one in describe_unprobed(os.getpid()) if str(script) in one]
+        finally:
+            child.kill()
+
+
+@on_linux
+@pytest.mark.parametrize(
+    ("source", "activity"),
+    [
+        (ON_PORT, "listens for requests"),
+        (LISTEN.format("'a.sock'"), "listens for requests"),
+        (f"require('fs').openSync('shop.db', 'w'){WAIT}", "uses a database"),
+        ("require('net').connect(PORT, '127.0.0.1', () => console.log(1))", "uses a database"),
+        (f"require('fs').openSync('shop.log', 'w'){WAIT}", ""),
+    ],
+)
+def test_a_process_without_the_probe_is_named_if_it_matters(spool, source, activity):
+    with socket.create_server(("127.0.0.1", 0)) as database:
+        port = database.getsockname()[1]
+        url = {"DATABASE_URL": f"postgres://me:secret@127.0.0.1:{port}/shop"}
+        (spool.project / "api.js").write_text(source.replace("PORT", str(port)))
+        named = name_processes(spool, "api.js", url)
+        expected = [f"the Node process of api.js {activity}"] * bool(activity)
+        assert [one.partition(",")[0] for one in named] == expected
+        assert all(map(names_process, named))
+        (spool.project / "a.sock").unlink(missing_ok=True)
+        assert name_processes(spool, "api.js", spool.make_environment(**url)) == []
+
+
+@on_linux
+def test_a_title_does_not_hide_the_probe(spool):
+    (spool.project / "api.js").write_text(f"process.title = 'api.js'.padEnd(9999);{ON_PORT}")
+    assert name_processes(spool, "api.js", spool.make_environment()) == []
+    assert len(name_processes(spool, "api.js", {})) == 1
+
+
+@on_linux
+@pytest.mark.parametrize(("package", "n_named"), [("tsx", 0), ("n8n", 1)])
+def test_a_tool_is_not_named_but_an_installed_application_is(spool, package, n_named):
+    script = write_package(spool.project, package, ON_PORT)
+    assert len(name_processes(spool, script, {})) == n_named

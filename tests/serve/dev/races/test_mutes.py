@@ -1,0 +1,42 @@
+"""A mute of a race outlasts a change of its key."""
+
+from msgspec.structs import replace
+from tests.support.judged_store import judged_store, make_options
+from tests.support.race_plans import make_proof
+
+from spanproof.findings.races import LASTING_DAMAGE
+from spanproof.findings.replays import RECORD, SPAN, Record, encode_record
+from spanproof.formats.otlp import wire
+from spanproof.serve.faults.decisions import Decisions
+from spanproof.serve.faults.reading import StoredFaults
+from spanproof.serve.faults.states import Decision
+
+ROUTE = "POST /redeem"
+
+
+def prove(store, number, key, former_key=""):
+    proof = replace(make_proof((ROUTE, ROUTE), LASTING_DAMAGE, key), former_key=former_key)
+    span = (
+        wire.block(1, number.to_bytes(16))
+        + wire.block(2, number.to_bytes(8))
+        + wire.text(5, SPAN)
+        + wire.fixed64(7, store.now)
+        + wire.fixed64(8, store.now)
+        + wire.attributes(9, [(RECORD, encode_record(Record(ROUTE, 1, proof)))])
+    )
+    resource = wire.attributes(1, [("service.name", "web")])
+    store.send(wire.block(1, wire.block(1, resource) + wire.block(2, wire.block(2, span))))
+    store.settle(8)
+
+
+def test_a_mute_with_the_former_key_covers_the_races_that_it_stood_for(tmp_path):
+    with judged_store(tmp_path, make_options(only="replay")) as store:
+        prove(store, 1, "card in wrapper")
+        [old] = store.findings
+        fault, _finding = StoredFaults(tmp_path).find_fault(old.fingerprint)
+        Decisions(tmp_path).record(fault.id, Decision("muted", 0, fault.summary.entries))
+        store.writer.clear("delete")
+        prove(store, 2, "card in spend", "card in wrapper")
+        prove(store, 3, "card in refund", "card in wrapper")
+        prove(store, 4, "seat in book", "seat in wrapper")
+        assert sorted(one.state for one in store.findings) == ["muted", "muted", "open"]
