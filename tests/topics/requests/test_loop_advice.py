@@ -55,6 +55,9 @@ def test_eager_loading_is_suggested_only_if_no_probe_has_seen_that_there_is_no_o
         ("sequelize", INSERT, "call bulkCreate(rows) after the loop"),
         ("prisma", SUM, "aggregate for all items in one query with GROUP BY"),
         ("other", INSERT, "insert all rows with one statement"),
+        ("other", f"WITH d AS ({DELETE} RETURNING *) SELECT count(*) FROM d", "delete all rows"),
+        ("other", f"WITH s AS ({SELECT}) {INSERT}", "insert all rows"),
+        ("other", f"WITH s AS ({SELECT} FOR UPDATE) SELECT a FROM s WHERE c = ?", "load all rows"),
     ],
 )
 def test_an_orm_of_node_is_told_its_own_call_for_all_items(orm, statement, words):

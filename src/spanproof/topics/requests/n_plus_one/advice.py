@@ -27,6 +27,7 @@ _FIXES_MAX: Final = 3
 _READ_PREFETCHED: Final = (
     ", and read that attribute here, since filter() and order_by() bypass any prefetch"
 )
+_WITH: Final = r"(?:WITH\b.*?[()] ?)?"  # a write may be in its parentheses, or follow them
 _KINDS: Final = {  # the first that matches the statement's start
     "count": r"SELECT COUNT(?:_BIG)? ?\(",
     "aggregate": r"SELECT (?:COALESCE ?\()?(?:SUM|AVG|MIN|MAX) ?\(",
@@ -34,10 +35,10 @@ _KINDS: Final = {  # the first that matches the statement's start
     "lookup": (
         r'SELECT (?>(?:(?! WHERE ).)*) WHERE (?:\S+\.)?["`]?id["`]? = \?(?: ORDER BY| LIMIT|$)'
     ),
+    "insert": rf"{_WITH}INSERT\b",
+    "update": rf"{_WITH}UPDATE\b",
+    "delete": rf"{_WITH}DELETE\b",
     "select": r"(?:SELECT|WITH)\b",
-    "insert": r"INSERT\b",
-    "update": r"UPDATE\b",
-    "delete": r"DELETE\b",
 }
 _WRITES: Final = ("insert", "update", "delete")
 _GENERAL: Final = {
