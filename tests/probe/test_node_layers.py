@@ -22,7 +22,7 @@ async function listen(statusCode) {
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
-@pytest.mark.parametrize("orm", ["bookshelf", "objection", "mikro-orm"])
+@pytest.mark.parametrize("orm", ["bookshelf", "objection", "mikro-orm", "pg-promise"])
 def test_a_query_that_nobody_awaits_has_its_line_and_its_request(node_probe, orm):
     node_probe.require_node_22()
     node_probe.compare("orms/layers.mjs", orm)

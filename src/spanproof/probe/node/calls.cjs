@@ -2,7 +2,7 @@
 // Source: OpenTelemetry semantic conventions 1.37, for database and HTTP client spans.
 
 const { notePlaces } = require("./callers.cjs");
-const { createContext, findDriverEntry } = require("./entries.cjs");
+const { createContext, findDriverEntry, noteCheckout } = require("./entries.cjs");
 const { findJob } = require("./jobs.cjs");
 const ownSdk = require("./own_sdk.cjs");
 const { hashPlaceholders } = require("./placeholders.cjs");
@@ -110,7 +110,8 @@ function watchPool(prototype, method, name, system) {
     const hasCallback = typeof values[0] === "function";
     const context = hasCallback && createContext(findDriverEntry(above));
     const start = parent?.work.readClock();
-    const noteEnd = (error) => {
+    const noteEnd = (error, connection) => {
+      noteCheckout(connection, context.entry);
       if (!parent || (!error && parent.work.readClock() - start < MS)) return;
       const failure = { "db.system.name": system, ...describeCode(context.entry?.places[0]) };
       const span = new Span(name, error ? CLIENT : INTERNAL, error ? failure : {}, parent);

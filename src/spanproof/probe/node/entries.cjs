@@ -13,6 +13,7 @@ const N_FRAMES = 60;
 const N_FRAMES_NEAR = 4;
 
 const remembered = new WeakMap();
+const checkouts = new WeakMap(); // by connection, until its first call
 const settled = Promise.resolve();
 let turn;
 
@@ -60,10 +61,22 @@ function findTrail({ places, others }, known) {
   return others.places.length > 0 ? joinTrails(others.places, known?.trail) : places;
 }
 
-/** For a driver. The first call after an entry is what it was made for, and needs no stack. */
-function findDriverEntry(above) {
-  const { entry } = getContext();
-  return entry?.awaitsCall ? entry : findEntry(above);
+/**
+ * For a driver. The first call after an entry is what it was made for, and needs no stack.
+ *
+ * A library without a hook, such as pg-promise, takes a connection on its caller's stack, but sends
+ * the query later. So a connection's first call may get the entry at which it was taken.
+ */
+function findDriverEntry(above, connection) {
+  const known = getContext().entry;
+  const entry = known?.awaitsCall ? known : findEntry(above);
+  const checkout = checkouts.get(connection);
+  checkouts.delete(connection);
+  return entry.nRunning === 0 && checkout?.nRunning > 0 ? checkout : entry;
+}
+
+function noteCheckout(connection, entry) {
+  if (isObject(connection)) checkouts.set(connection, entry);
 }
 
 /** The context of a library that is about to make a call. */
@@ -141,6 +154,7 @@ module.exports = {
   findDriverEntry,
   findEntry,
   leave,
+  noteCheckout,
   recall,
   remember,
   run,

@@ -31,6 +31,11 @@ const ORMS = {
     const rename = ({ id }) => em.fork().nativeUpdate(Book, id, { title: "new" }); // mikro-orm writes
     return (id) => em.fork().findOne(Book, id).then(rename); // mikro-orm reads
   },
+  async "pg-promise"() {
+    const db = (await import("pg-promise")).default()(POSTGRES);
+    const rename = ({ id }) => db.none("UPDATE book SET title = 'new' WHERE id = $1", id); // pg-promise writes
+    return (id) => db.one("SELECT id FROM book WHERE id = $1", id).then(rename); // pg-promise reads
+  },
 };
 
 await resetTables();

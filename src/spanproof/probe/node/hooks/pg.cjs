@@ -56,8 +56,8 @@ function pgClient(Client) {
   const returned = () => {
     sending = undefined;
   };
-  wrap(prototype, "query", (_client, _values, above) => {
-    sending = findDriverEntry(above);
+  wrap(prototype, "query", (client, _values, above) => {
+    sending = findDriverEntry(above, client);
     return { returned };
   });
   wrap(prototype, "_pulseQueryQueue", (client) => {
