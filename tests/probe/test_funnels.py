@@ -299,6 +299,26 @@ def test_node_shows_a_loop_within_a_funnel_unless_it_retries(tmp_path, variable,
 
 
 @needs_node
+@pytest.mark.parametrize(("padding", "is_named"), [(0, True), (1000, False)])
+def test_node_names_a_loop_whose_source_map_leads_to_no_file(tmp_path, padding, is_named):
+    """In minified code, a loop on the same line says nothing."""
+    (tmp_path / "spool").mkdir()
+    source = SHOP.replace('await load("shelves", 1);\n  await load("books", 1);', "")
+    source = source.replace("// shelf", "// shelf" + "." * padding)
+    lines = {"version": 3, "sources": ["gone.ts"], "names": [], "mappings": "AAAA" + ";AACA" * 40}
+    (tmp_path / "main.js.map").write_text(json.dumps(lines))
+    (tmp_path / "main.js").write_text(
+        f"{source}module.exports();\n//# sourceMappingURL=main.js.map"
+    )
+    spool = NodeSpool(tmp_path / "spool", tmp_path)
+    assert spool.run("main.js") == (0, "", "")
+    found = check(store_spans(spool))["pattern.n_plus_one"]
+    assert found.source == (str(tmp_path / "gone.ts"), find_mark(source, "ask"))
+    loop = f"Such calls are made for each item at gone.ts:{find_mark(SHOP, 'shelf') - 1}."
+    assert (loop in found.details) == is_named
+
+
+@needs_node
 @pytest.mark.parametrize("is_one_loop", [True, False])
 def test_node_joins_the_steps_that_one_promise_all_awaits(tmp_path, is_one_loop):
     (tmp_path / "spool").mkdir()

@@ -8,16 +8,24 @@ const ANY_LOOP =
 const FOR_EACH = /\bfor\s*(await\s*)?\((?!.*(?:[aA]ttempt|[rR]etr|[tT]ries|;;))/;
 const FOR_EACH_OR_MAP = new RegExp(`${FOR_EACH.source}|\\.((flatM|m)ap|forEach)\\(`);
 const SIZE_MAX = 2 ** 20; // a larger file is a bundle, whose indentation says nothing
+const LENGTH_MAX = 1000; // a longer line is minified
 
-/** Whether its line, or one that encloses it by its indentation, matches. Undefined if unknown. */
-function isEnclosedBy({ file, line }, pattern) {
-  let lines;
+/** The lines of a file up to this one, or undefined. */
+function readLines({ file, line }) {
   try {
-    if (statSync(file).size > SIZE_MAX) return undefined;
-    lines = readFileSync(file, "utf8").split("\n", line);
+    return statSync(file).size > SIZE_MAX
+      ? undefined
+      : readFileSync(file, "utf8").split("\n", line);
   } catch {
     return undefined;
   }
+}
+
+/** Whether its line, or one that encloses it by its indentation, matches. Undefined if unknown. */
+function isEnclosedBy(place, pattern) {
+  // An image or a published package often has source maps, but not the files that they name.
+  const lines = readLines(place) ?? readLines(place.compiled);
+  if (!lines || lines.at(-1).length > LENGTH_MAX) return undefined;
   let depth = Infinity;
   for (const text of lines.reverse()) {
     const indent = text.search(/\S/);

@@ -70,13 +70,14 @@ function describePlace(site, script) {
     line,
     name: site.getFunctionName() || "<anonymous>",
     definition: `${file}:${definition}`,
+    compiled: { file: toPath(script.name), line: site.getLineNumber() },
   };
 }
 
 /**
- * Its `rank` and `file`. The application's code also has a `line`, and the `name` and `definition`
- * of its function; that is a *place*, and one call site always gives the same object. So
- * does the code of another package, if OTHER is `wanted`.
+ * Its `rank` and `file`. The application's code also has a `line`, the `name` and `definition` of
+ * its function, and its `compiled` file and line. That is a *place*, and one call site always gives
+ * the same object. So does the code of another package, if OTHER is `wanted`.
  */
 function describeSite(site, wanted = INSTALLED) {
   const name = site.getScriptNameOrSourceURL() ?? "";

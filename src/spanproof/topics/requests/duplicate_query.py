@@ -46,7 +46,9 @@ from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.n_plus_one.limits import POLL
 from spanproof.topics.requests.wording import (
     describe_cost,
+    describe_loops,
     label_loops,
+    list_loop_lines,
     name_loops,
     name_place,
     name_unit,
@@ -174,13 +176,15 @@ def _describe(limits: Thresholds, total: Total) -> Finding:
     harm = Harm.MINOR if facts["queries"] < limits[MAJOR] else None
     sources = facts.get("sources")
     own = [CodeFrame(*total.source)] if total.source else []
-    loops = [frame for line, label in label_loops(total) for frame in label_place(line, label)]
+    lines = list_loop_lines(total.worst)
+    loops = [frame for line, label in label_loops(lines) for frame in label_place(line, label)]
+    details = [f"They are made at {', '.join(sources)}."] if sources else []
     return total.finding(
         CODES,
         "pattern.duplicate_query",
         message,
         {"requests": total.n_cases},
-        details=(f"They are made at {', '.join(sources)}.",) if sources else (),
+        details=(*details, *describe_loops(lines)),
         frames=(*own, *loops) if loops else (),
         impact=Impact(harm, rare_below=limits[RARE_CASES], n_repeats=facts["queries"]),
         is_of_worst_case=True,

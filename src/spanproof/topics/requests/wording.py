@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from spanproof.findings.durations import plural, roughly
-from spanproof.rules.tallies import Total
+from spanproof.rules.tallies import Example, Total
 from spanproof.vocabulary.otlp import SpanKind
 
 PAGES: Final = {
@@ -71,14 +71,20 @@ def name_loops(service: str, route: str, lines: Iterable[str]) -> set[tuple[str,
     return {("loop", service, route, line) for line in lines}
 
 
-def label_loops(total: Total) -> list[tuple[str, str]]:
-    """The lines other than its own that run for each item, with their label."""
-    lines = total.worst.facts.get("in_loops", ())
-    return [
-        (line, "makes such calls for each item")
-        for line in lines
-        if line != str(total.worst.source)
-    ]
+def list_loop_lines(lead: Example, *others: Example) -> list[str]:
+    """The lines other than the lead's own that run for each item; of the others, the outermost."""
+    lines = [*lead.facts.get("in_loops", ())]
+    lines += [line for one in others for line in one.facts.get("in_loops", ())[-1:]]
+    return [line for line in dict.fromkeys(lines) if line != str(lead.source)]
+
+
+def label_loops(lines: Iterable[str]) -> list[tuple[str, str]]:
+    return [(line, "makes such calls for each item") for line in lines]
+
+
+def describe_loops(lines: Sequence[str]) -> list[str]:
+    """A report shows this sentence only if it cannot show the lines, as without their files."""
+    return [f"Such calls are made for each item at {', '.join(lines)}."] if lines else []
 
 
 def name_first_wait(service: str, route: str) -> tuple[str, ...]:

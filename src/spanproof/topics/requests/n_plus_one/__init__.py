@@ -49,8 +49,10 @@ from spanproof.topics.requests.n_plus_one.tallying import Loops, tally_loops
 from spanproof.topics.requests.n_plus_one.widgets import point_at_admin
 from spanproof.topics.requests.wording import (
     describe_cost,
+    describe_loops,
     join_route_names,
     label_loops,
+    list_loop_lines,
     name_place,
     name_unit,
 )
@@ -174,7 +176,7 @@ def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Fin
     labels: list[tuple[str | SourceLine, str]] = [
         *counts,
         (name_loop(facts), "the loop"),
-        *label_loops(total),
+        *label_loops(list_loop_lines(*examples)),
     ]
     finding = total.finding(
         CODES,
@@ -233,6 +235,7 @@ def _list_details(total: Total, request: _Request, *, has_frames: bool) -> Itera
     outer, loop = find_caller(total), name_loop(facts)
     if loop and loop != str(outer or total.source):
         yield f"The loop is at {loop}."
+    yield from describe_loops(list_loop_lines(*request.examples))
     if outer:
         yield f"The {nouns} are made at {total.source}."
     if facts["worst_cost_ns"]:
