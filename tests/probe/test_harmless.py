@@ -311,7 +311,8 @@ with TestClient(app) as client:
 
 
 @pytest.mark.thorough
-def test_the_start_of_a_server_is_no_job(probe, tmp_path):
+@pytest.mark.parametrize("python", list_pythons("newest"))
+def test_the_start_of_a_server_is_no_job(probe, python, tmp_path):
     write(tmp_path, "main.py", STARTING)
-    assert probe.run("-c", "import main")[0] == 0
+    assert probe.run("-c", "import main", python=python)[0] == 0
     assert [span["name"] for span in probe.read_spans()] == ["GET /", "REINDEX"]

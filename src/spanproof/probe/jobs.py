@@ -32,9 +32,9 @@ _PAUSE_NS: Final = 5 * 10**9
 _AGE_NS: Final = 30 * 10**9
 _ROWS_STEP: Final = 100
 _TYPED: Final = ("<string>", "<stdin>")
-_STARTERS: Final = frozenset(  # by which Starlette, FastAPI, Flask and gunicorn start applications
-    {"_startup", "lifespan", "load_wsgiapp", "locate_app", "merged_lifespan", "startup"}
-)
+# By these, Starlette, FastAPI, Flask and gunicorn start applications. So they do by any function
+# with `lifespan` in its name, which FastAPI changes from release to release.
+_STARTERS: Final = frozenset({"_startup", "load_wsgiapp", "locate_app", "startup"})
 
 
 class Job(Work):
@@ -161,7 +161,7 @@ def _list_callers() -> tuple[list[FrameType], FrameType | None]:
     for frame in walk_frames(sys._getframe(2)):
         code = frame.f_code
         rank = rank_path(code.co_filename)
-        if rank >= LIBRARY and code.co_name in _STARTERS:
+        if rank >= LIBRARY and (code.co_name in _STARTERS or "lifespan" in code.co_name):
             return [], None
         if rank == DISPATCHER:
             _report_worker(code.co_filename)
