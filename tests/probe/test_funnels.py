@@ -189,9 +189,13 @@ def nest():
     kept.pop().close()
 
 def nest_alike():
-    execute("SELECT 1", keeps=True)
-    execute("SELECT 1")
+    execute("SELECT 1", keeps=True)  # outer
+    execute("SELECT 1")  # inner
     kept.pop().close()
+
+def nest_in_own():
+    with engine.connect():
+        execute("SELECT 1")
 
 def leak():
     execute("SELECT id FROM author", keeps=True)  # leak
@@ -222,9 +226,15 @@ def test_the_rules_about_pools_name_the_caller_of_a_helper_that_takes_connection
     }
 
 
+def test_two_connections_of_one_helper_are_named_where_their_callers_differ(probe):
+    found = check(record(probe, "nest_alike", source=POOLED))["pattern.second_connection"]
+    lines = [one.line for one in found.frames if one.label]
+    assert lines == [find_mark(POOLED, "outer"), find_mark(POOLED, "inner")]
+
+
 def test_a_second_connection_keeps_its_identity_when_its_helper_turns_out_to_be_a_funnel(probe):
     code = "pattern.second_connection"
-    alone = check(record(probe, "nest_alike", source=POOLED))[code]
+    alone = check(record(probe, "nest_in_own", source=POOLED))[code]
     assert alone.source.line == find_mark(POOLED, "connect")
     (baseline := probe.folder.with_name("known.json")).write_text(baseline_of([alone])[0])
     file = record(probe, "create", "stream", "leak", source=POOLED)

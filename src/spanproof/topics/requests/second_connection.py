@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural
-from spanproof.findings.frames import label_place
+from spanproof.findings.frames import label_place, parse_callers
 from spanproof.rules.searches import Rule
 from spanproof.rules.tallies import Tally, Total, join_names, join_routes
 from spanproof.topics.requests.codes import CODES
@@ -32,13 +32,22 @@ if TYPE_CHECKING:
 def _judge(checkout: Checkout, skip_funnels: SkipFunnels) -> Misuse | None:
     if not (checkout.within and checkout.capacity):
         return None
+    first = skip_funnels(checkout.within, checkout.within_stack)
     place = skip_funnels(checkout.place, checkout.stack)
+    if first == place:
+        first, place = _find_fork(checkout.within_stack, checkout.stack) or (first, place)
     facts = {
-        "first_at": skip_funnels(checkout.within, checkout.within_stack),
+        "first_at": first,
         "first_in": name_function(checkout.within, checkout.within_function),
         "second_at": place,
     }
     return Misuse(place, name_function(checkout.place, checkout.function), facts, checkout.within)
+
+
+def _find_fork(first: str, second: str) -> tuple[str, str] | None:
+    """Return the innermost places in which two stacks differ, if one helper takes both."""
+    places = ([str(frame.place) for frame in parse_callers(stack)] for stack in (first, second))
+    return next(((a, b) for a, b in zip(*places, strict=False) if a != b), None)
 
 
 def _describe(total: Total) -> Finding:
