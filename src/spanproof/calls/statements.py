@@ -66,6 +66,7 @@ _IN_LIST: Final = r"(?i)(?<!NOT )\bIN\s*\((?!\s*SELECT)([^(),]*+,[^()]*+)\)"
 _ARRAY: Final = (  # a column, and PostgreSQL's or MongoDB's list of its values
     r"(?i)(?<![\w.])([\w.]++)(?: ?= ?ANY ?\(+(?:ARRAY ?\[)?\?|'?: ?\{ ?'?\$in'?: ?\[[^\],$]*+,)"
 )
+_LISTED: Final = r"(?i)(?<![\w.])(?!NOT\b)([\w.]++|\)) ?\bIN ?\("  # the column before a list
 _CATEGORY: Final = r"(?i)(?:state|status|type|kind)$"
 _BOUND: Final = r"(?:(?<!\w)(\w++)|\)) ?[<>](=?) ?[?(]"
 _JSON_PAGE: Final = r'"(?:skip|search_after|scroll_id)":'  # MongoDB, Elasticsearch
@@ -168,7 +169,7 @@ def are_batches(shape: str, statements: Sequence[str]) -> bool:
 
     A list is a batch only if it selects the rows. A subquery, a list of one, and a list that is
     the same in every statement do not. If the values are hidden, the list selects the rows unless
-    it is short and stands beside an equality.
+    it stands beside an equality, and is short or only filters by a category.
     """
     text = shape[:_JUDGED_MAX]
     if is_insert(text) and has_rows(text) and not re.search(_LATER_WRITE, text):
@@ -184,16 +185,35 @@ def are_batches(shape: str, statements: Sequence[str]) -> bool:
         return True
     if columns := re.findall(_ARRAY, condition):
         return not (_is_lookup(text) and all(re.search(_CATEGORY, one) for one in columns))
+    return _select_by_lists(text, statements)
+
+
+def _read_lists(statements: Sequence[str]) -> set[tuple[str, ...]]:
+    """Return the values of each IN of a statement, for the statements that differ in them."""
     masked = (re.sub(_PLACEHOLDER, "?", one[:_JUDGED_MAX]) for one in statements)
-    lists = {tuple(re.findall(_IN_LIST, _find_condition(one))) for one in masked}
+    return {tuple(re.findall(_IN_LIST, _find_condition(one))) for one in masked}
+
+
+def _select_by_lists(text: str, statements: Sequence[str]) -> bool:
+    lists = _read_lists(statements)
     if not any(lists):
         return "IN (?, …" in text.upper() and "NOT IN" not in text.upper()  # it was cut
     varying = [values for own in lists for values in own if len(lists) > 1 or "?" in values]
     if any(values.count(",") + 1 >= _BATCH_MIN for values in varying):
-        return True
+        return not lists_many_categories(text, statements)
     if len(lists) > 1:
         return not have_different_values(statements)
     return bool(varying) and not _is_lookup(text)
+
+
+def lists_many_categories(shape: str, statements: Sequence[str]) -> bool:
+    """Whether these are lookups with a long list, and each list is of states, types or the like."""
+    text = re.sub('["`]', "", shape[:_JUDGED_MAX])
+    columns = re.findall(_LISTED, _find_condition(text))
+    if not (columns and _is_lookup(text) and all(re.search(_CATEGORY, one) for one in columns)):
+        return False
+    lists = (values for own in _read_lists(statements) for values in own)
+    return any("?" in values and values.count(",") + 1 >= _BATCH_MIN for values in lists)
 
 
 def are_pages(shape: str, statements: Sequence[str]) -> bool:

@@ -140,3 +140,18 @@ def test_one_after_another_they_need_the_usual_number():
 def test_a_higher_threshold_also_holds_for_them(name):
     assert list_revisions(look_up(range(6)), step=0, **{name: 7}) == []
     assert list_revisions(look_up(range(7)), step=0, **{name: 7}) == [5]
+
+
+@pytest.mark.parametrize(
+    ("condition", "n_values", "revisions"),
+    [
+        ("run = ? AND t.event_type", 10, [5]),
+        ("run = ? AND t.event_type", 9, [2]),
+        ("run = ? AND t.id", 10, []),
+        ("run = ? AND id IN (?, ?) AND status", 10, []),
+        ("status", 10, []),
+    ],
+)
+def test_a_long_list_of_categories_beside_a_key_is_no_batch(condition, n_values, revisions):
+    text = f"SELECT a FROM t WHERE {condition} IN ({', '.join('?' * n_values)})"
+    assert list_revisions(query(text, [n]) for n in range(10)) == revisions

@@ -92,6 +92,9 @@ _SKIPPED: Final = {  # by a write of many rows
     "typeorm": "; this skips the cascades of save() and remove()",
     **dict.fromkeys(("sequelize", "lucid", "mikro-orm"), "; this skips the hooks of each row"),
 }
+_UNRELATE: Final = (  # Objection's delete() on such a relation deletes the related rows themselves
+    "; if the loop removes links of a many-to-many relation, keep unrelate in place of delete"
+)
 
 
 def advise_in_node(orm: str, kind: str, *, is_in_graphql: bool) -> str:
@@ -104,6 +107,7 @@ def advise_in_node(orm: str, kind: str, *, is_in_graphql: bool) -> str:
         )
     if ("relation" if kind == "select" else kind) not in words:
         return ""
-    return _SENTENCES[kind].format(**words) + _SKIPPED.get(orm, "") * (
-        kind not in ("select", "count")
-    )
+    sentence = _SENTENCES[kind].format(**words)
+    if (orm, kind) == ("objection", "delete"):
+        return sentence + _UNRELATE
+    return sentence if kind in ("select", "count") else sentence + _SKIPPED.get(orm, "")

@@ -83,7 +83,8 @@ def find_revisions(requests: Requests, series: Groups, keys: Keys, limits: Thres
     It takes every statement with a list or an offset for a batch. Revision 2 does so with every
     insert of several rows. Revision 3 knows neither operations nor HTTP calls at once, and sees
     a borrowed statement only as often and as long as it is prepared. Revision 4 needs 10
-    queries at once even from one line, and knows pages only by their text.
+    queries at once even from one line, knows pages only by their text, and takes every long list
+    of hidden values for a batch.
     """
     current, prepared = _raise_many(limits), requests.attributes.prepared
     in_turn = _are_many_or_slow(requests, series, _count_in_turn(requests, series), current)
@@ -95,6 +96,10 @@ def find_revisions(requests: Requests, series: Groups, keys: Keys, limits: Thres
     is_probed = requests.attributes.placeholder_hashes.present[series.first]
     is_newest[is_probed] |= _test_statements(
         requests, series, keys, is_probed, statements.are_pages
+    )
+    has_list = keys.text.only(keys.basis == Basis.STATEMENT).matches(statements.may_be_bulk)
+    is_newest[has_list] |= _test_statements(
+        requests, series, keys, has_list, statements.lists_many_categories
     )
     n_prepared = series.sum(prepared.preparing_ns[series.rows] > 0)
     is_new |= prepared.borrows[series.first] & (n_prepared < current[MANY])
