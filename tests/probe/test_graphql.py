@@ -53,3 +53,14 @@ def test_a_data_loader_is_advised_unless_the_count_grows_with_a_loop_of_the_reso
         assert ("DataLoader" not in finding.advice) == has_loop
         assert any("The loop is at" in detail for detail in finding.details) == has_loop
         assert has_loop or "the loop" not in finding.advice
+
+
+def test_a_resolver_is_named_if_a_helper_makes_its_query(spool):
+    lines = PROGRAM.read_text().splitlines()
+    marked = {
+        finding.evidence["operation"]: lines[frame.line - 1].partition("# ")[2]
+        for finding in check_spool(spool, only="pattern.n_plus_one").findings
+        for frame in finding.frames
+        if frame.label.endswith("for each item")
+    }
+    assert marked == {"POST /graphql (Titles)": "resolver"}

@@ -113,6 +113,34 @@ def test_of_nested_loops_the_outermost_long_one_is_named(probe, python, tmp_path
     assert named == marks
 
 
+TWO_LOOPS = """
+import sqlite3
+
+database = sqlite3.connect(":memory:")
+
+def ask(n):
+    database.execute("SELECT name FROM book WHERE id = ?", [n])
+
+def main():
+    for n in range(12):  # long
+        ask(n)
+    for n in range(LENGTH):  # short
+        ask(n)
+
+database.execute("CREATE TABLE book (id, name)")
+main()
+"""
+
+
+@pytest.mark.parametrize(("length", "names"), [(5, ["long", "short"]), (4, ["long"])])
+def test_each_loop_that_uses_one_helper_is_named(probe, tmp_path, length, names):
+    (tmp_path / "main.py").write_text(TWO_LOOPS.replace("LENGTH", str(length)))
+    assert probe.run("main.py")[0] == 0
+    [finding] = check_spool(probe, only="pattern.n_plus_one").findings
+    lines = (TWO_LOOPS.splitlines()[one.line - 1] for one in finding.frames if one.label)
+    assert [line.partition("# ")[2] for line in lines if "#" in line] == names
+
+
 @pytest.mark.parametrize("python", list_pythons("oldest", "newest"))
 def test_a_call_names_the_innermost_loop_that_goes_on_after_it(probe, python, tmp_path):
     (tmp_path / "main.py").write_text(PROGRAM)

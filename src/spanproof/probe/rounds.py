@@ -22,6 +22,7 @@ from .tests import RunningTest, is_test_code
 
 OUTER: Final = "spanproof.loop.outer"
 NEW_ROUNDS: Final = "spanproof.loop.new_rounds"
+RESOLVER: Final = "spanproof.loop.resolver"
 
 _LOOPS_MAX: Final = 4
 _REMEMBERED_MAX: Final = 2**12
@@ -58,6 +59,8 @@ def note_rounds(attributes: dict[str, Any], place: Place, sender: FrameType) -> 
             n_new, _rounds[key] = depth, values
     if loops:
         attributes[OUTER], attributes[NEW_ROUNDS] = "\n".join(one.name for one in loops), n_new
+        if (last := loops[-1]).name == "resolver":
+            attributes[RESOLVER] = f"{last.frame.f_code.co_filename}:{last.frame.f_lineno}"
 
 
 def _list_outer_loops(frame: FrameType | None, own_rank: int) -> Iterator[_Loop]:

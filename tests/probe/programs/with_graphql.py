@@ -18,12 +18,16 @@ class NotFoundError(Exception):
     pass
 
 
+def read_title(number):
+    database.execute("SELECT title FROM book WHERE id = ?", [number])  # fix: Titles
+
+
 class Book:
     def __init__(self, number):
         self.number = number
 
     def title(self, _info):
-        database.execute("SELECT title FROM book WHERE id = ?", [self.number])  # fix: Titles
+        read_title(self.number)  # resolver
 
     async def later(self, _info):
         await asyncio.sleep(0)

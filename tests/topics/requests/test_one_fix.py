@@ -156,3 +156,14 @@ def test_a_loop_is_minor_if_it_runs_only_while_the_server_starts(marks, is_minor
     [loop] = list_loops(world)
     assert (loop.harm is Harm.MINOR) == is_minor
     assert any("while the server starts" in text for text in loop.details) == is_minor
+
+
+@pytest.mark.parametrize(("is_one_request", "n_queries"), [(True, 24), (False, 12)])
+def test_only_the_calls_of_one_request_are_counted_together(is_one_request, n_queries):
+    world, probed = Script(), PROBED | {"spanproof.orm.name": "knex"}
+    first = world.add(WEB, "PUT /orders", SERVER, 0, 40)
+    second = first if is_one_request else world.add(WEB, "PUT /orders", SERVER, 0, 40)
+    add_series(world, first, "orders", 5, 0, 1, probed=probed)
+    add_series(world, second, "items", 5, 20, 1, probed=probed)
+    [loop] = list_loops(world)
+    assert f"makes {n_queries} queries in one request" in loop.message

@@ -72,10 +72,12 @@ def name_loops(service: str, route: str, lines: Iterable[str]) -> set[tuple[str,
 
 
 def list_loop_lines(lead: Example, *others: Example) -> list[str]:
-    """The lines other than the lead's own that run for each item; of the others, the outermost."""
+    """The lines that run for each item, but for those that a finding names anyway."""
     lines = [*lead.facts.get("in_loops", ())]
-    lines += [line for one in others for line in one.facts.get("in_loops", ())[-1:]]
-    return [line for line in dict.fromkeys(lines) if line != str(lead.source)]
+    lines += [line for one in (lead, *others) for line in one.facts.get("all_loops", ())]
+    named = {str(lead.source), lead.facts.get("outer_loop") or lead.facts.get("loop")}
+    named |= {str(line) for one in (lead, *others) for line, _n_calls in one.n_by_line}
+    return [line for line in dict.fromkeys(lines) if line not in named]
 
 
 def label_loops(lines: Iterable[str]) -> list[tuple[str, str]]:

@@ -137,7 +137,7 @@ def _describe_loop(series: list[Total], names: tuple[str, ...]) -> Finding:
 def _shares_request(series: Total, lead: Total) -> bool:
     """Requests with equally many calls are equally bad, so each series may have chosen another."""
     own, other = series.worst, lead.worst
-    is_alike = own.route == other.route and series.n_cases == lead.n_cases
+    is_alike = own.route == other.route and series.n_cases == lead.n_cases > 1
     return own.facts["shape"] == other.facts["shape"] and (is_alike or own.rows[0] == other.rows[0])
 
 

@@ -8,10 +8,13 @@ from typing import Any, Final
 
 from spanproof.arrays import Int32
 from spanproof.calls.requests import Requests
+from spanproof.table.grouping import Groups
 from spanproof.topics.requests.n_plus_one.limits import CALLS
 
 _OUTER: Final = ("spanproof.loop.outer",)
 _NEW_ROUNDS: Final = ("spanproof.loop.new_rounds",)
+_RESOLVER: Final = ("spanproof.loop.resolver",)
+_LOOPS_MAX: Final = 4  # of one series
 
 
 def describe_nesting(requests: Requests, calls: Int32, row: int) -> dict[str, Any]:
@@ -44,3 +47,20 @@ def name_loop(facts: dict[str, Any]) -> str:
     """Return the place of the loop with which the count grows, or "" if it is a library's."""
     loop: str = facts.get("outer_loop") or facts.get("loop", "")
     return loop if ":" in loop else ""
+
+
+def list_loops(requests: Requests, calls: Int32) -> list[str]:
+    """Return the place of each loop or resolver that makes enough of these calls, longest first.
+
+    Several loops may use one helper, and each of them needs its own fix.
+    """
+    attributes, places = requests.attributes, []
+    alike = Groups.by(calls, attributes.number_stacks(calls))
+    for nth in (-alike.sizes).argsort(kind="stable")[:_LOOPS_MAX].tolist():
+        if (own := alike.members(nth)).size < CALLS.default:
+            break
+        row = int(own[0])
+        facts = {"loop": attributes.read_loop(row)[0], **describe_nesting(requests, own, row)}
+        resolver = attributes.texts(_RESOLVER).at(row) if facts.get("in_graphql") else ""
+        places += [name_loop(facts) or resolver, *attributes.read_lines_in_loops(own, row)[-1:]]
+    return [*dict.fromkeys(filter(None, places))]
