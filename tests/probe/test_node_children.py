@@ -7,6 +7,7 @@ import socket
 import subprocess
 import sys
 from contextlib import chdir
+from pathlib import Path
 
 import pytest
 from tests.support.node_packages import write_package
@@ -96,7 +97,7 @@ def test_node_may_run_the_script_itself(spool):
     assert start(spool, "node", "--run", "dev")["isProbed"]
 
 
-@pytest.mark.skipif(not os.path.exists("/bin/bash"), reason="dash drops it")  # noqa: PTH110
+@pytest.mark.skipif(not Path("/bin/bash").exists(), reason="needs bash, since dash drops it")
 def test_a_variable_with_an_odd_name_survives(spool):
     assert start(spool, "env", OWN, "a.b=1", "node", "child.js")["a.b"] == "1"
 

@@ -44,6 +44,34 @@ def test_the_advice_is_in_the_words_of_the_orm_that_is_called(node_probe, orm):
         assert [word for word in words if word not in source] == []
 
 
+LINKS = """const { Model } = await import("objection");
+const connection = { filename: ":memory:" };
+const { default: knex } = await import("knex");
+const db = knex({ client: "better-sqlite3", connection, useNullAsDefault: true });
+class Tag extends Model { static tableName = "tag"; }
+const join = { from: "book.id", through: { from: "link.book", to: "link.tag" }, to: "tag.id" };
+class Book extends Model {
+  static tableName = "book";
+  static relationMappings = { tags: { relation: Model.ManyToManyRelation, modelClass: Tag, join } };
+}
+Model.knex(db);
+await db.raw("CREATE TABLE tag AS SELECT 1 AS id UNION SELECT 2 UNION SELECT 3");
+await db.raw("CREATE TABLE link AS SELECT 1 AS book, id AS tag FROM tag");
+await Book.relatedQuery("tags").for(1).METHOD().whereIn("tag.id", [1, 2]);
+console.log(`${(await db("link")).length} links, ${(await db("tag")).length} tags`);
+await db.destroy();"""
+
+
+@pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
+def test_objection_removes_only_the_links_by_the_method_that_the_advice_keeps(node_probe):
+    node_probe.require_node_22()
+    advice = advise_in_node("objection", "delete", is_in_graphql=False)
+    methods = re.search(r"keep (\w+) in place of (\w+)", advice).groups()
+    scripts = (LINKS.replace("METHOD", method) for method in methods)
+    runs = (node_probe.run("--input-type=module", "-e", script) for script in scripts)
+    assert [out for _status, out, _errors in runs] == ["1 links, 3 tags\n", "3 links, 1 tags\n"]
+
+
 @pytest.mark.parametrize(
     ("function", "is_expected"),
     [

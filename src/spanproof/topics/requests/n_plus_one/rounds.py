@@ -49,7 +49,7 @@ def name_loop(facts: dict[str, Any]) -> str:
     return loop if ":" in loop else ""
 
 
-def list_loops(requests: Requests, calls: Int32) -> list[str]:
+def locate_loops(requests: Requests, calls: Int32) -> list[str]:
     """Return the place of each loop or resolver that makes enough of these calls, longest first.
 
     Several loops may use one helper, and each of them needs its own fix.

@@ -53,7 +53,7 @@ from spanproof.topics.requests.n_plus_one.facts import (
 )
 from spanproof.topics.requests.n_plus_one.limits import CALLS, IN_TESTS
 from spanproof.topics.requests.n_plus_one.lookups import describe_lookup
-from spanproof.topics.requests.n_plus_one.rounds import describe_nesting, list_loops
+from spanproof.topics.requests.n_plus_one.rounds import describe_nesting, locate_loops
 from spanproof.topics.requests.n_plus_one.series import find_revisions, find_series
 from spanproof.topics.requests.n_plus_one.widgets import describe_widgets
 from spanproof.topics.requests.wording import name_loops
@@ -376,7 +376,7 @@ def _collect_facts(
     if_known = {
         **read_code(requests, call.row),
         "in_loops": requests.attributes.read_lines_in_loops(calls, call.row),
-        "all_loops": [] if shares.origin[share] else list_loops(requests, calls),
+        "all_loops": [] if shares.origin[share] else locate_loops(requests, calls),
         **describe_nesting(requests, calls, call.row),
         **describe_lookup(requests, calls, call.row),
         **describe_widgets(requests, calls),
