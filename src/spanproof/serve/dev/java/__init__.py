@@ -1,0 +1,1 @@
+"""What `dev` does for a Java command."""
