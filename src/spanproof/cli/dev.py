@@ -34,9 +34,9 @@ _QUIET_S: Final = 0.5  # all spans of a request are stored at once
 _PAGE_PORTS: Final = range(23000, 24000)  # no usual server's, and below the ephemeral ones
 
 _EPILOG: Final = """\
-Python and Node need nothing in the application's environment. Only for some Node libraries, such \
-as those of MongoDB and Redis, `dev` offers to install OpenTelemetry's packages into your cache. \
-Go, Rust, Java and other languages need an SDK or an agent of their own; see docs/get-traces.md.
+Python, Node and Java need nothing in the application's environment. `dev` offers to put into your \
+cache OpenTelemetry's agent for Java, and its packages for some Node libraries, such as those of \
+MongoDB and Redis. Go, Rust and other languages need an SDK or an agent of their own; see docs/get-traces.md.
 
 Exit status: the command's if it failed; else 0 passed, 1 failed, 2 usage, 3 unknown, such as when \
 nothing was traced.
@@ -49,7 +49,7 @@ def parser() -> argparse.ArgumentParser:
         is_required=True,
         prog="spanproof dev",
         usage="%(prog)s [options] -- COMMAND…",
-        description="Run a Python or Node application, or its tests, with tracing added. Print "
+        description="Run a Python, Node or Java application, or its tests, with tracing added. Print "
         "each request, each N+1 query or other finding with its code, and what each edit has "
         "fixed. Serve a page with the same, and end with a report.",
         epilog=_EPILOG,
@@ -57,8 +57,8 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument(
         "--install",
         action="store_true",
-        help="install OpenTelemetry's packages without asking; Node needs them for MongoDB, "
-        "Redis and message brokers",
+        help="install without asking OpenTelemetry's agent for Java, or its packages, which Node "
+        "needs for MongoDB, Redis and message brokers",
     )
     parser.add_argument(
         "--no-requests",
@@ -101,9 +101,11 @@ def _receive(
         command.remove_at_end(temporary)  # before the slow imports
 
     from spanproof.cli.dev_console import Console
+    from spanproof.cli.dev_installing import provide_java, provide_packages
     from spanproof.findings.durations import plural
     from spanproof.serve.command import run_command, start_process
     from spanproof.serve.dev import environment, node, programs, silence
+    from spanproof.serve.dev.java.launching import add_agent
     from spanproof.serve.dev.ownership import claim_folder
     from spanproof.serve.dev.spool import Spool
     from spanproof.serve.dev.terminal import Terminal
@@ -111,8 +113,9 @@ def _receive(
     from spanproof.serve.faults.reading import StoredFaults
     from spanproof.serve.server import Server
 
-    chosen, packages = _read_options(args, directory), _provide_packages(args)
+    chosen, packages = _read_options(args, directory), provide_packages(args)
     program, received = programs.identify_program(args.command, Path.cwd()), list[int]()
+    java = provide_java(args, program)
     console = Console(args.color, is_quiet=args.quiet)
     warn, write = console.warn, console.write
     faults = StoredFaults(directory, project=Path.cwd())
@@ -140,9 +143,11 @@ def _receive(
         _describe_start(args, server, probed, is_first=is_first)
         probed = node.add_probe(probed, packages) | _describe_fixtures(chosen)
         probed |= node.install_shim(probed, args.command)
+        probed = add_agent(probed, java)
         receiving.enter_context(watch_processes(spool.note_loss))
         is_silent = partial(_is_silent, server)
-        receiving.enter_context(silence.hint_at_setup(program, is_silent, console.say))
+        is_unexplained = partial(_is_silent_without_agent, server, spool)
+        receiving.enter_context(silence.hint_at_setup(program, is_unexplained, console.say))
         if args.races:
             from spanproof.cli.dev_races import ProgressLines
             from spanproof.serve.dev.races.coordinating import Coordinator
@@ -171,7 +176,7 @@ def _receive(
         is_followed = _knows_more(args, n_versions, directory) and _catch_up(server, warn)
     if sys.stdout.isatty() and not args.quiet:
         sys.stdout.write("\n")  # the terminal has echoed Ctrl-C
-    if signal.SIGINT in received and program.ends_so(status, has_probe=bool(spool.languages)):
+    if signal.SIGINT in received and program.ends_so(status, has_probe=spool.has_probe):
         status = 0
     return status, partial(
         _check,
@@ -189,8 +194,12 @@ def _is_silent(server: Server) -> bool:
     return not server.read_status().received.accepted.get("traces")
 
 
+def _is_silent_without_agent(server: Server, spool: Spool) -> bool:
+    return _is_silent(server) and not spool.has_agent
+
+
 def _has_sdk(server: Server, spool: Spool) -> bool:
-    return not (_is_silent(server) or spool.languages)
+    return not (_is_silent(server) or spool.has_probe)
 
 
 def _lists_requests(args: argparse.Namespace) -> bool:
@@ -298,33 +307,6 @@ def choose_port() -> int:
     return _PAGE_PORTS[zlib.crc32(os.fsencode(Path.cwd())) % len(_PAGE_PORTS)]
 
 
-def _provide_packages(args: argparse.Namespace) -> Path | None:
-    """The folder with OpenTelemetry's packages for Node. They are installed only with consent."""
-    from spanproof.serve.dev import node
-
-    if args.races and node.is_node_command(args.command):
-        warning = "--races covers only Python applications, not those in Node"
-        complain(f"spanproof: {command_runs.format_warning(warning)}")
-    packages = node.find_packages(Path.cwd())
-    names = node.list_unhooked(Path.cwd()) if node.is_node_command(args.command) else []
-    if packages or not (args.install or names):
-        return packages
-    needs = f"tracing {', '.join(names)} needs OpenTelemetry's packages"
-    if args.install:
-        complain(f"spanproof: {node.describe_installation()}\n")
-    elif sys.stdin.isatty() and sys.stderr.isatty():
-        complain(f"spanproof: {needs}. {node.describe_installation()} Your project stays as is.\n")
-        sys.stderr.write("Install them? [y/N] ")
-        sys.stderr.flush()
-        if sys.stdin.readline().strip().lower() not in ("y", "yes"):
-            return None
-    else:
-        warning = f"{needs}; to allow their installation, run `spanproof dev --install -- …`"
-        complain(f"spanproof: {command_runs.format_warning(warning)}")
-        return None
-    return node.install_packages()
-
-
 def _check(
     args: argparse.Namespace,
     status: Status,
@@ -345,7 +327,8 @@ def _check(
     args.losses = [f"the server {loss}" for loss in command_runs.list_refusals(status)]
     args.losses += spool.list_losses()
     if not status.received.accepted.get("traces"):
-        reason, remedy, _is_certain = explain_silence(program, has_probe=bool(spool.languages))
+        lack = explain_silence(program, has_probe=spool.has_probe, has_agent=spool.has_agent)
+        reason, remedy, _is_certain = lack
         if any(map(names_process, args.losses)):
             reason, remedy = "the application had no probe", REMEDY
         if has_failed:

@@ -93,6 +93,13 @@ TRANSACTION_MODE: Final = ("spanproof.db.transaction_mode",)
 UNFINISHED: Final = ("spanproof.unfinished",)
 SAMPLED: Final = ("spanproof.sampled",)
 BLOCKED_MS: Final = ("spanproof.blocked_loop.ms",)  # of an event
+# Of its extension of Java's agent (probe/java/extension).
+FETCH: Final = ("spanproof.orm.fetch",)
+ENTITY: Final = ("spanproof.orm.entity",)
+SELECTED_AT: Final = ("spanproof.orm.selected_at",)
+RENDERER: Final = ("spanproof.code.renderer",)
+IS_TEST_CODE: Final = ("spanproof.code.is_test",)
+STARTED: Final = ("spanproof.process.started",)
 # What a busy machine took (calls/delays.py).
 LOST_MS: Final = ("spanproof.busy.lost_ms",)
 UNCLEAR_MS: Final = ("spanproof.busy.unclear_ms",)  # also of that event

@@ -182,6 +182,14 @@ INSTRUMENTATIONS: Final = (
         spans={Role.REPOSITORY: ".*"},
     ),
     Instrumentation(
+        "spanproof's extension of Java's agent",
+        "Each connection of HikariCP, from the wait for it until its return.",
+        "probe/java/extension/Pools.java",
+        scope=r"spanproof\.java",
+        spans={Role.HOLD: "connection"},
+        events={Role.ACQUIRE: "acquired"},
+    ),
+    Instrumentation(
         "datasource-micrometer",
         "The statement, its rows, the size of a batch, and each connection with its commits.",
         "jdbc-observations/datasource-micrometer, DataSourceObservationListener",

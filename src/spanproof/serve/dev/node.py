@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Final
 
 from spanproof.errors import UsageError
+from spanproof.serve.dev.cache import locate_cache
 
 _BUNDLE: Final = "@opentelemetry/auto-instrumentations-node"
 # The versions that tests/probe/node/package.json tests. The last two are the bundle's peers.
@@ -193,10 +194,7 @@ def _write_option(environment: Mapping[str, str]) -> str:
 
 
 def _find_cache() -> Path:
-    base = Path(os.environ.get("XDG_CACHE_HOME", ""))
-    if not base.is_absolute():  # the XDG specification says to ignore a relative path
-        base = Path("~/.cache").expanduser()
-    return base / "spanproof" / f"node-{_VERSIONS[_BUNDLE]}"
+    return locate_cache(f"node-{_VERSIONS[_BUNDLE]}")
 
 
 def _has_packages(folder: Path) -> bool:

@@ -4,6 +4,8 @@ No probe marks its requests, and its spans do not say when it started. So the sp
 the version that was on the disk when the newest server among the command's processes started. A
 restart without an edit keeps the version, and so does an edit without a restart (`versions.py`).
 Where no such process can be seen, the start of `dev` counts.
+
+Only the extension of Java's agent does say that, so its time counts instead.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ from spanproof.formats.store.records import Record
 from spanproof.report.project.files import is_source
 from spanproof.serve.dev.processes import list_servers
 from spanproof.serve.dev.versions import list_own_files, make_version, read_times
+from spanproof.vocabulary.calls import STARTED
 
 # These count beside the files that findings show. Batch fetching in Hibernate, for example, is a
 # line of application.properties.
@@ -31,6 +34,7 @@ _EDITED: Final = (
 _OF_PROBE: Final = re.compile(
     rb"(?s)spanproof\.(?:probe|races)|process\.pid.{1,12}telemetry\.sdk\.language.{4}nodejs"
 )
+_STARTED: Final = re.compile(re.escape(STARTED[0].encode()) + rb"(?s:.{1,30}?)(\d{19})")
 
 
 class Run(NamedTuple):
@@ -48,7 +52,7 @@ class Restarts:
         self._run = run
         self._starts: dict[tuple[str, int], int] = {}  # of each server that it has seen
         self._versions: dict[int, int] = {}  # by start
-        self._looked_ns = 0
+        self._looked_ns = self._named_start_ns = 0
 
     def find_version(self, record: Record) -> int:
         """Return 0 unless the record has spans that an SDK has sent during this run."""
@@ -56,14 +60,20 @@ class Restarts:
             return 0
         if _OF_PROBE.search(record.data):
             return 0
-        if record.arrival > self._looked_ns:
-            self._looked_ns = time.time_ns()
-            self._starts = list_servers(self._run.pid) | self._starts
-        earlier = (start for start in self._starts.values() if start <= record.arrival)
-        start_ns = max(earlier, default=self._run.started_ns)
+        # The calls of a request may arrive before its own span, which alone names the start.
+        named = max(map(int, _STARTED.findall(record.data)), default=self._named_start_ns)
+        self._named_start_ns = named
+        start_ns = named or self._find_start(record.arrival)
         if start_ns not in self._versions:
             self._versions[start_ns] = _read_version(self._run.project, start_ns)
         return self._versions[start_ns]
+
+    def _find_start(self, arrival_ns: int) -> int:
+        if arrival_ns > self._looked_ns:
+            self._looked_ns = time.time_ns()
+            self._starts = list_servers(self._run.pid) | self._starts
+        earlier = (start for start in self._starts.values() if start <= arrival_ns)
+        return max(earlier, default=self._run.started_ns)
 
 
 def _read_version(project: Path, start_ns: int) -> int:

@@ -40,7 +40,11 @@ _NO_PROBE: Final = Lack(
 
 
 def explain_silence(
-    program: Program, *, has_probe: bool, environment: Mapping[str, str] = os.environ
+    program: Program,
+    *,
+    has_probe: bool,
+    has_agent: bool = False,
+    environment: Mapping[str, str] = os.environ,
 ) -> Lack:
     if not program.may_have_sdk(has_probe=has_probe):
         return _UNUSED if has_probe else _NO_PROBE
@@ -48,6 +52,8 @@ def explain_silence(
     environment = {**environment, **{name: value for name, sign, value in assigned if sign}}
     if lack := _find_switch(environment):
         return lack
+    if has_agent:
+        return _UNUSED
     if advice := _ADVICE.get(program.language):
         reason = "the command has no SDK that exports them, or served no request"
         return Lack(reason, f"{advice}; see {_PAGE}")

@@ -15,6 +15,7 @@ Each process appends whole lines to a file `PID-RUN.jsonl`, which it opens anew 
     {"unseen": SENTENCE, "isHookOff": true} likewise, because a hook has failed
     {"seen": BY, "library": NAME}           that library is traced after all
     {"remark": SENTENCE}                    worth a warning, but no reason for an unknown verdict
+    {"withoutExtension": CAUSE}             a JVM has OpenTelemetry's agent alone
     {"unwritten": N, "cause": TEXT}         so many earlier writes have failed
 
 A probe whose write fails also deletes the file `complete`, since it may never write again.
@@ -40,6 +41,7 @@ from spanproof.calls.unfinished import describe_unfinished
 from spanproof.findings.durations import plural
 from spanproof.probe.spool import COMPLETE
 from spanproof.serve.dev.catalogs.attaching import Catalogs
+from spanproof.serve.dev.java.compiling import describe_agent_alone
 from spanproof.serve.dev.marks import Marker, read_version
 from spanproof.serve.dev.pace import PERIOD_S, Pace
 from spanproof.serve.dev.requests import RunningRequests
@@ -67,6 +69,7 @@ class _Line(msgspec.Struct, rename="camel"):
     is_hook_off: bool = False
     seen: str = ""
     remark: str = ""
+    without_extension: str = ""
     library: str = ""
     request: str = ""
     span: str = ""
@@ -134,6 +137,15 @@ class Spool:
         self._thread.join()
         if self._catalogs:
             self._catalogs.close()
+
+    @property
+    def has_probe(self) -> bool:
+        """Whether a process writes its spans here. Java's agent exports them, as an SDK does."""
+        return bool(self.languages - {"Java"})
+
+    @property
+    def has_agent(self) -> bool:
+        return "Java" in self.languages
 
     def find_last_edit(self, writer: str) -> int:
         """Return when the code of a process was edited. Its first lines may be on their way."""
@@ -230,11 +242,17 @@ class Spool:
             self.languages.add(line.started)
         elif line.seen:
             self._seen |= {line.library} - {""}
-        elif line.remark and line.remark not in self._remarks:
-            self._remarks.add(line.remark)
-            self._warn(line.remark)
+        elif line.remark:
+            self._remark(line.remark)
+        elif line.without_extension:
+            self._remark(describe_agent_alone(line.without_extension))
         elif line.unseen:
             self.note_loss(line.unseen, line.library, is_hook_off=line.is_hook_off)
+
+    def _remark(self, sentence: str) -> None:
+        if sentence not in self._remarks:
+            self._remarks.add(sentence)
+            self._warn(sentence)
 
     def _take_telemetry(
         self, writer: str, line: _Line, now: float

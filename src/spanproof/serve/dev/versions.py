@@ -163,6 +163,12 @@ def _list_entries(tops: Iterable[str], *, skips_builds: bool = False) -> Iterato
                     folders.append(entry.path)
 
 
+def is_left_out(folder: Path) -> bool:
+    """Return whether `list_own_files` leaves this folder out."""
+    is_built = folder.name in _BUILT and _is_module(str(folder))
+    return folder.name.startswith(".") or folder.name in _SKIPPED or is_built
+
+
 def _is_module(inner: str) -> bool:
     """Whether this folder lies beside a build file. Any other may be a package of that name."""
     return any(Path(inner).with_name(name).exists() for name in BUILD_FILES)

@@ -1,4 +1,4 @@
-"""What a Java application lacks: the agent, or a setting of Spring Boot's own tracing.
+"""How a Java application is traced, and what it lacks: the agent, or a setting of Spring Boot.
 
 Source: Spring Boot 3.5.16 and 4.0.10, `OtlpTracingConfigurations` and `TracingProperties`; 4.1.3,
 `OpenTelemetryEnvironmentVariableEnvironmentPostProcessor`, which reads the OTEL_* variables.
@@ -10,6 +10,7 @@ import re
 import zipfile
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from enum import Enum, auto
 from pathlib import Path
 from typing import Final
 
@@ -17,15 +18,20 @@ from spanproof.serve.dev.setups.project import NO_SPANS, Lack, ProjectFiles
 
 _NO_AGENT: Final = Lack(
     "the command has no agent that exports them",
-    "get OpenTelemetry's agent with `mvn dependency:copy -Dartifact=io.opentelemetry.javaagent:"
-    "opentelemetry-javaagent:2.34.0 -DoutputDirectory=. -Dmdep.stripVersion`, and set "
-    "JAVA_TOOL_OPTIONS=-javaagent:$PWD/opentelemetry-javaagent.jar",
+    "run `spanproof dev --install -- …`; the application needs a JVM of its own, unlike under "
+    "`exec:java` or forkCount=0, and a script must keep JAVA_TOOL_OPTIONS",
     is_certain=True,
 )
 _OPTIONS: Final = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS", "JAVA_OPTS")
 _BUILD_FILES: Final = ("pom.xml", "*.gradle", "*.gradle.kts", "libs.versions.toml")
 _AGENT: Final = r"(?i)-javaagent:[^\s<]*?(?:opentelemetry|otel)|opentelemetry-javaagent"
-_OF_SPRING: Final = r"micrometer-tracing|spring-boot-starter-opentelemetry"
+_AGENT_CLASS: Final = "io/opentelemetry/javaagent/OpenTelemetryAgent.class"
+_EXTENSION_OFF: Final = r"(?i)otel[._]instrumentation[._]spanproof[._]enabled=false\b"
+# A build that has these may not use them. The starter sees the real libraries of a JVM.
+_UNUSED: Final = (
+    r"(?s)<!--.*?-->|<(profiles|dependencyManagement|exclusions)>.*?</\1>|(?m:^\s*//[^\n]*)"
+)
+_OF_SPRING: Final = r"micrometer-tracing-bridge|spring-boot-starter-opentelemetry"
 _OTHER_SDK: Final = r"opentelemetry-(?:spring-boot-starter|exporter-otlp)|quarkus-opentelemetry"
 # In a jar's libraries, Maven's parent or BOM, and Gradle's plugin.
 _BOOT_VERSION: Final = (
@@ -39,20 +45,61 @@ _ADDRESS: Final = "OTEL_EXPORTER_OTLP_ENDPOINT"
 _ENDPOINT: Final = f"${{{_ADDRESS}:http://localhost:4318}}/v1/traces"  # it starts without `dev` too
 
 
+class Tracing(Enum):
+    """What the application has without `dev`."""
+
+    NONE = auto()
+    AGENT = auto()  # in the command or the environment
+    AGENT_OF_BUILD = auto()  # which may be only for its image or its production profile
+    SDK = auto()  # Spring Boot's own tracing, Quarkus's, or OpenTelemetry's
+
+
+def find_tracing(words: Sequence[str], project: Path, environment: Mapping[str, str]) -> Tracing:
+    options = _list_options(words, environment)
+    build = _read_build(ProjectFiles(project), words, project)
+    if _has_agent(options, project):
+        return Tracing.AGENT
+    if re.search(_AGENT, build):
+        return Tracing.AGENT_OF_BUILD
+    has_sdk = re.search(f"{_OF_SPRING}|{_OTHER_SDK}", re.sub(_UNUSED, "", build))
+    return Tracing.SDK if has_sdk else Tracing.NONE
+
+
+def is_extension_off(words: Sequence[str], environment: Mapping[str, str]) -> bool:
+    variables = (f"{name}={value}" for name, value in environment.items())
+    return any(re.search(_EXTENSION_OFF, text) for text in (*words, *variables))
+
+
+def _list_options(words: Sequence[str], environment: Mapping[str, str]) -> list[str]:
+    return [*words, *(environment.get(name, "") for name in _OPTIONS)]
+
+
+def _read_build(files: ProjectFiles, words: Sequence[str], project: Path) -> str:
+    """A jar that the command names says more than the build files, which may have changed since."""
+    return _list_libraries(words, project) or files.read(*_BUILD_FILES)
+
+
+def _has_agent(options: Sequence[str], project: Path) -> bool:
+    paths = re.findall(r"-javaagent:([^\s=\"']+)", " ".join(options))
+    is_named = re.search(_AGENT, "\n".join(options))
+    return bool(is_named) or any(_AGENT_CLASS in _list_entries(project / path) for path in paths)
+
+
 def find_lack(
     files: ProjectFiles, words: Sequence[str], project: Path, environment: Mapping[str, str]
 ) -> Lack:
-    options = [*words, *(environment.get(name, "") for name in _OPTIONS)]
-    # A jar that the command names says more than the build files, which may have changed since.
-    build = _list_libraries(words, project) or files.read(*_BUILD_FILES)
-    if re.search(_AGENT, "\n".join([*options, build])):
-        return NO_SPANS._replace(
-            reason="the agent sent none", remedy="use the application while it runs"
-        )
-    if re.search(_OF_SPRING, build) and "opentelemetry-spring-boot-starter" not in build:
+    options, build = _list_options(words, environment), _read_build(files, words, project)
+    if _has_agent(options, project):
+        return Lack("the agent sent none", "use the application while it runs")
+    if re.search(_AGENT, build):
+        remedy = "use the application while it runs; if it starts without the agent, add --install"
+        return Lack("the agent of the build sent none", remedy)
+    has_profile = any(word.startswith("-P") for word in words)
+    used = build if has_profile else re.sub(_UNUSED, "", build)
+    if re.search(_OF_SPRING, used) and "opentelemetry-spring-boot-starter" not in build:
         settings = _read_settings(files, options)
         return _find_spring_lack(build, settings)
-    if re.search(_OTHER_SDK, build):
+    if re.search(_OTHER_SDK, used):
         return NO_SPANS
     return _NO_AGENT._replace(is_certain=not any("-javaagent" in one for one in options))
 
@@ -88,13 +135,16 @@ def _list_endpoint_names(build: str) -> list[str]:
 
 def _list_libraries(words: Sequence[str], project: Path) -> str:
     """Return the names of the jars inside those of the command, where Spring Boot packs them."""
-    names: list[str] = []
-    for path in (project / word for word in words if word.endswith((".jar", ".war"))):
-        with suppress(OSError, ValueError, NotImplementedError, zipfile.BadZipFile):
-            if path.is_file():
-                with zipfile.ZipFile(path) as jar:
-                    names += (name for name in jar.namelist() if name.endswith(".jar"))
-    return "\n".join(names)
+    jars = (project / word for word in words if word.endswith((".jar", ".war")))
+    return "\n".join(name for jar in jars for name in _list_entries(jar) if name.endswith(".jar"))
+
+
+def _list_entries(path: Path) -> list[str]:
+    with suppress(OSError, ValueError, NotImplementedError, zipfile.BadZipFile):
+        if path.is_file():
+            with zipfile.ZipFile(path) as jar:
+                return jar.namelist()
+    return []
 
 
 def _read_settings(files: ProjectFiles, options: Sequence[str]) -> dict[str, str]:

@@ -1,0 +1,155 @@
+package spanproof.extension;
+
+import static io.opentelemetry.api.common.AttributeKey.booleanKey;
+import static io.opentelemetry.api.common.AttributeKey.longKey;
+import static io.opentelemetry.api.common.AttributeKey.stringKey;
+
+import io.opentelemetry.api.common.AttributeKey;
+import io.opentelemetry.api.trace.Span;
+import java.lang.StackWalker.StackFrame;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.stream.Stream;
+import spanproof.extension.Origin.Role;
+
+/**
+ * What the stack shows of a call: the application's lines, its loop, and the libraries in between.
+ *
+ * <p>The class of a frame is cheap, but its method and line are not. So only the application's
+ * frames are asked for those, and the walk ends at the dispatcher.
+ */
+final class Frames {
+  private static final int LINES_MAX = 8;
+  private static final StackWalker WALKER =
+      StackWalker.getInstance(EnumSet.of(StackWalker.Option.RETAIN_CLASS_REFERENCE), 64);
+
+  private static final AttributeKey<String> FILE = stringKey("code.file.path");
+  private static final AttributeKey<Long> LINE = longKey("code.line.number");
+  private static final AttributeKey<String> FUNCTION = stringKey("code.function.name");
+  private static final AttributeKey<String> CALLERS = stringKey("spanproof.code.callers");
+  private static final AttributeKey<Boolean> IS_TEST = booleanKey("spanproof.code.is_test");
+  private static final AttributeKey<String> RENDERER = stringKey("spanproof.code.renderer");
+  private static final AttributeKey<String> MAPPER = stringKey("spanproof.orm.name");
+  private static final AttributeKey<String> LOOP = stringKey("spanproof.loop.line");
+  private static final AttributeKey<String> LOOP_CALLER = stringKey("spanproof.loop.caller");
+
+  private static final class Line {
+    final Origin origin;
+    final int number;
+    final String type;
+    final String method;
+
+    Line(Origin origin, StackFrame frame) {
+      this.origin = origin;
+      this.number = frame.getLineNumber();
+      this.type = frame.getClassName();
+      this.method = frame.getMethodName();
+    }
+
+    boolean isLambda() {
+      return method.startsWith("lambda$");
+    }
+
+    String writePlace(int line) {
+      return origin.source.path + ":" + line;
+    }
+
+    /** A lambda is named by its method, since its own number changes with each edit. */
+    String writeFunction() {
+      int end = method.lastIndexOf('$');
+      int start = "lambda$".length();
+      return type + "." + (isLambda() && end > start ? method.substring(start, end) : method);
+    }
+  }
+
+  private final List<Line> lines = new ArrayList<>(); // innermost first
+  private String mapper;
+  private String renderer;
+  private String loop;
+  private int loopDepth; // the index of the line that is in the loop
+
+  private Frames() {}
+
+  static Frames read() {
+    return WALKER.walk(new Frames()::walk);
+  }
+
+  private Frames walk(Stream<StackFrame> stack) {
+    Role called = Role.OTHER;
+    boolean isRepeated = false; // a stream or `forEach` calls the frames so far
+    for (Iterator<StackFrame> frames = stack.iterator(); frames.hasNext(); ) {
+      StackFrame frame = frames.next();
+      Origin origin = Origin.of(frame);
+      if (origin.role == Role.DISPATCHER || lines.size() == LINES_MAX) {
+        break;
+      } else if (origin.role == Role.OWN && called != Role.PROCEEDING) {
+        add(new Line(origin, frame), isRepeated);
+        isRepeated = false;
+      } else if (origin.role == Role.MAPPER && mapper == null && lines.isEmpty()) {
+        mapper = origin.library;
+      } else if (origin.role == Role.RENDERER) {
+        renderer = origin.library; // the outermost: a template may use Jackson
+      } else if (!isRepeated && loop == null && !lines.isEmpty()) {
+        isRepeated = origin.role == Role.STREAM || isForEach(origin, frame);
+      }
+      called = origin.role;
+    }
+    return this;
+  }
+
+  private static boolean isForEach(Origin origin, StackFrame frame) {
+    return origin.role == Role.COLLECTION && frame.getMethodName().startsWith("forEach");
+  }
+
+  private void add(Line line, boolean startsStream) {
+    if (line.number <= 0) {
+      return; // a method that the compiler or an agent has added
+    }
+    if (loop == null && !line.origin.source.isTest) {
+      Line called = startsStream ? lines.get(lines.size() - 1) : null;
+      int head = line.origin.loops.find(line.method, line.number);
+      if (called != null && called.isLambda()) {
+        noteLoop(called.writePlace(called.number), lines.size() - 1);
+      } else if (called != null || head > 0) {
+        noteLoop(line.writePlace(called != null ? line.number : head), lines.size());
+      }
+    }
+    lines.add(line);
+  }
+
+  private void noteLoop(String place, int depth) {
+    loop = place;
+    loopDepth = depth;
+  }
+
+  void describe(Span span) {
+    span.setAttribute(MAPPER, mapper).setAttribute(RENDERER, renderer).setAttribute(LOOP, loop);
+    if (lines.isEmpty()) {
+      return;
+    }
+    Line own = lines.get(0);
+    span.setAttribute(FILE, own.origin.source.path).setAttribute(LINE, own.number);
+    span.setAttribute(FUNCTION, own.writeFunction());
+    if (own.origin.source.isTest) {
+      span.setAttribute(IS_TEST, true);
+    }
+    if (lines.size() > 1) {
+      span.setAttribute(CALLERS, write(1));
+    }
+    if (loopDepth > 0) {
+      span.setAttribute(LOOP_CALLER, loopDepth > 1 ? lines.get(1).writePlace(lines.get(1).number) : loop);
+    }
+  }
+
+  /** Returns a line `file:line function` for each frame from this depth on, or null for none. */
+  String write(int depth) {
+    StringBuilder text = new StringBuilder();
+    for (Line line : lines.subList(depth, lines.size())) {
+      text.append(text.length() > 0 ? "\n" : "").append(line.origin.source.path);
+      text.append(':').append(line.number).append(' ').append(line.writeFunction());
+    }
+    return text.length() > 0 ? text.toString() : null;
+  }
+}

@@ -1,0 +1,106 @@
+package spanproof.extension;
+
+import static io.opentelemetry.api.common.AttributeKey.stringKey;
+
+import io.opentelemetry.api.GlobalOpenTelemetry;
+import io.opentelemetry.api.common.AttributeKey;
+import io.opentelemetry.api.trace.SpanBuilder;
+import io.opentelemetry.api.trace.SpanContext;
+import io.opentelemetry.api.trace.SpanKind;
+import io.opentelemetry.context.Context;
+import io.opentelemetry.sdk.autoconfigure.spi.AutoConfigurationCustomizer;
+import io.opentelemetry.sdk.autoconfigure.spi.AutoConfigurationCustomizerProvider;
+import io.opentelemetry.sdk.common.Clock;
+import io.opentelemetry.sdk.trace.ReadWriteSpan;
+import io.opentelemetry.sdk.trace.ReadableSpan;
+import io.opentelemetry.sdk.trace.SpanProcessor;
+import spanproof.starter.Hooks;
+
+/**
+ * The extension of OpenTelemetry's agent. It adds facts to each span as that starts.
+ *
+ * <pre>
+ * Frames, Sources, Loops   the application's lines, and the library that they call
+ * Relations                what Hibernate loads, and the query that selected its owners
+ * Transactions, Pools      the connection of a statement, its transactions, and who holds it
+ * Starts, Tests            the start or the test during which a request or a job began
+ * </pre>
+ *
+ * <p>It judges nothing, and keeps what it knows out of baggage, which would leave the process.
+ * vocabulary/calls.py lists the attributes.
+ */
+public final class Recorder implements AutoConfigurationCustomizerProvider, SpanProcessor {
+  private static final String SCOPE = "spanproof.java";
+  private static final AttributeKey<String> SYSTEM = stringKey("db.system.name");
+  private static final AttributeKey<String> FORMER_SYSTEM = stringKey("db.system");
+
+  private volatile boolean isOff;
+
+  @Override
+  public void customize(AutoConfigurationCustomizer customizer) {
+    customizer.addTracerProviderCustomizer((provider, settings) -> provider.addSpanProcessor(this));
+    customizer.addSpanExporterCustomizer((exporter, settings) -> new FirstRequests(exporter));
+  }
+
+  @Override
+  public void onStart(Context parent, ReadWriteSpan span) {
+    try {
+      if (!isOff) {
+        describe(parent, span);
+      }
+    } catch (RuntimeException | LinkageError error) {
+      isOff = true;
+      Hooks.reportFailure("the lines of Java", error);
+    }
+  }
+
+  private static void describe(Context parent, ReadWriteSpan span) {
+    Tests.noteChild(parent);
+    SpanContext above = span.getParentSpanContext();
+    if (!above.isValid() || above.isRemote()) {
+      Starts.describe(span);
+      Tests.describe(span);
+    }
+    boolean isCall = span.getKind() == SpanKind.CLIENT || span.getKind() == SpanKind.PRODUCER;
+    if (!isCall || span.getInstrumentationScopeInfo().getName().equals(SCOPE)) {
+      return;
+    }
+    Frames frames = Frames.read();
+    frames.describe(span);
+    if (span.getAttribute(FORMER_SYSTEM) != null || span.getAttribute(SYSTEM) != null) {
+      Relations.describe(span, frames);
+      Transactions.noteQuery(parent, span);
+    }
+  }
+
+  static SpanBuilder buildSpan(String name, Context parent) {
+    return GlobalOpenTelemetry.getTracer(SCOPE).spanBuilder(name).setParent(parent);
+  }
+
+  /**
+   * Returns the time in ns since the epoch, by the clock of this span's trace.
+   *
+   * <p>The SDK reads the wall clock only at the root of a trace (`AnchoredClock`), and a time from
+   * any other clock could put a span on the wrong side of its neighbor.
+   */
+  static long readClock(Object span) {
+    if (span instanceof ReadableSpan && !((ReadableSpan) span).hasEnded()) {
+      ReadableSpan running = (ReadableSpan) span;
+      return running.toSpanData().getStartEpochNanos() + running.getLatencyNanos();
+    }
+    return Clock.getDefault().now();
+  }
+
+  @Override
+  public boolean isStartRequired() {
+    return true;
+  }
+
+  @Override
+  public void onEnd(ReadableSpan span) {}
+
+  @Override
+  public boolean isEndRequired() {
+    return false;
+  }
+}

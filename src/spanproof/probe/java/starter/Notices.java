@@ -1,0 +1,45 @@
+package spanproof.starter;
+
+import java.io.File;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+
+/** Tells `dev` what happens in this JVM. serve/dev/spool.py describes the lines. */
+public final class Notices {
+  /** No request passes through this file, so `dev` needs no process id in its name. */
+  private static final String FILE = "0-" + Long.toHexString(System.nanoTime()) + ".jsonl";
+
+  private Notices() {}
+
+  public static void reportStart() {
+    write("started", "Java");
+  }
+
+  public static void remark(String sentence) {
+    write("remark", sentence);
+  }
+
+  /** The verdict is then unknown. */
+  public static void reportUnseen(String sentence) {
+    write("unseen", sentence);
+  }
+
+  public static void reportAgentAlone(String cause) {
+    write("withoutExtension", cause);
+  }
+
+  private static void write(String key, String text) {
+    StringBuilder line = new StringBuilder("{\"").append(key).append("\":\"");
+    for (char letter : text.toCharArray()) {
+      line.append(letter == '"' || letter == '\\' ? "\\" : "").append(letter < ' ' ? ' ' : letter);
+    }
+    File file = new File(System.getenv("SPANPROOF_SPOOL"), FILE);
+    try (OutputStream stream = new FileOutputStream(file, true)) {
+      stream.write(line.append("\"}\n").toString().getBytes(StandardCharsets.UTF_8));
+    } catch (IOException gone) {
+      // `dev` has ended, or the disk is full. Neither is the application's concern.
+    }
+  }
+}

@@ -1,0 +1,165 @@
+package spanproof.starter;
+
+import java.io.BufferedReader;
+import java.io.File;
+import java.io.FileInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.lang.instrument.Instrumentation;
+import java.lang.management.ManagementFactory;
+import java.nio.charset.StandardCharsets;
+import java.util.Locale;
+import java.util.Properties;
+import java.util.jar.JarFile;
+import java.util.regex.Pattern;
+
+/**
+ * Decides what each JVM under `spanproof dev` gets: nothing, the extension, or the agent too.
+ *
+ * <p>JAVA_TOOL_OPTIONS reaches every JVM of a build, and only the JVM itself knows its main class,
+ * its other agents and its libraries. This runs before those agents, and on Java 8 too, since a JVM
+ * ends if it cannot load one. serve/dev/java/launching.py sets the variables.
+ *
+ * <p>Sources: the package `java.lang.instrument`; opentelemetry-java-instrumentation,
+ * `OpenTelemetryAgent`, `EarlyInitAgentConfig` and `ExtensionClassLoader`.
+ */
+public final class Starter {
+  private static final String AGENT = "io.opentelemetry.javaagent.OpenTelemetryAgent";
+  private static final String EXTENSIONS = "otel.javaagent.extensions";
+  /** Maven, Gradle, their wrappers and compilers, and the JDK's tools, by main class or jar. */
+  private static final Pattern TOOL =
+      Pattern.compile(
+          "(?:org\\.codehaus\\.plexus\\.classworlds|org\\.apache\\.maven\\.(?!surefire)|org\\.mvndaemon"
+              + "|org\\.gradle\\.|org\\.jetbrains\\.kotlin|com\\.sun\\.tools|sun\\.|jdk\\.)"
+              + "|\\S*(?:MavenWrapperDownloader|JavaProbe)\\b"
+              + "|\\S*GradleWorkerMain (?!'?Gradle Test Executor)"
+              + "|(?:(?!\\.jar ).)*\\b(?:gradle-(?:wrapper|launcher|gradle-cli)|maven-wrapper)"
+              + "[^/\\\\]*\\.jar");
+  /** Spring Boot's own tracing, and OpenTelemetry's starter. */
+  private static final String[] TRACERS = {
+    "io/micrometer/tracing/otel/bridge/OtelTracer.class",
+    "io/micrometer/tracing/brave/bridge/BraveTracer.class",
+    "io/opentelemetry/instrumentation/spring/autoconfigure/OpenTelemetryAutoConfiguration.class",
+  };
+
+  private Starter() {}
+
+  public static void premain(String arguments, Instrumentation instrumentation) {
+    String command = System.getProperty("sun.java.command", "");
+    // Without the variable, a script has passed on only JAVA_TOOL_OPTIONS.
+    boolean isUnderDev = System.getenv("SPANPROOF_JAVA_COMPILER") != null;
+    if (!isUnderDev || command.isEmpty() || TOOL.matcher(command).lookingAt()) {
+      return;
+    }
+    try {
+      start(instrumentation);
+    } catch (Exception | LinkageError error) {
+      Notices.reportUnseen("a JVM is not traced, since its agent could not start: " + error);
+    }
+  }
+
+  private static void start(Instrumentation instrumentation) throws Exception {
+    String own = findOwnAgent();
+    String pinned = System.getenv("SPANPROOF_JAVA_AGENT");
+    if (readSetting("otel.javaagent.enabled").equalsIgnoreCase("false")) {
+      Notices.remark("a JVM is not traced, since otel.javaagent.enabled is false");
+    } else if (own != null) {
+      addExtension(own);
+      Notices.reportStart();
+    } else if (tracesItself()) {
+      Notices.remark("the application has tracing of its own, so it gets no agent and no lines");
+    } else if (pinned != null) {
+      addExtension(pinned);
+      instrumentation.appendToSystemClassLoaderSearch(new JarFile(pinned, false));
+      ClassLoader.getSystemClassLoader()
+          .loadClass(AGENT)
+          .getMethod("premain", String.class, Instrumentation.class)
+          .invoke(null, "otel.javaagent.logging=" + chooseLogging(), instrumentation);
+      Notices.reportStart();
+    }
+  }
+
+  /** The agent would print its version among the application's output. */
+  private static String chooseLogging() throws IOException {
+    String wanted = readSetting("otel.javaagent.logging");
+    String usual = Boolean.parseBoolean(readSetting("otel.javaagent.debug")) ? "simple" : "none";
+    return wanted.isEmpty() ? usual : wanted;
+  }
+
+  /** Returns the path of OpenTelemetry's agent, or of a distribution of it, or null. */
+  private static String findOwnAgent() {
+    for (String option : ManagementFactory.getRuntimeMXBean().getInputArguments()) {
+      if (option.startsWith("-javaagent:")) {
+        String path = option.substring("-javaagent:".length()).split("=", 2)[0];
+        try (JarFile jar = new JarFile(path, false)) {
+          if (jar.getEntry(AGENT.replace('.', '/') + ".class") != null) {
+            return path;
+          }
+        } catch (IOException unreadable) {
+          // The JVM reports that itself.
+        }
+      }
+    }
+    return null;
+  }
+
+  private static boolean tracesItself() {
+    for (String tracer : TRACERS) {
+      if (ClassLoader.getSystemResource(tracer) != null) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private static void addExtension(String agent) throws IOException {
+    if (readSetting("otel.instrumentation.spanproof.enabled").equalsIgnoreCase("false")) {
+      return;
+    }
+    if (System.getProperty("java.specification.version").matches("1\\..*|9|10")) {
+      Notices.reportAgentAlone("the extension needs Java 11 or later");
+      return;
+    }
+    boolean isPinned = agent.equals(System.getenv("SPANPROOF_JAVA_AGENT"));
+    String extension = isPinned ? System.getenv("SPANPROOF_JAVA_EXTENSION") : compileFor(agent);
+    if (extension != null) {
+      String others = readSetting(EXTENSIONS);
+      System.setProperty(EXTENSIONS, others.isEmpty() ? extension : others + "," + extension);
+    }
+  }
+
+  /** Returns the extension for this agent, or null. A build may have fetched the agent just now. */
+  private static String compileFor(String agent) throws IOException {
+    String[] command = (System.getenv("SPANPROOF_JAVA_COMPILER") + "\n" + agent).split("\n");
+    Process compiler = new ProcessBuilder(command).redirectErrorStream(true).start();
+    try (InputStream output = compiler.getInputStream()) {
+      String answer =
+          new BufferedReader(new InputStreamReader(output, StandardCharsets.UTF_8)).readLine();
+      if (answer != null && new File(answer).isFile()) {
+        return answer;
+      }
+      Notices.reportAgentAlone(answer == null ? "the extension was not compiled" : answer);
+      return null;
+    }
+  }
+
+  /** Returns it as the agent would find it, or "". */
+  private static String readSetting(String name) throws IOException {
+    String value = readProperty(name);
+    File file = new File(readProperty("otel.javaagent.configuration-file"));
+    if (!value.isEmpty() || !file.isFile()) {
+      return value;
+    }
+    Properties settings = new Properties();
+    try (InputStream stream = new FileInputStream(file)) {
+      settings.load(new InputStreamReader(stream, StandardCharsets.UTF_8));
+    }
+    return settings.getProperty(name, "");
+  }
+
+  private static String readProperty(String name) {
+    String variable = System.getenv(name.toUpperCase(Locale.ROOT).replaceAll("[.-]", "_"));
+    return System.getProperty(name, variable == null ? "" : variable);
+  }
+}
