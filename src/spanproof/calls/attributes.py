@@ -275,6 +275,10 @@ class CallAttributes(QueryAttributes, SourceAttributes):
         keys = names.MESSAGE_ID, names.PARTITION, names.OFFSET
         return MessageNames(*(self.identifiers(each, rows) for each in keys))
 
+    def are_of_extension(self, rows: Integers) -> Mask:
+        """Which of these spans our extension has added. No release saw them under Java's agent."""
+        return self.library.take(rows).matches(names.EXTENSION_SCOPE.__eq__)
+
     @cached_property
     def is_start_up(self) -> Mask:
         """bool[n]: the jobs of a server's start, and the calls that an import makes.

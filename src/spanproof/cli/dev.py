@@ -36,7 +36,7 @@ _PAGE_PORTS: Final = range(23000, 24000)  # no usual server's, and below the eph
 _EPILOG: Final = """\
 Python, Node and Java need nothing in the application's environment. `dev` offers to put into your \
 cache OpenTelemetry's agent for Java, and its packages for some Node libraries, such as those of \
-MongoDB and Redis. Go, Rust and other languages need an SDK or an agent of their own; see docs/get-traces.md.
+MongoDB and Redis. Go, Rust and other languages need an SDK of their own; see docs/get-traces.md.
 
 Exit status: the command's if it failed; else 0 passed, 1 failed, 2 usage, 3 unknown, such as when \
 nothing was traced.
@@ -49,9 +49,9 @@ def parser() -> argparse.ArgumentParser:
         is_required=True,
         prog="spanproof dev",
         usage="%(prog)s [options] -- COMMAND…",
-        description="Run a Python, Node or Java application, or its tests, with tracing added. Print "
-        "each request, each N+1 query or other finding with its code, and what each edit has "
-        "fixed. Serve a page with the same, and end with a report.",
+        description="Run a Python, Node or Java application, or its tests, with tracing added. "
+        "Print each request, each N+1 query or other finding with its code, and what each edit "
+        "has fixed. Serve a page with the same, and end with a report.",
         epilog=_EPILOG,
     )
     parser.add_argument(

@@ -97,9 +97,9 @@ BLOCKED_MS: Final = ("spanproof.blocked_loop.ms",)  # of an event
 FETCH: Final = ("spanproof.orm.fetch",)
 ENTITY: Final = ("spanproof.orm.entity",)
 SELECTED_AT: Final = ("spanproof.orm.selected_at",)
-RENDERER: Final = ("spanproof.code.renderer",)
+READ_BY: Final = ("spanproof.orm.read_by",)
 IS_TEST_CODE: Final = ("spanproof.code.is_test",)
-STARTED: Final = ("spanproof.process.started",)
+STARTED: Final = ("spanproof.code.started",)
 # What a busy machine took (calls/delays.py).
 LOST_MS: Final = ("spanproof.busy.lost_ms",)
 UNCLEAR_MS: Final = ("spanproof.busy.unclear_ms",)  # also of that event
@@ -177,6 +177,7 @@ OUTPUT_TOKENS: Final = ("gen_ai.usage.output_tokens", "gen_ai.usage.completion_t
 MAIN_THREADS: Final = ("main", "restartedMain")
 
 PROBE_SCOPE: Final = "spanproof.probe"
+EXTENSION_SCOPE: Final = "spanproof.java"
 
 # Values of DB_SYSTEM.
 CACHES: Final = ("redis", "valkey", "memcached")

@@ -16,6 +16,8 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -31,14 +33,16 @@ from spanproof.calls.requests import Requests
 from spanproof.calls.transactions import START_MAX, Act, Transaction, find_control
 from spanproof.findings import Finding
 from spanproof.findings.durations import roughly
+from spanproof.findings.frames import CodeFrame, label_place
 from spanproof.recording import Recording
-from spanproof.rules.searches import Rule, describe_each
+from spanproof.rules.searches import Rule
 from spanproof.rules.shares import Key, are_most, count_calls, keep_usual
 from spanproof.rules.tallies import (
     Example,
     Tally,
     Total,
     describe_outgoing,
+    join_routes,
     number_operations,
     tally,
 )
@@ -46,10 +50,11 @@ from spanproof.table.grouping import Groups, mask_of, number_keys, rows_where
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.wording import describe_cost, name_place
 from spanproof.vocabulary.otlp import SpanKind
-from spanproof.vocabulary.thresholds import MS, Threshold
+from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
 TIME: Final = Threshold("transaction-call-ms", 100.0, "median duration of a call in a transaction")
 
+_ROUTES_MAX: Final = 3
 _LOCKING: Final = r"(?i)\W*BEGIN\s+(?:IMMEDIATE|EXCLUSIVE)\b"
 
 
@@ -90,6 +95,8 @@ def tally_enclosed(part: Recording) -> Tally:
             facts["open_since"] = begin.label
         elif source := requests.attributes.read_source(begin.row):
             facts["begins_at"] = str(source)
+        if callers := requests.attributes.read_stack(call.row)[1:]:
+            facts["called_from"] = [f"{file}:{line}" for file, line, _function in callers]
         example = describe_outgoing(call, [begin.row, call.row, ends[case]], facts)
         first = "in the transaction" if is_inferred[case] else "begins"
         return example._replace(culprit=2, roles=("", first, "remote call", "ends"))
@@ -102,7 +109,7 @@ def tally_enclosed(part: Recording) -> Tally:
         describe,
         sizes=(time,),
         cost_ns=time,
-        revisions=1 + is_inferred.astype(np.int32),
+        revisions=1 + (is_inferred | requests.attributes.are_of_extension(begins)).astype(np.int32),
         located=calls,
         unclear=unclear,
     )
@@ -238,8 +245,22 @@ def _describe(total: Total) -> Finding:
     )
 
 
+def _list_findings(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[Finding]:
+    """Routes that share a client share a finding, but each has its own transaction to fix."""
+    for finding in join_routes(found["calls"], _describe):
+        yield replace(finding, frames=(*finding.frames, *_label_routes(finding.series)))
+
+
+def _label_routes(series: Sequence[Finding]) -> Iterator[CodeFrame]:
+    """Yield for each route the innermost caller that not all of them have."""
+    stacks = [one.evidence.get("called_from", ()) for one in series]
+    for one, stack in zip(series[:_ROUTES_MAX], stacks, strict=False):
+        own = (line for line in stack if not all(line in other for other in stacks))
+        yield from label_place(next(own, ""), f"in the transaction of {one.evidence['operation']}")
+
+
 RULE: Final = Rule(
     {"calls": keep_usual("calls in transactions", tally_enclosed, _count_enclosed, are_most)},
-    describe_each(_describe),
+    _list_findings,
     (TIME,),
 )

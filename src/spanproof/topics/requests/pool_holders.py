@@ -1,7 +1,8 @@
 """The search for the holders of an empty pool, in spans that the probe did not record.
 
 The first pass finds the victims, and the earliest of each service gives a moment. The holders are
-in other traces, so a second pass lists what the victim's process holds at that moment.
+in other traces, so a second pass lists what the victim's process holds at that moment. Routes
+that first fail after that wait get a moment of their own.
 
 Go's database/sql has no span for the wait. If its process has left rows open, a request also counts
 as a victim if it fails after a long wait, and no query of that process begins any more. If those
@@ -34,6 +35,7 @@ from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.vocabulary.thresholds import MS
 
 HOLDERS_MAX: Final = 5
+_MOMENTS_MAX: Final = 3  # of a service; each takes a pass
 _SILENCE_NS: Final = 500 * MS  # for which a victim without a span for its wait has waited
 
 
@@ -62,6 +64,7 @@ class _Held(NamedTuple):
     position: int
     known_by: str
     asks_again: bool = False
+    is_added: bool = False  # by our extension of Java's agent
 
 
 class _Survey(NamedTuple):
@@ -90,16 +93,43 @@ def search_holders() -> Steps[tuple[Tally, dict[str, int]]]:
         victims |= {name: one for name, one in silent.items() if name[0] not in services}
     if not victims:
         return {}, {}
-    by_rank = sorted(victims.values(), key=lambda total: total.rank)
-    moments = {total.worst.key[0]: total.worst.facts["moment"] for total in by_rank}
-    survey = yield from collect(partial(_survey, moments, leaking), _Survey.plus)
+    found: Tally = {}
+    for n_earlier in range(_MOMENTS_MAX):
+        by_rank = sorted(victims.values(), key=lambda total: total.rank)
+        moments = {total.worst.key[0]: total.worst.facts["moment"] for total in by_rank}
+        survey = yield from collect(partial(_survey, moments, leaking), _Survey.plus)
+        for name, total in _find_holders(victims, moments, survey):
+            if not n_earlier:
+                found[name] = total
+            elif name not in found:
+                found[name] = total._replace(revision=2)
+            elif name_holding(total) != name_holding(found[name]):
+                found[name] = total._replace(revision=found[name].revision)
+        victims = {name: one for name, one in victims.items() if _is_later(one, moments[name[0]])}
+        if not victims:
+            break
+    return found, {}
+
+
+def name_holding(total: Total) -> str:
+    """Return the route that holds most of the connections that these victims lack."""
+    return str(total.worst.facts["holders"][0]["request"])
+
+
+def _find_holders(
+    victims: Tally, moments: dict[str, _Moment], survey: _Survey
+) -> Iterator[tuple[tuple[str, ...], Total]]:
     every = survey.held + [one for one in survey.doubtful if one[:2] in survey.querying]
-    return {
-        name: _add_holders(total, own)
-        for name, total in victims.items()
-        if (own := [one for one in every if one.service == name[0]])
-        and (not moments[name[0]].is_silent or _is_starved(own, survey))
-    }, {}
+    for name, total in victims.items():
+        own = [one for one in every if one.service == name[0]]
+        if own and (not moments[name[0]].is_silent or _is_starved(own, survey)):
+            yield name, _add_holders(total, own)
+
+
+def _is_later(victim: Total, surveyed: _Moment) -> bool:
+    """Whether the pool may have been emptied again, by others, before this route first failed."""
+    own: _Moment = victim.worst.facts["moment"]
+    return not own.is_silent and own.since > surveyed.until
 
 
 def _is_starved(held: list[_Held], survey: _Survey) -> bool:
@@ -251,7 +281,8 @@ def _survey_rows(
 def _describe_held(requests: Requests, service: str, row: int, age: int, known_by: str) -> _Held:
     span = Operation(requests, row)
     position = int(requests.positions[span.entry])
-    return _Held(service, span.request, str(span.source or ""), age, position, known_by)
+    held = _Held(service, span.request, str(span.source or ""), age, position, known_by)
+    return held._replace(is_added=bool(requests.attributes.are_of_extension(np.array([row]))[0]))
 
 
 def _add_holders(total: Total, held: list[_Held]) -> Total:
@@ -283,5 +314,5 @@ def _add_holders(total: Total, held: list[_Held]) -> Total:
         facts=facts,
         source=parse_place(holders[0]["at"]),
     )
-    has_begin = any(one.known_by == "transactions" for one in held)
+    has_begin = any(one.known_by == "transactions" and not one.is_added for one in held)
     return total._replace(worst=worst, revision=total.revision if has_begin else 2)

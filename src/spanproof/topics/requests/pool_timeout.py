@@ -5,11 +5,12 @@
     GET /people           ━━━━━━━━━━✕ timeout
 
 The probe records the holders at the timeout. Without that record, pool_holders.py looks for them
-in the spans of the victim's process. One victim stands for its service.
+in the spans of the victim's process. Victims with the same holder are one finding.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -17,10 +18,10 @@ from typing import TYPE_CHECKING, Any, Final
 from spanproof.findings import Finding
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.frames import label_place
-from spanproof.rules.searches import Across, Rule, describe_each
-from spanproof.rules.tallies import Total
+from spanproof.rules.searches import Across, Rule
+from spanproof.rules.tallies import Tally, Total, join_names, join_routes
 from spanproof.topics.requests.codes import CODES
-from spanproof.topics.requests.pool_holders import HOLDERS_MAX, search_holders
+from spanproof.topics.requests.pool_holders import HOLDERS_MAX, name_holding, search_holders
 from spanproof.topics.requests.pooling import Misuse, SkipFunnels, name_function, tally_checkouts
 from spanproof.topics.requests.wording import (
     name_errors,
@@ -28,6 +29,7 @@ from spanproof.topics.requests.wording import (
     name_holder,
     name_pool_errors,
 )
+from spanproof.vocabulary.thresholds import Thresholds
 
 if TYPE_CHECKING:
     from spanproof.calls.checkouts import Checkout
@@ -116,10 +118,26 @@ def _describe(total: Total) -> Finding:
     return replace(finding, operations=frozenset(operations))
 
 
+def _list_findings(found: Mapping[str, Tally], _limits: Thresholds) -> Iterator[Finding]:
+    yield from join_routes(found["probed"], _describe)
+    by_holder: dict[tuple[str, str], Tally] = {}
+    for name, total in sorted(
+        found["transactions"].items(), key=lambda item: item[1].rank, reverse=True
+    ):
+        by_holder.setdefault((name[0], name_holding(total)), {})[name] = total
+    services: set[str] = set()
+    for names, totals in by_holder.items():
+        for finding in join_routes(totals, _describe):
+            # The earliest is known by its service alone. The server would join the others to it.
+            is_later = names[0] in services
+            yield replace(finding, common_identity=join_names(names)) if is_later else finding
+        services.add(names[0])
+
+
 RULE: Final = Rule(
     {
         "probed": partial(tally_checkouts, field="holders", judge=_judge),
         "transactions": Across("the holders of connections", search_holders),
     },
-    describe_each(_describe),
+    _list_findings,
 )

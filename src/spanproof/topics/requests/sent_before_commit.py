@@ -227,7 +227,9 @@ def _search_request(
             use = use or _CacheUse(requests, rows[~is_message[rows]])
             if not use.is_early(row, own):
                 continue
-        yield _Case(row, write, own.end, own.end_ns, 1 + (own.is_inferred or write in own.saves))
+        is_added = bool(requests.attributes.are_of_extension(np.array([own.begin]))[0])
+        is_new = own.is_inferred or write in own.saves or is_added
+        yield _Case(row, write, own.end, own.end_ns, 1 + is_new)
 
 
 class _CacheUse:

@@ -6,11 +6,13 @@ import static io.opentelemetry.api.common.AttributeKey.stringKey;
 
 import io.opentelemetry.api.common.AttributeKey;
 import io.opentelemetry.api.trace.Span;
+import io.opentelemetry.sdk.trace.ReadableSpan;
 import java.lang.StackWalker.StackFrame;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.Iterator;
 import java.util.List;
+import java.util.StringJoiner;
 import java.util.stream.Stream;
 import spanproof.extension.Origin.Role;
 
@@ -30,7 +32,8 @@ final class Frames {
   private static final AttributeKey<String> FUNCTION = stringKey("code.function.name");
   private static final AttributeKey<String> CALLERS = stringKey("spanproof.code.callers");
   private static final AttributeKey<Boolean> IS_TEST = booleanKey("spanproof.code.is_test");
-  private static final AttributeKey<String> RENDERER = stringKey("spanproof.code.renderer");
+  private static final AttributeKey<String> READER = stringKey("spanproof.orm.read_by");
+  private static final AttributeKey<String> SELECTED_AT = stringKey("spanproof.orm.selected_at");
   private static final AttributeKey<String> MAPPER = stringKey("spanproof.orm.name");
   private static final AttributeKey<String> LOOP = stringKey("spanproof.loop.line");
   private static final AttributeKey<String> LOOP_CALLER = stringKey("spanproof.loop.caller");
@@ -52,8 +55,8 @@ final class Frames {
       return method.startsWith("lambda$");
     }
 
-    String writePlace(int line) {
-      return origin.source.path + ":" + line;
+    String writePlace() {
+      return origin.source.path + ":" + number;
     }
 
     /** A lambda is named by its method, since its own number changes with each edit. */
@@ -111,9 +114,11 @@ final class Frames {
       Line called = startsStream ? lines.get(lines.size() - 1) : null;
       int head = line.origin.loops.find(line.method, line.number);
       if (called != null && called.isLambda()) {
-        noteLoop(called.writePlace(called.number), lines.size() - 1);
-      } else if (called != null || head > 0) {
-        noteLoop(line.writePlace(called != null ? line.number : head), lines.size());
+        noteLoop(called.writePlace(), lines.size() - 1);
+      } else if (called != null) {
+        noteLoop(line.writePlace(), lines.size());
+      } else if (head > 0) {
+        noteLoop(line.origin.source.path + ":" + head, lines.size());
       }
     }
     lines.add(line);
@@ -124,11 +129,36 @@ final class Frames {
     loopDepth = depth;
   }
 
-  void describe(Span span) {
-    span.setAttribute(MAPPER, mapper).setAttribute(RENDERER, renderer).setAttribute(LOOP, loop);
-    if (lines.isEmpty()) {
-      return;
+  /**
+   * `selection` is null, or has the frames of the query that selected the owners of a relation.
+   *
+   * <p>If JSON or a page is written from those, the application has no line here but a getter. The
+   * call then gets the lines of that query.
+   */
+  void describe(Span span, Frames selection) {
+    span.setAttribute(MAPPER, mapper);
+    boolean isSelected = selection != null && !selection.lines.isEmpty();
+    if (isSelected) {
+      span.setAttribute(SELECTED_AT, selection.lines.get(0).writePlace());
     }
+    if (isSelected && (renderer != null || lines.isEmpty())) {
+      span.setAttribute(READER, renderer == null ? "a library" : renderer);
+      selection.describeLines(span);
+    } else if (!lines.isEmpty()) {
+      describeLines(span);
+      span.setAttribute(LOOP, loop);
+      if (loopDepth > 0) {
+        span.setAttribute(LOOP_CALLER, loopDepth > 1 ? lines.get(1).writePlace() : loop);
+      }
+    }
+  }
+
+  /** For what has no line of its own, since a bean's proxy does it before the method runs. */
+  static void copyLine(ReadableSpan query, Span other) {
+    other.setAttribute(FILE, query.getAttribute(FILE)).setAttribute(LINE, query.getAttribute(LINE));
+  }
+
+  private void describeLines(Span span) {
     Line own = lines.get(0);
     span.setAttribute(FILE, own.origin.source.path).setAttribute(LINE, own.number);
     span.setAttribute(FUNCTION, own.writeFunction());
@@ -136,20 +166,11 @@ final class Frames {
       span.setAttribute(IS_TEST, true);
     }
     if (lines.size() > 1) {
-      span.setAttribute(CALLERS, write(1));
+      StringJoiner callers = new StringJoiner("\n");
+      for (Line line : lines.subList(1, lines.size())) {
+        callers.add(line.writePlace() + " " + line.writeFunction());
+      }
+      span.setAttribute(CALLERS, callers.toString());
     }
-    if (loopDepth > 0) {
-      span.setAttribute(LOOP_CALLER, loopDepth > 1 ? lines.get(1).writePlace(lines.get(1).number) : loop);
-    }
-  }
-
-  /** Returns a line `file:line function` for each frame from this depth on, or null for none. */
-  String write(int depth) {
-    StringBuilder text = new StringBuilder();
-    for (Line line : lines.subList(depth, lines.size())) {
-      text.append(text.length() > 0 ? "\n" : "").append(line.origin.source.path);
-      text.append(':').append(line.number).append(' ').append(line.writeFunction());
-    }
-    return text.length() > 0 ? text.toString() : null;
   }
 }

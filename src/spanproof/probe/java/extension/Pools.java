@@ -6,6 +6,7 @@ import static net.bytebuddy.matcher.ElementMatchers.takesNoArguments;
 import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.StatusCode;
 import io.opentelemetry.context.Context;
+import io.opentelemetry.sdk.trace.ReadableSpan;
 import spanproof.starter.Hooks;
 
 /**
@@ -16,6 +17,7 @@ import spanproof.starter.Hooks;
  */
 final class Pools {
   private static final Notes<Span> held = new Notes<>();
+  private static final ThreadLocal<Span> UNUSED = new ThreadLocal<>();
 
   private Pools() {}
 
@@ -29,6 +31,14 @@ final class Pools {
         "HikariCP", named("com.zaxxer.hikari.pool.ProxyConnection"), named("close"), new Returning());
   }
 
+  /** The span of a connection gets the line of its first query. */
+  static void noteQuery(ReadableSpan query) {
+    if (UNUSED.get() != null) {
+      Frames.copyLine(query, UNUSED.get());
+      UNUSED.set(null);
+    }
+  }
+
   private static final class Taking implements Hooks.Hook {
     @Override
     public Object enter(Object pool, Object argument, String method) {
@@ -40,10 +50,11 @@ final class Pools {
     public void exit(Object entered, Object outcome) {
       Span span = (Span) entered;
       if (outcome instanceof Throwable) {
-        Frames.read().describe(span);
+        Frames.read().describe(span, null);
         span.setStatus(StatusCode.ERROR).recordException((Throwable) outcome).end();
       } else {
         held.add(outcome, span.addEvent("acquired"));
+        UNUSED.set(span);
       }
     }
   }

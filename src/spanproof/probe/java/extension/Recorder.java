@@ -59,18 +59,20 @@ public final class Recorder implements AutoConfigurationCustomizerProvider, Span
     SpanContext above = span.getParentSpanContext();
     if (!above.isValid() || above.isRemote()) {
       Starts.describe(span);
-      Tests.describe(span);
+      Tests.describe(span, span.getKind());
     }
     boolean isCall = span.getKind() == SpanKind.CLIENT || span.getKind() == SpanKind.PRODUCER;
     if (!isCall || span.getInstrumentationScopeInfo().getName().equals(SCOPE)) {
       return;
     }
     Frames frames = Frames.read();
-    frames.describe(span);
-    if (span.getAttribute(FORMER_SYSTEM) != null || span.getAttribute(SYSTEM) != null) {
-      Relations.describe(span, frames);
-      Transactions.noteQuery(parent, span);
+    if (span.getAttribute(FORMER_SYSTEM) == null && span.getAttribute(SYSTEM) == null) {
+      frames.describe(span, null);
+      return;
     }
+    frames.describe(span, Relations.describe(span, frames));
+    Transactions.noteQuery(parent, span);
+    Pools.noteQuery(span);
   }
 
   static SpanBuilder buildSpan(String name, Context parent) {

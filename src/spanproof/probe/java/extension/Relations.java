@@ -26,7 +26,6 @@ final class Relations {
   private static final AttributeKey<String> RELATION = stringKey("spanproof.orm.relation");
   private static final AttributeKey<String> FETCH = stringKey("spanproof.orm.fetch");
   private static final AttributeKey<String> ENTITY = stringKey("spanproof.orm.entity");
-  private static final AttributeKey<String> SELECTED_AT = stringKey("spanproof.orm.selected_at");
   private static final String SUBJECT = "Hibernate";
   private static final String INITIALIZERS = "org.hibernate.sql.results.graph.entity.internal.";
 
@@ -42,19 +41,14 @@ final class Relations {
     LOADING_COLLECTION,
   }
 
-  /** The frames of a query, as text. They are written only if a load needs them. */
+  /** The frames of a query. */
   private static final class Selection {
     final String trace;
     final Frames frames;
-    private String text;
 
     Selection(String trace, Frames frames) {
       this.trace = trace;
       this.frames = frames;
-    }
-
-    String write() {
-      return text != null ? text : (text = frames.write(0));
     }
   }
 
@@ -177,22 +171,23 @@ final class Relations {
     return last != null && last.trace.equals(trace) ? last : null;
   }
 
-  static void describe(Span query, Frames frames) {
+  /** Returns the frames of the query that selected its owners, or null if it loads no relation. */
+  static Frames describe(Span query, Frames frames) {
     Activity activity = ACTIVITY.get();
     Running running = activity.innermost;
-    Selection selection = new Selection(query.getSpanContext().getTraceId(), frames);
+    Selection ofOwners = null;
     // A second query in one step is that of a callback, such as `@PostLoad`.
     if (running != null && running.step != Step.COMPLETING && !running.hasQueried) {
       running.hasQueried = true;
-      Selection ofOwners = describeLoad(query, running, selection);
-      query.setAttribute(SELECTED_AT, ofOwners == null ? null : ofOwners.write());
-      selection = ofOwners == null ? selection : new Selection(selection.trace, ofOwners.frames);
+      ofOwners = describeLoad(query, running);
     }
-    activity.selection = selection;
+    Frames selecting = ofOwners == null ? frames : ofOwners.frames;
+    activity.selection = new Selection(query.getSpanContext().getTraceId(), selecting);
+    return ofOwners == null ? null : selecting;
   }
 
   /** Returns the selection of its owners, or null if that is not known. */
-  private static Selection describeLoad(Span query, Running load, Selection own) {
+  private static Selection describeLoad(Span query, Running load) {
     Running eager = findEagerStep(load);
     Note note = eager == null ? notes.get(load.subject) : null;
     boolean isResolving = eager != null && eager.step == Step.RESOLVING;
@@ -209,8 +204,7 @@ final class Relations {
       query.setAttribute(ENTITY, dropPackage(get(get(mapping, "getEntityMappingType"), "getEntityName")));
     }
     if (eager != null) {
-      Selection outer = findSelection();
-      return outer == null ? own : outer;
+      return findSelection();
     }
     return note == null ? null : note.selection;
   }

@@ -17,8 +17,9 @@ import spanproof.starter.Hooks;
  */
 final class Starts {
   static final String APPLICATION = "org.springframework.boot.SpringApplication";
+  static final String START_UP = "spanproof.start_up";
   /** In ns since the epoch, as text, which serve/dev/restarts.py finds without decoding. */
-  static final AttributeKey<String> STARTED = stringKey("spanproof.process.started");
+  static final AttributeKey<String> STARTED = stringKey("spanproof.code.started");
 
   private static final ThreadLocal<Boolean> IS_STARTING = new ThreadLocal<>();
   private static volatile String started = readClock();
@@ -37,7 +38,7 @@ final class Starts {
   static void describe(Span span) {
     span.setAttribute(STARTED, started);
     if (IS_STARTING.get() != null) {
-      span.setAttribute("spanproof.start_up", true);
+      span.setAttribute(START_UP, true);
     }
   }
 

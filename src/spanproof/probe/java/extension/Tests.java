@@ -12,6 +12,7 @@ import static net.bytebuddy.matcher.ElementMatchers.named;
 import static net.bytebuddy.matcher.ElementMatchers.not;
 
 import io.opentelemetry.api.trace.Span;
+import io.opentelemetry.api.trace.SpanKind;
 import io.opentelemetry.context.Context;
 import io.opentelemetry.context.ContextKey;
 import io.opentelemetry.context.Scope;
@@ -32,7 +33,10 @@ final class Tests {
       "org.springframework.transaction.interceptor.TransactionAspectSupport";
 
   private static final String SUBJECT = "tests in Java";
-  private static final Pattern RUNNER = Pattern.compile("(?i)surefire|GradleWorkerMain|junit|testng");
+  private static final boolean RUNS_TESTS =
+      Pattern.compile("surefirebooter|surefire\\.booter|GradleWorkerMain|org\\.(?:junit|testng)\\.")
+          .matcher(System.getProperty("sun.java.command", ""))
+          .find();
   private static final String ANNOTATION = "org\\.(?:junit|testng)\\..*Test(?:Template)?";
   private static final String DATA = "\\w+\\.persistence\\.(?:Entity|Embeddable|MappedSuperclass)";
   private static final ContextKey<Call> CALL = ContextKey.named("spanproof call of a test");
@@ -73,7 +77,7 @@ final class Tests {
   private Tests() {}
 
   static void addHooks(Instrumenter instrumenter) {
-    if (!RUNNER.matcher(System.getProperty("sun.java.command", "")).find()) {
+    if (!RUNS_TESTS) {
       return;
     }
     ElementMatcher.Junction<TypeDescription> ofTest = nameMatches(ANNOTATION);
@@ -101,10 +105,12 @@ final class Tests {
   }
 
   /** For the first span of a request or a job in this process. */
-  static void describe(Span span) {
+  static void describe(Span span, SpanKind kind) {
     String test = OWN_TEST.get() != null ? OWN_TEST.get() : lastTest;
     if (test != null) {
       span.setAttribute("test.case.name", test);
+    } else if (RUNS_TESTS && kind != SpanKind.SERVER && kind != SpanKind.CONSUMER) {
+      span.setAttribute(Starts.START_UP, true); // a fixture
     }
   }
 

@@ -177,7 +177,9 @@ final class Transactions {
     Moment asked = isInTrace(connection.asked, query) ? connection.asked : activity.asked;
     boolean isKnown = isInTrace(asked, query);
     long time = Math.min(isKnown ? asked.time + connection.clockOffset : start, start - 1);
-    write("BEGIN", connection, isKnown ? asked.context : activity.parent, time).end(time, NANOSECONDS);
+    Span begin = write("BEGIN", connection, isKnown ? asked.context : activity.parent, time);
+    Frames.copyLine(query, begin);
+    begin.end(time, NANOSECONDS);
     connection.asked = activity.asked = null;
   }
 

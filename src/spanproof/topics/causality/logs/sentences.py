@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any, Final
 
 import numpy as np
@@ -9,6 +10,7 @@ import numpy as np
 from spanproof.arrays import Int64
 from spanproof.findings import Finding
 from spanproof.findings.durations import duration, plural
+from spanproof.findings.harm import Harm, Impact
 from spanproof.order import Order
 from spanproof.order.names import Names
 from spanproof.table.logs import Logs
@@ -18,6 +20,8 @@ from spanproof.vocabulary.attributes import SERVICE_NAME
 
 SHOWN: Final = 5
 TEXT_MAX: Final = 80
+_DISTRIBUTION, _JAVA_AGENT = "telemetry.distro.name", "opentelemetry-java-instrumentation"
+_THREADS_NS: Final = 10**9  # for which a busy machine may hold up a thread
 
 
 class LogFindings:
@@ -50,22 +54,32 @@ class LogFindings:
             f"{end - begin:,}: older than earlier records, by up to {duration(back_ns)}"
         )
         evidence = {"back_ns": back_ns, "records": [self._record(row) for row in rows[:SHOWN]]}
-        return self._finding("log.out_of_order", message, self._spans(rows), evidence)
+        finding = self._finding("log.out_of_order", message, self._spans(rows), evidence)
+        return self._excuse_threads(finding, rows) if back_ns < _THREADS_NS else finding
 
     def same_time(self, rows: Int64) -> Finding:
         """The records of one batch that share their time with the one before."""
         n = int(rows.size)
         message = f"{plural(n, 'record')} of {self._source(rows)} with the same time as another"
         evidence = {"records": [self._record(row) for row in rows[:SHOWN]]}
-        return self._finding("log.same_time", message, self._spans(rows), evidence)
+        finding = self._finding("log.same_time", message, self._spans(rows), evidence)
+        return self._excuse_threads(finding, rows)
+
+    def _excuse_threads(self, finding: Finding, rows: Int64) -> Finding:
+        """Java's agent queues a record after it is timed, so threads overtake each other."""
+        distributions = self._logs.attribute("resources", _DISTRIBUTION)
+        is_of_agent = distributions[self._find_resource(rows)] == _JAVA_AGENT
+        return replace(finding, impact=Impact(Harm.MINOR)) if is_of_agent else finding
 
     def _spans(self, rows: Int64) -> tuple[int, ...]:
         spans = self._records.span[rows[:SHOWN]].tolist()
         return tuple(dict.fromkeys(span for span in spans if span >= 0))
 
     def _source(self, rows: Int64) -> str:
-        resource = self._logs.numbers("scopes", "resource")[self._records.batch[rows[0]]]
-        return str(self._services[resource] or "a service without a name")
+        return str(self._services[self._find_resource(rows)] or "a service without a name")
+
+    def _find_resource(self, rows: Int64) -> int:
+        return int(self._logs.numbers("scopes", "resource")[self._records.batch[rows[0]]])
 
     def _record(self, row: int) -> dict[str, Any]:
         """A record as data: its time, and as much of its body as tells it from others."""

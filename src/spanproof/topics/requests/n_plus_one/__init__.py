@@ -15,7 +15,8 @@ joins them into findings:
   `origins.py` words that.
 - Other series are joined by their loop (`joining.py`). `advice.py` advises on them, `rounds.py`
   chooses among nested loops, `lookups.py` knows SQLAlchemy's, and `widgets.py` those of the admin.
-  `mappers.py` reads the spans of Java's ORMs, and `library_advice.py` knows Java, Go and Rust.
+  `mappers.py` reads the spans of Java's ORMs, and `relations.py` what our extension adds to them.
+  `library_advice.py` knows Java, Go and Rust.
 """
 
 from __future__ import annotations
@@ -46,6 +47,7 @@ from spanproof.topics.requests.n_plus_one.joining import (
 )
 from spanproof.topics.requests.n_plus_one.limits import CALLS, MANY, THRESHOLDS
 from spanproof.topics.requests.n_plus_one.lookups import add_fix
+from spanproof.topics.requests.n_plus_one.relations import label_loads, word_loads
 from spanproof.topics.requests.n_plus_one.rounds import name_loop
 from spanproof.topics.requests.n_plus_one.tallying import Loops, tally_loops
 from spanproof.topics.requests.n_plus_one.widgets import point_at_admin
@@ -171,7 +173,10 @@ def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Fin
         sum((Counter(dict(one.n_by_line)) for one in examples), Counter[SourceLine]()),
         "query" if facts["shape"] in ("statement", "operation") else "call",
     )
-    if has_frames := bool(request.n_by_line and facts.keys() & {"orm", "loop"}):
+    has_frames = bool(request.n_by_line and facts.keys() & {"orm", "loop"})
+    if "fetch" in facts:
+        message, n_named = word_loads(total, examples), request.n_calls
+    elif has_frames:
         message, n_named = _word_by_lines(total, request)
     else:
         message, n_named = _word_by_route(total, request, more), request.n_calls
@@ -181,6 +186,8 @@ def _describe(total: Total, more: str = "", others: Iterable[Total] = ()) -> Fin
         (name_loop(facts), "the loop"),
         *label_loops(list_loop_lines(*examples)),
     ]
+    if "fetch" in facts:
+        labels = label_loads(examples, labels)
     finding = total.finding(
         CODES,
         "pattern.n_plus_one",

@@ -9,7 +9,11 @@ from typing import Any, Final
 
 from spanproof.rules.tallies import Total
 from spanproof.topics.requests.n_plus_one.backrefs import advise_configuring
-from spanproof.topics.requests.n_plus_one.library_advice import advise_for_library, is_relation
+from spanproof.topics.requests.n_plus_one.library_advice import (
+    advise_for_library,
+    advise_for_relations,
+    is_relation,
+)
 from spanproof.topics.requests.n_plus_one.limits import CALLS
 from spanproof.topics.requests.n_plus_one.lookups import (
     advise_lookup,
@@ -152,7 +156,7 @@ def advise_loop(lead: Total, *others: Total) -> str:
     elif any(series.worst.facts.get("fix") == "expire_on_commit=False" for series in loop):
         advice = EXPIRED  # which also loads their relations again
     elif is_relation(lead.worst.facts):
-        advice = advise_for_library(lead.worst.facts)
+        advice = advise_for_relations([series.worst.facts for series in loop])
     elif _is_lazy_load(lead):
         advice = _advise_eager_loading(loop) + (OR_LOADER if _is_in_resolver(lead) else "")
     elif _choose_remedy(lead) is _Remedy.BY_KEY:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from spanproof.topics.requests.n_plus_one.mappers import Cause
+from spanproof.topics.requests.n_plus_one.relations import LAZY_FETCHES, Fetch
 from spanproof.vocabulary.instrumentations import Library
 
 _READS: Final = ("lookup", "select")
@@ -36,6 +37,12 @@ _BATCH_READS: Final = (
     "set {prefix}hibernate.default_batch_fetch_size=50, or add @BatchSize(size = 50) to that "
     "collection or to the class that is loaded"
 )
+# A join to one object multiplies no rows, so it is safe with pages.
+_JOIN_BY_KEY: Final = (
+    "Hibernate cannot batch {relation}, since it has no id to load it by, as on the mappedBy side "
+    "of a one-to-one: add a LEFT JOIN FETCH of it to the query that selects the objects"
+)
+_RELATIONS_MAX: Final = 3
 _BY_CAUSE: Final = {
     Cause.LAZY: f"{{relation}} is loaded lazily{{owners}}: {_BATCH_READS}",
     Cause.EAGER: f"{{query}} loads {{relation}} eagerly, for each object: {_BATCH_READS}",
@@ -71,6 +78,33 @@ _IN_SPRING_DATA: Final = {
 def is_relation(facts: Mapping[str, Any]) -> bool:
     """Whether the ORM makes these queries by itself, so that the program has no call to cache."""
     return facts.get("cause") in (Cause.LAZY, Cause.EAGER)
+
+
+def advise_for_relations(loop: Sequence[Mapping[str, Any]]) -> str:
+    """For the series of one loop, whose lead comes first and loads a relation."""
+    if "fetch" not in loop[0]:
+        return advise_for_library(loop[0])
+    named = {facts["relation"]: facts for facts in loop if "fetch" in facts}.values()
+    keyed = [facts["relation"] for facts in named if facts["fetch"] == Fetch.BY_KEY]
+    batched = [facts for facts in named if facts["fetch"] != Fetch.BY_KEY][:_RELATIONS_MAX]
+    steps = [_advise_batch_size(batched)] if batched else []
+    if keyed:
+        steps.append(_JOIN_BY_KEY.format(relation=" and ".join(keyed[:_RELATIONS_MAX])))
+    return "; ".join(steps if loop[0]["fetch"] != Fetch.BY_KEY else reversed(steps))
+
+
+def _advise_batch_size(loop: Sequence[Mapping[str, Any]]) -> str:
+    """The annotation belongs on a collection, but on the class of a single object."""
+    ways = (
+        f"{facts['relation']} is loaded {'lazily' if facts['fetch'] in LAZY_FETCHES else 'eagerly'}"
+        for facts in loop
+    )
+    places = {f"the class {f['entity']}" if "entity" in f else f["relation"]: None for f in loop}
+    prefix = (_IN_SPRING_DATA if "has_repositories" in loop[0] else _IN_HIBERNATE)["prefix"]
+    return (
+        f"{', and '.join(ways)}, for each object: add @BatchSize(size = 50) to "
+        f"{' and '.join(places)}, or set {prefix}hibernate.default_batch_fetch_size=50"
+    )
 
 
 def advise_for_library(facts: Mapping[str, Any]) -> str:

@@ -24,6 +24,7 @@ from spanproof.calls.keys import Basis, Keys
 from spanproof.calls.requests import Requests, find_tops
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.topics.requests.n_plus_one.limits import CALLS
+from spanproof.topics.requests.n_plus_one.relations import LAZY_FETCHES, Fetch, describe_relation
 from spanproof.vocabulary.instrumentations import INSTRUMENTATIONS, MAPPING, Library, Role
 
 _ORM: Final = next(one for one in INSTRUMENTATIONS if one.statements)
@@ -44,6 +45,11 @@ class Cause(StrEnum):
     SEQUENCE = "sequence"  # each object asks a sequence for its id
     COMMITS = "commits"  # each write has a transaction of its own
     FLUSH = "flush"  # the delayed writes are not batched
+
+
+_BY_FETCH: Final[dict[str, Cause]] = {
+    fetch: Cause.LAZY if fetch in LAZY_FETCHES else Cause.EAGER for fetch in Fetch
+}
 
 
 class Surroundings(NamedTuple):
@@ -93,7 +99,8 @@ def describe_mapping(requests: Requests, calls: Int32, shape: str) -> dict[str, 
         np.unique(operations[operations >= 0]).size,
         has_orm_spans=bool((spellings.role[own] != Role.REPOSITORY).any()),
     )
-    cause = choose_cause(shape, around)
+    relation = describe_relation(requests, calls)
+    cause = _BY_FETCH.get(relation.get("fetch", "")) or choose_cause(shape, around)
     if cause is Cause.LAZY and method < 0:
         method = _find_selection(requests, own, first)
     return {
@@ -101,6 +108,7 @@ def describe_mapping(requests: Requests, calls: Int32, shape: str) -> dict[str, 
         "cause": str(cause),
         "method": attributes.name.at(method) if method >= 0 else "",
         "has_repositories": bool((spellings.role[own] == Role.REPOSITORY).any()),
+        **relation,
     }
 
 

@@ -35,6 +35,7 @@ from spanproof.topics.requests.n_plus_one.limits import (
 )
 from spanproof.topics.requests.n_plus_one.mappers import are_at_start, are_batched
 from spanproof.topics.requests.n_plus_one.operations import find_operations
+from spanproof.topics.requests.n_plus_one.relations import are_of_test_code
 from spanproof.vocabulary.thresholds import MS, Threshold, Thresholds
 
 _FROM_ONE_LINE: Final = Threshold("from-one-line", 5, "queries at once; it follows the others")
@@ -85,8 +86,8 @@ def find_revisions(requests: Requests, series: Groups, keys: Keys, limits: Thres
     insert of several rows. Revision 3 knows neither operations nor HTTP calls at once, and sees
     a borrowed statement only as often and as long as it is prepared. Revision 4 needs 10
     queries at once even from one line, knows pages only by their text, and takes every long list
-    of hidden values for a batch. It knows only the spellings of the conventions, and no HTTP
-    calls without a URL.
+    of hidden values for a batch. It knows only the spellings of the conventions, no HTTP
+    calls without a URL, and no method that a test in Java calls.
     """
     current, prepared = _raise_many(limits), requests.attributes.prepared
     in_turn = _are_many_or_slow(requests, series, _count_in_turn(requests, series), current)
@@ -104,6 +105,7 @@ def find_revisions(requests: Requests, series: Groups, keys: Keys, limits: Thres
         requests, series, keys, has_list, statements.lists_many_categories
     )
     is_newest |= requests.are_respelled(series.first)
+    is_newest |= requests.attributes.are_of_extension(requests.entry[series.first])
     is_newest |= (keys.basis == Basis.NONE) & requests.attributes.method.present[series.first]
     n_prepared = series.sum(prepared.preparing_ns[series.rows] > 0)
     is_new |= prepared.borrows[series.first] & (n_prepared < current[MANY])
@@ -205,6 +207,7 @@ def _are_per_item(requests: Requests, series: Groups, keys: Keys, limits: Thresh
     chosen &= ~text.only(basis >= Basis.OPERATION).matches(statements.is_bookkeeping)
     chosen &= ~are_bookkeeping(requests, series.first, text.only(basis == Basis.STATEMENT))
     chosen &= ~are_batched(requests, series, keys) & ~are_at_start(requests, series)
+    chosen &= ~are_of_test_code(requests, series)
     doubtful = text.only(chosen & (basis == Basis.STATEMENT)).matches(statements.may_be_bulk)
     chosen[doubtful] = ~_test_statements(requests, series, keys, doubtful, statements.are_batches)
     doubtful &= chosen

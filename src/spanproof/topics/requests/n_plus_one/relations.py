@@ -1,0 +1,98 @@
+"""The relations of Hibernate that our extension of Java's agent has named (probe/java)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from enum import StrEnum
+from typing import Final
+
+import numpy as np
+
+from spanproof.arrays import Int32, Mask
+from spanproof.calls.requests import Requests
+from spanproof.findings.durations import plural
+from spanproof.findings.spans import SourceLine
+from spanproof.rules.tallies import Example, Total
+from spanproof.table.grouping import Groups, number_keys
+from spanproof.topics.requests.wording import name_place, name_unit
+from spanproof.vocabulary import calls as names
+
+_NAMES_MAX: Final = 3
+_FACTS: Final = {
+    "relation": names.RELATION,
+    "fetch": names.FETCH,
+    "entity": names.ENTITY,  # the class of a single object
+    "selected_at": names.SELECTED_AT,
+    "read_by": names.READ_BY,  # the call then has the lines of the selecting query
+}
+
+
+class Fetch(StrEnum):
+    """How Hibernate comes to load a relation."""
+
+    LAZY_COLLECTION = "lazy collection"
+    LAZY_OBJECT = "lazy object"
+    EAGER_COLLECTION = "eager collection"
+    EAGER_OBJECT = "eager object"
+    BY_KEY = "by key"  # a single object, by a column that is not its id; that is always eager
+
+
+LAZY_FETCHES: Final = (Fetch.LAZY_COLLECTION, Fetch.LAZY_OBJECT)
+Label = tuple[str | SourceLine, str]
+
+
+def describe_relation(requests: Requests, calls: Int32) -> dict[str, str]:
+    """Return the facts of the commonest load among these calls, or none if most load no relation.
+
+    The statement of a single object also serves `findById`, and other relations to its class.
+    """
+    columns = {name: requests.attributes.texts(keys) for name, keys in _FACTS.items()}
+    is_load = columns["fetch"].take(calls).matches({*Fetch}.__contains__)
+    loads = calls[is_load & columns["relation"].present[calls]]
+    if 2 * loads.size <= calls.size:
+        return {}
+    kind = number_keys(*(column.codes[loads] for column in columns.values()))
+    example = int(loads[np.bincount(kind)[kind].argmax()])
+    return {name: column.at(example) for name, column in columns.items()}
+
+
+def are_of_test_code(requests: Requests, series: Groups) -> Mask:
+    """Which series a test makes by itself, as to save its data or to look at the result.
+
+    An eager load is the application's even there: its mapping adds that to the query.
+    """
+    attributes, rows = requests.attributes, series.rows
+    if not attributes.find_keys(names.IS_TEST_CODE.__contains__):
+        return np.zeros(len(series), np.bool_)
+    fetch = attributes.texts(names.FETCH).take(rows)
+    is_eager = fetch.matches(lambda text: text not in LAZY_FETCHES)
+    is_eager &= attributes.test.present[requests.entry[rows]]  # and not in a fixture
+    return 2 * series.sum(attributes.has(names.IS_TEST_CODE)[rows] & ~is_eager) > series.sizes
+
+
+def word_loads(total: Total, examples: Sequence[Example]) -> str:
+    """Return the message of a loop whose lead loads a relation. `examples` share its request."""
+    loads = [one.facts for one in examples if "fetch" in one.facts]
+    relations = [*dict.fromkeys(facts["relation"] for facts in loads)]
+    if len(relations) > _NAMES_MAX:
+        relations[_NAMES_MAX - 1 :] = [f"{len(relations) - _NAMES_MAX + 1} more relations"]
+    named = " and ".join(filter(None, (", ".join(relations[:-1]), relations[-1])))
+    n_queries = plural(sum(facts["calls"] for facts in loads), "query")
+    return f"{name_place(total)}: {n_queries} in one {name_unit(total)} load {named}"
+
+
+def label_loads(examples: Sequence[Example], labels: Sequence[Label]) -> list[Label]:
+    """Return the labels of a loop with that of the query which selected its objects."""
+    facts = examples[0].facts
+    if not (selected := facts.get("selected_at")):
+        return [*labels]
+    if "read_by" in facts:
+        label = f"selects the objects, whose relation {facts['read_by']} reads later"
+    elif facts["fetch"] in LAZY_FETCHES:
+        label = "selects the objects"
+    else:
+        label = "selects the objects, and Hibernate loads the relation of each at once"
+    is_only_fact = "read_by" in facts or facts["fetch"] not in LAZY_FETCHES
+    own = [text for place, text in labels if str(place) == selected and not is_only_fact]
+    others = [(place, text) for place, text in labels if str(place) != selected]
+    return [*others, (selected, "; ".join([label, *own]))]
