@@ -14,7 +14,7 @@ probe, replays, growth.
 Only when named, since they take long: engines, real_engine, hundred_million, serve, serve_latency,
 serve_large, serve_queries, serve_fetching, serve_checks, serve_indexing, serve_memory,
 page, mcp, web, backends, why_large, why_simulated, cspm_scripts, installing, ci, dev_races,
-large_races, node_probe, collector_log.
+large_races, node_probe, java_extension, collector_log.
 
 A measured piece and its baseline take turns, in processor time of one
 thread or wall time of a whole process; the median of the ratios is the figure, smallest and largest
@@ -186,6 +186,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
     import incidents
     import installing
     import isolation
+    import java_extension
     import large_races
     import levels
     import linearizable
@@ -247,6 +248,7 @@ def _parts() -> dict[str, Callable[[int, int], None]]:
         plugin,
         probe,
         node_probe,
+        java_extension,
         recorder,
         replays,
         rules,
@@ -304,6 +306,7 @@ LONG = (
     "dev_races",
     "large_races",
     "node_probe",
+    "java_extension",
 )
 DEFAULT = [name for name in PARTS if name not in LONG]
 

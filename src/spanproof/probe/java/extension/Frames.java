@@ -72,6 +72,11 @@ final class Frames {
   private String renderer;
   private String loop;
   private int loopDepth; // the index of the line that is in the loop
+  // These are written once, since many calls share a stack. Without a line, they are null.
+  private String place;
+  private String function;
+  private String callers;
+  private String loopCaller;
 
   private Frames() {}
 
@@ -99,7 +104,22 @@ final class Frames {
       }
       called = origin.role;
     }
+    if (!lines.isEmpty()) {
+      writeTexts();
+    }
     return this;
+  }
+
+  private void writeTexts() {
+    place = lines.get(0).writePlace();
+    function = lines.get(0).writeFunction();
+    StringJoiner outer = new StringJoiner("\n");
+    for (Line line : lines.subList(1, lines.size())) {
+      callers = outer.add(line.writePlace() + " " + line.writeFunction()).toString();
+    }
+    if (loopDepth > 0) {
+      loopCaller = loopDepth > 1 ? lines.get(1).writePlace() : loop;
+    }
   }
 
   private static boolean isForEach(Origin origin, StackFrame frame) {
@@ -137,19 +157,16 @@ final class Frames {
    */
   void describe(Span span, Frames selection) {
     span.setAttribute(MAPPER, mapper);
-    boolean isSelected = selection != null && !selection.lines.isEmpty();
+    boolean isSelected = selection != null && selection.place != null;
     if (isSelected) {
-      span.setAttribute(SELECTED_AT, selection.lines.get(0).writePlace());
+      span.setAttribute(SELECTED_AT, selection.place);
     }
-    if (isSelected && (renderer != null || lines.isEmpty())) {
+    if (isSelected && (renderer != null || place == null)) {
       span.setAttribute(READER, renderer == null ? "a library" : renderer);
       selection.describeLines(span);
-    } else if (!lines.isEmpty()) {
+    } else if (place != null) {
       describeLines(span);
-      span.setAttribute(LOOP, loop);
-      if (loopDepth > 0) {
-        span.setAttribute(LOOP_CALLER, loopDepth > 1 ? lines.get(1).writePlace() : loop);
-      }
+      span.setAttribute(LOOP, loop).setAttribute(LOOP_CALLER, loopCaller);
     }
   }
 
@@ -161,16 +178,9 @@ final class Frames {
   private void describeLines(Span span) {
     Line own = lines.get(0);
     span.setAttribute(FILE, own.origin.source.path).setAttribute(LINE, own.number);
-    span.setAttribute(FUNCTION, own.writeFunction());
+    span.setAttribute(FUNCTION, function).setAttribute(CALLERS, callers);
     if (own.origin.source.isTest) {
       span.setAttribute(IS_TEST, true);
-    }
-    if (lines.size() > 1) {
-      StringJoiner callers = new StringJoiner("\n");
-      for (Line line : lines.subList(1, lines.size())) {
-        callers.add(line.writePlace() + " " + line.writeFunction());
-      }
-      span.setAttribute(CALLERS, callers.toString());
     }
   }
 }

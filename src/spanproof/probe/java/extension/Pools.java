@@ -50,7 +50,7 @@ final class Pools {
     public void exit(Object entered, Object outcome) {
       Span span = (Span) entered;
       if (outcome instanceof Throwable) {
-        Frames.read().describe(span, null);
+        Stacks.read().describe(span, null);
         span.setStatus(StatusCode.ERROR).recordException((Throwable) outcome).end();
       } else {
         held.add(outcome, span.addEvent("acquired"));

@@ -20,8 +20,8 @@ import spanproof.starter.Hooks;
  * The extension of OpenTelemetry's agent. It adds facts to each span as that starts.
  *
  * <pre>
- * Frames, Sources, Loops   the application's lines, and the library that they call
- * Relations                what Hibernate loads, and the query that selected its owners
+ * Stacks, Frames, Loops    the application's lines, and the library that they call
+ * Relations, Step          what Hibernate loads, and the query that selected its owners
  * Transactions, Pools      the connection of a statement, its transactions, and who holds it
  * Starts, Tests            the start or the test during which a request or a job began
  * </pre>
@@ -65,12 +65,11 @@ public final class Recorder implements AutoConfigurationCustomizerProvider, Span
     if (!isCall || span.getInstrumentationScopeInfo().getName().equals(SCOPE)) {
       return;
     }
-    Frames frames = Frames.read();
     if (span.getAttribute(FORMER_SYSTEM) == null && span.getAttribute(SYSTEM) == null) {
-      frames.describe(span, null);
+      Stacks.read().describe(span, null);
       return;
     }
-    frames.describe(span, Relations.describe(span, frames));
+    Relations.describe(span);
     Transactions.noteQuery(parent, span);
     Pools.noteQuery(span);
   }

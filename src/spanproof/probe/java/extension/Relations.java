@@ -9,6 +9,7 @@ import io.opentelemetry.api.trace.Span;
 import java.lang.reflect.Method;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import spanproof.extension.Step.Kind;
 import spanproof.starter.Hooks;
 
 /**
@@ -19,72 +20,39 @@ import spanproof.starter.Hooks;
  * author.getBooks()     a load, which finds that note and hands the selection on to its own rows
  * </pre>
  *
- * <p>Source: Hibernate ORM 5.6, 6.6 and 7.4, the classes below. Version 5 has no initializers, so
- * there a relation to one object has no name.
+ * <p>Source: Hibernate ORM 6.6 and 7.4, the classes below. Version 5 has only some of them, so
+ * there only collections are named.
  */
 final class Relations {
   private static final AttributeKey<String> RELATION = stringKey("spanproof.orm.relation");
   private static final AttributeKey<String> FETCH = stringKey("spanproof.orm.fetch");
   private static final AttributeKey<String> ENTITY = stringKey("spanproof.orm.entity");
-  private static final String SUBJECT = "Hibernate";
-  private static final String INITIALIZERS = "org.hibernate.sql.results.graph.entity.internal.";
+  private static final String INITIALIZERS = "sql.results.graph.entity.internal.Entity";
 
-  /** What Hibernate is doing. */
-  private enum Step {
-    /** It loads the eager collections of the rows that it has read. */
-    COMPLETING,
-    /** It gives a row the object of a relation, or a proxy for it. */
-    RESOLVING,
-    /** Likewise, but it has no id, since the other table has the key. */
-    LOADING_BY_KEY,
-    LOADING_PROXY,
-    LOADING_COLLECTION,
-  }
+  /** The names of a relation to one object. */
+  private static final class Mapping {
+    final String relation;
+    final String entity;
 
-  /** The frames of a query. */
-  private static final class Selection {
-    final String trace;
-    final Frames frames;
-
-    Selection(String trace, Frames frames) {
-      this.trace = trace;
-      this.frames = frames;
+    Mapping(Object part) {
+      relation = dropPackage(get(get(part, "getNavigableRole"), "getFullPath"));
+      entity = dropPackage(get(get(part, "getEntityMappingType"), "getEntityName"));
     }
   }
 
-  /** Where a lazy collection or a proxy came from. `mapping` is that of a proxy's relation. */
+  /** Where a lazy collection or a proxy came from. Either may be null. */
   private static final class Note {
-    final Selection selection;
-    final Object mapping;
+    final Frames selection;
+    final Mapping mapping;
 
-    Note(Selection selection, Object mapping) {
+    Note(Frames selection, Mapping mapping) {
       this.selection = selection;
       this.mapping = mapping;
     }
   }
 
-  /** A running step of a thread. `subject` is an initializer, a proxy's state or a collection. */
-  private static final class Running {
-    final Activity activity = ACTIVITY.get();
-    final Running outer = activity.innermost;
-    final Step step;
-    final Object subject;
-    boolean hasQueried;
-
-    Running(Step step, Object subject) {
-      this.step = step;
-      this.subject = subject;
-      activity.innermost = this;
-    }
-  }
-
-  private static final class Activity {
-    Running innermost;
-    Selection selection; // of the rows that are being read
-  }
-
-  private static final ThreadLocal<Activity> ACTIVITY = ThreadLocal.withInitial(Activity::new);
   private static final Notes<Note> notes = new Notes<>();
+  private static final Notes<Mapping> mappings = new Notes<>();
   private static final ClassValue<Map<String, Method>> GETTERS =
       new ClassValue<>() {
         @Override
@@ -95,128 +63,104 @@ final class Relations {
 
   private Relations() {}
 
-  static void addHooks(Instrumenter instrumenter) {
-    var initializers =
-        namedOneOf(
-            INITIALIZERS + "EntityDelayedFetchInitializer",
-            INITIALIZERS + "EntitySelectFetchInitializer",
-            INITIALIZERS + "EntitySelectFetchByUniqueKeyInitializer");
-    var proxies = named("org.hibernate.proxy.AbstractLazyInitializer");
-    instrumenter.hook(
-        SUBJECT,
-        initializers::matches,
-        namedOneOf("resolveInstance", "initializeInstance"),
-        follow(Step.RESOLVING));
-    instrumenter.hook(
-        SUBJECT,
-        named("org.hibernate.persister.entity.AbstractEntityPersister"),
-        named("loadByUniqueKey"),
-        follow(Step.LOADING_BY_KEY));
-    instrumenter.hook(
-        SUBJECT,
-        named("org.hibernate.engine.internal.StatefulPersistenceContext"),
-        named("initializeNonLazyCollections"),
-        follow(Step.COMPLETING));
-    instrumenter.hook(
-        SUBJECT,
-        named("org.hibernate.internal.SessionImpl"),
-        named("initializeCollection"),
-        follow(Step.LOADING_COLLECTION));
-    instrumenter.hook(SUBJECT, proxies::matches, named("initialize"), follow(Step.LOADING_PROXY));
-    instrumenter.hook(SUBJECT, proxies::matches, named("setSession"), Relations::noteProxy);
-    instrumenter.hook(
-        SUBJECT,
-        namedOneOf(
-            "org.hibernate.collection.spi.AbstractPersistentCollection",
-            "org.hibernate.collection.internal.AbstractPersistentCollection"),
-        named("setOwner"),
-        Relations::noteCollection);
+  static void addHooks(Instrumenter to) {
+    String executor = "sql.exec.internal.JdbcSelectExecutorStandardImpl";
+    hook(to, executor, Step.follow(Kind.SELECTING), "doExecuteQuery");
+    for (String way : new String[] {"DelayedFetch", "SelectFetch", "SelectFetchByUniqueKey"}) {
+      String initializer = INITIALIZERS + way + "Initializer";
+      hook(to, initializer, Step.follow(Kind.RESOLVING), "resolveInstance", "initializeInstance");
+    }
+    String persister = "persister.entity.AbstractEntityPersister";
+    hook(to, persister, Step.follow(Kind.LOADING_BY_KEY), "loadByUniqueKey");
+    String context = "engine.internal.StatefulPersistenceContext";
+    hook(to, context, Step.follow(Kind.COMPLETING), "initializeNonLazyCollections");
+    hook(to, "internal.SessionImpl", Step.follow(Kind.LOADING_COLLECTION), "initializeCollection");
+    hook(to, "internal.SessionImpl", Relations::noteProxyLoad, "immediateLoad");
+    hook(to, "proxy.AbstractLazyInitializer", Step.follow(Kind.LOADING_PROXY), "initialize");
+    hook(to, "proxy.AbstractLazyInitializer", Relations::noteProxy, "setSession");
+    hook(to, "collection.spi.AbstractPersistentCollection", Relations::noteCollection, "setOwner");
   }
 
-  private static Hooks.Hook follow(Step step) {
-    return new Hooks.Hook() {
-      @Override
-      public Object enter(Object self, Object argument, String method) {
-        return new Running(step, step == Step.LOADING_COLLECTION ? argument : self);
-      }
-
-      @Override
-      public void exit(Object entered, Object outcome) {
-        ((Running) entered).activity.innermost = ((Running) entered).outer;
-      }
-    };
+  private static void hook(Instrumenter to, String type, Hooks.Hook hook, String... methods) {
+    to.hook("Hibernate", named("org.hibernate." + type), namedOneOf(methods), hook);
   }
 
   private static Object noteProxy(Object proxy, Object session, String method) {
-    Running running = ACTIVITY.get().innermost;
-    boolean isOfRelation = running != null && running.step == Step.RESOLVING;
-    if (isOfRelation) { // and not from `getReference`
-      notes.add(proxy, new Note(findSelection(), get(running.subject, "getInitializedPart")));
+    Step step = Step.current();
+    if (step != null && step.kind == Kind.RESOLVING) { // and not `getReference`
+      notes.add(proxy, new Note(findSelection(step), findMapping(step)));
+    }
+    return null;
+  }
+
+  private static Object noteProxyLoad(Object session, Object entity, String method) {
+    Step step = Step.current();
+    if (step != null && step.kind == Kind.LOADING_PROXY) {
+      step.noteLoad();
     }
     return null;
   }
 
   private static Object noteCollection(Object collection, Object owner, String method) {
-    Selection selection = findSelection();
-    if (selection != null && owner != null) {
+    Frames selection = Step.current() == null ? null : findSelection(Step.current());
+    if (selection != null) {
       notes.add(collection, new Note(selection, null));
     }
     return null;
   }
 
-  /** Rows from the second-level cache have no query, and the last one may be another request's. */
-  private static Selection findSelection() {
-    Selection last = ACTIVITY.get().selection;
-    String trace = Span.current().getSpanContext().getTraceId();
-    return last != null && last.trace.equals(trace) ? last : null;
-  }
-
-  /** Returns the frames of the query that selected its owners, or null if it loads no relation. */
-  static Frames describe(Span query, Frames frames) {
-    Activity activity = ACTIVITY.get();
-    Running running = activity.innermost;
-    Selection ofOwners = null;
-    // A second query in one step is that of a callback, such as `@PostLoad`.
-    if (running != null && running.step != Step.COMPLETING && !running.hasQueried) {
-      running.hasQueried = true;
-      ofOwners = describeLoad(query, running);
+  private static Frames findSelection(Step step) {
+    Step query = step.findQuery();
+    if (query != null && query.frames == null) { // its rows come from the query cache
+      query.selection = query.frames = Stacks.read();
     }
-    Frames selecting = ofOwners == null ? frames : ofOwners.frames;
-    activity.selection = new Selection(query.getSpanContext().getTraceId(), selecting);
-    return ofOwners == null ? null : selecting;
+    return query == null ? null : query.selection;
   }
 
-  /** Returns the selection of its owners, or null if that is not known. */
-  private static Selection describeLoad(Span query, Running load) {
-    Running eager = findEagerStep(load);
-    Note note = eager == null ? notes.get(load.subject) : null;
-    boolean isResolving = eager != null && eager.step == Step.RESOLVING;
-    Object mapping = isResolving ? get(eager.subject, "getInitializedPart") : null;
-    mapping = note != null ? note.mapping : mapping;
-    String fetch = eager == null ? "lazy" : "eager";
-    if (load.step == Step.LOADING_COLLECTION) {
-      query.setAttribute(RELATION, dropPackage(get(load.subject, "getRole")));
-      query.setAttribute(FETCH, fetch + " collection");
+  private static Mapping findMapping(Step resolving) {
+    Object part = get(resolving.subject, "getInitializedPart");
+    Mapping known = mappings.get(part);
+    return known != null ? known : mappings.add(part, new Mapping(part));
+  }
+
+  /** Gives a query its lines, and its relation if it loads one. */
+  static void describe(Span span) {
+    Step innermost = Step.current();
+    boolean isSelect = innermost != null && innermost.kind == Kind.SELECTING && !innermost.hasQueried;
+    Step load = isSelect ? innermost.outer : innermost;
+    Frames frames = null;
+    Frames selection = null;
+    if (load != null && load.mayLoad()) {
+      Step eager = load.findEagerStep();
+      Note note = eager == null ? notes.get(load.subject) : noteEagerLoad(eager);
+      Step owners = eager == null ? load : eager.findQuery();
+      frames = owners == null ? null : owners.frames;
+      selection = note == null ? null : note.selection;
+      nameRelation(span, load, note == null ? null : note.mapping, eager != null);
+      load.hasQueried = true;
+    }
+    frames = frames == null ? Stacks.read() : frames;
+    frames.describe(span, selection);
+    if (isSelect) {
+      innermost.hasQueried = true;
+      innermost.frames = frames;
+      innermost.selection = selection == null ? frames : selection;
+    }
+  }
+
+  private static Note noteEagerLoad(Step eager) {
+    return new Note(findSelection(eager), eager.kind == Kind.RESOLVING ? findMapping(eager) : null);
+  }
+
+  private static void nameRelation(Span span, Step load, Mapping mapping, boolean isEager) {
+    if (load.kind == Kind.LOADING_COLLECTION) {
+      span.setAttribute(RELATION, dropPackage(get(load.subject, "getRole")));
+      span.setAttribute(FETCH, isEager ? "eager collection" : "lazy collection");
     } else if (mapping != null) {
-      Object role = get(mapping, "getNavigableRole");
-      query.setAttribute(RELATION, dropPackage(get(role, "getFullPath")));
-      query.setAttribute(FETCH, load.step == Step.LOADING_BY_KEY ? "by key" : fetch + " object");
-      query.setAttribute(ENTITY, dropPackage(get(get(mapping, "getEntityMappingType"), "getEntityName")));
+      String byId = isEager ? "eager object" : "lazy object";
+      span.setAttribute(RELATION, mapping.relation).setAttribute(ENTITY, mapping.entity);
+      span.setAttribute(FETCH, load.kind == Kind.LOADING_BY_KEY ? "by key" : byId);
     }
-    if (eager != null) {
-      return findSelection();
-    }
-    return note == null ? null : note.selection;
-  }
-
-  /** Returns the step for which Hibernate loads this by itself, or null if the program asks. */
-  private static Running findEagerStep(Running load) {
-    Running step = load.step == Step.RESOLVING ? load : load.outer;
-    while (step != null && step.step == Step.LOADING_BY_KEY) { // one overload calls the other
-      step = step.outer;
-    }
-    boolean isEager = step != null && (step.step == Step.RESOLVING || step.step == Step.COMPLETING);
-    return isEager && (step == load || !step.hasQueried) ? step : null;
   }
 
   /** Turns `shop.Author.books.{element}` into `Author.books`. */
@@ -231,13 +175,16 @@ final class Relations {
   }
 
   /** Calls a getter of Hibernate's, whose classes the extension cannot name. */
-  private static Object get(Object subject, String getter) {
+  private static Object get(Object subject, String name) {
     try {
       Map<String, Method> known = GETTERS.get(subject.getClass());
-      if (!known.containsKey(getter)) {
-        known.put(getter, subject.getClass().getMethod(getter));
+      Method getter = known.get(name);
+      if (getter == null) {
+        getter = subject.getClass().getMethod(name);
+        getter.trySetAccessible(); // so that no call checks that again
+        known.put(name, getter);
       }
-      return known.get(getter).invoke(subject);
+      return getter.invoke(subject);
     } catch (ReflectiveOperationException error) {
       throw new IllegalStateException(error);
     }

@@ -53,6 +53,7 @@ final class Starts {
       if (Thread.currentThread().getName().equals("restartedMain")) {
         started = readClock();
         Sources.forget();
+        Stacks.forget();
       }
       return application;
     }

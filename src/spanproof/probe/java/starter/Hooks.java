@@ -1,5 +1,7 @@
 package spanproof.starter;
 
+import java.lang.instrument.Instrumentation;
+
 /**
  * Leads from an instrumented method to the extension.
  *
@@ -15,6 +17,9 @@ public final class Hooks {
     /** `outcome` is the result, or what the method has thrown. */
     default void exit(Object entered, Object outcome) throws Exception {}
   }
+
+  /** The starter's, which lets the extension read what the JDK's modules hide. */
+  public static volatile Instrumentation instrumentation;
 
   private static final Hook[] hooks = new Hook[32];
   private static final String[] subjects = new String[hooks.length];

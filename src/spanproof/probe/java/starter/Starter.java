@@ -60,6 +60,7 @@ public final class Starter {
   }
 
   private static void start(Instrumentation instrumentation) throws Exception {
+    Hooks.instrumentation = instrumentation;
     String own = findOwnAgent();
     String pinned = System.getenv("SPANPROOF_JAVA_AGENT");
     if (readSetting("otel.javaagent.enabled").equalsIgnoreCase("false")) {
