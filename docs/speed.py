@@ -291,8 +291,14 @@ SECTIONS: Final = (
             Row("node_probe", 2, "The same by Kysely", "likewise: {1}", LONGER, "{0}, to {2}"),
             Row("node_probe", 4, "A page of 21 queries by Drizzle, under `next dev`",
                 "without the probe: {1}", LONGER),
+            Row("java_extension", 0, "Processor time of a Spring request of 16 queries for lazy "
+                "collections", "with Java's agent alone: {1}", LONGER),
+            Row("java_extension", 1, "The same for eager objects", "likewise: {1}", LONGER),
+            Row("java_extension", 2, "Start that application under `dev`, until its first answer",
+                "likewise: {1}", LONGER, "{0}, or {2}"),
         ),
-        "The Django request is that of `examples/dev`, on SQLite. The last three rows are for "
+        "The Spring application is `examples/spring`, on Java 17 with the quick compiler and H2. "
+        "The Django request is that of `examples/dev`, on SQLite. The three rows for Node are on "
         "Node 24 and PostgreSQL, after 20 requests. Processor time is that of the "
         "application's process; `dev` receives and checks the spans in others. The compared "
         "processes take turns of five requests. The times of a start are the best of 101. For "

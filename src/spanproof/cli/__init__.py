@@ -16,7 +16,7 @@ from spanproof.cli.terminal import Inert, complain, fitting
 
 COMMANDS: Final = {  # name: what it does; its code is the module of that name here, - as _
     "check": "find N+1 calls, lost context, clock skew, deadlocks and more",
-    "dev": "run a Python or Node application, and find its bugs",
+    "dev": "run a Python, Node or Java application, and find its bugs",
     "serve": "receive telemetry over OTLP, store it and check it live",
     "mcp": "give a coding assistant the findings, through MCP",
     "why": "compare two periods: what changed, and where did it begin?",

@@ -113,8 +113,8 @@ def _receive(
     from spanproof.serve.faults.reading import StoredFaults
     from spanproof.serve.server import Server
 
-    chosen, packages = _read_options(args, directory), provide_packages(args)
     program, received = programs.identify_program(args.command, Path.cwd()), list[int]()
+    chosen, packages = _read_options(args, directory), provide_packages(args, program)
     java = provide_java(args, program)
     console = Console(args.color, is_quiet=args.quiet)
     warn, write = console.warn, console.write

@@ -19,13 +19,14 @@ from spanproof.serve.dev.programs import Program
 from spanproof.serve.dev.setups.java import Tracing, find_tracing, is_extension_off
 
 
-def provide_packages(args: argparse.Namespace) -> Path | None:
+def provide_packages(args: argparse.Namespace, program: Program) -> Path | None:
     """Return the folder with OpenTelemetry's packages for Node."""
     if args.races and node.is_node_command(args.command):
         _warn("--races covers only Python applications, not those in Node")
     packages = node.find_packages(Path.cwd())
     names = node.list_unhooked(Path.cwd()) if node.is_node_command(args.command) else []
-    if packages or not (args.install or names):
+    is_asked = args.install and not is_java(program, has_consent=True)  # or else it means the agent
+    if packages or not (is_asked or names):
         return packages
     needs = f"tracing {', '.join(names)} needs OpenTelemetry's packages"
     has_consent = _ask(args, needs, node.describe_installation, "them")

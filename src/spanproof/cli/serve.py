@@ -215,7 +215,7 @@ def _check_received(args: argparse.Namespace, status: Status) -> int:
             if losses
             else f"{args.command[0]} sent no telemetry, so nothing was checked",
             "it needs an SDK that exports to OTEL_EXPORTER_OTLP_ENDPOINT and is shut down before "
-            "it exits; for Python or Node without one, use `spanproof dev`",
+            "it exits; for Python, Node or Java without one, use `spanproof dev`",
         )
     args.losses = [f"the server {loss}" for loss in losses]
     if not accepted.get("traces"):

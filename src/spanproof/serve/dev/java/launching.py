@@ -48,7 +48,11 @@ class Jars(NamedTuple):
 
 def is_java(program: Program, *, has_consent: bool) -> bool:
     """A script or `make` may start anything, so it gets the agent only with `--install`."""
-    return program.language == "Java" and (program.is_named or has_consent)
+    if program.language != "Java":
+        return False
+    if program.is_named:
+        return True
+    return has_consent and not (program.project / "package.json").exists()  # or that is for Node
 
 
 def choose_need(tracing: Tracing, *, is_extension_off: bool, has_consent: bool) -> Need:
