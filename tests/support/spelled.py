@@ -11,7 +11,7 @@ INTERNAL, SERVER, CLIENT = 1, 2, 3
 JDBC, HIBERNATE = "io.opentelemetry.jdbc", "io.opentelemetry.hibernate-6.0"
 SPRING_DATA, BOOT = "io.opentelemetry.spring-data-1.8", "org.springframework.boot"
 OTELSQL, PGX = "github.com/XSAM/otelsql", "github.com/exaring/otelpgx"
-_TYPES = {str: "stringValue", int: "intValue", float: "doubleValue"}
+_TYPES = {bool: "boolValue", str: "stringValue", int: "intValue", float: "doubleValue"}
 
 
 def _encode(attributes):

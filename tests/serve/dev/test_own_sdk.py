@@ -120,6 +120,20 @@ def test_a_fix_needs_an_edit_and_a_restart(shop, edited, restarts, expected):
     assert (line.change, line.remark) == expected
 
 
+@pytest.mark.parametrize(("restarts", "change"), [(True, "fixed"), (False, "")])
+def test_a_start_that_the_spans_name_needs_no_new_process(shop, restarts, change):
+    def serve(statements, start_ns):
+        *queries, entry = shop.serve(statements)
+        entry.attributes["spanproof.code.started"] = str(start_ns)
+        return shop.export([*queries, entry])
+
+    shop.restart()
+    serve(LOOP, first_ns := shop.store.now)
+    shop.edit("Cart.java")
+    [line] = serve(JOIN, shop.store.now if restarts else first_ns)
+    assert line.change == change
+
+
 def encode(scope, resource):
     attributes = [{"key": key, "value": value} for key, value in resource.items()]
     spans = [{"traceId": "1" * 32, "spanId": "1" * 16}]

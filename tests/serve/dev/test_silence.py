@@ -147,7 +147,7 @@ def test_what_a_rust_package_lacks(crates, source, rust_log, text):
 def test_java_is_asked_for_the_agent_only_if_it_has_none():
     lack = explain("mvn spring-boot:run", {"pom.xml": "<project/>"})
     assert lack.is_certain
-    assert "mvn dependency:copy -Dartifact=io.opentelemetry.javaagent:" in lack.remedy
+    assert "spanproof dev --install" in lack.remedy
     agent = "-javaagent:/opt/opentelemetry-javaagent.jar"
     assert explain(f"java {agent} -jar app.jar").reason == "the agent sent none"
     assert explain("mvn spring-boot:run", JAVA_TOOL_OPTIONS=agent).reason == "the agent sent none"

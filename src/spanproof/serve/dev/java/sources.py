@@ -33,8 +33,8 @@ def find_roots(project: Path) -> Roots:
     for n_seen, (folder, inner, files) in enumerate(os.walk(_find_build(project))):
         if root := _find_root(Path(folder), files):
             found.append(root)
-        # The package of a stray file says nothing about the folders beside it.
-        is_known = any(Path(folder).is_relative_to(one) for one in found if one != Path(folder))
+        # A file without a package, such as a script, says nothing about the folders beside it.
+        is_known = root and (root != Path(folder) or _is_usual(root))
         paths = () if is_known or n_seen > _FOLDERS_MAX else sorted(inner)
         inner[:] = [name for name in paths if not is_left_out(Path(folder, name))]
     roots = [*dict.fromkeys(found)]
@@ -47,8 +47,12 @@ def _find_build(project: Path) -> Path:
     return project
 
 
+def _is_usual(folder: Path) -> bool:
+    return folder.name in ("java", "kotlin") and folder.parent.parent.name == "src"
+
+
 def _find_root(folder: Path, files: list[str]) -> Path | None:
-    if folder.name in ("java", "kotlin") and folder.parent.parent.name == "src":
+    if _is_usual(folder):
         return folder
     for name in sorted(name for name in files if name.endswith(".java")):
         with suppress(OSError), (folder / name).open("rb") as file:
