@@ -6,10 +6,13 @@ import pytest
 from tests.support.spelled import CLIENT, INTERNAL, JDBC, SPRING_DATA, Spelled
 
 import spanproof
+from spanproof.report.project.excerpts import add_code
 
 pytestmark = pytest.mark.every_case
 EXTENSION = "spanproof.java"
 SETTING = "or set spring.jpa.properties.hibernate.default_batch_fetch_size=50"
+READ_LATER = "selects the objects, whose relation Jackson reads later"
+LOADED_AT_ONCE = "selects the objects, and Hibernate at once loads the relation of each"
 
 
 def load(relation="Author.books", fetch="lazy collection", line=28, table="book", **orm):
@@ -45,18 +48,32 @@ def list_labels(finding):
 
 
 @pytest.mark.parametrize(
-    ("query", "advice"),
+    ("query", "way", "place"),
     [
-        (load(), "Author.books is loaded lazily, for each object: add @BatchSize(size = 50) to Author.books"),
-        (load(fetch="eager collection"), "Author.books is loaded eagerly, for each object: add @BatchSize(size = 50) to Author.books"),
-        (load("Book.author", "lazy object", entity="Author"), "Book.author is loaded lazily, for each object: add @BatchSize(size = 50) to the class Author"),
+        (load(), "lazily", "Author.books"),
+        (load(fetch="eager collection"), "eagerly", "Author.books"),
+        (load("Book.author", "lazy object", entity="Author"), "lazily", "the class Author"),
     ],
-)  # fmt: skip
-def test_the_annotation_goes_on_a_collection_but_on_the_class_of_an_object(query, advice):
+)
+def test_the_annotation_goes_on_a_collection_but_on_the_class_of_an_object(query, way, place):
     (found,) = run(*[query] * 12)
     relation = query["spanproof.orm.relation"]
     assert found.message.endswith(f"GET /list: 12 queries in one request load {relation}")
-    assert found.advice == f"{advice}, {SETTING}"
+    annotation = f"add @BatchSize(size = 50) to {place}"
+    assert found.advice == f"{relation} is loaded {way}, for each object: {annotation}, {SETTING}"
+
+
+@pytest.mark.parametrize(
+    ("method", "advice"),
+    [
+        ("hashCode", "@EqualsAndHashCode.Exclude"),
+        ("toString", "@ToString.Exclude"),
+        ("hash", SETTING),
+    ],
+)
+def test_a_relation_is_to_be_left_out_of_the_methods_of_every_object(method, advice):
+    (found,) = run(*[load() | {"code.function.name": f"example.Author.{method}"}] * 12)
+    assert found.advice.endswith(advice)
 
 
 def test_a_load_by_another_key_is_not_told_to_batch():
@@ -71,7 +88,7 @@ def test_the_relations_of_one_loop_are_one_finding_with_each_annotation():
     (found,) = run(*[load(), cover, keyed] * 12)
     assert "36 queries in one request load" in found.message
     assert all(f"Author.{name}" in found.message for name in ("books", "portrait", "login"))
-    assert all(text in found.advice for text in ("the class Picture", "batch Author.login"))
+    assert all(text in found.advice for text in ("the class Picture", "help Author.login"))
 
 
 @pytest.mark.parametrize(
@@ -80,13 +97,24 @@ def test_the_relations_of_one_loop_are_one_finding_with_each_annotation():
         (load(), {28: "12 queries", 27: "selects the objects"}),
         (load(line=27), {27: "selects the objects; 12 queries"}),
         (load(selected_at=""), {28: "12 queries"}),
-        (load(line=27, read_by="Jackson"), {27: "selects the objects, whose relation Jackson reads later"}),
-        (load(line=27, fetch="eager collection"), {27: "selects the objects, and Hibernate loads the relation of each at once"}),
+        (load(line=27, read_by="Jackson"), {27: READ_LATER}),
+        (load(line=27, fetch="eager collection"), {27: LOADED_AT_ONCE}),
+        (load(fetch="eager collection"), {28: "12 queries", 27: "selects the objects"}),
     ],
 )  # fmt: skip
 def test_the_selecting_query_is_shown(query, labels):
     (found,) = run(*[query] * 12)
     assert list_labels(found) == labels
+
+
+def test_a_method_that_lombok_writes_is_not_taken_for_a_view(tmp_path):
+    (tmp_path / "Lists.java").write_text("\n" * 27 + "@EqualsAndHashCode\n")
+    spans = Spelled("java")
+    root = spans.serve()
+    for nth in range(12):
+        spans.query(JDBC, "", 10 + nth, 10.5 + nth, root, "SELECT", **load())
+    (found,) = spanproof.check(spans.data).findings
+    assert add_code(found, tmp_path).excerpts[0].label == "12 queries"
 
 
 @pytest.mark.parametrize(("n_loads", "is_named"), [(6, False), (7, True)])

@@ -60,7 +60,8 @@ def add_code(finding: NamedFinding, project: Path, version: int = 0) -> NamedFin
 
 def _explain_definition(frame: CodeFrame) -> CodeFrame:
     """A query without a line of its own has that of its view or serializer."""
-    if frame.label and frame.text.startswith(("@", "class ", "def ", "async def ")):
+    is_definition = frame.text.startswith(("@", "class ", "def ", "async def "))
+    if frame.label and is_definition and not frame.path.endswith((".java", ".kt")):  # as by Lombok
         return replace(
             frame, label=f"{frame.label}, to serialize or render the result of this code"
         )

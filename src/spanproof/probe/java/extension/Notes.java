@@ -50,7 +50,8 @@ final class Notes<T> {
 
     @Override
     public boolean equals(Object other) {
-      return other == this || (other instanceof Key && get() != null && get() == ((Key) other).get());
+      return other == this
+          || (other instanceof Key && get() != null && get() == ((Key) other).get());
     }
   }
 }

@@ -28,7 +28,10 @@ final class Pools {
         named("getConnection").and(takesNoArguments()),
         new Taking());
     instrumenter.hook(
-        "HikariCP", named("com.zaxxer.hikari.pool.ProxyConnection"), named("close"), new Returning());
+        "HikariCP",
+        named("com.zaxxer.hikari.pool.ProxyConnection"),
+        named("close"),
+        new Returning());
   }
 
   /** The span of a connection gets the line of its first query. */

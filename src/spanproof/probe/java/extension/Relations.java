@@ -27,16 +27,18 @@ final class Relations {
   private static final AttributeKey<String> RELATION = stringKey("spanproof.orm.relation");
   private static final AttributeKey<String> FETCH = stringKey("spanproof.orm.fetch");
   private static final AttributeKey<String> ENTITY = stringKey("spanproof.orm.entity");
-  private static final String INITIALIZERS = "sql.results.graph.entity.internal.Entity";
+  private static final String INITIALIZERS = "sql.results.graph.entity.internal.";
 
   /** The names of a relation to one object. */
   private static final class Mapping {
     final String relation;
     final String entity;
+    final boolean isInverse; // the other table has the key
 
     Mapping(Object part) {
       relation = dropPackage(get(get(part, "getNavigableRole"), "getFullPath"));
       entity = dropPackage(get(get(part, "getEntityMappingType"), "getEntityName"));
+      isInverse = String.valueOf(get(part, "getSideNature")).equals("TARGET");
     }
   }
 
@@ -67,8 +69,13 @@ final class Relations {
     String executor = "sql.exec.internal.JdbcSelectExecutorStandardImpl";
     hook(to, executor, Step.follow(Kind.SELECTING), "doExecuteQuery");
     for (String way : new String[] {"DelayedFetch", "SelectFetch", "SelectFetchByUniqueKey"}) {
-      String initializer = INITIALIZERS + way + "Initializer";
+      String initializer = INITIALIZERS + "Entity" + way + "Initializer";
       hook(to, initializer, Step.follow(Kind.RESOLVING), "resolveInstance", "initializeInstance");
+    }
+    // With batch fetching, it asks again for each object that a batch has not found.
+    for (String way : new String[] {"Entity", "EntityInsideEmbeddable", "InitializeEntity"}) {
+      String initializer = INITIALIZERS + "Batch" + way + "SelectFetchInitializer";
+      hook(to, initializer, Step.follow(Kind.RESOLVING_ALL), "endLoading");
     }
     String persister = "persister.entity.AbstractEntityPersister";
     hook(to, persister, Step.follow(Kind.LOADING_BY_KEY), "loadByUniqueKey");
@@ -126,7 +133,8 @@ final class Relations {
   /** Gives a query its lines, and its relation if it loads one. */
   static void describe(Span span) {
     Step innermost = Step.current();
-    boolean isSelect = innermost != null && innermost.kind == Kind.SELECTING && !innermost.hasQueried;
+    boolean isSelect =
+        innermost != null && innermost.kind == Kind.SELECTING && !innermost.hasQueried;
     Step load = isSelect ? innermost.outer : innermost;
     Frames frames = null;
     Frames selection = null;
@@ -137,7 +145,7 @@ final class Relations {
       frames = owners == null ? null : owners.frames;
       selection = note == null ? null : note.selection;
       nameRelation(span, load, note == null ? null : note.mapping, eager != null);
-      load.hasQueried = true;
+      load.hasQueried = load.kind != Kind.RESOLVING_ALL;
     }
     frames = frames == null ? Stacks.read() : frames;
     frames.describe(span, selection);
@@ -149,7 +157,7 @@ final class Relations {
   }
 
   private static Note noteEagerLoad(Step eager) {
-    return new Note(findSelection(eager), eager.kind == Kind.RESOLVING ? findMapping(eager) : null);
+    return new Note(findSelection(eager), eager.resolves() ? findMapping(eager) : null);
   }
 
   private static void nameRelation(Span span, Step load, Mapping mapping, boolean isEager) {
@@ -159,7 +167,8 @@ final class Relations {
     } else if (mapping != null) {
       String byId = isEager ? "eager object" : "lazy object";
       span.setAttribute(RELATION, mapping.relation).setAttribute(ENTITY, mapping.entity);
-      span.setAttribute(FETCH, load.kind == Kind.LOADING_BY_KEY ? "by key" : byId);
+      boolean isByKey = load.kind == Kind.LOADING_BY_KEY || (isEager && mapping.isInverse);
+      span.setAttribute(FETCH, isByKey ? "by key" : byId);
     }
   }
 

@@ -18,6 +18,7 @@ import spanproof.starter.Hooks;
 final class Starts {
   static final String APPLICATION = "org.springframework.boot.SpringApplication";
   static final String START_UP = "spanproof.start_up";
+
   /** In ns since the epoch, as text, which serve/dev/restarts.py finds without decoding. */
   static final AttributeKey<String> STARTED = stringKey("spanproof.code.started");
 
@@ -27,7 +28,8 @@ final class Starts {
   private Starts() {}
 
   static void addHooks(Instrumenter instrumenter) {
-    instrumenter.hook("Spring Boot", named(APPLICATION), named("run").and(not(isStatic())), new Run());
+    instrumenter.hook(
+        "Spring Boot", named(APPLICATION), named("run").and(not(isStatic())), new Run());
   }
 
   private static String readClock() {

@@ -21,6 +21,8 @@ final class Step {
     COMPLETING,
     /** It gives a row the object of a relation, or a proxy for it. */
     RESOLVING,
+    /** It does that for all rows at their end. */
+    RESOLVING_ALL,
     /** It loads that object without an id, since the other table has the key. */
     LOADING_BY_KEY,
     LOADING_PROXY,
@@ -32,12 +34,15 @@ final class Step {
   private final Step[] innermost = INNERMOST.get();
   final Step outer = innermost[0];
   final Kind kind;
+
   /** The initializer, the state of the proxy, or the collection. */
   final Object subject;
 
   boolean hasQueried;
+
   /** The application's frames, if they are known. They stay the same while it runs. */
   Frames frames;
+
   /** While SELECTING: the frames of the query that its rows go back to. */
   Frames selection;
 
@@ -81,24 +86,30 @@ final class Step {
     }
   }
 
+  boolean resolves() {
+    return kind == Kind.RESOLVING || kind == Kind.RESOLVING_ALL;
+  }
+
   boolean mayLoad() {
     // A second query in one step is that of a callback, such as `@PostLoad`.
     return kind != Kind.SELECTING && kind != Kind.COMPLETING && !hasQueried;
   }
 
-  /** Returns the step for which Hibernate makes this load by itself, or null if the program asks. */
+  /**
+   * Returns the step for which Hibernate makes this load by itself, or null if the program asks.
+   */
   Step findEagerStep() {
-    if (kind == Kind.RESOLVING) {
+    if (resolves()) {
       return this;
     }
-    boolean isEager = outer != null && (outer.kind == Kind.RESOLVING || outer.kind == Kind.COMPLETING);
+    boolean isEager = outer != null && (outer.resolves() || outer.kind == Kind.COMPLETING);
     return isEager && !outer.hasQueried ? outer : null;
   }
 
   /** Returns the query whose rows this works on, or null, as for a stream or in Hibernate 5. */
   Step findQuery() {
     Step step = this;
-    while (step != null && (step.kind == Kind.RESOLVING || step.kind == Kind.COMPLETING)) {
+    while (step != null && (step.resolves() || step.kind == Kind.COMPLETING)) {
       step = step.outer;
     }
     return step != null && step.kind == Kind.SELECTING ? step : null;

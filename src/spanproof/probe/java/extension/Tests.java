@@ -88,15 +88,20 @@ final class Tests {
         new Running());
     ElementMatcher.Junction<TypeDescription> generated = nameContains("$$");
     ElementMatcher<TypeDescription> passive =
-        generated.or(nameContains("$Mockito")).or(nameContains("$Hibernate"))
-            .or(isEnum()).or(isRecord()).or(isAnnotatedWith(nameMatches(DATA)));
+        generated
+            .or(nameContains("$Mockito"))
+            .or(nameContains("$Hibernate"))
+            .or(isEnum())
+            .or(isRecord())
+            .or(isAnnotatedWith(nameMatches(DATA)));
     instrumenter.hook(
         SUBJECT,
         type -> hasSource(type.getName(), false) && !passive.matches(type),
         not(isPrivate().or(isSynthetic())),
         new Calling());
     // A bean's proxy begins its transaction before the method, and writes only after it.
-    instrumenter.hook(SUBJECT, named(TRANSACTIONS), named("invokeWithinTransaction"), new Calling());
+    instrumenter.hook(
+        SUBJECT, named(TRANSACTIONS), named("invokeWithinTransaction"), new Calling());
   }
 
   private static boolean hasSource(String className, boolean ofTest) {

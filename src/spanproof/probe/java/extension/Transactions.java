@@ -189,7 +189,8 @@ final class Transactions {
 
   private static boolean isInTrace(Moment moment, Span span) {
     String trace = span.getSpanContext().getTraceId();
-    return moment != null && Span.fromContext(moment.context).getSpanContext().getTraceId().equals(trace);
+    return moment != null
+        && Span.fromContext(moment.context).getSpanContext().getTraceId().equals(trace);
   }
 
   private static final class Ending implements Hooks.Hook {

@@ -62,6 +62,7 @@ public final class Hooks {
   /** The error's text is left out, since it may quote the user's data. */
   public static void reportFailure(String subject, Throwable error) {
     String cause = error.getClass().getSimpleName();
-    Notices.reportUnseen("the hook for " + subject + " failed and was switched off (" + cause + ")");
+    Notices.reportUnseen(
+        "the hook for " + subject + " failed and was switched off (" + cause + ")");
   }
 }

@@ -27,15 +27,15 @@ import java.util.regex.Pattern;
 public final class Starter {
   private static final String AGENT = "io.opentelemetry.javaagent.OpenTelemetryAgent";
   private static final String EXTENSIONS = "otel.javaagent.extensions";
+
   /** Maven, Gradle, their wrappers and compilers, and the JDK's tools, by main class or jar. */
   private static final Pattern TOOL =
       Pattern.compile(
           "(?:org\\.codehaus\\.plexus\\.classworlds|org\\.apache\\.maven\\.(?!surefire)|org\\.mvndaemon"
-              + "|org\\.gradle\\.|org\\.jetbrains\\.kotlin|com\\.sun\\.tools|sun\\.|jdk\\.)"
-              + "|\\S*(?:MavenWrapperDownloader|JavaProbe)\\b"
-              + "|\\S*GradleWorkerMain (?!'?Gradle Test Executor)"
-              + "|(?:(?!\\.jar ).)*\\b(?:gradle-(?:wrapper|launcher|gradle-cli)|maven-wrapper)"
-              + "[^/\\\\]*\\.jar");
+              + "|org\\.gradle\\.|org\\.jetbrains\\.kotlin|com\\.sun\\.tools|sun\\.|jdk\\.)|\\S*(?:MavenWrapperDownloader|JavaProbe)\\b|\\S*GradleWorkerMain"
+              + " (?!'?Gradle Test Executor)|(?:(?!\\.jar"
+              + " ).)*\\b(?:gradle-(?:wrapper|launcher|gradle-cli)|maven-wrapper)[^/\\\\]*\\.jar");
+
   /** Spring Boot's own tracing, and OpenTelemetry's starter. */
   private static final String[] TRACERS = {
     "io/micrometer/tracing/otel/bridge/OtelTracer.class",

@@ -10,7 +10,7 @@ OpenTelemetry's documentation, "Java agent, Configuration".
 from __future__ import annotations
 
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from enum import Enum, auto
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -75,7 +75,7 @@ def add_agent(environment: Mapping[str, str], jars: Jars | None) -> dict[str, st
         options |= {"MAVEN_OPTS": _UNTRACED, "GRADLE_OPTS": f"{options['GRADLE_OPTS']} {_UNTRACED}"}
     for name, option in options.items():
         changed[name] = f"{option} {environment.get(name, '')}".rstrip()
-    settings = {
+    settings: dict[str, Sequence[object]] = {
         "SPANPROOF_JAVA_AGENT": [jars.agent],
         "SPANPROOF_JAVA_EXTENSION": [jars.extension],
         "SPANPROOF_JAVA_COMPILER": [sys.executable, "-I", "-S", compiling.__file__, jars.cache],

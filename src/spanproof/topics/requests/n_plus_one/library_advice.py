@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from spanproof.topics.requests.n_plus_one.mappers import Cause
-from spanproof.topics.requests.n_plus_one.relations import LAZY_FETCHES, Fetch
+from spanproof.topics.requests.n_plus_one.relations import LAZY_FETCHES, Fetch, join_some
 from spanproof.vocabulary.instrumentations import Library
 
+_Loop = Sequence[Mapping[str, Any]]  # the facts of its series
 _READS: Final = ("lookup", "select")
 _IN: Final = "load all rows before the loop"
 _PGX_BATCH: Final = "queue the statements in a pgx.Batch, and send it once after the loop"
@@ -37,12 +38,7 @@ _BATCH_READS: Final = (
     "set {prefix}hibernate.default_batch_fetch_size=50, or add @BatchSize(size = 50) to that "
     "collection or to the class that is loaded"
 )
-# A join to one object multiplies no rows, so it is safe with pages.
-_JOIN_BY_KEY: Final = (
-    "Hibernate cannot batch {relation}, since it has no id to load it by, as on the mappedBy side "
-    "of a one-to-one: add a LEFT JOIN FETCH of it to the query that selects the objects"
-)
-_RELATIONS_MAX: Final = 3
+_PLACES_MAX: Final = 8
 _BY_CAUSE: Final = {
     Cause.LAZY: f"{{relation}} is loaded lazily{{owners}}: {_BATCH_READS}",
     Cause.EAGER: f"{{query}} loads {{relation}} eagerly, for each object: {_BATCH_READS}",
@@ -80,31 +76,53 @@ def is_relation(facts: Mapping[str, Any]) -> bool:
     return facts.get("cause") in (Cause.LAZY, Cause.EAGER)
 
 
-def advise_for_relations(loop: Sequence[Mapping[str, Any]]) -> str:
+def advise_for_relations(loop: _Loop) -> str:
     """For the series of one loop, whose lead comes first and loads a relation."""
     if "fetch" not in loop[0]:
         return advise_for_library(loop[0])
     named = {facts["relation"]: facts for facts in loop if "fetch" in facts}.values()
-    keyed = [facts["relation"] for facts in named if facts["fetch"] == Fetch.BY_KEY]
-    batched = [facts for facts in named if facts["fetch"] != Fetch.BY_KEY][:_RELATIONS_MAX]
-    steps = [_advise_batch_size(batched)] if batched else []
-    if keyed:
-        steps.append(_JOIN_BY_KEY.format(relation=" and ".join(keyed[:_RELATIONS_MAX])))
-    return "; ".join(steps if loop[0]["fetch"] != Fetch.BY_KEY else reversed(steps))
+    by_remedy: dict[Callable[[_Loop], str], list[Mapping[str, Any]]] = {}
+    for facts in named:
+        by_remedy.setdefault(_choose_remedy(facts), []).append(facts)
+    return "; also, ".join(advise(own) for advise, own in by_remedy.items())
 
 
-def _advise_batch_size(loop: Sequence[Mapping[str, Any]]) -> str:
-    """The annotation belongs on a collection, but on the class of a single object."""
-    ways = (
-        f"{facts['relation']} is loaded {'lazily' if facts['fetch'] in LAZY_FETCHES else 'eagerly'}"
-        for facts in loop
-    )
-    places = {f"the class {f['entity']}" if "entity" in f else f["relation"]: None for f in loop}
-    prefix = (_IN_SPRING_DATA if "has_repositories" in loop[0] else _IN_HIBERNATE)["prefix"]
+def _choose_remedy(facts: Mapping[str, Any]) -> Callable[[_Loop], str]:
+    if facts["fetch"] == Fetch.BY_KEY:
+        return _advise_join  # Hibernate does not batch these, or asks again for each absent one
+    if "read_in" in facts and facts["fetch"] in LAZY_FETCHES:
+        return _advise_leaving_out  # nothing is batched while Hibernate fills a Set
+    return _advise_batch_size
+
+
+def _advise_join(loop: _Loop) -> str:
+    """A join to one object multiplies no rows, so it is safe with pages."""
     return (
-        f"{', and '.join(ways)}, for each object: add @BatchSize(size = 50) to "
-        f"{' and '.join(places)}, or set {prefix}hibernate.default_batch_fetch_size=50"
+        f"batch fetching does not help {join_some([facts['relation'] for facts in loop])}, as on "
+        "the mappedBy side of a one-to-one: add a LEFT JOIN FETCH to the query that selects the "
+        "objects"
     )
+
+
+def _advise_leaving_out(loop: _Loop) -> str:
+    relations = join_some([facts["relation"] for facts in loop], _PLACES_MAX)
+    owner = "ToString" if loop[0]["read_in"].endswith("toString") else "EqualsAndHashCode"
+    return (
+        f"{loop[0]['read_in']}() reads {relations}: leave relations out of that method, in Lombok "
+        f"with @{owner}.Exclude"
+    )
+
+
+def _advise_batch_size(loop: _Loop) -> str:
+    """The annotation belongs on a collection, but on the class of a single object."""
+    places = [*{f"the class {f['entity']}" if "entity" in f else f["relation"]: 0 for f in loop}]
+    prefix = (_IN_SPRING_DATA if "has_repositories" in loop[0] else _IN_HIBERNATE)["prefix"]
+    setting = f"set {prefix}hibernate.default_batch_fetch_size=50"
+    annotation = f"add @BatchSize(size = 50) to {join_some(places, _PLACES_MAX)}"
+    if len(loop) > 1:
+        return f"these relations are loaded for one object at a time: {setting}, or {annotation}"
+    way = "lazily" if loop[0]["fetch"] in LAZY_FETCHES else "eagerly"
+    return f"{loop[0]['relation']} is loaded {way}, for each object: {annotation}, or {setting}"
 
 
 def advise_for_library(facts: Mapping[str, Any]) -> str:

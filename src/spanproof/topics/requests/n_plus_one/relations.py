@@ -18,6 +18,7 @@ from spanproof.topics.requests.wording import name_place, name_unit
 from spanproof.vocabulary import calls as names
 
 _NAMES_MAX: Final = 3
+_OF_OBJECT: Final = (".hashCode", ".equals", ".toString")  # Lombok's read every field
 _FACTS: Final = {
     "relation": names.RELATION,
     "fetch": names.FETCH,
@@ -34,7 +35,7 @@ class Fetch(StrEnum):
     LAZY_OBJECT = "lazy object"
     EAGER_COLLECTION = "eager collection"
     EAGER_OBJECT = "eager object"
-    BY_KEY = "by key"  # a single object, by a column that is not its id; that is always eager
+    BY_KEY = "by key"  # a single object that has the key itself, or is not loaded by its id
 
 
 LAZY_FETCHES: Final = (Fetch.LAZY_COLLECTION, Fetch.LAZY_OBJECT)
@@ -53,7 +54,9 @@ def describe_relation(requests: Requests, calls: Int32) -> dict[str, str]:
         return {}
     kind = number_keys(*(column.codes[loads] for column in columns.values()))
     example = int(loads[np.bincount(kind)[kind].argmax()])
-    return {name: column.at(example) for name, column in columns.items()}
+    facts = {name: column.at(example) for name, column in columns.items()}
+    method = requests.attributes.read_method(example)
+    return facts | {"read_in": method if method.endswith(_OF_OBJECT) else ""}
 
 
 def are_of_test_code(requests: Requests, series: Groups) -> Mask:
@@ -70,13 +73,17 @@ def are_of_test_code(requests: Requests, series: Groups) -> Mask:
     return 2 * series.sum(attributes.has(names.IS_TEST_CODE)[rows] & ~is_eager) > series.sizes
 
 
+def join_some(names: Sequence[str], n_max: int = _NAMES_MAX) -> str:
+    """Return "a, b and c", or "a, b and 2 more"."""
+    if len(names) > n_max:
+        names = [*names[: n_max - 1], f"{len(names) - n_max + 1} more"]
+    return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
+
+
 def word_loads(total: Total, examples: Sequence[Example]) -> str:
     """Return the message of a loop whose lead loads a relation. `examples` share its request."""
     loads = [one.facts for one in examples if "fetch" in one.facts]
-    relations = [*dict.fromkeys(facts["relation"] for facts in loads)]
-    if len(relations) > _NAMES_MAX:
-        relations[_NAMES_MAX - 1 :] = [f"{len(relations) - _NAMES_MAX + 1} more relations"]
-    named = " and ".join(filter(None, (", ".join(relations[:-1]), relations[-1])))
+    named = join_some([*dict.fromkeys(facts["relation"] for facts in loads)])
     n_queries = plural(sum(facts["calls"] for facts in loads), "query")
     return f"{name_place(total)}: {n_queries} in one {name_unit(total)} load {named}"
 
@@ -86,13 +93,21 @@ def label_loads(examples: Sequence[Example], labels: Sequence[Label]) -> list[La
     facts = examples[0].facts
     if not (selected := facts.get("selected_at")):
         return [*labels]
-    if "read_by" in facts:
-        label = f"selects the objects, whose relation {facts['read_by']} reads later"
-    elif facts["fetch"] in LAZY_FETCHES:
-        label = "selects the objects"
-    else:
-        label = "selects the objects, and Hibernate loads the relation of each at once"
-    is_only_fact = "read_by" in facts or facts["fetch"] not in LAZY_FETCHES
-    own = [text for place, text in labels if str(place) == selected and not is_only_fact]
+    own = [text for place, text in labels if str(place) == selected]
     others = [(place, text) for place, text in labels if str(place) != selected]
-    return [*others, (selected, "; ".join([label, *own]))]
+    if "read_by" in facts:
+        return [
+            (selected, f"selects the objects, whose relation {facts['read_by']} reads later"),
+            *others,
+        ]
+    # An eager load may also follow a lazy one, at the line of that.
+    if facts["fetch"] not in LAZY_FETCHES and facts.get("source") == selected:
+        return [
+            (selected, "selects the objects, and Hibernate at once loads the relation of each"),
+            *others,
+        ]
+    # A report shows only the first few, and these two say most.
+    label = selected, "; ".join(["selects the objects", *own])
+    return (
+        [label, *others] if facts.get("source") == selected else [*others[:1], label, *others[1:]]
+    )
