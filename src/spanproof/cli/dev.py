@@ -146,8 +146,8 @@ def _receive(
         probed = add_agent(probed, java)
         receiving.enter_context(watch_processes(spool.note_loss))
         is_silent = partial(_is_silent, server)
-        is_unexplained = partial(_is_silent_without_agent, server, spool)
-        receiving.enter_context(silence.hint_at_setup(program, is_unexplained, console.say))
+        if not java:  # which lacks nothing, though a build tool listens long before the application
+            receiving.enter_context(silence.hint_at_setup(program, is_silent, console.say))
         if args.races:
             from spanproof.cli.dev_races import ProgressLines
             from spanproof.serve.dev.races.coordinating import Coordinator
@@ -192,10 +192,6 @@ def _receive(
 
 def _is_silent(server: Server) -> bool:
     return not server.read_status().received.accepted.get("traces")
-
-
-def _is_silent_without_agent(server: Server, spool: Spool) -> bool:
-    return _is_silent(server) and not spool.has_agent
 
 
 def _has_sdk(server: Server, spool: Spool) -> bool:

@@ -88,7 +88,7 @@ def test_the_relations_of_one_loop_are_one_finding_with_each_annotation():
     (found,) = run(*[load(), cover, keyed] * 12)
     assert "36 queries in one request load" in found.message
     assert all(f"Author.{name}" in found.message for name in ("books", "portrait", "login"))
-    assert all(text in found.advice for text in ("the class Picture", "help Author.login"))
+    assert all(text in found.advice for text in ("the class Picture", "FETCH of Author.login"))
 
 
 @pytest.mark.parametrize(

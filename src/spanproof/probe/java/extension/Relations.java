@@ -33,12 +33,12 @@ final class Relations {
   private static final class Mapping {
     final String relation;
     final String entity;
-    final boolean isInverse; // the other table has the key
+    final boolean hasNoColumn; // the other table has the key, or both share their id
 
     Mapping(Object part) {
       relation = dropPackage(get(get(part, "getNavigableRole"), "getFullPath"));
       entity = dropPackage(get(get(part, "getEntityMappingType"), "getEntityName"));
-      isInverse = String.valueOf(get(part, "getSideNature")).equals("TARGET");
+      hasNoColumn = String.valueOf(get(part, "getCardinality")).equals("ONE_TO_ONE");
     }
   }
 
@@ -167,7 +167,7 @@ final class Relations {
     } else if (mapping != null) {
       String byId = isEager ? "eager object" : "lazy object";
       span.setAttribute(RELATION, mapping.relation).setAttribute(ENTITY, mapping.entity);
-      boolean isByKey = load.kind == Kind.LOADING_BY_KEY || (isEager && mapping.isInverse);
+      boolean isByKey = load.kind == Kind.LOADING_BY_KEY || (isEager && mapping.hasNoColumn);
       span.setAttribute(FETCH, isByKey ? "by key" : byId);
     }
   }

@@ -28,7 +28,10 @@ public final class Starter {
   private static final String AGENT = "io.opentelemetry.javaagent.OpenTelemetryAgent";
   private static final String EXTENSIONS = "otel.javaagent.extensions";
 
-  /** Maven, Gradle, their wrappers and compilers, and the JDK's tools, by main class or jar. */
+  /**
+   * Maven, Gradle, their wrappers and compilers, the JDK's tools, and the JVM by which Mockito
+   * attaches itself; by main class or jar.
+   */
   private static final Pattern TOOL =
       Pattern.compile(
           "(?:org\\.codehaus\\.plexus\\.classworlds|org\\.apache\\.maven\\.(?!surefire)|org\\.mvndaemon"

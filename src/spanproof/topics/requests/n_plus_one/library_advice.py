@@ -98,9 +98,8 @@ def _choose_remedy(facts: Mapping[str, Any]) -> Callable[[_Loop], str]:
 def _advise_join(loop: _Loop) -> str:
     """A join to one object multiplies no rows, so it is safe with pages."""
     return (
-        f"batch fetching does not help {join_some([facts['relation'] for facts in loop])}, as on "
-        "the mappedBy side of a one-to-one: add a LEFT JOIN FETCH to the query that selects the "
-        "objects"
+        f"add a LEFT JOIN FETCH of {join_some([facts['relation'] for facts in loop])} to the query "
+        "that selects the objects, since batch fetching does not help this kind of one-to-one"
     )
 
 
