@@ -28,16 +28,22 @@ public final class Starter {
   private static final String AGENT = "io.opentelemetry.javaagent.OpenTelemetryAgent";
   private static final String EXTENSIONS = "otel.javaagent.extensions";
 
-  /**
-   * Maven, Gradle, their wrappers and compilers, the JDK's tools, and the JVM by which Mockito
-   * attaches itself; by main class or jar.
-   */
+  /** The JVMs that only serve a build, by the start of their command. */
   private static final Pattern TOOL =
       Pattern.compile(
-          "(?:org\\.codehaus\\.plexus\\.classworlds|org\\.apache\\.maven\\.(?!surefire)|org\\.mvndaemon"
-              + "|org\\.gradle\\.|org\\.jetbrains\\.kotlin|com\\.sun\\.tools|sun\\.|jdk\\.)|\\S*(?:MavenWrapperDownloader|JavaProbe)\\b|\\S*GradleWorkerMain"
-              + " (?!'?Gradle Test Executor)|(?:(?!\\.jar"
-              + " ).)*\\b(?:gradle-(?:wrapper|launcher|gradle-cli)|maven-wrapper)[^/\\\\]*\\.jar");
+          String.join(
+              "|",
+              "org\\.codehaus\\.plexus\\.classworlds\\.", // Maven
+              "org\\.apache\\.maven\\.(?!surefire)",
+              "org\\.mvndaemon\\.",
+              "org\\.gradle\\.",
+              "\\S*GradleWorkerMain (?!'?Gradle Test Executor)", // compilers and linters
+              "\\S*(?:MavenWrapperDownloader|JavaProbe)\\b",
+              "(?:(?!\\.jar ).)*\\bgradle-(?:wrapper|launcher|gradle-cli)[^/\\\\]*\\.jar",
+              "org\\.jetbrains\\.kotlin\\.",
+              "(?:com\\.sun\\.tools|sun)\\.",
+              "jdk\\.(?!compiler/com\\.sun\\.tools\\.javac\\.launcher)", // but for `java Main.java`
+              "net\\.bytebuddy\\.agent\\.")); // by which Mockito attaches itself
 
   /** Spring Boot's own tracing, and OpenTelemetry's starter. */
   private static final String[] TRACERS = {
