@@ -110,8 +110,9 @@ LIBRARY_WORDS = {
 
 AGENT = "opentelemetry-javaagent-2.34.0.jar"
 JAVA = ("java", "-XX:TieredStopAtLevel=1", f"-javaagent:{{}}/{AGENT}", "-jar", "{}/library.jar")
-NO_CLOUD = tuple(
-    (f"OTEL_RESOURCE_PROVIDERS_{cloud}_ENABLED", "false") for cloud in ("AWS", "AZURE", "GCP")
+AGENT_ALONE = (
+    *((f"OTEL_RESOURCE_PROVIDERS_{cloud}_ENABLED", "false") for cloud in ("AWS", "AZURE", "GCP")),
+    ("OTEL_INSTRUMENTATION_SPANPROOF_ENABLED", "false"),  # tests/java has the extension
 )
 PROGRAMS = {
     "go": Program(ROOT / "examples/go", ("{}/library-go",), GO, "GET /sql/titles"),
@@ -134,7 +135,7 @@ PROGRAMS = {
         JAVA,
         SPRING,
         "GET /titles",
-        variables=NO_CLOUD,
+        variables=AGENT_ALONE,
     ),
     "spring-connections": Program(
         ROOT / "examples/spring",
@@ -142,7 +143,7 @@ PROGRAMS = {
         {"requires-new": SPRING["requires-new"]},
         "GET /titles",
         variables=(
-            *NO_CLOUD,
+            *AGENT_ALONE,
             ("OTEL_INSTRUMENTATION_JDBC_DATASOURCE_ENABLED", "true"),
             ("OTEL_INSTRUMENTATION_JDBC_EXPERIMENTAL_TRANSACTION_ENABLED", "true"),
         ),
