@@ -39,7 +39,7 @@ class Run(NamedTuple):
         return self.folder / f"{step}.jsonl"
 
     def read_spans(self, step):
-        return [span for _resource, _scope, span in _read_spans(self.locate(step))]
+        return [span for _resource, _scope, span in read_otlp(self.locate(step))]
 
 
 def record(command, program, folder, variables):
@@ -51,14 +51,19 @@ def record(command, program, folder, variables):
             starts_ns[step] = time.time_ns()
             answers[step] = [answer for each in rounds for answer in _send_at_once(port, each)]
         starts_ns["last"] = time.time_ns()
-        _send(port, program.last, {"traceparent": f"00-{CALLER[0]}-{CALLER[1]}-01"})
+        send(port, program.last, {"traceparent": f"00-{CALLER[0]}-{CALLER[1]}-01"})
         os.killpg(process.pid, program.ending)  # to the whole group, as a terminal does
         process.wait(PATIENCE_S)
-    convert = [sys.executable, "-m", "spanproof", "convert", "-q", "data", "all.jsonl"]
-    subprocess.run(convert, cwd=folder, check=True, timeout=PATIENCE_S)
+    convert_data(folder)
     run = Run(folder, answers)
     _split(run, starts_ns)
     return run
+
+
+def convert_data(folder):
+    """Write the spans that `dev` has stored in `data` to `all.jsonl`."""
+    convert = [sys.executable, "-m", "spanproof", "convert", "-q", "data", "all.jsonl"]
+    subprocess.run(convert, cwd=folder, check=True, timeout=PATIENCE_S)
 
 
 def _list_steps(program):
@@ -108,10 +113,10 @@ def _wait_for_port(process, port, folder):
 def _send_at_once(port, requests):
     with ThreadPoolExecutor(len(requests)) as threads:
         numbered = (request.format(n=n) for n, request in enumerate(requests, 1))
-        return list(threads.map(lambda request: _send(port, request, {}), numbered))
+        return list(threads.map(lambda request: send(port, request, {}), numbered))
 
 
-def _send(port, request, headers):
+def send(port, request, headers):
     """Return the status and the body, or None if the server hangs up, as it does after a panic."""
     with closing(HTTPConnection("127.0.0.1", port, timeout=PATIENCE_S)) as connection:
         connection.request(*request.split(), headers=headers)
@@ -122,7 +127,7 @@ def _send(port, request, headers):
         return response.status, response.read().decode()
 
 
-def _read_spans(path):
+def read_otlp(path):
     for line in path.read_text("utf-8").splitlines():
         for resource in json.loads(line).get("resourceSpans", ()):
             for scope in resource["scopeSpans"]:
@@ -132,7 +137,7 @@ def _read_spans(path):
 def _split(run, starts_ns):
     """Give each trace to the step during which it began."""
     steps, times_ns = list(starts_ns), list(starts_ns.values())
-    spans = list(_read_spans(run.locate("all")))
+    spans = list(read_otlp(run.locate("all")))
     lines, step_of_trace = {step: [] for step in steps}, {}
     for resource, scope, span in sorted(spans, key=lambda row: int(row[2]["startTimeUnixNano"])):
         current = steps[bisect(times_ns, int(span["startTimeUnixNano"])) - 1]

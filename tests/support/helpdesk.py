@@ -22,6 +22,8 @@ from tests.support.server import PATIENCE_S, clean_environment
 class Session:
     """`screen` is all that was printed. Under a shell, each `visit` is a process of its own."""
 
+    patience_s = PATIENCE_S
+
     def __init__(self, folder, process, terminal):
         self.folder, self.process, self._terminal = folder, process, terminal
         self.screen, self._n_read = b"", 0
@@ -32,8 +34,8 @@ class Session:
     def text(self):
         return re.sub(r"\x1b\[[\d;]*m|\r", "", self.screen.decode(errors="ignore"))
 
-    def _read(self, seconds=PATIENCE_S):
-        if not select.select([self._terminal], [], [], seconds)[0]:
+    def _read(self, seconds=None):
+        if not select.select([self._terminal], [], [], seconds or self.patience_s)[0]:
             return False
         self.screen += os.read(self._terminal, 1 << 16)
         return True
@@ -88,7 +90,7 @@ class Session:
         with suppress(OSError):  # the terminal has no other user
             while self._read():
                 pass
-        self.process.wait(PATIENCE_S)
+        self.process.wait(self.patience_s)
         return self.text[self._n_read :]
 
 
@@ -98,9 +100,16 @@ def running_helpdesk(parent, *options, command=("sh",), columns=200):
         shutil.copytree(ROOT / "tests/serve/helpdesk", folder)
     variables = {"COLUMNS": str(columns), "TERM": "xterm", "NO_COLOR": ""}
     variables |= {"XDG_STATE_HOME": str(parent / "state"), "PYTHONDONTWRITEBYTECODE": "1"}
+    with running_in_terminal(folder, [*options, "--", *command], variables) as session:
+        yield session
+
+
+@contextmanager
+def running_in_terminal(folder, words, variables, kind=Session):
+    """`words` are those after `spanproof dev`."""
     outer, inner = pty.openpty()
     with subprocess.Popen(
-        [*DEV, *options, "--", *command],
+        [*DEV, *words],
         cwd=folder,
         env=clean_environment() | variables,
         stdin=subprocess.PIPE,
@@ -110,7 +119,7 @@ def running_helpdesk(parent, *options, command=("sh",), columns=200):
     ) as process:
         os.close(inner)
         try:
-            yield Session(folder, process, outer)
+            yield kind(folder, process, outer)
         finally:
             with suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)

@@ -1,0 +1,30 @@
+package example;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.springframework.test.web.servlet.request.MockMvcRequestBuilders.get;
+import static org.springframework.test.web.servlet.result.MockMvcResultMatchers.status;
+
+import example.stock.Lists;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.test.web.servlet.setup.MockMvcBuilders;
+import org.springframework.web.context.WebApplicationContext;
+
+/** These pass, but the application has a loop in each. */
+@SpringBootTest
+class ListsTest {
+  @Autowired Lists lists;
+  @Autowired WebApplicationContext context;
+
+  @Test
+  void directly() {
+    assertEquals(20, lists.countPurchases());
+  }
+
+  @Test
+  void throughMockMvc() throws Exception {
+    var client = MockMvcBuilders.webAppContextSetup(context).build();
+    client.perform(get("/lazy-object")).andExpect(status().isOk());
+  }
+}

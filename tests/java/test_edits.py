@@ -1,0 +1,25 @@
+"""The daily loop: a finding, an edit, a restart, and "fixed"."""
+
+from tests.java.runs import Run
+from tests.java.shops import Shop, run_tool
+
+LISTS = "stock/src/main/java/example/stock/Lists.java"
+COMMAND = "--", "mvn", "-B", "-q", "-Pdevtools", "compile", "spring-boot:run"
+
+
+def test_a_fix_is_seen_after_a_restart_by_devtools_and_in_the_next_run(tmp_path, full_cache):
+    shop = Shop(tmp_path, 3)
+    with Run(shop, tmp_path, full_cache).serving(*COMMAND) as terminal:
+        for url in ("/lazy-collection", "/lazy-object"):
+            assert terminal.visit(url).startswith("200 21 queries N+1")
+        shop.edit(LISTS, "customers.findAll()", "customers.findWithPurchases()")
+        run_tool(shop.folder, "mvn", "-B", "-q", "-pl", "stock", "compile")
+        (shop.folder / "web/target/classes/restart.txt").write_text("now")
+        terminal.wait_for_shop()
+        assert "fixed: 21 → 1 query" in terminal.visit("/lazy-collection")
+        assert "still N+1" in terminal.visit("/lazy-object")
+
+    shop.edit(LISTS, "purchases.findAll()", "purchases.findWithCustomer()")
+    with Run(shop, tmp_path, full_cache).serving(*COMMAND) as terminal:
+        assert "fixed: 21 → 1 query" in terminal.visit("/lazy-object")
+        assert terminal.visit("/lazy-collection") == "200 1 query"
