@@ -94,6 +94,7 @@ STAGES = {
     "wheel": rf"{_PACKAGING}|examples/pytest/|(src/spanproof|tests)/(kernels|runtime|testing)/",
     "sdk": r"src/spanproof/runtime/recorder/|tests/runtime/test_recorder|\.ci/newest-sdk",
     "demo": rf"{_PACKAGING}|examples/(shop|races|sections)/",
+    "java": r"src/spanproof/(probe|serve/dev)/java/|tests/java/",
 }
 """Stages of `.ci/run`, and the paths whose change calls for them."""
 USUAL_STAGES = ["lint", "tests", "credentials", "pythons"]
