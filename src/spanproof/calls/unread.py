@@ -43,6 +43,8 @@ def count_unread(requests: Requests) -> Counter[str]:
     attributes, counts = requests.attributes, Counter[str]()
     serves = requests.of_kind(SpanKind.SERVER) | requests.of_kind(SpanKind.CONSUMER)
     counts[":served"] = int(np.count_nonzero(serves | requests.is_served))
+    if not counts[":served"] and attributes.has_tests:  # in Java, the methods that they call
+        counts[":served"] = int(attributes.are_of_extension(np.flatnonzero(requests.roots)).sum())
     if not counts[":served"]:  # the other counts matter only if no part has a request
         entries = np.flatnonzero(requests.roots & requests.ordinary)
         entries = entries[~attributes.library.take(entries).matches(_is_own_scope)]

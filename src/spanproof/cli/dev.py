@@ -105,7 +105,7 @@ def _receive(
     from spanproof.findings.durations import plural
     from spanproof.serve.command import run_command, start_process
     from spanproof.serve.dev import environment, node, programs, silence
-    from spanproof.serve.dev.java.launching import add_agent
+    from spanproof.serve.dev.java.launching import adapt_command, add_agent
     from spanproof.serve.dev.ownership import claim_folder
     from spanproof.serve.dev.spool import Spool
     from spanproof.serve.dev.terminal import Terminal
@@ -160,9 +160,8 @@ def _receive(
             probed["SPANPROOF_RACES"] = races.address
         start = command.start if command else start_process
         until_end.enter_context(protect_report())  # it takes over when the command has ended
-        status = run_command(
-            args.command, probed, relays_signals=True, start=start, received=received
-        )
+        words = adapt_command(args.command, java)
+        status = run_command(words, probed, relays_signals=True, start=start, received=received)
         if command and command.n_left_behind:
             n_processes = plural(command.n_left_behind, "process")
             console.say(f"ended {n_processes} that the command had left running\n")

@@ -120,6 +120,25 @@ def test_a_fix_needs_an_edit_and_a_restart(shop, edited, restarts, expected):
     assert (line.change, line.remark) == expected
 
 
+@pytest.mark.parametrize(
+    ("keys", "change"), [("in (?)", "fixed"), ("= any (?)", "fixed"), ("=?", "same")]
+)
+def test_a_relation_that_hibernate_now_loads_in_a_batch_is_fixed(shop, keys, change):
+    def serve(keys, n_loads):
+        *loads, entry = shop.serve([f"select b.id from book b where b.author_id {keys}"] * n_loads)
+        for load in loads:
+            load.attributes["spanproof.orm.relation"] = "Author.books"
+            load.attributes["spanproof.orm.fetch"] = "lazy collection"
+        return shop.export([*loads, entry])
+
+    shop.restart()
+    serve("=?", 20)
+    shop.edit("Author.java")
+    shop.restart()
+    [line] = serve(keys, 1)
+    assert line.change == change
+
+
 @pytest.mark.parametrize(("restarts", "change"), [(True, "fixed"), (False, "")])
 def test_a_start_that_the_spans_name_needs_no_new_process(shop, restarts, change):
     def serve(statements, start_ns):

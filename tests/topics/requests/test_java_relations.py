@@ -1,9 +1,10 @@
 """What the rules make of the facts that our extension of Java's agent records."""
 
 import json
+from itertools import zip_longest
 
 import pytest
-from tests.support.spelled import CLIENT, INTERNAL, JDBC, SPRING_DATA, Spelled
+from tests.support.spelled import CLIENT, INTERNAL, JDBC, SERVER, SPRING_DATA, Spelled
 
 import spanproof
 from spanproof.report.project.excerpts import add_code
@@ -121,6 +122,43 @@ def test_a_method_that_lombok_writes_is_not_taken_for_a_view(tmp_path):
 def test_a_relation_is_named_only_if_it_makes_most_of_the_calls(n_loads, is_named):
     (found,) = run(*[load()] * n_loads, *[load("", "")] * (12 - n_loads))
     assert ("Author.books" in found.message) == is_named
+
+
+@pytest.mark.parametrize(("n_runs", "is_relation"), [(6, True), (7, False)])
+def test_a_relation_of_a_query_that_repeats_is_only_its_effect(n_runs, is_relation):
+    lookups = [load("", "", table="author")] * n_runs
+    loads = [load(fetch="eager collection", origin_run=1 + n % n_runs) for n in range(12)]
+    (found,) = run(*(one for pair in zip_longest(lookups, loads) for one in pair if one))
+    assert ("@BatchSize(size = 50) to Author.books" in found.advice) == is_relation
+
+
+@pytest.mark.parametrize(
+    ("statement", "is_same"),
+    [("select t1_0.id from types t1_0", True), ("select t1_0.id from types t1_0 where a=?", False)],
+)
+def test_a_statement_without_values_is_to_run_once(statement, is_same):
+    (found,) = run(*[load("", "") | {"db.statement": statement, "spanproof.db.connection": 1}] * 12)
+    assert found.advice.startswith("run it once") == is_same
+
+
+@pytest.mark.parametrize(("is_request", "harm"), [(False, "minor"), (True, "failure")])
+def test_an_error_that_a_method_throws_to_its_test_is_minor(is_request, harm):
+    spans, marks = Spelled("java"), {"test.case.name": "T#fails", "spanproof.code.started": "1"}
+    root = spans.add(EXTENSION, "Notes.save", SERVER if is_request else INTERNAL, 0, 9, None, marks)
+    root["status"] = {"code": 2}
+    spans.query(JDBC, "insert into a", 1, 2, root)["status"] = {"code": 2, "message": "too long"}
+    assert [one.harm.label for one in spans.findings("status.origin")] == [harm]
+
+
+def test_the_class_of_an_exception_is_not_taken_from_its_message():
+    spans = Spelled("java")
+    (root := spans.serve())["status"] = {"code": 2}
+    stack = "java.lang.IllegalStateException: Expected: no\n\tat shop.Crash.run(Crash.java:3)\n"
+    spans.note(
+        root, "exception", 1, {"exception.message": "Expected: no", "exception.stacktrace": stack}
+    )
+    (found,) = spans.findings("status.origin")
+    assert list_labels(found) == {3: "raises IllegalStateException"}
 
 
 def test_a_way_of_loading_that_we_do_not_know_is_not_named():

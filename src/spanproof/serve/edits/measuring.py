@@ -34,6 +34,7 @@ from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.hashes import id_words
 from spanproof.topics.registry import BUILT_IN
 from spanproof.topics.requests.n_plus_one.places import choose_place
+from spanproof.topics.requests.n_plus_one.relations import is_batch_load
 from spanproof.vocabulary import calls as names
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -249,7 +250,8 @@ class Measurements:
             *_read_key(self._keys.spell(place)),
             f"{PurePath(attributes.sender.file.at(row)).name} {attributes.sender.function.at(row)}",
             attributes.relation.at(row),
-            bool(attributes.is_batch[row] or attributes.eager_path.at(row)),
+            bool(attributes.is_batch[row] or attributes.eager_path.at(row))
+            or is_batch_load(self._requests, row),
         )
 
     def _name_origin(self, row: int) -> int:

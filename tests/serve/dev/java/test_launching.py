@@ -9,7 +9,7 @@ import pytest
 
 from spanproof.cli import dev_installing
 from spanproof.serve.dev.java import compiling, fetching
-from spanproof.serve.dev.java.launching import Jars, add_agent
+from spanproof.serve.dev.java.launching import Jars, adapt_command, add_agent
 from spanproof.serve.dev.java.sources import Roots, find_roots
 from spanproof.serve.dev.programs import identify_program
 from spanproof.serve.dev.setups.java import Tracing, find_tracing
@@ -18,6 +18,7 @@ pytestmark = pytest.mark.every_case
 BRIDGE = "<artifactId>micrometer-tracing-bridge-otel</artifactId>"
 OWN_AGENT = "-javaagent:/opt/opentelemetry-javaagent.jar"
 OFF = "OTEL_INSTRUMENTATION_SPANPROOF_ENABLED"
+NO_MEMORY = "-Dorg.gradle.daemon=false -Dorg.gradle.configuration-cache=false"
 SOURCE = {"src/main/java/shop/Shop.java": "package shop;"}
 
 
@@ -56,6 +57,9 @@ def pack(name, *entries):
         ({"build.gradle": "// x\nimplementation 'x:micrometer-tracing-bridge-brave'"}, Tracing.SDK),
         ({"pom.xml": "<artifactId>quarkus-opentelemetry</artifactId>"}, Tracing.SDK),
         ({"pom.xml": f"<jvmArguments>{OWN_AGENT}</jvmArguments>{BRIDGE}"}, Tracing.AGENT_OF_BUILD),
+        ({"pom.xml": "<argLine>-javaagent:/hotel/weaver.jar</argLine>"}, Tracing.NONE),
+        ({"pom.xml": f"<!-- {OWN_AGENT} -->"}, Tracing.NONE),
+        ({"pom.xml": f"{OWN_AGENT} quarkus-opentelemetry"}, Tracing.SDK),
         ({"pom.xml": "<argLine>-javaagent:mockito.jar</argLine>"}, Tracing.NONE),
     ],
 )
@@ -73,6 +77,18 @@ def test_an_agent_is_known_by_its_name_or_its_contents():
     }
     assert found == {"agent": Tracing.AGENT, "coverage": Tracing.NONE, "absent": Tracing.NONE}
     assert find_tracing(["mvn"], Path.cwd(), {"JAVA_TOOL_OPTIONS": OWN_AGENT}) is Tracing.AGENT
+    assert find_tracing(["mvn"], Path.cwd(), {"JAVA_OPTS": OWN_AGENT}) is Tracing.AGENT_OF_BUILD
+
+
+@pytest.mark.parametrize(
+    ("command", "place"),
+    [("./gradlew test", 1), ("env A=b gradle test", 3), ("mvn test", 0), ("make gradle", 0)],
+)
+def test_only_gradle_is_told_to_run_its_tests_again(command, place):
+    words = adapt_command(command.split(), Jars(Path("cache"), Roots([], [])))
+    if place:
+        assert (words.pop(place), Path(words.pop(place)).is_file()) == ("--init-script", True)
+    assert words == command.split() == adapt_command(command.split(), None)
 
 
 class Terminal(io.StringIO):
@@ -179,7 +195,7 @@ def test_the_users_own_settings_stay_and_come_last():
     jars = Jars(Path("cache"), Roots([Path("a"), Path("b")], []), Path("agent"), Path("my starter"))
     changed = add_agent(own | {"SPANPROOF_JAVA_TESTS": "of another dev"}, jars)
     assert changed["JAVA_TOOL_OPTIONS"] == '"-javaagent:my starter" -Xmx1g'
-    assert changed["GRADLE_OPTS"] == "-Dorg.gradle.daemon=false -Da=b"
+    assert changed["GRADLE_OPTS"] == f"{NO_MEMORY} -Da=b"
     assert (changed["OTEL_BSP_MAX_QUEUE_SIZE"], changed["SPANPROOF_JAVA_SOURCES"]) == ("9", "a\nb")
     assert changed["OTEL_RESOURCE_PROVIDERS_AWS_ENABLED"] == "false"
     assert changed.keys().isdisjoint({"MAVEN_OPTS", "SPANPROOF_JAVA_TESTS"})

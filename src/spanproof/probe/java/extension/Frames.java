@@ -31,7 +31,7 @@ final class Frames {
   private static final AttributeKey<Long> LINE = longKey("code.line.number");
   private static final AttributeKey<String> FUNCTION = stringKey("code.function.name");
   private static final AttributeKey<String> CALLERS = stringKey("spanproof.code.callers");
-  private static final AttributeKey<Boolean> IS_TEST = booleanKey("spanproof.code.is_test");
+  static final AttributeKey<Boolean> IS_TEST = booleanKey("spanproof.code.is_test");
   private static final AttributeKey<String> READER = stringKey("spanproof.orm.read_by");
   private static final AttributeKey<String> SELECTED_AT = stringKey("spanproof.orm.selected_at");
   private static final AttributeKey<String> MAPPER = stringKey("spanproof.orm.name");
@@ -72,6 +72,8 @@ final class Frames {
   private String renderer;
   private String loop;
   private int loopDepth; // the index of the line that is in the loop
+  private boolean hasLoopOfTest;
+  private boolean isOfTest;
   // These are written once, since many calls share a stack. Without a line, they are null.
   private String place;
   private String function;
@@ -127,12 +129,17 @@ final class Frames {
   }
 
   private void add(Line line, boolean startsStream) {
-    if (line.number <= 0) {
+    if (line.number <= 0 || line.origin.loops.isBridge(line.method, line.number)) {
       return; // a method that the compiler or an agent has added
     }
-    if (loop == null && !line.origin.source.isTest) {
+    int head = line.origin.loops.find(line.method, line.number);
+    if (line.origin.source.isTest) {
+      isOfTest |= lines.isEmpty();
+      hasLoopOfTest |= loop == null && (head > 0 || startsStream);
+    } else if (hasLoopOfTest) {
+      isOfTest = true; // the application calls the test back, which then repeats this call
+    } else if (loop == null) {
       Line called = startsStream ? lines.get(lines.size() - 1) : null;
-      int head = line.origin.loops.find(line.method, line.number);
       if (called != null && called.isLambda()) {
         noteLoop(called.writePlace(), lines.size() - 1);
       } else if (called != null) {
@@ -179,7 +186,7 @@ final class Frames {
     Line own = lines.get(0);
     span.setAttribute(FILE, own.origin.source.path).setAttribute(LINE, own.number);
     span.setAttribute(FUNCTION, function).setAttribute(CALLERS, callers);
-    if (own.origin.source.isTest) {
+    if (isOfTest) {
       span.setAttribute(IS_TEST, true);
     }
   }

@@ -4,13 +4,16 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import net.bytebuddy.utility.OpenedClassReader;
 import org.objectweb.asm.ClassReader;
 import org.objectweb.asm.ClassVisitor;
 import org.objectweb.asm.Label;
 import org.objectweb.asm.MethodVisitor;
+import org.objectweb.asm.Opcodes;
 
 /**
  * The lines of a class that are inside a `for`, a `while` or a `do`.
@@ -21,6 +24,8 @@ import org.objectweb.asm.MethodVisitor;
 final class Loops {
   /** By method and line. A lambda may share its line with a loop that it is no part of. */
   private final Map<String, Map<Integer, Integer>> loops = new HashMap<>();
+
+  private final Set<String> bridges = new HashSet<>();
 
   private Loops() {}
 
@@ -44,6 +49,11 @@ final class Loops {
     return loops.getOrDefault(method, Map.of()).getOrDefault(line, 0);
   }
 
+  /** The compiler gives the methods that it adds for generics the line of their class. */
+  boolean isBridge(String method, int line) {
+    return bridges.contains(method + ":" + line);
+  }
+
   private final class Methods extends ClassVisitor {
     Methods() {
       super(OpenedClassReader.ASM_API);
@@ -52,7 +62,24 @@ final class Loops {
     @Override
     public MethodVisitor visitMethod(
         int access, String name, String descriptor, String signature, String[] exceptions) {
+      if ((access & Opcodes.ACC_BRIDGE) != 0) {
+        return new Bridge(name);
+      }
       return new Jumps(loops.computeIfAbsent(name, unused -> new HashMap<>()));
+    }
+  }
+
+  private final class Bridge extends MethodVisitor {
+    private final String method;
+
+    Bridge(String method) {
+      super(OpenedClassReader.ASM_API);
+      this.method = method;
+    }
+
+    @Override
+    public void visitLineNumber(int line, Label start) {
+      bridges.add(method + ":" + line);
     }
   }
 
@@ -60,6 +87,7 @@ final class Loops {
     private final Map<Integer, Integer> loopByLine;
     private final List<Integer> lines = new ArrayList<>(); // in the order of the code
     private final Map<Label, Integer> firstLines = new HashMap<>(); // their indexes, by label
+    private final Set<Label> startsOfLines = new HashSet<>();
 
     Jumps(Map<Integer, Integer> loopByLine) {
       super(OpenedClassReader.ASM_API);
@@ -74,6 +102,7 @@ final class Loops {
     @Override
     public void visitLineNumber(int line, Label start) {
       firstLines.put(start, lines.size());
+      startsOfLines.add(start);
       lines.add(line);
     }
 
@@ -86,10 +115,11 @@ final class Loops {
       }
       List<Integer> inside = lines.subList(first, lines.size());
       int head = inside.get(0);
-      boolean isOneLine = inside.stream().allMatch(line -> line == head);
+      // The head of a `for` begins before the loop does, and selects its items only once.
+      boolean skipsHead =
+          !startsOfLines.contains(target) && inside.stream().anyMatch(line -> line != head);
       for (int line : inside) {
-        // The head of a `for` selects its items only once.
-        if (line != head || isOneLine) {
+        if (line != head || !skipsHead) {
           loopByLine.putIfAbsent(line, head);
         }
       }

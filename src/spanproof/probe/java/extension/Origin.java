@@ -85,7 +85,7 @@ final class Origin {
   private static Origin classify(StackFrame frame) {
     String name = frame.getClassName();
     String file = frame.getFileName();
-    Sources.Source source = file == null ? null : Sources.find(name, file);
+    Sources.Source source = file == null ? null : Sources.find(frame.getDeclaringClass(), file);
     if (source != null) {
       return new Origin(Role.OWN, null, source, Loops.read(frame.getDeclaringClass()));
     }

@@ -11,25 +11,27 @@ import io.opentelemetry.context.Context;
 import io.opentelemetry.sdk.autoconfigure.spi.AutoConfigurationCustomizer;
 import io.opentelemetry.sdk.autoconfigure.spi.AutoConfigurationCustomizerProvider;
 import io.opentelemetry.sdk.common.Clock;
+import io.opentelemetry.sdk.common.CompletableResultCode;
 import io.opentelemetry.sdk.trace.ReadWriteSpan;
 import io.opentelemetry.sdk.trace.ReadableSpan;
-import io.opentelemetry.sdk.trace.SpanProcessor;
+import io.opentelemetry.sdk.trace.internal.ExtendedSpanProcessor;
 import spanproof.starter.Hooks;
 
 /**
- * The extension of OpenTelemetry's agent. It adds facts to each span as that starts.
+ * The extension of OpenTelemetry's agent. It adds facts to each span.
  *
  * <pre>
  * Stacks, Frames, Loops    the application's lines, and the library that they call
  * Relations, Step          what Hibernate loads, and the query that selected its owners
  * Transactions, Pools      the connection of a statement, its transactions, and who holds it
  * Starts, Tests            the start or the test during which a request or a job began
+ * Delays                   the time that a busy machine takes
  * </pre>
  *
  * <p>It judges nothing, and keeps what it knows out of baggage, which would leave the process.
  * vocabulary/calls.py lists the attributes.
  */
-public final class Recorder implements AutoConfigurationCustomizerProvider, SpanProcessor {
+public final class Recorder implements AutoConfigurationCustomizerProvider, ExtendedSpanProcessor {
   private static final String SCOPE = "spanproof.java";
   private static final AttributeKey<String> SYSTEM = stringKey("db.system.name");
   private static final AttributeKey<String> FORMER_SYSTEM = stringKey("db.system");
@@ -39,7 +41,6 @@ public final class Recorder implements AutoConfigurationCustomizerProvider, Span
   @Override
   public void customize(AutoConfigurationCustomizer customizer) {
     customizer.addTracerProviderCustomizer((provider, settings) -> provider.addSpanProcessor(this));
-    customizer.addSpanExporterCustomizer((exporter, settings) -> new FirstRequests(exporter));
   }
 
   @Override
@@ -49,15 +50,34 @@ public final class Recorder implements AutoConfigurationCustomizerProvider, Span
         describe(parent, span);
       }
     } catch (RuntimeException | LinkageError error) {
-      isOff = true;
-      Hooks.reportFailure("the lines of Java", error);
+      switchOff(error);
     }
+  }
+
+  /** Only now does a request have its route. */
+  @Override
+  public void onEnding(ReadWriteSpan span) {
+    try {
+      if (!isOff) {
+        Delays.noteEnd(span);
+        Starts.markFirst(span);
+      }
+    } catch (RuntimeException | LinkageError error) {
+      switchOff(error);
+    }
+  }
+
+  private void switchOff(Throwable error) {
+    isOff = true;
+    Hooks.reportFailure("the lines of Java", error);
   }
 
   private static void describe(Context parent, ReadWriteSpan span) {
     Tests.noteChild(parent);
     SpanContext above = span.getParentSpanContext();
-    if (!above.isValid() || above.isRemote()) {
+    boolean isRoot = !above.isValid() || above.isRemote();
+    Delays.noteStart(span, isRoot);
+    if (isRoot) {
       Starts.describe(span);
       Tests.describe(span, span.getKind());
     }
@@ -72,6 +92,7 @@ public final class Recorder implements AutoConfigurationCustomizerProvider, Span
     Relations.describe(span);
     Transactions.noteQuery(parent, span);
     Pools.noteQuery(span);
+    Tests.describeQuery(span);
   }
 
   static SpanBuilder buildSpan(String name, Context parent) {
@@ -93,7 +114,18 @@ public final class Recorder implements AutoConfigurationCustomizerProvider, Span
   }
 
   @Override
+  public CompletableResultCode shutdown() {
+    Tests.reportUnknownTests();
+    return CompletableResultCode.ofSuccess();
+  }
+
+  @Override
   public boolean isStartRequired() {
+    return true;
+  }
+
+  @Override
+  public boolean isOnEndingRequired() {
     return true;
   }
 

@@ -1,5 +1,6 @@
 package spanproof.extension;
 
+import static io.opentelemetry.api.common.AttributeKey.longKey;
 import static io.opentelemetry.api.common.AttributeKey.stringKey;
 import static net.bytebuddy.matcher.ElementMatchers.named;
 import static net.bytebuddy.matcher.ElementMatchers.namedOneOf;
@@ -10,6 +11,7 @@ import java.lang.reflect.Method;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import spanproof.extension.Step.Kind;
+import spanproof.extension.Step.Selection;
 import spanproof.starter.Hooks;
 
 /**
@@ -27,6 +29,7 @@ final class Relations {
   private static final AttributeKey<String> RELATION = stringKey("spanproof.orm.relation");
   private static final AttributeKey<String> FETCH = stringKey("spanproof.orm.fetch");
   private static final AttributeKey<String> ENTITY = stringKey("spanproof.orm.entity");
+  private static final AttributeKey<Long> RUN = longKey("spanproof.orm.origin_run");
   private static final String INITIALIZERS = "sql.results.graph.entity.internal.";
 
   /** The names of a relation to one object. */
@@ -44,10 +47,10 @@ final class Relations {
 
   /** Where a lazy collection or a proxy came from. Either may be null. */
   private static final class Note {
-    final Frames selection;
+    final Selection selection;
     final Mapping mapping;
 
-    Note(Frames selection, Mapping mapping) {
+    Note(Selection selection, Mapping mapping) {
       this.selection = selection;
       this.mapping = mapping;
     }
@@ -109,17 +112,18 @@ final class Relations {
   }
 
   private static Object noteCollection(Object collection, Object owner, String method) {
-    Frames selection = Step.current() == null ? null : findSelection(Step.current());
+    Selection selection = Step.current() == null ? null : findSelection(Step.current());
     if (selection != null) {
       notes.add(collection, new Note(selection, null));
     }
     return null;
   }
 
-  private static Frames findSelection(Step step) {
+  private static Selection findSelection(Step step) {
     Step query = step.findQuery();
     if (query != null && query.frames == null) { // its rows come from the query cache
-      query.selection = query.frames = Stacks.read();
+      query.frames = Stacks.read();
+      query.selection = new Selection(query.frames);
     }
     return query == null ? null : query.selection;
   }
@@ -137,7 +141,7 @@ final class Relations {
         innermost != null && innermost.kind == Kind.SELECTING && !innermost.hasQueried;
     Step load = isSelect ? innermost.outer : innermost;
     Frames frames = null;
-    Frames selection = null;
+    Selection selection = null;
     if (load != null && load.mayLoad()) {
       Step eager = load.findEagerStep();
       Note note = eager == null ? notes.get(load.subject) : noteEagerLoad(eager);
@@ -148,11 +152,14 @@ final class Relations {
       load.hasQueried = load.kind != Kind.RESOLVING_ALL;
     }
     frames = frames == null ? Stacks.read() : frames;
-    frames.describe(span, selection);
+    frames.describe(span, selection == null ? null : selection.frames);
+    if (selection != null) {
+      span.setAttribute(RUN, selection.run);
+    }
     if (isSelect) {
       innermost.hasQueried = true;
       innermost.frames = frames;
-      innermost.selection = selection == null ? frames : selection;
+      innermost.selection = selection == null ? new Selection(frames) : selection;
     }
   }
 

@@ -7,6 +7,10 @@ import static net.bytebuddy.matcher.ElementMatchers.not;
 
 import io.opentelemetry.api.common.AttributeKey;
 import io.opentelemetry.api.trace.Span;
+import io.opentelemetry.api.trace.SpanKind;
+import io.opentelemetry.sdk.trace.ReadWriteSpan;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import spanproof.starter.Hooks;
 
 /**
@@ -23,6 +27,11 @@ final class Starts {
   static final AttributeKey<String> STARTED = stringKey("spanproof.code.started");
 
   private static final ThreadLocal<Boolean> IS_STARTING = new ThreadLocal<>();
+  private static final int SEEN_MAX = 100_000;
+
+  /** Each start, alone and with its routes. */
+  private static final Set<String> seen = ConcurrentHashMap.newKeySet();
+
   private static volatile String started = readClock();
 
   private Starts() {}
@@ -41,6 +50,15 @@ final class Starts {
     span.setAttribute(STARTED, started);
     if (IS_STARTING.get() != null) {
       span.setAttribute(START_UP, true);
+    }
+  }
+
+  /** The first request of each route loads classes, and is slow for that. */
+  static void markFirst(ReadWriteSpan span) {
+    boolean isRequest = span.getKind() == SpanKind.SERVER || span.getKind() == SpanKind.CONSUMER;
+    String start = isRequest ? span.getAttribute(STARTED) : null;
+    if (start != null && seen.size() < SEEN_MAX && seen.add(start + span.getName())) {
+      span.setAttribute("spanproof.request.first_of", seen.add(start) ? "process" : "route");
     }
   }
 

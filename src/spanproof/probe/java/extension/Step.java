@@ -1,5 +1,6 @@
 package spanproof.extension;
 
+import java.util.concurrent.atomic.AtomicLong;
 import spanproof.starter.Hooks;
 
 /**
@@ -29,6 +30,17 @@ final class Step {
     LOADING_COLLECTION,
   }
 
+  /** One run of a query. */
+  static final class Selection {
+    private static final AtomicLong runs = new AtomicLong();
+    final long run = runs.incrementAndGet();
+    final Frames frames;
+
+    Selection(Frames frames) {
+      this.frames = frames;
+    }
+  }
+
   private static final ThreadLocal<Step[]> INNERMOST = ThreadLocal.withInitial(() -> new Step[1]);
 
   private final Step[] innermost = INNERMOST.get();
@@ -43,8 +55,8 @@ final class Step {
   /** The application's frames, if they are known. They stay the same while it runs. */
   Frames frames;
 
-  /** While SELECTING: the frames of the query that its rows go back to. */
-  Frames selection;
+  /** While SELECTING: the query that its rows go back to. */
+  Selection selection;
 
   private Step(Kind kind, Object subject) {
     this.kind = kind;

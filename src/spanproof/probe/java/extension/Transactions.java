@@ -33,6 +33,7 @@ import spanproof.starter.Hooks;
  * <p>Source: JDBC 4.3, chapter 10, "Transactions".
  */
 final class Transactions {
+  static final String OF_HIBERNATE = "org.hibernate.engine.transaction.internal.TransactionImpl";
   private static final AttributeKey<Long> NUMBER = longKey("spanproof.db.connection");
   private static final List<AttributeKey<String>> OF_DATABASE =
       List.of(
@@ -87,10 +88,7 @@ final class Transactions {
         nameStartsWith("execute").and(isPublic()),
         new Executing());
     instrumenter.hook(
-        SUBJECT,
-        named("org.hibernate.engine.transaction.internal.TransactionImpl"),
-        namedOneOf("begin", "commit", "rollback"),
-        new Asking());
+        SUBJECT, named(OF_HIBERNATE), namedOneOf("begin", "commit", "rollback"), new Asking());
   }
 
   static void noteQuery(Context parent, ReadWriteSpan query) {

@@ -56,9 +56,10 @@ public final class Starter {
 
   public static void premain(String arguments, Instrumentation instrumentation) {
     String command = System.getProperty("sun.java.command", "");
+    String start = command.substring(0, Math.min(command.length(), 500)); // a pattern recurses
     // Without the variable, a script has passed on only JAVA_TOOL_OPTIONS.
     boolean isUnderDev = System.getenv("SPANPROOF_JAVA_COMPILER") != null;
-    if (!isUnderDev || command.isEmpty() || TOOL.matcher(command).lookingAt()) {
+    if (!isUnderDev || command.isEmpty() || TOOL.matcher(start).lookingAt()) {
       return;
     }
     try {
@@ -87,6 +88,8 @@ public final class Starter {
           .getMethod("premain", String.class, Instrumentation.class)
           .invoke(null, "otel.javaagent.logging=" + chooseLogging(), instrumentation);
       Notices.reportStart();
+    } else {
+      Notices.remark("a JVM has no agent and is not traced; to give it one, add --install");
     }
   }
 

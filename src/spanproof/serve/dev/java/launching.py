@@ -26,7 +26,9 @@ _DEFAULTS: Final = {
     "OTEL_BSP_MAX_QUEUE_SIZE": "200000",  # beyond 2,048, a long loop would lose spans unnoticed
 }
 # A daemon would keep these variables, and an older one would start the application outside `dev`.
-_NO_DAEMON: Final = {"GRADLE_OPTS": "-Dorg.gradle.daemon=false"}
+# The configuration cache would keep them too, for the runs without `dev`.
+_OF_GRADLE: Final = "-Dorg.gradle.daemon=false -Dorg.gradle.configuration-cache=false"
+_RERUN_TESTS: Final = Path(__file__).parents[3] / "probe" / "java" / "rerun-tests.gradle"
 _UNTRACED: Final = "-Dotel.javaagent.enabled=false"
 
 
@@ -65,14 +67,24 @@ def choose_need(tracing: Tracing, *, is_extension_off: bool, has_consent: bool) 
     return Need.NOTHING if is_extension_off else Need.EXTENSION
 
 
+def adapt_command(words: Sequence[str], jars: Jars | None) -> list[str]:
+    """Gradle would skip the tests that are up to date, and so they would pass unchecked."""
+    launchers = (nth for nth, word in enumerate(words) if Path(word).stem in ("gradle", "gradlew"))
+    if not jars or (nth := next(launchers, None)) is None:
+        return [*words]
+    if nth and Path(words[0]).name not in ("env", "sh", "bash"):
+        return [*words]  # it is an argument
+    return [*words[: nth + 1], "--init-script", str(_RERUN_TESTS), *words[nth + 1 :]]
+
+
 def add_agent(environment: Mapping[str, str], jars: Jars | None) -> dict[str, str]:
     """Return a copy in which Java loads these, before the user's own options."""
     changed = {k: v for k, v in environment.items() if not k.startswith("SPANPROOF_JAVA_")}
     if not jars or not (first := jars.starter or jars.agent):
         return changed
-    options = {"JAVA_TOOL_OPTIONS": f'"-javaagent:{first}"', **_NO_DAEMON}
+    options = {"JAVA_TOOL_OPTIONS": f'"-javaagent:{first}"', "GRADLE_OPTS": _OF_GRADLE}
     if not jars.starter:
-        options |= {"MAVEN_OPTS": _UNTRACED, "GRADLE_OPTS": f"{options['GRADLE_OPTS']} {_UNTRACED}"}
+        options |= {"MAVEN_OPTS": _UNTRACED, "GRADLE_OPTS": f"{_OF_GRADLE} {_UNTRACED}"}
     for name, option in options.items():
         changed[name] = f"{option} {environment.get(name, '')}".rstrip()
     settings: dict[str, Sequence[object]] = {

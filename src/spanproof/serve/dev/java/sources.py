@@ -38,7 +38,8 @@ def find_roots(project: Path) -> Roots:
         paths = () if is_known or n_seen > _FOLDERS_MAX else sorted(inner)
         inner[:] = [name for name in paths if not is_left_out(Path(folder, name))]
     roots = [*dict.fromkeys(found)]
-    return Roots([one for one in roots if not _has_tests(one)], [*filter(_has_tests, roots)])
+    tests = [one for one in roots if one != project and _has_tests(one)]
+    return Roots([one for one in roots if one not in tests], tests)
 
 
 def _find_build(project: Path) -> Path:

@@ -22,15 +22,15 @@ _NO_AGENT: Final = Lack(
     "`exec:java` or forkCount=0, and a script must keep JAVA_TOOL_OPTIONS",
     is_certain=True,
 )
+# Only scripts read the last one.
 _OPTIONS: Final = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS", "JAVA_OPTS")
 _BUILD_FILES: Final = ("pom.xml", "*.gradle", "*.gradle.kts", "libs.versions.toml")
-_AGENT: Final = r"(?i)-javaagent:[^\s<]*?(?:opentelemetry|otel)|opentelemetry-javaagent"
+_AGENT: Final = r"(?i)-javaagent:[^\s<]*?(?:opentelemetry|(?<![a-z])otel)|opentelemetry-javaagent"
 _AGENT_CLASS: Final = "io/opentelemetry/javaagent/OpenTelemetryAgent.class"
 _EXTENSION_OFF: Final = r"(?i)otel[._]instrumentation[._]spanproof[._]enabled=false\b"
 # A build that has these may not use them. The starter sees the real libraries of a JVM.
-_UNUSED: Final = (
-    r"(?s)<!--.*?-->|<(profiles|dependencyManagement|exclusions)>.*?</\1>|(?m:^\s*//[^\n]*)"
-)
+_UNUSED: Final = r"(?s:<(profiles|dependencyManagement|exclusions)>.*?</\1>)"
+_COMMENT: Final = r"(?s:<!--.*?-->)|(?m:^[ \t]*+//.*)"
 _OF_SPRING: Final = r"micrometer-tracing-bridge|spring-boot-starter-opentelemetry"
 _OTHER_SDK: Final = r"opentelemetry-(?:spring-boot-starter|exporter-otlp)|quarkus-opentelemetry"
 # In a jar's libraries, Maven's parent or BOM, and Gradle's plugin.
@@ -56,12 +56,15 @@ class Tracing(Enum):
 
 def find_tracing(words: Sequence[str], project: Path, environment: Mapping[str, str]) -> Tracing:
     options = _list_options(words, environment)
-    build = _read_build(ProjectFiles(project), words, project)
-    if _has_agent(options, project):
+    build = re.sub(_COMMENT, "", _read_build(ProjectFiles(project), words, project))
+    used = re.sub(_UNUSED, "", build)
+    if _has_agent(options[:-1], project):
         return Tracing.AGENT
-    if re.search(_AGENT, build):
+    if "quarkus-opentelemetry" in used:  # which the starter cannot see
+        return Tracing.SDK
+    if re.search(_AGENT, build) or _has_agent(options[-1:], project):
         return Tracing.AGENT_OF_BUILD
-    has_sdk = re.search(f"{_OF_SPRING}|{_OTHER_SDK}", re.sub(_UNUSED, "", build))
+    has_sdk = re.search(f"{_OF_SPRING}|{_OTHER_SDK}", used)
     return Tracing.SDK if has_sdk else Tracing.NONE
 
 
@@ -95,7 +98,7 @@ def find_lack(
         remedy = "use the application while it runs; if it starts without the agent, add --install"
         return Lack("the agent of the build sent none", remedy)
     has_profile = any(word.startswith("-P") for word in words)
-    used = build if has_profile else re.sub(_UNUSED, "", build)
+    used = build if has_profile else re.sub(f"{_UNUSED}|{_COMMENT}", "", build)
     if re.search(_OF_SPRING, used) and "opentelemetry-spring-boot-starter" not in build:
         settings = _read_settings(files, options)
         return _find_spring_lack(build, settings)

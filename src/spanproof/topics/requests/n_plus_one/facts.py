@@ -16,6 +16,7 @@ from spanproof.table.grouping import number_keys, rows_where
 from spanproof.table.texts import Texts
 from spanproof.topics.requests.n_plus_one.advice import classify_statement
 from spanproof.topics.requests.n_plus_one.limits import CALLS
+from spanproof.vocabulary.instrumentations import Library
 
 _LINES_MAX: Final = 4  # source lines that a share names
 
@@ -132,9 +133,21 @@ def _count_distinct_reads(requests: Requests, calls: Int32, basis: Basis) -> int
     if hashes.min() >= 0:
         # The same values in another database read other rows.
         return len(set(zip(hashes, *attributes.identify_databases(calls), strict=True)))
+    if _has_no_values(requests, calls):
+        return 1
     if not statements.shows_values(texts.at(0)):
         return 0  # it has placeholders, so equal texts may ask for different rows
     return _count_distinct_texts(texts)
+
+
+def _has_no_values(requests: Requests, calls: Int32) -> bool:
+    """Java's agent writes `?` for each value, so statements without one are equal."""
+    attributes, first = requests.attributes, int(calls[0])
+    is_probed = attributes.identify_connections(calls[:1])[0] >= 0
+    if not is_probed or attributes.spellings.library_at(first) is not Library.JDBC:
+        return False
+    text = attributes.statement.at(first)
+    return "?" not in text and bool(read_query(text).tables)  # a sequence has another for each
 
 
 def _count_distinct_texts(texts: Texts) -> int:

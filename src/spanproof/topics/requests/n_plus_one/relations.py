@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from enum import StrEnum
 from typing import Final
@@ -18,6 +19,7 @@ from spanproof.topics.requests.wording import name_place, name_unit
 from spanproof.vocabulary import calls as names
 
 _NAMES_MAX: Final = 3
+_LIST: Final = r"(?i)\b(?:IN|ANY|array_contains) ?\((?!SELECT)"
 _OF_OBJECT: Final = (".hashCode", ".equals", ".toString")  # Lombok's read every field
 _FACTS: Final = {
     "relation": names.RELATION,
@@ -55,8 +57,18 @@ def describe_relation(requests: Requests, calls: Int32) -> dict[str, str]:
     kind = number_keys(*(column.codes[loads] for column in columns.values()))
     example = int(loads[np.bincount(kind)[kind].argmax()])
     facts = {name: column.at(example) for name, column in columns.items()}
+    runs = requests.attributes.counts(names.ORIGIN_RUN)[loads]
+    if 2 * np.unique(runs[runs > 0]).size > loads.size:
+        # The selecting query runs for each item, so there is nothing to batch until that is fixed.
+        return {"eager_path": facts["relation"]}
     method = requests.attributes.read_method(example)
     return facts | {"read_in": method if method.endswith(_OF_OBJECT) else ""}
+
+
+def is_batch_load(requests: Requests, row: int) -> bool:
+    """Return whether it loads a relation for several objects. Hibernate writes `= ?` for one."""
+    is_load = requests.attributes.texts(names.FETCH).at(row)
+    return bool(is_load and re.search(_LIST, requests.attributes.statement.at(row)))
 
 
 def are_of_test_code(requests: Requests, series: Groups) -> Mask:

@@ -49,6 +49,7 @@ _GROUPS_MAX: Final = 20  # in the evidence
 _INTERFACE: Final = re.compile(r"^[\w.]+/")  # of "shop.Cart/Get"
 _APPENDIX: Final = re.compile(r" (?:\[SQL: |\(Background on this error).*")  # of SQLAlchemy
 _OUTCOMES: Final = {
+    Outcome.OF_TEST: "A test made the call, and decides whether the error is expected.",
     Outcome.HEALTH_CHECK: "The request is a health check.",
     Outcome.REFUSED: "The request was refused as wrong, and no server failed because of that.",
     Outcome.CANCELLED_POLL: "A long poll was cancelled.",
@@ -331,6 +332,10 @@ def _label_frames(assessment: Assessment) -> tuple[CodeFrame, ...]:
     innermost, *callers = assessment.frames
     message = without_stack_trace(assessment.worst.failure.message)
     error = found[0] if (found := re.match(r"[\w.]{1,60}(?=:|$)", message)) else ""
+    # In Java, a message does not begin with its class. The stack trace has both.
+    before, is_quoted, _rest = assessment.worst.stack_trace.partition(f": {message}")
+    if is_quoted and message and (found := re.search(r"\.([A-Z][\w$]{0,60})$", before[-99:])):
+        error = found[1]
     return (
         CodeFrame(*innermost, label=f"raises {error or 'the error'}", error=error),
         *(CodeFrame(*frame, is_caller=True) for frame in callers),

@@ -31,6 +31,7 @@ from spanproof.table.hashes import hash_columns
 from spanproof.table.identity import MISSING
 from spanproof.table.texts import Texts
 from spanproof.topics.requests.origin.signs import Sign, Signs
+from spanproof.vocabulary.calls import STARTED
 from spanproof.vocabulary.habits import CONNECTS, PROBE
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -68,6 +69,7 @@ class Outcome(IntEnum):
     CONSTANT = 10  # minor, but nearly every request has it; constant.py decides that
     AT_START = 11  # of a server, outside any request; phases.py decides that
     AT_END = 12  # likewise
+    OF_TEST = 13  # it comes before all others: outside any request, a test in Java sees it itself
 
     @property
     def harm(self) -> Harm:
@@ -122,7 +124,10 @@ def find_outcomes(
         is_poll &= ~_fail_servers(requests, waiting, failed, are_long_polls)[rows]
     is_inner = (requests.kind[rows] == SpanKind.INTERNAL) & ~failed[entry]
     is_cut = (requests.identity.parent[top] == MISSING) & ~is_among(requests.kind[top], _SERVING)
+    is_of_test = requests.attributes.test.present[top] & requests.attributes.has(STARTED)[top]
+    is_of_test &= ~is_among(requests.kind[requests.entry[rows]], _SERVING)
     fits = {
+        Outcome.OF_TEST: is_of_test,
         Outcome.HEALTH_CHECK: is_probe,
         Outcome.REFUSED: is_refused,
         Outcome.CANCELLED_POLL: is_poll,
@@ -140,7 +145,7 @@ def find_outcomes(
     firsts = Groups.by(failing, root[failing]).first
     failed_root = np.full(rows.size, -1, np.int32)
     failed_root[firsts] = root[firsts]
-    is_hidden = (harm == Harm.MINOR) & ~(is_probe | is_poll | has_failed)
+    is_hidden = (harm == Harm.MINOR) & ~(is_probe | is_poll | has_failed | is_of_test)
     is_hidden &= ~_are_refusals(requests, root) & (~is_cancelled | message.matches(TIMEOUT.search))
     if is_hidden.any():
         is_hidden[is_hidden] = ~_are_expected(

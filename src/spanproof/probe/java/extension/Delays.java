@@ -1,0 +1,112 @@
+package spanproof.extension;
+
+import io.opentelemetry.api.trace.Span;
+import java.io.FileInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Iterator;
+
+/**
+ * Records the time that a busy machine takes from a span, and from the pause before it.
+ *
+ * <p>probe/scheduler.py has the method and its sources, and calls/delays.py reads the results. Only
+ * Linux has the counts, and a virtual thread has none of its own.
+ */
+final class Delays {
+  private static final long MS = 1_000_000;
+  private static final long PERIOD = 10 * MS; // a thread is read at most once in it
+  private static final long SLICE = 3 * MS; // about as long as a thread runs when its turn comes
+  private static final long LONG_WAIT = 50 * MS; // a shorter one may be chance
+  private static final double BUSY = 2; // the slowdown from which the time asleep is in doubt
+  private static final int OPEN_MAX = 64; // a span that ends on another thread is never taken off
+  private static final int PROCESSORS = Runtime.getRuntime().availableProcessors();
+  private static final ThreadLocal<Delays> OF_THREAD = ThreadLocal.withInitial(Delays::new);
+
+  /** A span's start or end, with the counts of its thread from up to a period before. */
+  private static final class Event {
+    final String spanId;
+    final long time = System.nanoTime();
+    final long readAt;
+    final long running;
+    final long waiting;
+
+    Event(String spanId, Event last) {
+      boolean isFresh = last != null && time - last.readAt < PERIOD;
+      String[] counts = isFresh ? null : readFields("/proc/thread-self/schedstat");
+      boolean isRead = counts != null && counts.length > 1;
+      this.spanId = spanId;
+      this.readAt = isFresh ? last.readAt : time;
+      this.running = isRead ? Long.parseLong(counts[0]) : last == null ? 0 : last.running;
+      this.waiting = isRead ? Long.parseLong(counts[1]) : last == null ? 0 : last.waiting;
+    }
+  }
+
+  private final boolean isVirtual = Thread.currentThread().getClass().getName().contains("Virtual");
+  private final Deque<Event> starts = new ArrayDeque<>(); // of its open spans, the latest first
+  private Event last;
+
+  private Delays() {}
+
+  static void noteStart(Span span, boolean isRoot) {
+    Delays own = OF_THREAD.get();
+    if (own.isVirtual) {
+      return;
+    }
+    Event before = own.last;
+    own.starts.addFirst(own.last = new Event(span.getSpanContext().getSpanId(), before));
+    if (own.starts.size() > OPEN_MAX) {
+      own.starts.removeLast();
+    }
+    if (before != null && !isRoot) {
+      describe(span, before, own.last, "_before_ms");
+    }
+  }
+
+  static void noteEnd(Span span) {
+    Delays own = OF_THREAD.get();
+    String id = span.getSpanContext().getSpanId();
+    for (Iterator<Event> starts = own.starts.iterator(); starts.hasNext(); ) {
+      Event start = starts.next();
+      if (start.spanId.equals(id)) {
+        starts.remove();
+        describe(span, start, own.last = new Event(id, own.last), "_ms");
+        return;
+      }
+    }
+  }
+
+  private static void describe(Span span, Event first, Event last, String suffix) {
+    long elapsed = last.time - first.time;
+    if (elapsed < PERIOD || last.running == 0) {
+      return;
+    }
+    long outside = (first.time - first.readAt) + (last.time - last.readAt);
+    long running = Math.max(last.running - first.running - outside, 0);
+    long waiting = Math.min(Math.max(last.waiting - first.waiting - outside, 0), elapsed);
+    long asleep = Math.max(elapsed - running - waiting, 0);
+    double own = waiting < LONG_WAIT ? 1 : 1 + (double) waiting / Math.max(running, SLICE);
+    double slowdown = Math.max(own, readLoad());
+    long unclear = slowdown < BUSY ? 0 : asleep - (long) (asleep / slowdown);
+    if (waiting + unclear >= Math.max(PERIOD / 2, elapsed / 10)) {
+      span.setAttribute("spanproof.busy.lost" + suffix, waiting / MS);
+      span.setAttribute("spanproof.busy.unclear" + suffix, unclear / MS);
+    }
+  }
+
+  /** Returns the number of other threads for each processor that run or wait to. */
+  private static double readLoad() {
+    String[] fields = readFields("/proc/loadavg");
+    return fields.length > 3 ? (Integer.parseInt(fields[3].split("/")[0]) - 1.0) / PROCESSORS : 0;
+  }
+
+  private static String[] readFields(String path) {
+    try (InputStream file = new FileInputStream(path)) {
+      return new String(file.readNBytes(128), StandardCharsets.US_ASCII).trim().split(" ");
+    } catch (IOException absent) {
+      return new String[0];
+    }
+  }
+}
