@@ -4,6 +4,8 @@ from tests.java.runs import Run
 from tests.java.shops import Shop, run_tool
 
 LISTS = "stock/src/main/java/example/stock/Lists.java"
+SETTINGS = "web/src/main/resources/application.properties"
+BATCH_FETCHING = "spring.jpa.properties.hibernate.default_batch_fetch_size=50"
 COMMAND = "--", "mvn", "-B", "-q", "-Pdevtools", "compile", "spring-boot:run"
 
 
@@ -19,7 +21,7 @@ def test_a_fix_is_seen_after_a_restart_by_devtools_and_in_the_next_run(tmp_path,
         assert "fixed: 21 → 1 query" in terminal.visit("/lazy-collection")
         assert "still N+1" in terminal.visit("/lazy-object")
 
-    shop.edit(LISTS, "purchases.findAll()", "purchases.findWithCustomer()")
+    shop.edit(SETTINGS, "spring.jpa.", f"{BATCH_FETCHING}\nspring.jpa.")  # as the finding advises
     with Run(shop, tmp_path, full_cache).serving(*COMMAND) as terminal:
-        assert "fixed: 21 → 1 query" in terminal.visit("/lazy-object")
+        assert "fixed: 21 → 2 queries" in terminal.visit("/lazy-object")
         assert terminal.visit("/lazy-collection") == "200 1 query"

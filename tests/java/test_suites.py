@@ -32,26 +32,36 @@ def test_the_tests_pass_but_the_run_fails(run):
 
 def test_only_the_applications_loops_are_reported_each_at_its_line(run):
     findings = [finding for finding in run.findings if finding["code"] not in TIMED]
+    findings = [finding for finding in findings if finding["harm"] != "minor"]
     places = [(one["code"], *one.get("location", {}).values()) for one in findings]
-    routes = "lazy-collection", "lazy-object"
-    assert sorted(places) == [(LOOP, *run.shop.find(f"load: {route}")) for route in routes], (
-        run.text
-    )
+    marks = "load: lazy-collection", "load: lazy-object", "load: jdbc", "fix: find-by-id"
+    assert sorted(places) == sorted((LOOP, *run.shop.find(mark)) for mark in marks), run.text
 
 
 def test_the_report_names_the_tests_with_a_loop_and_no_other(run):
     report = run.text.rpartition("BUILD SUCCESS")[2]
-    assert "ListsTest#directly" in report
-    assert "ListsTest#throughMockMvc" in report
-    assert "HealthyTest" not in report
+    tests = "directly", "throughMockMvc", "onAnotherThread", "dynamically"
+    assert [name for name in tests if f"ListsTest#{name}" not in report] == []
+    accused = {
+        name for one in run.findings if one["code"] == LOOP for name in one["evidence"]["tests"]
+    }
+    assert {name.partition("#")[0] for name in accused} == {"example.ListsTest"}
 
 
 def test_the_healthy_tests_were_traced(run):
     names = {span.get("test.case.name") for span in run.spans}
-    healthy = "atOnce", "forEachItem", "inOneTransaction"
+    healthy = "atOnce", "forEachItem", "inOneTransaction", "inACallback", "withAnError"
     assert names >= {f"example.HealthyTest#{name}" for name in healthy}
 
 
 def test_only_the_jvm_of_the_tests_has_the_agent_and_nothing_remains(run, tool):
     assert run.list_jvms() == [tool, "shop agent extension"]
     assert (run.left_running, run.changed) == ([], [])
+
+
+def test_gradle_runs_the_tests_that_are_up_to_date(run, tool, full_cache, tmp_path):
+    if tool != "gradle":
+        pytest.skip("Maven runs them anyway")
+    again = Run(run.shop, tmp_path, full_cache)
+    assert again.complete("--fail-on", "bug", "--", require("GRADLE"), "test").status == 1
+    assert "ListsTest#directly" in again.text

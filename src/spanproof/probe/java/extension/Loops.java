@@ -46,7 +46,8 @@ final class Loops {
 
   /** Returns the line of the innermost loop around this line, or 0. */
   int find(String method, int line) {
-    return loops.getOrDefault(method, Map.of()).getOrDefault(line, 0);
+    int head = loops.getOrDefault(method, Map.of()).getOrDefault(line, 0);
+    return head <= line ? head : 0; // Kotlin numbers what it inlines beyond the end of the file
   }
 
   /** The compiler gives the methods that it adds for generics the line of their class. */

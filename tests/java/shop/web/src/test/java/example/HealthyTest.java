@@ -1,6 +1,7 @@
 package example;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import example.stock.Lists;
 import example.stock.Lookups;
@@ -12,6 +13,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.dao.DataAccessException;
 import org.springframework.transaction.annotation.Transactional;
 
 /** The loops here are those of the tests, not of the application. */
@@ -43,6 +45,30 @@ class HealthyTest {
     for (long id = 1; id <= 20; id++) {
       assertEquals("product " + id, lookups.findName(id));
     }
+  }
+
+  @Test
+  void inACallback() {
+    lookups.callBack(
+        () -> {
+          for (long id = 1; id <= 20; id++) {
+            lookups.findName(id);
+          }
+        });
+  }
+
+  @Test
+  void withAnError() {
+    assertThrows(DataAccessException.class, () -> lookups.insert(1));
+  }
+
+  @Test
+  @Transactional
+  void withDelayedWrites() {
+    for (long id = 301; id <= 320; id++) {
+      products.save(new Product(id, "not flushed"));
+    }
+    assertEquals(20, lookups.listNamesAtOnce().size());
   }
 
   @Test

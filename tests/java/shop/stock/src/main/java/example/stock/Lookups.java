@@ -33,6 +33,14 @@ public class Lookups {
         .toList();
   }
 
+  public void insert(long id) {
+    jdbc.update("insert into product (id, name) values (?, 'new')", id);
+  }
+
+  public void callBack(Runnable action) {
+    action.run();
+  }
+
   public List<String> selectNamesAtOnce() {
     return jdbc.queryForList("select name from product where id <= 20 order by id", String.class);
   }
