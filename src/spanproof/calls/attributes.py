@@ -65,6 +65,16 @@ class BlockedLoops(NamedTuple):
     is_unclear: Mask  # a busy machine may explain it
 
 
+class HibernateLoads(NamedTuple):
+    """By span: what our extension of Java's agent says of a query that loads a relation."""
+
+    relation: Texts
+    fetch: Texts
+    entity: Texts  # the class of a single object
+    selected_at: Texts
+    read_by: Texts  # the call then has the lines of the selecting query
+
+
 class LazyLoads(NamedTuple):
     """By span: the JSON of `origins.py`, which run of the origin it is, and that run's rows.
 
@@ -274,6 +284,21 @@ class CallAttributes(QueryAttributes, SourceAttributes):
     def read_message_names(self, rows: Integers) -> MessageNames:
         keys = names.MESSAGE_ID, names.PARTITION, names.OFFSET
         return MessageNames(*(self.identifiers(each, rows) for each in keys))
+
+    @cached_property
+    def hibernate_loads(self) -> HibernateLoads:
+        keys = names.RELATION, names.FETCH, names.ENTITY, names.SELECTED_AT, names.READ_BY
+        return HibernateLoads(*map(self.texts, keys))
+
+    @property
+    def is_test_code(self) -> Mask:
+        """bool[n]: the calls that a test in Java makes or repeats by itself."""
+        return self.has(names.IS_TEST_CODE)
+
+    @property
+    def is_java_root(self) -> Mask:
+        """bool[n]: the first span of each request or job in a JVM with our extension."""
+        return self.has(names.STARTED)
 
     def are_of_extension(self, rows: Integers) -> Mask:
         """Which of these spans our extension has added. No release saw them under Java's agent."""

@@ -16,18 +16,10 @@ from spanproof.findings.spans import SourceLine
 from spanproof.rules.tallies import Example, Total
 from spanproof.table.grouping import Groups, number_keys
 from spanproof.topics.requests.wording import name_place, name_unit
-from spanproof.vocabulary import calls as names
 
 _NAMES_MAX: Final = 3
 _LIST: Final = r"(?i)\b(?:IN|ANY|array_contains) ?\((?!SELECT)"
 _OF_OBJECT: Final = (".hashCode", ".equals", ".toString")  # Lombok's read every field
-_FACTS: Final = {
-    "relation": names.RELATION,
-    "fetch": names.FETCH,
-    "entity": names.ENTITY,  # the class of a single object
-    "selected_at": names.SELECTED_AT,
-    "read_by": names.READ_BY,  # the call then has the lines of the selecting query
-}
 
 
 class Fetch(StrEnum):
@@ -49,7 +41,7 @@ def describe_relation(requests: Requests, calls: Int32) -> dict[str, str]:
 
     The statement of a single object also serves `findById`, and other relations to its class.
     """
-    columns = {name: requests.attributes.texts(keys) for name, keys in _FACTS.items()}
+    columns = requests.attributes.hibernate_loads._asdict()
     is_load = columns["fetch"].take(calls).matches({*Fetch}.__contains__)
     loads = calls[is_load & columns["relation"].present[calls]]
     if 2 * loads.size <= calls.size:
@@ -57,7 +49,7 @@ def describe_relation(requests: Requests, calls: Int32) -> dict[str, str]:
     kind = number_keys(*(column.codes[loads] for column in columns.values()))
     example = int(loads[np.bincount(kind)[kind].argmax()])
     facts = {name: column.at(example) for name, column in columns.items()}
-    runs = requests.attributes.counts(names.ORIGIN_RUN)[loads]
+    runs = requests.attributes.lazy_loads.run[loads]
     if 2 * np.unique(runs[runs > 0]).size > loads.size:
         # The selecting query runs for each item, so there is nothing to batch until that is fixed.
         return {"eager_path": facts["relation"]}
@@ -67,7 +59,7 @@ def describe_relation(requests: Requests, calls: Int32) -> dict[str, str]:
 
 def is_batch_load(requests: Requests, row: int) -> bool:
     """Return whether it loads a relation for several objects. Hibernate writes `= ?` for one."""
-    is_load = requests.attributes.texts(names.FETCH).at(row)
+    is_load = requests.attributes.hibernate_loads.fetch.at(row)
     return bool(is_load and re.search(_LIST, requests.attributes.statement.at(row)))
 
 
@@ -77,12 +69,12 @@ def are_of_test_code(requests: Requests, series: Groups) -> Mask:
     An eager load is the application's even there: its mapping adds that to the query.
     """
     attributes, rows = requests.attributes, series.rows
-    if not attributes.find_keys(names.IS_TEST_CODE.__contains__):
+    if not (is_own := attributes.is_test_code[rows]).any():
         return np.zeros(len(series), np.bool_)
-    fetch = attributes.texts(names.FETCH).take(rows)
+    fetch = attributes.hibernate_loads.fetch.take(rows)
     is_eager = fetch.matches(lambda text: text not in LAZY_FETCHES)
     is_eager &= attributes.test.present[requests.entry[rows]]  # and not in a fixture
-    return 2 * series.sum(attributes.has(names.IS_TEST_CODE)[rows] & ~is_eager) > series.sizes
+    return 2 * series.sum(is_own & ~is_eager) > series.sizes
 
 
 def join_some(names: Sequence[str], n_max: int = _NAMES_MAX) -> str:

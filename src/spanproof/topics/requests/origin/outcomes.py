@@ -31,7 +31,6 @@ from spanproof.table.hashes import hash_columns
 from spanproof.table.identity import MISSING
 from spanproof.table.texts import Texts
 from spanproof.topics.requests.origin.signs import Sign, Signs
-from spanproof.vocabulary.calls import STARTED
 from spanproof.vocabulary.habits import CONNECTS, PROBE
 from spanproof.vocabulary.otlp import SpanKind
 
@@ -124,7 +123,7 @@ def find_outcomes(
         is_poll &= ~_fail_servers(requests, waiting, failed, are_long_polls)[rows]
     is_inner = (requests.kind[rows] == SpanKind.INTERNAL) & ~failed[entry]
     is_cut = (requests.identity.parent[top] == MISSING) & ~is_among(requests.kind[top], _SERVING)
-    is_of_test = requests.attributes.test.present[top] & requests.attributes.has(STARTED)[top]
+    is_of_test = requests.attributes.test.present[top] & requests.attributes.is_java_root[top]
     is_of_test &= ~is_among(requests.kind[requests.entry[rows]], _SERVING)
     fits = {
         Outcome.OF_TEST: is_of_test,
