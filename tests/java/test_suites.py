@@ -54,6 +54,11 @@ def test_the_healthy_tests_were_traced(run):
     assert names >= {f"example.HealthyTest#{name}" for name in healthy}
 
 
+def test_a_batch_has_its_size(run):
+    sizes = {span.get("db.operation.batch.size") for span in run.spans} - {None}
+    assert sizes == {"3"}
+
+
 def test_only_the_jvm_of_the_tests_has_the_agent_and_nothing_remains(run, tool):
     assert run.list_jvms() == [tool, "shop agent extension"]
     assert (run.left_running, run.changed) == ([], [])

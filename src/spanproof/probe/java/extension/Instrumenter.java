@@ -51,6 +51,7 @@ public final class Instrumenter extends InstrumentationModule implements Ignored
     if (instrumentations.isEmpty()) {
       Relations.addHooks(this);
       Transactions.addHooks(this);
+      Batches.addHooks(this);
       Pools.addHooks(this);
       Starts.addHooks(this);
       Tests.addHooks(this);

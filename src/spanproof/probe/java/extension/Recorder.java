@@ -24,6 +24,7 @@ import spanproof.starter.Hooks;
  * Stacks, Frames, Loops    the application's lines, and the library that they call
  * Relations, Step          what Hibernate loads, and the query that selected its owners
  * Transactions, Pools      the connection of a statement, its transactions, and who holds it
+ * Batches                  the size of a batch
  * Starts, Tests            the start or the test during which a request or a job began
  * Delays                   the time that a busy machine takes
  * </pre>

@@ -97,6 +97,11 @@ final class Transactions {
     activity.parent = parent;
   }
 
+  /** Returns the span of the statement that this thread has begun to execute, or null. */
+  static Span findRunningQuery() {
+    return ACTIVITY.get().query;
+  }
+
   private static Connection find(Object connection) {
     Connection known = connections.get(connection);
     return known != null ? known : connections.add(connection, new Connection());

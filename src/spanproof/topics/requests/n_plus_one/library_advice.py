@@ -54,7 +54,10 @@ _BY_CAUSE: Final = {
         "increment by 50"
     ),
     Cause.COMMITS: f"{{each}}save all objects after the loop, {{together}}, and {_BATCH_WRITES}",
-    Cause.FLUSH: f"{_BATCH_WRITES}, so that Hibernate sends these writes in batches",
+    Cause.FLUSH: (
+        f"{_BATCH_WRITES}, so that Hibernate sends these writes in batches; if writes to several "
+        "tables take turns, also set {prefix}hibernate.order_inserts and order_updates to true"
+    ),
 }
 _FOR_ROWS: Final = (Cause.BY_ID, Cause.QUERY, Cause.UNKNOWN)  # a count needs other advice
 _IN_HIBERNATE: Final = {

@@ -58,6 +58,11 @@ class HealthyTest {
   }
 
   @Test
+  void inABatch() {
+    lookups.touchThree();
+  }
+
+  @Test
   void withAnError() {
     assertThrows(DataAccessException.class, () -> lookups.insert(1));
   }

@@ -37,6 +37,11 @@ public class Lookups {
     jdbc.update("insert into product (id, name) values (?, 'new')", id);
   }
 
+  public void touchThree() {
+    var ids = List.of(new Object[] {1}, new Object[] {2}, new Object[] {3});
+    jdbc.batchUpdate("update product set name = name where id = ?", ids);
+  }
+
   public void callBack(Runnable action) {
     action.run();
   }
