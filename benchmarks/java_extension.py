@@ -31,7 +31,7 @@ from spanproof.serve.dev.java import compiling, fetching
 from spanproof.serve.dev.java.launching import Jars, add_agent
 from spanproof.serve.dev.java.sources import find_roots
 
-N_REQUESTS, N_WARMING = 200, 1000
+N_REQUESTS, N_WARMING = 500, 1500
 FEWER_ROWS = "".join(f"delete from {one} where id > 15;\n" for one in ("review", "book", "author"))
 OFF = {"OTEL_INSTRUMENTATION_SPANPROOF_ENABLED": "false"}
 QUIET = {f"OTEL_RESOURCE_PROVIDERS_{cloud}_ENABLED": "false" for cloud in ("AWS", "AZURE", "GCP")}

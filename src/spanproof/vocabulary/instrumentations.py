@@ -183,7 +183,7 @@ INSTRUMENTATIONS: Final = (
     ),
     Instrumentation(
         "spanproof's extension of Java's agent",
-        "Each connection of HikariCP, from the wait for it until its return.",
+        "A connection of HikariCP that is used for long, from the wait for it until its return.",
         "probe/java/extension/Pools.java",
         scope=r"spanproof\.java",
         spans={Role.HOLD: "connection"},

@@ -7,7 +7,6 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.Iterator;
 
 /**
  * Records the time that a busy machine takes from a span, and from the pause before it.
@@ -18,6 +17,7 @@ import java.util.Iterator;
 final class Delays {
   private static final long MS = 1_000_000;
   private static final long PERIOD = 10 * MS; // a thread is read at most once in it
+  private static final long IDLE_MAX = 100 * MS;
   private static final long SLICE = 3 * MS; // about as long as a thread runs when its turn comes
   private static final long LONG_WAIT = 50 * MS; // a shorter one may be chance
   private static final double BUSY = 2; // the slowdown from which the time asleep is in doubt
@@ -25,22 +25,32 @@ final class Delays {
   private static final int PROCESSORS = Runtime.getRuntime().availableProcessors();
   private static final ThreadLocal<Delays> OF_THREAD = ThreadLocal.withInitial(Delays::new);
 
-  /** A span's start or end, with the counts of its thread from up to a period before. */
-  private static final class Event {
-    final String spanId;
-    final long time = System.nanoTime();
-    final long readAt;
+  /** The counts of a thread at one time. */
+  private static final class Reading {
     final long running;
     final long waiting;
 
-    Event(String spanId, Event last) {
-      boolean isFresh = last != null && time - last.readAt < PERIOD;
-      String[] counts = isFresh ? null : readFields("/proc/thread-self/schedstat");
-      boolean isRead = counts != null && counts.length > 1;
-      this.spanId = spanId;
-      this.readAt = isFresh ? last.readAt : time;
-      this.running = isRead ? Long.parseLong(counts[0]) : last == null ? 0 : last.running;
-      this.waiting = isRead ? Long.parseLong(counts[1]) : last == null ? 0 : last.waiting;
+    Reading(Reading last) {
+      String[] counts = readFields("/proc/thread-self/schedstat");
+      running = counts.length > 1 ? Long.parseLong(counts[0]) : last == null ? 0 : last.running;
+      waiting = counts.length > 1 ? Long.parseLong(counts[1]) : last == null ? 0 : last.waiting;
+    }
+  }
+
+  /** A span's start or end, with a reading from up to a period before. */
+  private static final class Event {
+    final Span span;
+    final long time = System.nanoTime();
+    final long readAt;
+    final Reading reading;
+
+    Event(Span span, Event last, boolean wasIdle) {
+      // A reading does not age while its thread briefly waits for the next request.
+      long idle = wasIdle && last != null && time - last.time < IDLE_MAX ? time - last.time : 0;
+      boolean isFresh = last != null && time - idle - last.readAt < PERIOD;
+      this.span = span;
+      this.readAt = isFresh ? last.readAt + idle : time;
+      this.reading = isFresh ? last.reading : new Reading(last == null ? null : last.reading);
     }
   }
 
@@ -56,7 +66,7 @@ final class Delays {
       return;
     }
     Event before = own.last;
-    own.starts.addFirst(own.last = new Event(span.getSpanContext().getSpanId(), before));
+    own.starts.addFirst(own.last = new Event(span, before, isRoot));
     if (own.starts.size() > OPEN_MAX) {
       own.starts.removeLast();
     }
@@ -67,12 +77,10 @@ final class Delays {
 
   static void noteEnd(Span span) {
     Delays own = OF_THREAD.get();
-    String id = span.getSpanContext().getSpanId();
-    for (Iterator<Event> starts = own.starts.iterator(); starts.hasNext(); ) {
-      Event start = starts.next();
-      if (start.spanId.equals(id)) {
-        starts.remove();
-        describe(span, start, own.last = new Event(id, own.last), "_ms");
+    for (Event start : own.starts) {
+      if (start.span == span) {
+        own.starts.remove(start);
+        describe(span, start, own.last = new Event(null, own.last, false), "_ms");
         return;
       }
     }
@@ -80,12 +88,13 @@ final class Delays {
 
   private static void describe(Span span, Event first, Event last, String suffix) {
     long elapsed = last.time - first.time;
-    if (elapsed < PERIOD || last.running == 0) {
+    if (elapsed < PERIOD || last.reading.running == 0) {
       return;
     }
     long outside = (first.time - first.readAt) + (last.time - last.readAt);
-    long running = Math.max(last.running - first.running - outside, 0);
-    long waiting = Math.min(Math.max(last.waiting - first.waiting - outside, 0), elapsed);
+    long running = Math.max(last.reading.running - first.reading.running - outside, 0);
+    long waiting =
+        Math.min(Math.max(last.reading.waiting - first.reading.waiting - outside, 0), elapsed);
     long asleep = Math.max(elapsed - running - waiting, 0);
     double own = waiting < LONG_WAIT ? 1 : 1 + (double) waiting / Math.max(running, SLICE);
     double slowdown = Math.max(own, readLoad());

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
 import java.util.StringJoiner;
 import java.util.stream.Stream;
 import spanproof.extension.Origin.Role;
@@ -175,6 +176,12 @@ final class Frames {
       describeLines(span);
       span.setAttribute(LOOP, loop).setAttribute(LOOP_CALLER, loopCaller);
     }
+  }
+
+  boolean hasLinesOf(Frames other) {
+    return Objects.equals(place, other.place)
+        && Objects.equals(callers, other.callers)
+        && Objects.equals(renderer, other.renderer);
   }
 
   /** For what has no line of its own, since a bean's proxy does it before the method runs. */

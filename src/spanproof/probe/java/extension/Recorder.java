@@ -7,6 +7,7 @@ import io.opentelemetry.api.common.AttributeKey;
 import io.opentelemetry.api.trace.SpanBuilder;
 import io.opentelemetry.api.trace.SpanContext;
 import io.opentelemetry.api.trace.SpanKind;
+import io.opentelemetry.api.trace.Tracer;
 import io.opentelemetry.context.Context;
 import io.opentelemetry.sdk.autoconfigure.spi.AutoConfigurationCustomizer;
 import io.opentelemetry.sdk.autoconfigure.spi.AutoConfigurationCustomizerProvider;
@@ -77,13 +78,16 @@ public final class Recorder implements AutoConfigurationCustomizerProvider, Exte
     Tests.noteChild(parent);
     SpanContext above = span.getParentSpanContext();
     boolean isRoot = !above.isValid() || above.isRemote();
+    if (span.getInstrumentationScopeInfo().getName().equals(SCOPE) && !isRoot) {
+      return; // it is written afterwards
+    }
     Delays.noteStart(span, isRoot);
     if (isRoot) {
       Starts.describe(span);
       Tests.describe(span, span.getKind());
     }
     boolean isCall = span.getKind() == SpanKind.CLIENT || span.getKind() == SpanKind.PRODUCER;
-    if (!isCall || span.getInstrumentationScopeInfo().getName().equals(SCOPE)) {
+    if (!isCall) {
       return;
     }
     if (span.getAttribute(FORMER_SYSTEM) == null && span.getAttribute(SYSTEM) == null) {
@@ -97,7 +101,12 @@ public final class Recorder implements AutoConfigurationCustomizerProvider, Exte
   }
 
   static SpanBuilder buildSpan(String name, Context parent) {
-    return GlobalOpenTelemetry.getTracer(SCOPE).spanBuilder(name).setParent(parent);
+    return Own.TRACER.spanBuilder(name).setParent(parent);
+  }
+
+  /** It is loaded at its first use, when the SDK is complete. */
+  private static final class Own {
+    static final Tracer TRACER = GlobalOpenTelemetry.getTracer(SCOPE);
   }
 
   /**

@@ -11,7 +11,6 @@ import java.lang.reflect.Method;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import spanproof.extension.Step.Kind;
-import spanproof.extension.Step.Selection;
 import spanproof.starter.Hooks;
 
 /**
@@ -85,7 +84,6 @@ final class Relations {
     String context = "engine.internal.StatefulPersistenceContext";
     hook(to, context, Step.follow(Kind.COMPLETING), "initializeNonLazyCollections");
     hook(to, "internal.SessionImpl", Step.follow(Kind.LOADING_COLLECTION), "initializeCollection");
-    hook(to, "internal.SessionImpl", Relations::noteProxyLoad, "immediateLoad");
     hook(to, "proxy.AbstractLazyInitializer", Step.follow(Kind.LOADING_PROXY), "initialize");
     hook(to, "proxy.AbstractLazyInitializer", Relations::noteProxy, "setSession");
     hook(to, "collection.spi.AbstractPersistentCollection", Relations::noteCollection, "setOwner");
@@ -99,14 +97,6 @@ final class Relations {
     Step step = Step.current();
     if (step != null && step.kind == Kind.RESOLVING) { // and not `getReference`
       notes.add(proxy, new Note(findSelection(step), findMapping(step)));
-    }
-    return null;
-  }
-
-  private static Object noteProxyLoad(Object session, Object entity, String method) {
-    Step step = Step.current();
-    if (step != null && step.kind == Kind.LOADING_PROXY) {
-      step.noteLoad();
     }
     return null;
   }
@@ -145,10 +135,13 @@ final class Relations {
     if (load != null && load.mayLoad()) {
       Step eager = load.findEagerStep();
       Note note = eager == null ? notes.get(load.subject) : noteEagerLoad(eager);
-      Step owners = eager == null ? load : eager.findQuery();
-      frames = owners == null ? null : owners.frames;
+      String relation = nameRelation(span, load, note == null ? null : note.mapping, eager != null);
       selection = note == null ? null : note.selection;
-      nameRelation(span, load, note == null ? null : note.mapping, eager != null);
+      if (eager != null && eager.findQuery() != null) {
+        frames = eager.findQuery().frames;
+      } else if (selection != null && relation != null) {
+        frames = selection.readLoad(relation);
+      }
       load.hasQueried = load.kind != Kind.RESOLVING_ALL;
     }
     frames = frames == null ? Stacks.read() : frames;
@@ -167,16 +160,21 @@ final class Relations {
     return new Note(findSelection(eager), eager.resolves() ? findMapping(eager) : null);
   }
 
-  private static void nameRelation(Span span, Step load, Mapping mapping, boolean isEager) {
+  /** Returns its name, or null if that is not known. */
+  private static String nameRelation(Span span, Step load, Mapping mapping, boolean isEager) {
     if (load.kind == Kind.LOADING_COLLECTION) {
-      span.setAttribute(RELATION, dropPackage(get(load.subject, "getRole")));
+      String relation = dropPackage(get(load.subject, "getRole"));
+      span.setAttribute(RELATION, relation);
       span.setAttribute(FETCH, isEager ? "eager collection" : "lazy collection");
-    } else if (mapping != null) {
-      String byId = isEager ? "eager object" : "lazy object";
-      span.setAttribute(RELATION, mapping.relation).setAttribute(ENTITY, mapping.entity);
-      boolean isByKey = load.kind == Kind.LOADING_BY_KEY || (isEager && mapping.hasNoColumn);
-      span.setAttribute(FETCH, isByKey ? "by key" : byId);
+      return relation;
     }
+    if (mapping == null) {
+      return null;
+    }
+    boolean isByKey = load.kind == Kind.LOADING_BY_KEY || (isEager && mapping.hasNoColumn);
+    span.setAttribute(RELATION, mapping.relation).setAttribute(ENTITY, mapping.entity);
+    span.setAttribute(FETCH, isByKey ? "by key" : isEager ? "eager object" : "lazy object");
+    return mapping.relation;
   }
 
   /** Turns `shop.Author.books.{element}` into `Author.books`. */

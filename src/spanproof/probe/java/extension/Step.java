@@ -1,6 +1,5 @@
 package spanproof.extension;
 
-import java.util.concurrent.atomic.AtomicLong;
 import spanproof.starter.Hooks;
 
 /**
@@ -30,17 +29,6 @@ final class Step {
     LOADING_COLLECTION,
   }
 
-  /** One run of a query. */
-  static final class Selection {
-    private static final AtomicLong runs = new AtomicLong();
-    final long run = runs.incrementAndGet();
-    final Frames frames;
-
-    Selection(Frames frames) {
-      this.frames = frames;
-    }
-  }
-
   private static final ThreadLocal<Step[]> INNERMOST = ThreadLocal.withInitial(() -> new Step[1]);
 
   private final Step[] innermost = INNERMOST.get();
@@ -52,7 +40,7 @@ final class Step {
 
   boolean hasQueried;
 
-  /** The application's frames, if they are known. They stay the same while it runs. */
+  /** While SELECTING: the application's frames, which stay the same for its eager loads. */
   Frames frames;
 
   /** While SELECTING: the query that its rows go back to. */
@@ -77,11 +65,7 @@ final class Step {
         if (outer != null && outer.kind == kind && outer.subject == self && !outer.hasQueried) {
           return null; // one overload calls the other
         }
-        Step step = new Step(kind, kind == Kind.LOADING_COLLECTION ? argument : self);
-        if (kind == Kind.LOADING_COLLECTION) {
-          step.noteLoad();
-        }
-        return step;
+        return new Step(kind, kind == Kind.LOADING_COLLECTION ? argument : self);
       }
 
       @Override
@@ -89,13 +73,6 @@ final class Step {
         ((Step) step).innermost[0] = ((Step) step).outer;
       }
     };
-  }
-
-  /** The stack of a lazy load is shorter now than at its query, and so quicker to read. */
-  void noteLoad() {
-    if (findEagerStep() == null) {
-      frames = Stacks.read();
-    }
   }
 
   boolean resolves() {

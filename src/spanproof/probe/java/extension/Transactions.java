@@ -18,6 +18,8 @@ import io.opentelemetry.api.trace.SpanKind;
 import io.opentelemetry.api.trace.StatusCode;
 import io.opentelemetry.context.Context;
 import io.opentelemetry.sdk.trace.ReadWriteSpan;
+import java.sql.SQLException;
+import java.sql.Statement;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import spanproof.starter.Hooks;
@@ -28,7 +30,7 @@ import spanproof.starter.Hooks;
  * <p>JDBC has no BEGIN: a transaction is open from the first statement of a connection that does
  * not commit by itself. Its span is written then, with the time at which the program asked for it.
  * A pool wraps the driver's objects, and the innermost call returns first. So that one counts,
- * whichever pool there is. No method of a connection or a statement is called.
+ * whichever pool there is. It only asks a statement for its connection, as the agent does.
  *
  * <p>Source: JDBC 4.3, chapter 10, "Transactions".
  */
@@ -67,7 +69,7 @@ final class Transactions {
   }
 
   private static final AtomicLong numbers = new AtomicLong();
-  private static final Notes<Connection> connections = new Notes<>(); // also by their statements
+  private static final Notes<Connection> connections = new Notes<>();
   private static final ThreadLocal<Activity> ACTIVITY = ThreadLocal.withInitial(Activity::new);
 
   private Transactions() {}
@@ -75,11 +77,6 @@ final class Transactions {
   static void addHooks(Instrumenter instrumenter) {
     var ofConnections = implementsInterface(named("java.sql.Connection"));
     var ending = namedOneOf("commit", "rollback", "close").and(takesNoArguments());
-    instrumenter.hook(
-        SUBJECT,
-        ofConnections,
-        namedOneOf("createStatement", "prepareStatement", "prepareCall").and(isPublic()),
-        new Preparing());
     instrumenter.hook(SUBJECT, ofConnections, named("setAutoCommit"), Transactions::noteMode);
     instrumenter.hook(SUBJECT, ofConnections, ending::matches, new Ending());
     instrumenter.hook(
@@ -130,20 +127,6 @@ final class Transactions {
     }
   }
 
-  private static final class Preparing implements Hooks.Hook {
-    @Override
-    public Object enter(Object connection, Object sql, String method) {
-      return connection;
-    }
-
-    @Override
-    public void exit(Object connection, Object statement) {
-      if (statement != null && !(statement instanceof Throwable)) {
-        connections.add(statement, find(connection));
-      }
-    }
-  }
-
   private static final class Executing implements Hooks.Hook {
     @Override
     public Object enter(Object statement, Object sql, String method) {
@@ -154,20 +137,21 @@ final class Transactions {
     public void exit(Object statement, Object outcome) {
       Activity activity = ACTIVITY.get();
       ReadWriteSpan query = activity.query;
-      Connection connection = query == null ? null : connections.get(statement);
-      if (connection != null) {
-        if (!query.hasEnded()) {
+      activity.query = null;
+      if (query != null && !query.hasEnded()) {
+        try {
+          Connection connection = find(((Statement) statement).getConnection());
           query.setAttribute(NUMBER, connection.number);
-          begin(connection, activity);
+          begin(connection, query, activity);
+        } catch (SQLException closed) {
+          // The query has failed, and its span says so.
         }
-        activity.query = null;
-        activity.parent = null;
       }
+      activity.parent = null;
     }
   }
 
-  private static void begin(Connection connection, Activity activity) {
-    ReadWriteSpan query = activity.query;
+  private static void begin(Connection connection, ReadWriteSpan query, Activity activity) {
     // Outside any span, each statement is a trace of its own.
     if (connection.commitsByItself || connection.open != null || !hasSpan(activity.parent)) {
       return;
