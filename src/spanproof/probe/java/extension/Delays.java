@@ -16,7 +16,8 @@ import java.util.Deque;
  */
 final class Delays {
   private static final long MS = 1_000_000;
-  private static final long PERIOD = 10 * MS; // a thread is read at most once in it
+  private static final long PERIOD = 10 * MS; // a shorter time is not measured
+  private static final long AGE_MAX = 50 * MS; // of a reading, while only short spans follow it
   private static final long IDLE_MAX = 100 * MS;
   private static final long SLICE = 3 * MS; // about as long as a thread runs when its turn comes
   private static final long LONG_WAIT = 50 * MS; // a shorter one may be chance
@@ -37,7 +38,7 @@ final class Delays {
     }
   }
 
-  /** A span's start or end, with a reading from up to a period before. */
+  /** A span's start or end, with a recent reading. */
   private static final class Event {
     final Span span;
     final long time = System.nanoTime();
@@ -47,7 +48,8 @@ final class Delays {
     Event(Span span, Event last, boolean wasIdle) {
       // A reading does not age while its thread briefly waits for the next request.
       long idle = wasIdle && last != null && time - last.time < IDLE_MAX ? time - last.time : 0;
-      boolean isFresh = last != null && time - idle - last.readAt < PERIOD;
+      boolean isFresh =
+          last != null && time - idle - last.time < PERIOD && time - idle - last.readAt < AGE_MAX;
       this.span = span;
       this.readAt = isFresh ? last.readAt + idle : time;
       this.reading = isFresh ? last.reading : new Reading(last == null ? null : last.reading);

@@ -84,6 +84,9 @@ final class Relations {
     String context = "engine.internal.StatefulPersistenceContext";
     hook(to, context, Step.follow(Kind.COMPLETING), "initializeNonLazyCollections");
     hook(to, "internal.SessionImpl", Step.follow(Kind.LOADING_COLLECTION), "initializeCollection");
+    String listener = "event.internal.DefaultInitializeCollectionEventListener";
+    hook(to, listener, Relations::noteLazyLoad, "onInitializeCollection");
+    hook(to, "internal.SessionImpl", Relations::noteLazyLoad, "immediateLoad");
     hook(to, "proxy.AbstractLazyInitializer", Step.follow(Kind.LOADING_PROXY), "initialize");
     hook(to, "proxy.AbstractLazyInitializer", Relations::noteProxy, "setSession");
     hook(to, "collection.spi.AbstractPersistentCollection", Relations::noteCollection, "setOwner");
@@ -97,6 +100,17 @@ final class Relations {
     Step step = Step.current();
     if (step != null && step.kind == Kind.RESOLVING) { // and not `getReference`
       notes.add(proxy, new Note(findSelection(step), findMapping(step)));
+    }
+    return null;
+  }
+
+  /** The stack is shorter now than at the query, and so quicker to read. */
+  private static Object noteLazyLoad(Object self, Object argument, String method) {
+    Step load = Step.current();
+    Note note = load == null || load.findEagerStep() != null ? null : notes.get(load.subject);
+    if (note != null && note.selection != null && load.frames == null) {
+      Object relation = note.mapping == null ? get(load.subject, "getRole") : note.mapping;
+      load.frames = note.selection.readLoad(relation);
     }
     return null;
   }
@@ -135,12 +149,12 @@ final class Relations {
     if (load != null && load.mayLoad()) {
       Step eager = load.findEagerStep();
       Note note = eager == null ? notes.get(load.subject) : noteEagerLoad(eager);
-      String relation = nameRelation(span, load, note == null ? null : note.mapping, eager != null);
+      nameRelation(span, load, note == null ? null : note.mapping, eager != null);
       selection = note == null ? null : note.selection;
       if (eager != null && eager.findQuery() != null) {
         frames = eager.findQuery().frames;
-      } else if (selection != null && relation != null) {
-        frames = selection.readLoad(relation);
+      } else {
+        frames = load.frames;
       }
       load.hasQueried = load.kind != Kind.RESOLVING_ALL;
     }
@@ -160,21 +174,18 @@ final class Relations {
     return new Note(findSelection(eager), eager.resolves() ? findMapping(eager) : null);
   }
 
-  /** Returns its name, or null if that is not known. */
-  private static String nameRelation(Span span, Step load, Mapping mapping, boolean isEager) {
+  private static void nameRelation(Span span, Step load, Mapping mapping, boolean isEager) {
     if (load.kind == Kind.LOADING_COLLECTION) {
-      String relation = dropPackage(get(load.subject, "getRole"));
-      span.setAttribute(RELATION, relation);
+      span.setAttribute(RELATION, dropPackage(get(load.subject, "getRole")));
       span.setAttribute(FETCH, isEager ? "eager collection" : "lazy collection");
-      return relation;
+      return;
     }
     if (mapping == null) {
-      return null;
+      return;
     }
     boolean isByKey = load.kind == Kind.LOADING_BY_KEY || (isEager && mapping.hasNoColumn);
     span.setAttribute(RELATION, mapping.relation).setAttribute(ENTITY, mapping.entity);
     span.setAttribute(FETCH, isByKey ? "by key" : isEager ? "eager object" : "lazy object");
-    return mapping.relation;
   }
 
   /** Turns `shop.Author.books.{element}` into `Author.books`. */

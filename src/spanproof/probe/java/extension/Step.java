@@ -40,7 +40,7 @@ final class Step {
 
   boolean hasQueried;
 
-  /** While SELECTING: the application's frames, which stay the same for its eager loads. */
+  /** The application's frames, if they are known. They stay the same while it runs. */
   Frames frames;
 
   /** While SELECTING: the query that its rows go back to. */

@@ -21,7 +21,7 @@ public final class Hooks {
   /** The starter's, which lets the extension read what the JDK's modules hide. */
   public static volatile Instrumentation instrumentation;
 
-  private static final Hook[] hooks = new Hook[32];
+  private static final Hook[] hooks = new Hook[64];
   private static final String[] subjects = new String[hooks.length];
   private static int count;
 

@@ -6,7 +6,7 @@ classes inside the agent, so it needs no download, and an agent that does not fi
 The starter runs this file for an agent that only its JVM knows, as `compiling.py CACHE AGENT`. It
 prints the jar, or why there is none. So it imports only the standard library.
 
-Source: opentelemetry-java-instrumentation, docs/contributing/javaagent-structure.md.
+Source: opentelemetry-java-instrumentation, "Javaagent structure".
 """
 
 from __future__ import annotations
