@@ -3,8 +3,9 @@
     python benchmarks/run.py java_extension
 
 It needs Linux, a JDK and Maven. The JVMs use only the quick compiler, as under `spring-boot:run`.
-Two run side by side and take turns; their processor time is that of all threads, with the export.
-A start is that of `dev` until the first answer, against `dev` with the agent alone in the command.
+Two run side by side, and take turns every 20 requests, since a machine's speed can change within a
+second. Their processor time is that of all threads, with the export. A start is that of `dev` until
+the first answer, beside one of `dev` with the agent alone in the command.
 """
 
 from __future__ import annotations
@@ -16,7 +17,8 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -31,7 +33,7 @@ from spanproof.serve.dev.java import compiling, fetching
 from spanproof.serve.dev.java.launching import Jars, add_agent
 from spanproof.serve.dev.java.sources import find_roots
 
-N_REQUESTS, N_WARMING = 500, 1500
+N_REQUESTS, N_IN_TURN, N_WARMING = 600, 20, 1500
 FEWER_ROWS = "".join(f"delete from {one} where id > 15;\n" for one in ("review", "book", "author"))
 OFF = {"OTEL_INSTRUMENTATION_SPANPROOF_ENABLED": "false"}
 QUIET = {f"OTEL_RESOURCE_PROVIDERS_{cloud}_ENABLED": "false" for cloud in ("AWS", "AZURE", "GCP")}
@@ -84,7 +86,7 @@ def compare_requests(project: Path, jars: Jars, repeats: int) -> None:
         for path, work in (("/authors", "lazy collections"), ("/reviews", "eager objects")):
             for _process, port in both:
                 _ask(port, path, N_WARMING)
-            r = Ratio(*(_prepare_timing(*one, path) for one in both), 2 * repeats)
+            r = _pair([_time_requests(both, path) for _ in range(repeats + 1)])
             assert _Counting.n_loads >= 15 * N_REQUESTS * len(r.pairs), "the extension did not run"
             _Counting.n_loads = 0
             row(
@@ -102,8 +104,9 @@ def compare_starts(project: Path, agent: Path, repeats: int) -> None:
         with _run(words, project, {**os.environ, **variables}):
             return time.perf_counter() - begun
 
-    alone = [f"-javaagent:{agent}"], OFF | QUIET
-    r = Ratio(lambda: time_start([], {}), lambda: time_start(*alone), repeats)
+    kinds = ([], [f"-javaagent:{agent}"]), ({}, OFF | QUIET)
+    with ThreadPoolExecutor(2) as pool:
+        r = _pair([[*pool.map(time_start, *kinds)] for _ in range(repeats + 1)])
     added = sorted(a - b for a, b in r.pairs)[len(r.pairs) // 2]
     row(
         "start of that application under `dev`, until its first answer",
@@ -151,18 +154,25 @@ def _ask(port: int, path: str, n_requests: int) -> None:
     connection.close()
 
 
-def _prepare_timing(pid: int, port: int, path: str) -> Callable[[], float]:
-    def read_seconds() -> float:
-        fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+def _time_requests(both: list[tuple[int, int]], path: str) -> list[float]:
+    """Return the processor seconds of a request in each JVM."""
+    before = [_read_seconds(pid) for pid, _port in both]
+    for nth in range(N_REQUESTS // N_IN_TURN):
+        for _pid, port in both[:: -1 if nth % 2 else 1]:
+            _ask(port, path, N_IN_TURN)
+    time.sleep(0.7)  # for the export of the last spans
+    return [(_read_seconds(pid) - s) / N_REQUESTS for (pid, _), s in zip(both, before, strict=True)]
 
-    def time_requests() -> float:
-        before = read_seconds()
-        _ask(port, path, N_REQUESTS)
-        time.sleep(0.7)  # for the export of the last spans
-        return (read_seconds() - before) / N_REQUESTS
 
-    return time_requests
+def _read_seconds(pid: int) -> float:
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def _pair(rounds: list[list[float]]) -> Ratio:
+    """`Ratio` drops the first round."""
+    own, alone = (iter(column).__next__ for column in zip(*rounds, strict=True))
+    return Ratio(own, alone, len(rounds) - 1)
 
 
 PARTS = {"java_extension": java_extension}

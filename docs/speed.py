@@ -295,7 +295,7 @@ SECTIONS: Final = (
                 "collections", "with Java's agent alone: {1}", LONGER),
             Row("java_extension", 1, "The same for eager objects", "likewise: {1}", LONGER),
             Row("java_extension", 2, "Start that application under `dev`, until its first answer",
-                "likewise: {1}", LONGER, "{0}, or {2}"),
+                "likewise, at the same time: {1}", LONGER),
         ),
         "The Spring application is `examples/spring`, on Java 17 with the quick compiler and H2. "
         "The Django request is that of `examples/dev`, on SQLite. The three rows for Node are on "
