@@ -138,10 +138,10 @@ def test_the_recipe_for_pytest_fails_on_a_loop_until_it_is_in_the_baseline(capfd
         (["python", "-I", "-c", LOOP], 3, "unknown: no spans arrived: no probe started"),
         (["python", "-c", "pass"], 3, "served no request and made no call that is traced"),
         (["python", "-c", f"import pymongo\n{LOOP}"], 3, "pymongo is loaded, but its queries"),
-        (["./mvnw"], 3, "JAVA_TOOL_OPTIONS=-javaagent"),
+        (["./mvnw"], 3, "agent; to install it, run `spanproof dev --install"),
         (["python", "-c", "raise SystemExit(1)"], 1, "no spans arrived: the command failed"),
         (["nothing"], 2, "cannot run nothing"),
-        (["./npm", "start"], 3, "tracing mongodb needs OpenTelemetry's packages; to allow"),
+        (["./npm", "start"], 3, "tracing mongodb needs OpenTelemetry's packages; to install"),
         (["./bun"], 3, "Bun and Deno, which `dev` does not trace"),
     ],
 )

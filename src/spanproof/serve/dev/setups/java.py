@@ -27,7 +27,7 @@ _OPTIONS: Final = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS", "JA
 _BUILD_FILES: Final = ("pom.xml", "*.gradle", "*.gradle.kts", "libs.versions.toml")
 _AGENT: Final = r"(?i)-javaagent:[^\s<]*?(?:opentelemetry|(?<![a-z])otel)|opentelemetry-javaagent"
 _AGENT_CLASS: Final = "io/opentelemetry/javaagent/OpenTelemetryAgent.class"
-_EXTENSION_OFF: Final = r"(?i)otel[._]instrumentation[._]spanproof[._]enabled=false\b"
+_EXTENSION_OFF: Final = r"(?i)otel.instrumentation.spanproof.enabled=false\b"  # or with underscores
 # A build that has these may not use them. The starter sees the real libraries of a JVM.
 _UNUSED: Final = r"(?s:<(profiles|dependencyManagement|exclusions)>.*?</\1>)"
 _COMMENT: Final = r"(?s:<!--.*?-->)|(?m:^[ \t]*+//.*)"
