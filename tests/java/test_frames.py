@@ -59,6 +59,7 @@ def test_a_bridge_method_is_no_caller(calls):
 
 
 def test_lint_of_the_format(tmp_path):
+    """`run_tool` asserts the status, which is 1 if the formatter would change a file."""
     fetch_artifact(FORMATTER, tmp_path)
     (formatter,) = tmp_path.glob("*.jar")
     files = (ROOT / "src/spanproof/probe/java").rglob("*.java")

@@ -7,7 +7,7 @@ import java.util.concurrent.atomic.AtomicLong;
 /**
  * One run of a query of Hibernate, and the lines that read the relations of its rows.
  *
- * <p>Even a known stack takes a tenth of a quick query to read, and a loop has the same one each
+ * <p>Even a known stack is slow to read beside a quick query, and a loop has the same one each
  * time. So once the first loads of a relation agree, only every sixteenth is read, and the others
  * get the same frames. After any that differs, each is read. This can move a few loads to another
  * line that loads the same relation of the same rows, and so has the same fix.
