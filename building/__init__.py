@@ -4,4 +4,5 @@
 
 `trimming` makes Numba translate faster, and `cache` keeps objects between builds.
 `hook` is what pip and other installers call; `python -m building` does it by hand.
+On Linux, a cross compiler in `CC` chooses the processor; `.ci/arm` builds that way.
 """

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import re
+from functools import cache
 from typing import Any, Final
 
 import llvmlite.binding as llvm
+
+from building import linking
 
 _X86: Final = {"baseline": "x86-64", "avx2": "x86-64-v3"}
 # The kernels that `python benchmarks/variants.py` shows to be faster with AVX2.
@@ -30,14 +33,16 @@ WITH_AVX2: Final = frozenset(
 )
 
 
+@cache
 def triple() -> str:
-    """LLVM's name of this platform, as the linker and the wheel's tag mean it."""
-    found = llvm.get_process_triple()
+    """LLVM's name of the platform to build for, as the linker and the wheel's tag mean it."""
+    own, _, system = llvm.get_process_triple().partition("-")
+    found = f"{linking.chosen_processor() or own}-{system}"
     return re.sub(r"darwin[\d.]*", "macosx11.0", found).replace("windows-msvc", "windows-gnu")
 
 
 def variants(*, avx2: bool) -> list[str]:
-    """Those of a kernel on this platform, the least demanding first."""
+    """Those of a kernel on that platform, the least demanding first."""
     return list(_X86) if avx2 and triple().startswith("x86_64") else ["baseline"]
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Final
 
 ZIG: Final = "ziglang>=0.14,<0.18"
+_PROCESSORS: Final = ("aarch64", "x86_64")  # compilers, LLVM and wheels agree on these names
 _CALL: Final = Path(__file__).with_name("call.c")
 
 
@@ -32,6 +33,19 @@ def compiler() -> list[str] | None:
                 continue
             return command
     return None
+
+
+def chosen_processor() -> str | None:
+    """The processor of the compiler in `CC`, so that Linux can build for its other processor.
+
+    GCC and Clang print their target for `-dumpmachine`, with the processor first
+    (https://gcc.gnu.org/onlinedocs/gcc/Developer-Options.html).
+    """
+    if sys.platform != "linux" or not os.environ.get("CC") or not (command := compiler()):
+        return None
+    target = subprocess.run([*command, "-dumpmachine"], capture_output=True, text=True, check=False)
+    processor = target.stdout.partition("-")[0]
+    return processor if processor in _PROCESSORS else None
 
 
 def link(objects: list[bytes], table: str, name: str) -> bytes:
@@ -55,7 +69,8 @@ def platform_tag(library: bytes) -> str:
     """The platform in the name of a wheel that holds this library."""
     if platform.system() == "Darwin":  # Python may be for both processors; the library is not
         return f"macosx_11_0_{platform.machine()}"
-    tag = sysconfig.get_platform().replace("-", "_").replace(".", "_")
+    chosen = chosen_processor()
+    tag = f"linux_{chosen}" if chosen else re.sub(r"[-.]", "_", sysconfig.get_platform())
     # PEP 600: manylinux_2_N runs with glibc 2.N and later. The library names the versions that it
     # needs; 2.17 is the first for all processors. Other C libraries keep the plain tag.
     minors = [int(minor) for minor in re.findall(rb"GLIBC_2\.(\d+)", library)]

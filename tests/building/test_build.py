@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shutil
+import sys
 from importlib import import_module
 
 import pytest
@@ -151,6 +152,46 @@ def test_the_kernels_with_avx2_exist():
     ],
 )
 def test_a_wheel_is_tagged_for_the_glibc_that_it_needs(monkeypatch, needs, tag):
+    monkeypatch.delenv("CC", raising=False)
     monkeypatch.setattr("platform.system", lambda: "Linux")
     monkeypatch.setattr("sysconfig.get_platform", lambda: "linux-x86_64")
     assert linking.platform_tag(needs) == tag
+
+
+def name_compiler(monkeypatch, folder, target):
+    """Put a compiler into CC that accepts every program, and has this target."""
+    script = folder / "a compiler"
+    script.write_text(f'[ "$1" != -dumpmachine ] || echo {target}\n', "utf-8")
+    monkeypatch.setenv("CC", f"sh '{script}'")
+
+
+only_linux = pytest.mark.skipif(sys.platform != "linux", reason="only Linux cross-compiles")
+
+
+@only_linux
+@pytest.mark.parametrize(
+    ("target", "processor"),
+    [("aarch64-linux-gnu", "aarch64"), ("x86_64-pc-linux-gnu", "x86_64"), ("", "riscv64")],
+)
+def test_the_compiler_in_cc_chooses_the_processor(monkeypatch, tmp_path, target, processor):
+    monkeypatch.setattr("llvmlite.binding.get_process_triple", lambda: "riscv64-unknown-linux-gnu")
+    monkeypatch.setattr("sysconfig.get_platform", lambda: "linux-riscv64")
+    name_compiler(monkeypatch, tmp_path, target)
+    assert generating.triple.__wrapped__() == f"{processor}-unknown-linux-gnu"
+    assert linking.platform_tag(b"GLIBC_2.17") == f"manylinux_2_17_{processor}"
+
+
+@only_linux
+@pytest.mark.thorough
+def test_each_processor_has_its_own_objects_in_the_cache(tiny, monkeypatch):
+    code = (  # prints e_machine of the ELF header, in place of linking
+        "from building import library, linking; from pathlib import Path\n"
+        "linking.link = lambda objects, *_: print(objects[0][18]) or b''\n"
+        "library.build(Path('unused'))"
+    )
+    built = []
+    for target in ("aarch64-linux-gnu", "x86_64-linux-gnu") * 2:
+        name_compiler(monkeypatch, tiny, target)
+        done = python(tiny, "-c", code)
+        built.append((int(done.stdout), "compiled" in done.stderr))
+    assert built == [(183, True), (62, True), (183, False), (62, False)]
