@@ -58,6 +58,25 @@ def test_what_does_not_grow_is_constant():
     assert found.best[0].at(100) == pytest.approx(7)
 
 
+@pytest.mark.parametrize(
+    "value",
+    [lambda n: 2 * n * n + 4 * n + 3, lambda n: 2 * n, lambda _: 3, lambda n: 10 + n % 2],
+    ids=["no class fits exactly", "no constant term", "constant", "no trend"],
+)
+def test_fits_do_not_depend_on_rounding(value):
+    """Another order of the lengths changes the rounding, as another processor does."""
+    ns = list(range(1, 18))
+    orders = ns, ns[::-1], ns[::2] + ns[1::2]
+    assert len({growth(order, [value(n) for n in order]) for order in orders}) == 1
+
+
+def test_only_a_term_that_is_noise_is_dropped():
+    assert growth(LENGTHS, [2 * n for n in LENGTHS]).fits[0][:4] == ("n", 2, 0, 0)
+    assert growth(LENGTHS, [199_000 + n for n in LENGTHS]).fits[0][:4] == ("n", 1, 199_000, 0)
+    assert growth(LENGTHS, [8000 * n + 1 for n in LENGTHS]).fits[0][:4] == ("n", 8000, 1, 0)
+    assert [fit.growth for fit in growth(LENGTHS, [3] * len(LENGTHS)).fits] == ["1"]
+
+
 def test_too_little_is_no_growth():
     assert "5 lengths are too few" in growth(range(1, 6), range(1, 6)).lacking
     assert "must be 4 times the shortest" in growth(range(10, 30), range(10, 30)).lacking

@@ -20,6 +20,7 @@ LENGTHS_MIN: Final = 6
 FACTOR_MIN: Final = 4  # from the least to the greatest length
 _TIE: Final = 2.0
 _EXACT: Final = 1e-9  # as good as no error, of numbers that were computed in doubles
+_DIGITS: Final = 6  # the search finds about eight; later ones differ between processors
 _ROUNDS: Final = 60
 
 CLASSES: Final[dict[str, Callable[[Float64], Float64]]] = {
@@ -114,12 +115,14 @@ def _fit(name: str, f: Float64, y: Float64) -> Fit | None:
             step = step / 2
         else:
             break
+    weights[np.abs(weights) < y.min() / 10**_DIGITS] = 0  # else rounding would decide its sign
     if not one and weights[0] <= 0:
         return None
     c, d = (0.0, weights[0]) if one else (weights[0] / scale, weights[1])
     k, p = y.size, len(columns) + 1
     aicc = k * math.log(max(error, _EXACT) ** 2) + 2 * p + 2 * p * (p + 1) / (k - p - 1)
-    return Fit(name, float(c), float(d), error, aicc)
+    numbers = c, d, error if error > _EXACT else 0, aicc
+    return Fit(name, *(float(f"{number:.{_DIGITS}g}") for number in numbers))
 
 
 def _error(weights: Float64, columns: Float64, y: Float64) -> float:
