@@ -50,19 +50,30 @@ def chosen_processor() -> str | None:
 
 def link(objects: list[bytes], table: str, name: str) -> bytes:
     """The library of that file name; `table` is the table.h that call.c includes."""
-    command = compiler() or [sys.executable, "-m", "ziglang", "cc", "-mcpu=baseline"]
+    own = compiler()
+    command = own or [sys.executable, "-m", "ziglang", "cc", "-mcpu=baseline"]
     command += ["-shared", "-O2", "-g0", "-fPIC", "-I.", "-o", name]
-    command += {
-        "Darwin": ["-mmacosx-version-min=11.0"],
-        "Windows": [],
-    }.get(platform.system(), ["-s", "-Wl,-z,defs", "-Wl,-z,noexecstack"])
+    command += system_options(platform.system(), platform.machine(), zig=not own)
     files = {f"{i}.o": code for i, code in enumerate(objects)} | {"call.c": _CALL.read_bytes()}
-    with tempfile.TemporaryDirectory() as folder:
+    # On Windows a virus scanner may still have the new library open, and then it cannot be deleted.
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         for file, content in (files | {"table.h": table.encode()}).items():
             Path(folder, file).write_bytes(content)
         homeless = os.environ | {"ZIG_GLOBAL_CACHE_DIR": folder, "ZIG_LOCAL_CACHE_DIR": folder}
         subprocess.run([*command, *files, "-lm"], cwd=folder, env=homeless, check=True)
         return Path(folder, name).read_bytes()
+
+
+def system_options(system: str, machine: str, *, zig: bool) -> list[str]:
+    """The compiler's options for a system and a processor, as `platform` names them."""
+    if system == "Windows":
+        return []
+    if system != "Darwin":
+        return ["-s", "-Wl,-z,defs", "-Wl,-z,noexecstack"]
+    if zig:  # it accepts -mmacosx-version-min, but takes the version from its target
+        return ["-target", f"{machine.replace('arm64', 'aarch64')}-macos.11.0"]
+    # Under Rosetta, the compiler's own processor need not be Python's.
+    return ["-arch", machine, "-mmacosx-version-min=11.0"]
 
 
 def platform_tag(library: bytes) -> str:

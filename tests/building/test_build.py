@@ -158,6 +158,22 @@ def test_a_wheel_is_tagged_for_the_glibc_that_it_needs(monkeypatch, needs, tag):
     assert linking.platform_tag(needs) == tag
 
 
+@pytest.mark.parametrize(
+    ("machine", "zig", "options"),
+    [
+        ("arm64", True, "-target aarch64-macos.11.0"),
+        ("x86_64", True, "-target x86_64-macos.11.0"),
+        ("arm64", False, "-arch arm64 -mmacosx-version-min=11.0"),
+        ("x86_64", False, "-arch x86_64 -mmacosx-version-min=11.0"),
+    ],
+)
+def test_a_library_for_macos_is_linked_for_what_its_tag_says(monkeypatch, machine, zig, options):
+    monkeypatch.setattr("platform.system", lambda: "Darwin")
+    monkeypatch.setattr("platform.machine", lambda: machine)
+    assert linking.platform_tag(b"") == f"macosx_11_0_{machine}"
+    assert linking.system_options("Darwin", machine, zig=zig) == options.split()
+
+
 def name_compiler(monkeypatch, folder, target):
     """Put a compiler into CC that accepts every program, and has this target."""
     script = folder / "a compiler"
