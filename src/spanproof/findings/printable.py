@@ -65,14 +65,9 @@ def inert(text: str) -> str:
 
 def shell_line(*words: str) -> str:
     """Words of a command that is printed to be pasted into a shell."""
-    from shlex import quote
+    from spanproof.findings.shells import guess_shell, join_words
 
-    def spell(word: str) -> str:  # dollar-single-quotes: POSIX.1-2024, 2.2.4
-        data = re.sub("[\ud800-\udc7f\udd00-\udfff]", "?", word).encode(errors="surrogateescape")
-        spelled = (chr(b) if 32 <= b < 127 and b not in b"\\'" else f"\\{b:03o}" for b in data)
-        return f"$'{''.join(spelled)}'"
-
-    return " ".join(quote(word) if word.isprintable() else spell(word) for word in words)
+    return join_words(words, guess_shell())
 
 
 def escaped(text: str) -> str:

@@ -11,7 +11,7 @@ import re
 import sys
 from pathlib import Path
 
-from spanproof.findings.printable import shell_line
+from spanproof.findings.shells import format_command, guess_shell
 
 
 def advise_installing(*packages: str, extra: str = "") -> str:
@@ -19,7 +19,8 @@ def advise_installing(*packages: str, extra: str = "") -> str:
     installer, of_extra = _read_metadata(extra)
     if extra and not of_extra:
         return f"install spanproof with the extra {extra}; see docs/install.md"
-    return f"run {shell_line(*_choose_command(installer), *packages, *of_extra)}"
+    words = *_choose_command(installer), *packages, *of_extra
+    return f"run {format_command(words, guess_shell())}"
 
 
 def _read_metadata(extra: str) -> tuple[str, list[str]]:

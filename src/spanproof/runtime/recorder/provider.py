@@ -8,7 +8,6 @@ room for (`store`) is counted, and told by a span `spanproof.spans.dropped`.
 from __future__ import annotations
 
 import os
-import shlex
 import signal
 from _thread import RLock, allocate_lock  # `threading`'s may be a traced one
 from collections.abc import Callable, Mapping, Sequence
@@ -21,6 +20,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Final
 from opentelemetry.trace import TracerProvider
 
 from spanproof.errors import UsageError
+from spanproof.findings.shells import guess_shell, join_words
 from spanproof.guards.writing import replacing
 from spanproof.runtime.recorder import json_lines, lifetime
 from spanproof.runtime.recorder.attendance import LIMIT_S, Attendance, Onlooker
@@ -347,7 +347,8 @@ class Recorder(TracerProvider):
         n = len(self._store.still_open())
         message = f"{why}; wrote {n} open span{'s' * (n != 1)} to {self._sink}"
         if isinstance(self._sink, File):
-            message += f"\n  help: run spanproof check {shlex.quote(str(self._sink))}"
+            command = join_words(["spanproof", "check", str(self._sink)], guess_shell())
+            message += f"\n  help: run {command}"
         tell(message)
 
     def _make_room(self) -> None:
