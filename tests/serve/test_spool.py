@@ -138,3 +138,18 @@ def test_a_request_is_closed_when_its_process_has_ended(followed, ending, is_ans
     assert list_stored(followed) == [("a", False), ("b", True), ("GET /", not is_answered)]
     losses = [] if is_answered else ["1 unfinished request could be checked only in part: GET /"]
     assert followed.spool.list_losses() == losses
+
+
+def test_a_file_that_windows_will_not_rename_or_delete_is_read_once(followed, monkeypatch):
+    def refuse(*_paths):
+        raise PermissionError
+
+    followed.write({"resourceSpans": [1]})
+    followed.spool.read(0)
+    monkeypatch.setattr(type(followed.file), "unlink", refuse)
+    monkeypatch.setattr(type(followed.file), "rename", refuse)
+    followed.write({"resourceSpans": [2]})
+    followed.spool.read(10)
+    assert followed.stored == [1]
+    followed.spool.read(math.inf)
+    assert (followed.stored, followed.warnings) == ([1, 2], [])

@@ -8,6 +8,7 @@ plugin has no folder, and sees only its own process.
 from __future__ import annotations
 
 import os
+import sys
 from _blake2 import blake2s  # `hashlib` would load OpenSSL
 from typing import Final, NamedTuple
 
@@ -65,4 +66,5 @@ def find_send(job: str) -> Send:
 
 
 def _name_file(key: str) -> str:
-    return f"{spool.folder}{os.sep}sent-{key[:2]}"
+    """On Windows each job has a file, since two processes cannot safely append to one."""
+    return f"{spool.folder}{os.sep}sent-{key if sys.platform == 'win32' else key[:2]}"

@@ -7,18 +7,21 @@ There is no socket and no buffer, so what is written survives a fork, gevent and
 from __future__ import annotations
 
 import os
+import sys
 from _json import encode_basestring_ascii
 
 from .system import Held, is_from_signal_handler, make_id
 
 COMPLETE = "complete"  # the file that exists as long as no write has failed
-_FLAGS = os.O_WRONLY | os.O_APPEND | os.O_CREAT
+_FLAGS = os.O_WRONLY | os.O_APPEND | os.O_CREAT | getattr(os, "O_BINARY", 0)
+_N_TRIES, _PAUSE_S = 400, 0.005  # to open a file on Windows
 _RUN = make_id(4)  # process ids are used again
 
 folder = ""  # without one, nothing is written
 races = ""  # under `dev --races`, the socket at which `dev` awaits the forks
 notices: set[tuple[str, str, str]] = set()  # all so far, as (kind, text, library)
 _failures: dict[str, int] = {}  # the writes that failed and are not reported yet, by cause
+_writing = Held.make_reentrant_lock()  # a signal's handler or a finaliser may write in between
 
 
 def quote(text: str) -> str:
@@ -56,17 +59,38 @@ def _write(lines: str, path: str) -> str:
     """
     data = ("\n" + lines if _failures else lines).encode()  # a line may have been cut
     try:
-        file = Held.open(path, _FLAGS, 0o600)
-        try:
-            while data:
-                data = data[Held.write(file, data) :]
-        finally:
-            Held.close(file)
+        # Microsoft's O_APPEND is a seek and then a write, so threads would overwrite each other.
+        # When Python is ending, no other thread runs, and one may have been stopped with the lock.
+        if sys.platform == "win32" and not Held.is_finalizing():
+            with _writing:
+                _write_all(_open_patiently(path), data)
+        else:
+            _write_all(Held.open(path, _FLAGS, 0o600), data)
     except OSError as error:
         if is_from_signal_handler(error):
             raise
         return error.strerror or "an error"
     return ""
+
+
+def _open_patiently(path: str) -> int:
+    """Windows refuses a file while `dev` renames it. After a failure, nothing waits again."""
+    for _ in range(0 if _failures else _N_TRIES):
+        try:
+            return Held.open(path, _FLAGS, 0o600)
+        except PermissionError as error:
+            if is_from_signal_handler(error):
+                raise
+        Held.sleep(_PAUSE_S)
+    return Held.open(path, _FLAGS, 0o600)
+
+
+def _write_all(file: int, data: bytes) -> None:
+    try:
+        while data:
+            data = data[Held.write(file, data) :]
+    finally:
+        Held.close(file)
 
 
 def notify(kind: str, text: str, library: str = "", *, is_hook_off: bool = False) -> None:

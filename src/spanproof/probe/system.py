@@ -26,6 +26,7 @@ class Held:
     clock = getattr(time, "clock_gettime_ns", None)
     process_clock, make_local = time.process_time_ns, _thread._local
     thread_clock = getattr(time, "thread_time_ns", time.process_time_ns)
+    sleep, make_reentrant_lock, is_finalizing = time.sleep, _thread.RLock, sys.is_finalizing
     load_average = getattr(os, "getloadavg", None)
 
 

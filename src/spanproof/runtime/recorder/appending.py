@@ -4,19 +4,27 @@ The file stays open, so writing still works after the program has changed its us
 descriptors. It is opened again if the program has closed it, or if it was moved or deleted.
 
 Source: POSIX.1-2017, write(): with O_APPEND, nothing comes between seeking to the end and writing.
+Microsoft's C runtime does not keep to that, so on Windows the writers take turns by a lock.
 """
 
 from __future__ import annotations
 
 import os
-from contextlib import suppress
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from typing import Final
 
 from spanproof.runtime import system
 from spanproof.runtime.recorder.descriptors import Descriptor
 
+if sys.platform == "win32":
+    import msvcrt
+
 _READ: Final = os.O_RDONLY | getattr(os, "O_BINARY", 0)
 _APPEND: Final = os.O_WRONLY | os.O_APPEND | os.O_CREAT | getattr(os, "O_BINARY", 0)
+_LOCKED_BYTE: Final = 2**40  # far beyond the end, since nobody else can read a locked byte
+_N_TRIES, _PAUSE_S = 2000, 0.001
 
 
 class Appender:
@@ -34,15 +42,22 @@ class Appender:
         """Write it in one piece. A line that a killed process left unfinished is ended first."""
         size = self._reopen()
         try:
-            if self._has_lines and size not in (0, self._size) and self._is_torn(size):
-                data = b"\n" + data
-            rest = memoryview(data)
-            while rest:
-                rest = rest[system.write(self._file.number, rest) :]
-            self._size = size + len(data)
+            if sys.platform == "win32":
+                with _taking_turns(self._file.number):
+                    self._write(data, system.fstat(self._file.number).st_size)
+            else:
+                self._write(data, size)
         finally:
             if not self._stays_open:
                 self.close()
+
+    def _write(self, data: bytes | memoryview, size: int) -> None:
+        if self._has_lines and size not in (0, self._size) and self._is_torn(size):
+            data = b"\n" + data
+        rest = memoryview(data)
+        while rest:
+            rest = rest[system.write(self._file.number, rest) :]
+        self._size = size + len(data)
 
     def _reopen(self) -> int:
         """Make sure that the open file is the one at the path, and return its size."""
@@ -88,3 +103,28 @@ class Appender:
             finally:
                 system.close(number)
         return True
+
+
+if sys.platform == "win32":
+
+    @contextmanager
+    def _taking_turns(number: int) -> Iterator[None]:
+        """Go on without the lock if it is a pipe's, or if a stopped process holds it."""
+        for _ in range(_N_TRIES):
+            try:
+                _set_lock(number, msvcrt.LK_NBLCK)  # the mode that waits does so for whole seconds
+            except PermissionError:
+                system.sleep(_PAUSE_S)
+                continue
+            except OSError:
+                pass
+            break
+        try:
+            yield
+        finally:
+            with suppress(OSError):
+                _set_lock(number, msvcrt.LK_UNLCK)
+
+    def _set_lock(number: int, mode: int) -> None:
+        system.lseek(number, _LOCKED_BYTE, os.SEEK_SET)
+        msvcrt.locking(number, mode, 1)

@@ -278,9 +278,13 @@ class Spool:
     def _list_lines(self, now: float) -> Iterator[tuple[str, _Line]]:
         """Each with its writer, `PID-RUN`."""
         for path in sorted(self._folder.glob("*.jsonl")):
-            with suppress(PermissionError):  # on Windows, while it is open
+            try:
                 taken = path.rename(path.with_suffix(f".{next(self._numbers)}"))
-                self._taken.append(_Taken(taken, now))
+            except PermissionError:  # on Windows, while it is open
+                if now < math.inf:
+                    continue
+                taken = path
+            self._taken.append(_Taken(taken, now))
         for file in self._taken[:]:
             is_old, writer = now >= file.since + _TAKEN_S, file.path.stem
             is_last = now == math.inf or (is_old and not is_open_for_writing(file.path))
@@ -290,7 +294,8 @@ class Spool:
                 except (msgspec.DecodeError, UnicodeDecodeError):
                     self.note_loss("a process was ended while it wrote spans, or the disk is full")
             if is_last:
-                file.path.unlink()
+                with suppress(PermissionError):  # likewise; it goes with the folder
+                    file.path.unlink()
                 self._taken.remove(file)
 
     def note_loss(self, sentence: str, library: str = "", *, is_hook_off: bool = False) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import sys
 from pathlib import Path
@@ -12,12 +13,17 @@ def read_pid(writer: str) -> int:
 
 
 def has_ended(writer: str) -> bool:
-    """Windows cannot ask without sending a signal, so there requests are closed only at the end."""
     try:
-        if os.name == "posix":
-            os.kill(read_pid(writer), 0)
+        if sys.platform == "win32":  # where `os.kill` would send Ctrl-C
+            import _winapi
+
+            process = _winapi.OpenProcess(_winapi.SYNCHRONIZE, False, read_pid(writer))
+            state = _winapi.WaitForSingleObject(process, 0)
+            _winapi.CloseHandle(process)
+            return state == _winapi.WAIT_OBJECT_0
+        os.kill(read_pid(writer), 0)
     except OSError as error:
-        return isinstance(error, ProcessLookupError)
+        return error.errno in (errno.ESRCH, errno.EINVAL)  # Windows calls an unused id invalid
     return False
 
 

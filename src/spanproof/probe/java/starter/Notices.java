@@ -1,10 +1,12 @@
 package spanproof.starter;
 
 import java.io.File;
+import java.io.FileNotFoundException;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.concurrent.locks.LockSupport;
 
 /** Tells `dev` what happens in this JVM. serve/dev/spool.py describes the lines. */
 public final class Notices {
@@ -36,10 +38,24 @@ public final class Notices {
       line.append(letter == '"' || letter == '\\' ? "\\" : "").append(letter < ' ' ? ' ' : letter);
     }
     File file = new File(System.getenv("SPANPROOF_SPOOL"), FILE);
-    try (OutputStream stream = new FileOutputStream(file, true)) {
+    try (OutputStream stream = open(file)) {
       stream.write(line.append("\"}\n").toString().getBytes(StandardCharsets.UTF_8));
     } catch (IOException gone) {
       // `dev` has ended, or the disk is full. Neither is the application's concern.
+    }
+  }
+
+  /** Windows refuses the file while `dev` renames it. */
+  private static OutputStream open(File file) throws IOException {
+    for (int left = File.separatorChar == '\\' ? 200 : 0; ; left--) {
+      try {
+        return new FileOutputStream(file, true);
+      } catch (FileNotFoundException refused) {
+        if (left == 0 || !file.getParentFile().isDirectory()) {
+          throw refused;
+        }
+        LockSupport.parkNanos(5_000_000);
+      }
     }
   }
 }
