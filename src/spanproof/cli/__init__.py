@@ -9,6 +9,7 @@ import os
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout, suppress
+from errno import EINVAL
 from importlib import import_module
 from typing import Any, Final, NoReturn, TextIO
 
@@ -117,7 +118,7 @@ def command() -> NoReturn:
             stream.flush()
         except OSError:  # closed at the other end
             status = status or 2
-    os._exit(status)
+    os._exit(status - 2**32 if status >= 2**31 else status)  # a crash on Windows, as a C int
 
 
 def _avoid_idle_work() -> None:
@@ -256,6 +257,9 @@ def _run(command: str, arguments: list[str]) -> int:
         complain(f"spanproof: out of memory\n  help: {hint}\n")
         return 2
     except OSError as error:  # of the output: the input's are told by those who read it
+        if sys.platform == "win32" and (error.errno, error.filename) == (EINVAL, None):
+            _forget(sys.stdout)  # a broken pipe, as Microsoft's C runtime reports it
+            return 141
         what = f" {error.filename}" if error.filename else ""
         complain(f"spanproof: cannot write{what}: {error.strerror or error}\n")
         if not error.filename:

@@ -48,7 +48,9 @@ def run_and_check(args: argparse.Namespace, receive: Receive) -> int:
             complain(f"spanproof: {error}\n")
             check_status = 2
     if command_status:
-        complain(f"spanproof: {args.command[0]} ended with status {command_status}\n")
+        # Windows' codes for crashes are known in this form, such as 0xC0000005.
+        shown = f"0x{command_status:X}" if command_status >= 2**31 else command_status
+        complain(f"spanproof: {args.command[0]} ended with status {shown}\n")
     return command_status or check_status
 
 

@@ -60,10 +60,11 @@ class Pattern:
         """As `re.Pattern.search`. Raises PatternTimeoutError, whose place the caller knows."""
         if text.find(self.literal, begin, end) < 0:  # ten times as fast as setting a time-out
             return None
+        end = min(end, len(text))  # `regex` takes a C long, which has 32 bits on Windows
         try:
             return self._search(text, begin, end, concurrent=False, timeout=_QUICK_S)
         except TimeoutError:
-            return self._search_slowly(text, begin, min(end, len(text)))
+            return self._search_slowly(text, begin, end)
 
     def _search_slowly(self, text: str, begin: int, end: int) -> re.Match[str] | None:
         """Slow searches share one allowance, so that many of them cannot add up to hours."""

@@ -63,6 +63,8 @@ def measure_free_addresses() -> int | None:
 
 def measure_resident_memory() -> int | None:
     """The bytes of this process that are in memory, or None if unknown."""
+    if sys.platform != "linux":
+        return None
     pages = _read_numbers(ROOT / "proc/self/statm")
     return pages[1] * os.sysconf("SC_PAGE_SIZE") if pages else None
 

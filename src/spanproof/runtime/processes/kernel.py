@@ -75,6 +75,8 @@ class FileLock(NamedTuple):
 
 def read(path: str) -> str:
     """Return the text of a file below /proc."""
+    if sys.platform != "linux":
+        return ""
     try:
         with FileIO(f"/proc/{path}") as file:
             return file.readall().decode(errors="replace")
@@ -84,6 +86,8 @@ def read(path: str) -> str:
 
 def list_numbers(path: str) -> list[int]:
     """List the processes, threads or descriptors in a directory below /proc."""
+    if sys.platform != "linux":
+        return []
     try:
         return sorted(int(name) for name in listdir(f"/proc/{path}") if name.isdigit())
     except OSError:

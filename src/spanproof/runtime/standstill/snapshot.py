@@ -183,7 +183,8 @@ def _wait(scene: Scene, party: Party, state: State | None) -> Wait:
 
 def list_handled_signals() -> Iterator[str]:
     """Signals for which the program has a handler: one of them may end any wait."""
-    for number in signal.Signals:
+    # On Windows, `Signals` also has the events of a console, which no handler can be set for.
+    for number in filter(signal.valid_signals().__contains__, signal.Signals):
         handler = signal.getsignal(number)
         function = getattr(handler, "func", handler)  # of a partial
         module = str(getattr(function, "__module__", ""))

@@ -49,6 +49,8 @@ def _find_boot() -> int:
 
 
 def list_descendants(process: Path) -> Iterator[Path]:
+    if sys.platform != "linux":
+        return
     pids: list[str] = []
     with suppress(OSError):
         for thread in (process / "task").iterdir():

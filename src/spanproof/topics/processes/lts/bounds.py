@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from io import FileIO
@@ -76,6 +77,8 @@ class Bounds:
 
 def _resident() -> int:
     """Bytes that this process holds now (proc_pid_statm(5)); 0 where the system does not say."""
+    if sys.platform != "linux":
+        return 0
     try:
         with FileIO("/proc/self/statm") as file:  # unbuffered: this is asked often
             return int(file.read(256).split()[1]) * os.sysconf("SC_PAGE_SIZE")
