@@ -1,15 +1,16 @@
 """The process between `dev` and its command. It ends what the command has started, in any case.
 
 `dev` cannot clean up after SIGKILL, but this process then sees their socket close. On Linux it is a
-subreaper (prctl(2)), so even a daemon that forks twice remains its descendant. It has a process
-group of its own, which a signal to that of `dev` misses. The command is in the group of `dev`, and
-so keeps the terminal. The parked forks of `--races` may outlive the command. They outlive `dev`
-only until they have removed their copies.
+subreaper (prctl(2)), so even a daemon that forks twice remains its descendant; `descendants` says
+how it is found elsewhere. It has a process group of its own, which a signal to that of `dev`
+misses. The command is in the group of `dev`, and so keeps the terminal. The parked forks of
+`--races` may outlive the command. They outlive `dev` only until they have removed their copies.
 
 Its limits count the own time of the processes that it waits for (`guards/stopwatch.py`), so that a
 busy machine gets none of them killed.
 
-It is a script that needs only that module and the standard library. Each message is a line of JSON:
+It is a script that needs only those two modules and the standard library. Each message is a line of
+JSON:
 
     from dev   ["folder", PATH]   ["start", WORDS, ENVIRONMENT, CWD]   ["signal", NUMBER]
     to dev     ["failed", ERRNO]   ["started"]   ["ended", STATUS, PROCESSES THAT HAD TO BE ENDED]
@@ -35,12 +36,15 @@ if __name__ == "__main__":  # it runs without `site`
     sys.path.append(str(Path(__file__).absolute().parents[3]))
 
 from spanproof.guards.stopwatch import Shares, Stopwatch, read_family, read_processes
+from spanproof.serve.dev.descendants import Descendants
 
 _PR_SET_PDEATHSIG: Final = 1
 _PR_SET_CHILD_SUBREAPER: Final = 36
 _OWN_END_S: Final = 2  # for what is still shutting down when the command has ended
 _GRACE_S: Final = 5  # after a signal
+_LOOK_S: Final = 1  # between two looks at the descendants, where there is no subreaper
 _CLEANING_S: Final = 120  # dropping a database waits for a checkpoint
+_MARK: Final = "SPANPROOF_RUN"
 _PARKED: Final = "spanproof-race"  # as in `probe/races/serving/messages.py`
 _PASSED_UP: Final = ("SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2")
 
@@ -50,7 +54,7 @@ class _Supervisor:
         self._channel, self._folder = channel, ""
         self._dev, self._group = os.getppid(), int(sys.argv[2])
         self._command: subprocess.Popen[bytes] | None = None
-        self._wakeup = socket.socketpair()
+        self._wakeup, self._descendants = socket.socketpair(), Descendants()
 
     def run(self) -> None:
         _set_option(_PR_SET_CHILD_SUBREAPER, 1)
@@ -81,7 +85,7 @@ class _Supervisor:
         for number in map(signal.Signals.__getitem__, _PASSED_UP):
             if signal.getsignal(number) != signal.SIG_IGN:  # which the command inherits
                 signal.signal(number, self._pass_up)
-        rest = b""
+        rest, next_look = b"", 0.0
         while True:
             ready = select.select([self._channel, woken], [], [], 1)[0]  # SIGCHLD may be blocked
             if woken in ready:
@@ -91,6 +95,9 @@ class _Supervisor:
                     return
                 *lines, rest = (rest + data).split(b"\n")
                 yield from map(json.loads, lines)
+            if sys.platform != "linux" and time.monotonic() >= next_look:
+                self._descendants.find()
+                next_look = time.monotonic() + _LOOK_S
             self._reap()
             if self._command and (status := self._command.returncode) is not None:
                 self._command = None
@@ -105,6 +112,9 @@ class _Supervisor:
         self._channel.sendall(f"{json.dumps(message)}\n".encode())
 
     def _start(self, words: list[str], environment: dict[str, str], folder: str) -> None:
+        if sys.platform != "linux":
+            self._descendants.mark = f"{_MARK}={(value := os.urandom(8).hex())}"
+            environment[_MARK] = value
         try:
             self._command = subprocess.Popen(  # noqa: S603 - the user's own command
                 words,
@@ -121,7 +131,8 @@ class _Supervisor:
     def _send_signal(self, number: int) -> None:
         """SIGINT goes where a terminal would send it: a shell waits until its child has had it."""
         if self._command:
-            others = _list_descendants() if number == signal.SIGINT else []
+            found = self._descendants.find()  # in any case, since the signal may orphan them
+            others = found if number == signal.SIGINT else []
             for pid in dict.fromkeys([self._command.pid, *others]):
                 with suppress(OSError):
                     if pid == self._command.pid or os.getpgid(pid) == self._group:
@@ -141,7 +152,7 @@ class _Supervisor:
         """They end by themselves. A signal would leave their copies of the user's data behind."""
         stopwatch = Stopwatch(read_family)
         while self._reap() and stopwatch.read() < _CLEANING_S:
-            if {*_list_descendants()} <= {*_list_descendants(_PARKED)}:
+            if {*self._descendants.find()} <= {*self._descendants.find(_PARKED)}:
                 break
             time.sleep(0.05)
 
@@ -157,8 +168,8 @@ class _Supervisor:
             (signal.SIGKILL, _GRACE_S),
         ):
             stopwatch = Stopwatch(lambda: self._read_shares(spared), first={})
-            while self._reap() and stopwatch.read() < seconds:
-                if not (left := _list_descendants(spared)):
+            while (self._reap() or sys.platform != "linux") and stopwatch.read() < seconds:
+                if not (left := self._descendants.find(spared)):
                     break
                 for pid in left if number else ():
                     if (pid, number) not in sent:
@@ -170,7 +181,7 @@ class _Supervisor:
 
     def _read_shares(self, spared: str) -> Shares:
         """`dev` counts too: it may still have to read the catalog of a database among them."""
-        return read_processes([self._dev, *_list_descendants(spared)])
+        return read_processes([self._dev, *self._descendants.find(spared)])
 
 
 def _set_option(option: int, value: int) -> None:
@@ -178,31 +189,6 @@ def _set_option(option: int, value: int) -> None:
         import ctypes
 
         ctypes.CDLL(None).prctl(option, *map(ctypes.c_ulong, (value, 0, 0, 0)))
-
-
-def _list_descendants(spared: str = "") -> list[int]:
-    """Parents come first, so that none sees its child end and starts another."""
-    children: dict[int, list[int]] = {}
-    for pid, parent, name in _list_processes():
-        if not spared or name != spared:
-            children.setdefault(parent, []).append(pid)
-    found = [os.getpid()]
-    for pid in found:
-        found += children.pop(pid, ())
-    return found[1:]
-
-
-def _list_processes() -> Iterator[tuple[int, int, str]]:
-    """Each with its parent and, on Linux, its name. Source: proc_pid_stat(5); POSIX's `ps`."""
-    if sys.platform == "linux":
-        for name in filter(str.isdigit, os.listdir("/proc")):  # noqa: PTH208 - only the names
-            with suppress(OSError, IndexError):
-                head, _, fields = Path("/proc", name, "stat").read_bytes().rpartition(b")")
-                yield int(name), int(fields.split()[1]), os.fsdecode(head.partition(b"(")[2])
-    else:
-        numbers = subprocess.check_output(["/bin/ps", "-A", "-o", "pid=", "-o", "ppid="]).split()
-        pairs = zip(numbers[::2], numbers[1::2], strict=True)
-        yield from ((int(pid), int(parent), "") for pid, parent in pairs)
 
 
 if __name__ == "__main__":
