@@ -22,7 +22,7 @@ from spanproof.cli.report_outputs import read_outputs
 from spanproof.cli.terminal import complain
 
 if TYPE_CHECKING:
-    from spanproof.serve.dev.ownership import Supervised
+    from spanproof.serve.dev.ownership import Owner
     from spanproof.serve.dev.programs import Program
     from spanproof.serve.dev.spool import Spool
     from spanproof.serve.faults.reading import StoredFaults
@@ -79,31 +79,33 @@ def parser() -> argparse.ArgumentParser:
 
 def run(args: argparse.Namespace) -> int:
     from spanproof.errors import UsageError
-    from spanproof.serve.dev.ownership import Supervised
+    from spanproof.serve.dev.ownership import prepare_owner
 
     command_runs.require_server("dev")
     if args.races and platform.system() != "Linux":
         hint = "run it on Linux, for example in a container"
         raise UsageError("--races needs Linux, since only that can confine a replay", hint)
     with ExitStack() as until_end:
-        command = until_end.enter_context(Supervised()) if os.name == "posix" else None
+        command = until_end.enter_context(prepare_owner())
         return command_runs.run_and_check(args, partial(_receive, args, command, until_end))
 
 
 def _receive(
     args: argparse.Namespace,
-    command: Supervised | None,
+    command: Owner,
     until_end: ExitStack,
     directory: Path,
     temporary: Path,
 ) -> tuple[int, Callable[[], int]]:
-    if command:
+    from spanproof.serve.dev.ownership import Supervised
+
+    if isinstance(command, Supervised):
         command.remove_at_end(temporary)  # before the slow imports
 
     from spanproof.cli.dev_console import Console
     from spanproof.cli.dev_installing import provide_java, provide_packages
     from spanproof.findings.durations import plural
-    from spanproof.serve.command import run_command, start_process
+    from spanproof.serve.command import run_command
     from spanproof.serve.dev import environment, node, programs, silence
     from spanproof.serve.dev.java.launching import adapt_command, add_agent
     from spanproof.serve.dev.ownership import claim_folder
@@ -158,11 +160,12 @@ def _receive(
             races = until_end.enter_context(Coordinator(temporary / "races", *helpers))
             receiving.callback(races.stop)
             probed["SPANPROOF_RACES"] = races.address
-        start = command.start if command else start_process
         until_end.enter_context(protect_report())  # it takes over when the command has ended
         words = adapt_command(args.command, java)
-        status = run_command(words, probed, relays_signals=True, start=start, received=received)
-        if command and command.n_left_behind:
+        status = run_command(
+            words, probed, relays_signals=True, start=command.start, received=received
+        )
+        if command.n_left_behind:
             n_processes = plural(command.n_left_behind, "process")
             console.say(f"ended {n_processes} that the command had left running\n")
         if args.races:

@@ -117,6 +117,10 @@ def run(args: argparse.Namespace) -> int:
         sys.stdout.flush()
         signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])  # until program.py has loaded
         os.execv(python[0], command)  # noqa: S606 - the user's own program
+    if ours:
+        from spanproof.serve.command import run_command
+
+        return run_command(command, os.environ)
     return subprocess.run(command, check=False).returncode  # noqa: S603 - the same
 
 

@@ -21,6 +21,7 @@ from spanproof.cli.command_runs import (
     require_server,
     run_and_check,
 )
+from spanproof.serve.children import KEYBOARD_SIGNALS
 
 if TYPE_CHECKING:
     from spanproof.formats.store.retention import Retention
@@ -123,7 +124,7 @@ def _serve(args: argparse.Namespace) -> int:
         stack.callback(printer.close)
         if webhook := Webhook(url, warn) if url else None:
             stack.callback(webhook.close)
-        for number in (signal.SIGINT, signal.SIGTERM):
+        for number in (*KEYBOARD_SIGNALS, signal.SIGTERM):
             previous = signal.signal(number, lambda received, _frame: signals.append(received))
             stack.callback(signal.signal, number, previous)
         with Server(chosen, announce, warn, announce_change) as server:
@@ -139,18 +140,20 @@ def _serve(args: argparse.Namespace) -> int:
 
 def _describe_start(server: Server) -> str:
     from spanproof.findings.printable import shell_line
+    from spanproof.findings.shells import format_assignment, guess_shell
 
     chosen = server.options
     http, grpc = server.http_url, server.grpc_url
+    variables = {"ENDPOINT": http, "PROTOCOL": "http/protobuf"}
+    if chosen.access.token:
+        variables["HEADERS"] = "authorization=Bearer%20YOUR_TOKEN"
     lines = [
         "spanproof is receiving OTLP. Start your services with:",
         "",
-        f"  export OTEL_EXPORTER_OTLP_ENDPOINT={http}",
-        "  export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf",
-    ]
-    if chosen.access.token:
-        lines.append("  export OTEL_EXPORTER_OTLP_HEADERS='authorization=Bearer%20YOUR_TOKEN'")
-    lines += [
+        *(
+            f"  {format_assignment(f'OTEL_EXPORTER_OTLP_{name}', value, guess_shell())}"
+            for name, value in variables.items()
+        ),
         "",
         f"gRPC:  {grpc}",
         f"page:  {http}/",

@@ -3,9 +3,19 @@
 from __future__ import annotations
 
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import Sequence
+from typing import Final
+
+KEYBOARD_SIGNALS: Final = {signal.SIGINT, getattr(signal, "SIGBREAK", signal.SIGINT)}
+"""Those of Ctrl-C and of Windows' Ctrl-Break, which reach all processes in a terminal."""
+
+
+def ignore_keyboard() -> None:
+    for number in KEYBOARD_SIGNALS:
+        signal.signal(number, signal.SIG_IGN)
 
 
 def start_child(command: Sequence[str], *, is_urgent: bool = False) -> subprocess.Popen[bytes]:

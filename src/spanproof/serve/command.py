@@ -9,15 +9,17 @@ import os
 import re
 import signal
 import subprocess
+import sys
 import threading
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Final, Protocol
 from urllib.parse import quote, urlsplit
 
 from spanproof.errors import UsageError
 from spanproof.guards.stopwatch import Stopwatch, read_family
+from spanproof.serve.children import KEYBOARD_SIGNALS
 
 _FOR_OTHER_SERVER: Final = re.compile(
     r"OTEL_EXPORTER_OTLP_((TRACES|METRICS|LOGS)_)?"
@@ -64,6 +66,10 @@ class Process(Protocol):
 
 
 def start_process(words: Sequence[str], environment: Mapping[str, str]) -> Process:
+    if sys.platform == "win32":
+        from spanproof.serve.windows.jobs import Job
+
+        return Job(ends_descendants=False).start(words, environment)
     return subprocess.Popen(words, env=environment)  # noqa: S603 - the user's own command
 
 
@@ -76,11 +82,14 @@ class _Relay:
         self.has_ended = threading.Event()
 
     def handle(self, number: int, _frame: object) -> None:
+        number = signal.SIGINT if number in KEYBOARD_SIGNALS else number
         self.received.append(number)
         if number != signal.SIGINT:
             self._process.send_signal(number)
         elif self.received.count(signal.SIGINT) >= 3:
             self._process.kill()
+        elif sys.platform == "win32":
+            threading.Thread(target=self._advise_later, daemon=True).start()
         elif self._relays_interrupts and not _is_in_foreground():
             threading.Thread(target=self._interrupt_later, daemon=True).start()
 
@@ -89,6 +98,12 @@ class _Relay:
         Stopwatch(read_family).wait(_GROUP_S, self.has_ended.is_set)
         if not self.has_ended.is_set():
             self._process.send_signal(signal.SIGINT)
+
+    def _advise_later(self) -> None:
+        """On Windows, Ctrl-C does not interrupt a Python program that waits for a lock."""
+        if not self.has_ended.wait(_GROUP_S) and self.received == [signal.SIGINT]:
+            with suppress(OSError):
+                os.write(2, b"spanproof: to end the program, press Ctrl-C twice more\n")
 
 
 def run_command(
@@ -106,7 +121,7 @@ def run_command(
     servers reload, and a SIGINT that the command does not seem to have got. The number of each
     signal is added to `received`.
     """
-    numbers, early = [signal.SIGINT, signal.SIGTERM], list[int]()
+    numbers, early = [*KEYBOARD_SIGNALS, signal.SIGTERM], list[int]()
     if relays_signals:
         known = (getattr(signal, name) for name in _RELAYED if hasattr(signal, name))
         numbers += (number for number in known if signal.getsignal(number) != signal.SIG_IGN)
@@ -137,4 +152,4 @@ def _is_in_foreground() -> bool:
         with Path("/dev/tty").open("rb", buffering=0) as terminal:
             return os.tcgetpgrp(terminal.fileno()) == os.getpgrp()
     except OSError:
-        return os.name == "nt"
+        return False

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import pickle
 import pkgutil
-import signal
 import sys
 import threading
 from contextlib import suppress
@@ -13,13 +12,14 @@ from pathlib import Path
 from typing import Final
 
 from spanproof.formats.store.directory import damage_listeners
+from spanproof.serve.children import ignore_keyboard
 
 _NICENESS: Final = 10
 _GRACE_S: Final = 5
 
 
 def main() -> None:
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the server ends it
+    ignore_keyboard()  # the server ends it
     if hasattr(os, "nice"):
         with suppress(OSError):
             os.nice(_NICENESS)

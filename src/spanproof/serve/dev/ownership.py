@@ -1,4 +1,4 @@
-"""What one `dev` owns: its project's folder, and the processes of its command (`supervisor`)."""
+"""What one `dev` owns: its project's folder, and the processes of its command."""
 
 from __future__ import annotations
 
@@ -10,9 +10,11 @@ import socket
 import subprocess
 import sys
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, Protocol, Self
+
+from spanproof.serve.command import Process
 
 
 @contextmanager
@@ -33,8 +35,24 @@ def claim_folder(folder: Path) -> Iterator[bool]:
         yield is_first
 
 
+class Owner(Protocol):
+    """Starts a command, and ends what that leaves running."""
+
+    n_left_behind: int
+
+    def start(self, words: Sequence[str], environment: Mapping[str, str]) -> Process: ...
+
+
+def prepare_owner() -> AbstractContextManager[Owner]:
+    if sys.platform == "win32":
+        from spanproof.serve.windows.jobs import Job
+
+        return nullcontext(Job(ends_descendants=True))
+    return Supervised()
+
+
 class Supervised:
-    """A command under a supervisor, which runs within `with`. It needs POSIX."""
+    """A command under `supervisor`, which runs within `with`. It needs POSIX."""
 
     def __enter__(self) -> Self:
         self.n_left_behind = 0  # the processes that had to be ended after the command

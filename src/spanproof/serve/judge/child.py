@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import os
 import pickle
-import signal
 import sqlite3
 import sys
 import threading
@@ -15,6 +14,8 @@ import time
 from contextlib import closing, suppress
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Final
+
+from spanproof.serve.children import ignore_keyboard
 
 if TYPE_CHECKING:
     from spanproof.serve.judge.messages import Message
@@ -27,7 +28,7 @@ _TESTS_PAUSE_S: Final = 0.5
 
 def main() -> int:
     """Run until the server closes the pipe. Return 1 if the store cannot be read or written."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the server ends it, after its last requests
+    ignore_keyboard()  # the server ends it, after its last requests
     output = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)  # whatever a check prints must not get between the messages
     try:

@@ -1,0 +1,1 @@
+"""What running a user's command needs on Windows, which has no `exec`, signals or process tree."""
