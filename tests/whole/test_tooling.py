@@ -107,6 +107,8 @@ def test_the_lock_files_hold_what_the_project_asks_for():
             r"^([\w.-]+)==(\S+)", (ROOT / f".ci/{file}.lock").read_text(), re.MULTILINE
         )
         for each in map(Requirement, wanted):
+            if each.marker and not each.marker.evaluate():
+                continue  # another system may need another version
             versions = [version for name, version in pins if name == canonicalize_name(each.name)]
             assert versions, each
             assert all(version in each.specifier for version in versions), each
