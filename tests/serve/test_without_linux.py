@@ -154,6 +154,7 @@ def test_record_explains_a_deadlock(run, python):
 @on_linux
 @pytest.mark.thorough
 def test_the_plugin_fails_a_test_with_a_loop(run):
-    options = "-p no:anyio -p no:schemathesis -p no:hypothesispytest -p no:cacheprovider --spanproof-instrument --spanproof-batch"
-    ended = run("pytest", *options.split(), ROOT / "examples/pytest/small.py")
+    unused = "anyio", "schemathesis", "hypothesispytest", "cacheprovider"  # Trio needs kqueue
+    options = [*(f"-pno:{name}" for name in unused), "--spanproof-instrument", "--spanproof-batch"]
+    ended = run("pytest", *options, ROOT / "examples/pytest/small.py")
     assert "Seen in 2 tests" in ended.stdout, ended.stdout + ended.stderr

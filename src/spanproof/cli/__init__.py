@@ -236,36 +236,42 @@ def _run(command: str, arguments: list[str]) -> int:
             import_module("spanproof.cli.source_options").bind_sources(options)
         status: int = module.run(options)
         sys.stdout.flush()
-    except BrokenPipeError:  # the reader of a pipe has gone: nothing is left to say
-        _forget(sys.stdout)
-        return 141
     except (SpanproofError, KernelsError) as error:
         from spanproof.guards.urls import hide_logins
 
         complain(f"spanproof: {hide_logins(str(error), arguments)}\n")
         return 2
     except MemoryError:
-        hint = "--max-bytes N refuses large input"
-        if command in ("check", "critical-path", "info"):
-            hint = "--engine local works within a bound, such as --memory 600MB"
-        elif command == "why":
-            hint = "--memory SIZE compares a sample within a bound, such as 600MB"
-        elif command == "show":
-            hint = "--trace ID --engine local finds one trace in input of any size"
-        elif command == "explore":
-            hint = "lower --max-states or a bound, or add --reduce"
-        complain(f"spanproof: out of memory\n  help: {hint}\n")
+        complain(f"spanproof: out of memory\n  help: {_advise_on_memory(command)}\n")
         return 2
     except OSError as error:  # of the output: the input's are told by those who read it
-        if sys.platform == "win32" and (error.errno, error.filename) == (EINVAL, None):
-            _forget(sys.stdout)  # a broken pipe, as Microsoft's C runtime reports it
-            return 141
-        what = f" {error.filename}" if error.filename else ""
-        complain(f"spanproof: cannot write{what}: {error.strerror or error}\n")
-        if not error.filename:
-            _forget(sys.stdout)
-        return 2
+        return _report_unwritten(error)
     return status
+
+
+def _advise_on_memory(command: str) -> str:
+    if command in ("check", "critical-path", "info"):
+        return "--engine local works within a bound, such as --memory 600MB"
+    if command == "why":
+        return "--memory SIZE compares a sample within a bound, such as 600MB"
+    if command == "show":
+        return "--trace ID --engine local finds one trace in input of any size"
+    if command == "explore":
+        return "lower --max-states or a bound, or add --reduce"
+    return "--max-bytes N refuses large input"
+
+
+def _report_unwritten(error: OSError) -> int:
+    """Return the exit status. If the reader of a pipe has gone, nothing is left to say."""
+    is_invalid = (error.errno, error.filename) == (EINVAL, None)  # as Windows reports that
+    if isinstance(error, BrokenPipeError) or (is_invalid and os.name == "nt"):
+        _forget(sys.stdout)
+        return 141
+    what = f" {error.filename}" if error.filename else ""
+    complain(f"spanproof: cannot write{what}: {error.strerror or error}\n")
+    if not error.filename:
+        _forget(sys.stdout)
+    return 2
 
 
 def _forget(stream: TextIO) -> None:

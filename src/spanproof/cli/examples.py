@@ -19,7 +19,7 @@ _TRACES: Final = {
     "check": Brief(
         "--output --all --ignore --fail-on --baseline",
         "spanproof check traces.json",
-        "spanproof check 'exports/*.jsonl.gz' -o report.html",
+        'spanproof check "exports/*.jsonl.gz" -o report.html',
         "spanproof check traces/ --baseline known.json -o findings.sarif",
         "spanproof check one-day/ --engine local --memory 2GB",
         "spanproof check --from jaeger=http://jaeger:16686 --since 1h --service cart",
@@ -77,22 +77,22 @@ _TRACES: Final = {
     "critical-path": Brief(
         "--trace --top --what-if --output",
         "spanproof critical-path traces.json",
-        "spanproof critical-path 'exports/*.jsonl.gz' --by context --top 40",
+        'spanproof critical-path "exports/*.jsonl.gz" --by context --top 40',
         "spanproof critical-path traces.json --trace 4bf92f",
         "spanproof critical-path traces.json -o flame.svg",
-        "spanproof critical-path traces.json --what-if 'cart · GET /items=50%'",
+        'spanproof critical-path traces.json --what-if "cart · GET /items=50%"',
         "spanproof critical-path one-day/ --master spark://cluster:7077",
     ),
     "scaling": Brief(
         "--run --workers --predict --output",
         "spanproof run parallel cpu --traces cpu.jsonl && spanproof scaling cpu.jsonl",
         "spanproof scaling cpu.jsonl --predict 16,32 -o cpu.svg",
-        "spanproof scaling exports/ --run 'nightly import' --workers import.pool_size",
+        'spanproof scaling exports/ --run "nightly import" --workers import.pool_size',
     ),
     "metrics": Brief(
         "--metric --by --series --output",
         "spanproof metrics metrics.json",
-        "spanproof metrics exports/ --metric 'http.*' --by service.name,http.route",
+        'spanproof metrics exports/ --metric "http.*" --by service.name,http.route',
         "spanproof metrics metrics.pb --by service.name -o metrics.svg",
         "spanproof metrics metrics.pb --series --format json",
     ),
@@ -105,7 +105,7 @@ _TRACES: Final = {
     "skew": Brief(
         "--reference --model --same-clock --output",
         "spanproof skew traces.json",
-        "spanproof skew 'exports/*.jsonl.gz' --model drift --reference db-1",
+        'spanproof skew "exports/*.jsonl.gz" --model drift --reference db-1',
         "spanproof skew traces.json --same-clock web-1,cart-1 -o clocks.svg",
         "spanproof convert traces.json corrected.json --correct-skew",
     ),
@@ -236,13 +236,13 @@ _PROCESSES: Final = {
     "refine": Brief(
         "--assert --only --brief --emit-trace",
         "spanproof refine model.csp",
-        "spanproof refine model.csp --only --assert 'System :[deadlock free]'",
+        'spanproof refine model.csp --only --assert "System :[deadlock free]"',
         "spanproof refine model.csp --emit-trace counterexamples.json",
     ),
     "cspm": Brief(
         "--print --parse",
         "spanproof cspm model.csp",
-        "spanproof cspm model.csp --print 'card(Events)'",
+        'spanproof cspm model.csp --print "card(Events)"',
     ),
     "run process": Brief(
         "--seed --interactive --steps",
@@ -252,7 +252,7 @@ _PROCESSES: Final = {
     "lts": Brief(
         "",
         "spanproof lts info model.ccs:System",
-        "spanproof lts compare --language ccs 'a.(b.0 + c.0)' 'a.b.0 + a.c.0'",
+        'spanproof lts compare --language ccs "a.(b.0 + c.0)" "a.b.0 + a.c.0"',
         "spanproof lts compare -h  # each action has its own options",
     ),
     "lts info": Brief("--language", "spanproof lts info model.ccs:System model.ccs:Spec"),
@@ -264,23 +264,23 @@ _PROCESSES: Final = {
     "lts explain": Brief(
         "--after",
         "spanproof lts explain model.ccs:System",
-        "spanproof lts explain --language ccs 'a.b.0 | c.0' --after a",
+        'spanproof lts explain --language ccs "a.b.0 | c.0" --after a',
     ),
     "lts compare": Brief(
         "--relation --preorder --language",
-        "spanproof lts compare --language ccs 'a.(b.0 + c.0)' 'a.b.0 + a.c.0'",
+        'spanproof lts compare --language ccs "a.(b.0 + c.0)" "a.b.0 + a.c.0"',
         "spanproof lts compare model.ccs:System model.ccs:Spec --relation weak",
         "spanproof lts compare model.csp:Impl model.csp:Spec --preorder weak-trace",
     ),
     "lts check": Brief(
         "--formula --witness --language",
-        "spanproof lts check m.ccs:P --formula 'D min= [-]ff or <->D'  # can deadlock",
-        "spanproof lts check m.ccs:P --formula 'S max= [bad]ff and [-]S'  # never bad",
+        'spanproof lts check m.ccs:P --formula "D min= [-]ff or <->D"  # can deadlock',
+        'spanproof lts check m.ccs:P --formula "S max= [bad]ff and [-]S"  # never bad',
     ),
     "lts play": Brief(
         "--relation --formula --as",
-        "spanproof lts play --language ccs 'a.(b.0 + c.0)' 'a.b.0 + a.c.0'",
-        "spanproof lts play model.ccs:System --formula '<a>[b]ff'",
+        'spanproof lts play --language ccs "a.(b.0 + c.0)" "a.b.0 + a.c.0"',
+        'spanproof lts play model.ccs:System --formula "<a>[b]ff"',
     ),
     "lts minimise": Brief(
         "--relation --output",

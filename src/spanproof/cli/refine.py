@@ -124,6 +124,6 @@ def _assertions(args: argparse.Namespace) -> list[Assertion | Mistake]:
             found.append(Mistake(text, None, error))
     if not found:
         raise UsageError(
-            f"{args.path}: no assertion to check", "add one, such as --assert 'P :[deadlock free]'"
+            f"{args.path}: no assertion to check", 'add one, such as --assert "P :[deadlock free]"'
         )
     return found

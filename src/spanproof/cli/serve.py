@@ -21,13 +21,14 @@ from spanproof.cli.command_runs import (
     require_server,
     run_and_check,
 )
-from spanproof.serve.children import KEYBOARD_SIGNALS
 
 if TYPE_CHECKING:
     from spanproof.formats.store.retention import Retention
     from spanproof.serve.faults.findings import StoredFinding
+    from spanproof.serve.printing import Printer
     from spanproof.serve.server import Server
     from spanproof.serve.status import Status
+    from spanproof.serve.webhook import Webhook
 
 _ONLY_WITH_COMMAND: Final = (
     "output", "format", "all", "fail_on", "write_baseline", "engine", "memory", "parts", "master",
@@ -84,7 +85,6 @@ def _refuse_unused_options(args: argparse.Namespace) -> None:
 def _serve(args: argparse.Namespace) -> int:
     """Serve until Ctrl-C or SIGTERM."""
     from spanproof.errors import UsageError
-    from spanproof.serve.announcing import format_change, format_line
     from spanproof.serve.printing import Printer
     from spanproof.serve.server import Server
     from spanproof.serve.webhook import Webhook
@@ -95,15 +95,37 @@ def _serve(args: argparse.Namespace) -> int:
     if args.webhook_states and not url:
         raise UsageError("--webhook-states needs a webhook", "add --webhook URL")
     printer = Printer()
-    signals: list[int] = []  # no Event: a second signal could interrupt the holder of its lock
 
     def warn(sentence: str) -> None:
         printer.print(sys.stderr, format_warning(sentence))
 
-    def print_line(line: str) -> None:
-        printer.print(sys.stdout, f"{time.strftime('%H:%M:%S')} {line}\n")
+    with ExitStack() as stack:
+        stack.callback(printer.close)
+        if webhook := Webhook(url, warn) if url else None:
+            stack.callback(webhook.close)
+        signals = _collect_signals(stack)
+        announce, announce_change = _make_announcers(printer, webhook, args.webhook_states)
+        with Server(chosen, announce, warn, announce_change) as server:
+            if not args.quiet:
+                printer.print(sys.stdout, _describe_start(server))
+            while not signals:
+                time.sleep(0.1)
+            status = server.read_status()
+        if not args.quiet:
+            printer.print(sys.stderr, _describe_end(status, chosen.directory))
+    return 0
+
+
+def _make_announcers(
+    printer: Printer, webhook: Webhook | None, sends_states: bool
+) -> tuple[Callable[[StoredFinding], None], Callable[[StoredFinding], None]]:
+    """Return the listeners for a new finding, and for a change of a finding's state."""
+    from spanproof.serve.announcing import format_change, format_line
 
     minor: set[str] = set()
+
+    def print_line(line: str) -> None:
+        printer.print(sys.stdout, f"{time.strftime('%H:%M:%S')} {line}\n")
 
     def announce(finding: StoredFinding) -> None:
         """A fault comes again if it was minor at first, and is no longer."""
@@ -115,27 +137,23 @@ def _serve(args: argparse.Namespace) -> int:
             print_line(format_line(finding))
 
     def announce_change(finding: StoredFinding) -> None:
-        if webhook and args.webhook_states:
+        if webhook and sends_states:
             webhook.send(format_change(finding), finding)
         if finding.harm != "minor":
             print_line(format_change(finding))
 
-    with ExitStack() as stack:
-        stack.callback(printer.close)
-        if webhook := Webhook(url, warn) if url else None:
-            stack.callback(webhook.close)
-        for number in (*KEYBOARD_SIGNALS, signal.SIGTERM):
-            previous = signal.signal(number, lambda received, _frame: signals.append(received))
-            stack.callback(signal.signal, number, previous)
-        with Server(chosen, announce, warn, announce_change) as server:
-            if not args.quiet:
-                printer.print(sys.stdout, _describe_start(server))
-            while not signals:
-                time.sleep(0.1)
-            status = server.read_status()
-        if not args.quiet:
-            printer.print(sys.stderr, _describe_end(status, chosen.directory))
-    return 0
+    return announce, announce_change
+
+
+def _collect_signals(stack: ExitStack) -> list[int]:
+    """Return the signals that ask the server to stop. The list grows until `stack` ends."""
+    from spanproof.serve.children import KEYBOARD_SIGNALS
+
+    signals: list[int] = []  # no Event: a second signal could interrupt the holder of its lock
+    for number in (*KEYBOARD_SIGNALS, signal.SIGTERM):
+        previous = signal.signal(number, lambda received, _frame: signals.append(received))
+        stack.callback(signal.signal, number, previous)
+    return signals
 
 
 def _describe_start(server: Server) -> str:

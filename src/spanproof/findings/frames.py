@@ -77,7 +77,9 @@ def is_step(detail: str) -> bool:
 
 def drop_shown(details: Iterable[str], frames: Iterable[ShownFrame]) -> list[str]:
     """Without the sentences about lines whose labels say the same. Numbered steps stay."""
-    shown = {str(frame.place).rpartition("/")[2] for frame in frames if frame.label}
+    shown = {
+        str(frame.place).replace("\\", "/").rpartition("/")[2] for frame in frames if frame.label
+    }
     named = ((text, re.findall(r"(?<![^\s/\\])[^\s/\\:]++:[0-9]++", text)) for text in details)
     return [
         text for text, places in named if not (places and shown.issuperset(places)) or is_step(text)

@@ -55,6 +55,7 @@ _LIBRARIES: Final = f"""aiohttp aiosqlite amqp anyio asgiref asyncpg billiard bo
 
 def find_installed(path: str) -> str:
     """Return the path within its folder of installed packages, or "" if it is in none."""
+    path = path.removesuffix("\\__main__.py") if ".exe\\" in path else path  # a script on Windows
     *folders, name = path.split(os.sep)
     for depth in reversed(range(len(folders))):
         if folders[depth] in _INSTALLED_FOLDERS:

@@ -85,4 +85,6 @@ def summarise(finding: NamedFinding, *, with_tests: bool = True) -> str:
 def name_source(finding: NamedFinding) -> str:
     """`file:line`, relative to the project if its source was read."""
     places = (str(frame.place) for frame in finding.excerpts)
-    return next(filter(str(finding.source).endswith, places), str(finding.source))
+    return next(
+        filter(str(finding.source).replace("\\", "/").endswith, places), str(finding.source)
+    )

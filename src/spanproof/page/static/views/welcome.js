@@ -82,16 +82,26 @@ function drawRecipes() {
 
 /** @param {Server} server */
 function drawSending(server) {
-  const variables =
-    `export OTEL_EXPORTER_OTLP_ENDPOINT=${server.home.replace(/\/$/, "")}\n` +
-    "export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf";
+  const variables = [
+    ["OTEL_EXPORTER_OTLP_ENDPOINT", server.home.replace(/\/$/, "")],
+    ["OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf"],
+  ];
+  const draw = (/** @type {(pair: string[]) => string} */ assign) =>
+    drawCode(variables.map(assign).join("\n"));
+  const commands = navigator.userAgent.includes("Windows")
+    ? [
+        draw(([name, value]) => `$env:${name} = "${value}"`),
+        h("p", "soft", "That is for PowerShell. In cmd.exe:"),
+        draw(([name, value]) => `set "${name}=${value}"`),
+      ]
+    : [draw(([name, value]) => `export ${name}=${value}`)];
   const token = h("code", "", "OTEL_EXPORTER_OTLP_HEADERS=Authorization=Bearer%20TOKEN");
   return h(
     "section",
     "card pad",
     h("h2", "", "Send OpenTelemetry here"),
     h("p", "soft", "Start any service that has an SDK with:"),
-    drawCode(variables),
+    commands,
     h("p", "soft small", "If the server has a token, also set ", token, "."),
   );
 }

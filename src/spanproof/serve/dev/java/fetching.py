@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from spanproof.errors import UsageError
+from spanproof.serve.windows.commands import find_program, write_command_line
 
 VERSION: Final = "2.34.0"
 _SHA256: Final = "da44154cea128257779c8a782b9651fd7c0c6aa177cd3810f9a867ac8509555d"
@@ -150,7 +151,7 @@ def _run(command: Sequence[str], scratch: Path) -> int:
     environment = {k: v for k, v in os.environ.items() if k not in {"MAVEN_BASEDIR", "MAVEN_ARGS"}}
     with (scratch / "output").open("wb") as output:
         return subprocess.run(  # noqa: S603  # the user's own tool
-            command,
+            write_command_line(command, environment) if os.name == "nt" else command,
             cwd=scratch,
             env=environment,
             stdin=subprocess.DEVNULL,
@@ -163,8 +164,7 @@ def _run(command: Sequence[str], scratch: Path) -> int:
 def _choose_tool(words: Sequence[str], project: Path) -> _Tool | None:
     """Return the command's own tool, else the project's wrapper, else a tool on the PATH."""
     if words and _name_program(Path(words[0])) in {"mvn", "mvnw", "mvnd", "gradle", "gradlew"}:
-        is_path = Path(words[0]).name != words[0]
-        named = project / words[0] if is_path else _find_on_path(words[0])
+        named = _find_named(words[0], project)
         if named and named.is_file():
             return _Tool(_avoid_daemon(named), words[1:])
     wrappers = ("mvnw.cmd", "gradlew.bat") if os.name == "nt" else ("mvnw", "gradlew")
@@ -175,6 +175,12 @@ def _choose_tool(words: Sequence[str], project: Path) -> _Tool | None:
     names = ("gradle", "mvn", "mvnd") if uses_gradle else ("mvn", "mvnd", "gradle")
     program = next(filter(None, map(_find_on_path, names)), None)
     return _Tool(_avoid_daemon(program)) if program else None
+
+
+def _find_named(word: str, project: Path) -> Path | None:
+    if os.name == "nt":  # where ./mvnw stands for mvnw.cmd
+        return find_program(word, os.environ.get("PATH", ""))
+    return project / word if Path(word).name != word else _find_on_path(word)
 
 
 def _list_own_folders(project: Path) -> list[Path]:
