@@ -10,11 +10,16 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from examples.shop.faults import FAULTS
 from examples.shop.options import parser
 from examples.shop.services import database
+
+IS_WINDOWS = sys.platform == "win32"
 
 
 def say(text: str) -> None:
@@ -94,7 +99,8 @@ def record(args: argparse.Namespace, folder: Path) -> None:
         files["zipkin.json"] = json.dumps(collector.zipkin_spans).encode()
         for out in sorted(folder.glob("*.out")):
             ending = "javascript.txt" if out.stem == "payment-1" else "python.txt"
-            files[ending] = files.get(ending, b"") + collector.redacted(out.read_text()).encode()
+            text = collector.redacted(out.read_text("utf-8"))
+            files[ending] = files.get(ending, b"") + text.encode()
     files = {f"{ending}.gz": gzip.compress(data, mtime=0) for ending, data in files.items()}
     faults = [truth(name, seconds, folder) for name, seconds in args.faults.items()]
     files["truth.json"] = f"{json.dumps({'hosts': hosts, 'faults': faults}, indent=1)}\n".encode()
@@ -103,15 +109,31 @@ def record(args: argparse.Namespace, folder: Path) -> None:
         say(f"wrote {args.output}.{ending}")
 
 
+@contextmanager
+def temporary_folder() -> Iterator[Path]:
+    """Windows cannot delete an open file, and a killed service takes a moment to close its own."""
+    folder = Path(tempfile.mkdtemp())
+    try:
+        yield folder
+    finally:
+        for _ in range(50):
+            shutil.rmtree(folder, ignore_errors=True)
+            if not folder.exists():
+                break
+            time.sleep(0.1)
+
+
 def main() -> int:
     args = parser(__doc__).parse_args()
-    for number in (signal.SIGTERM, signal.SIGHUP):
+    for number in (signal.SIGTERM, signal.SIGBREAK if IS_WINDOWS else signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
     try:
-        with tempfile.TemporaryDirectory() as folder:
-            (run_live if args.live else record)(args, Path(folder))
+        with temporary_folder() as folder:
+            (run_live if args.live else record)(args, folder)
     except ModuleNotFoundError as error:
-        say(f"{error}\n  help: ./run install shop, then .venv/bin/python -m examples.shop")
+        run, programs = (r".\run", r".venv\Scripts") if IS_WINDOWS else ("./run", ".venv/bin")
+        python = Path(programs, "python")
+        say(f"{error}\n  help: {run} install shop, then {python} -m examples.shop")
         return 2
     except OSError as error:
         say(str(error))

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import os
 import re
 import sys
 from pathlib import Path
@@ -26,7 +27,7 @@ def redacted(text: str) -> str:
     """JSON without this machine's folders, which stand in stack traces."""
     folders = {str(ROOT), *(path for path in sys.path if len(Path(path).parts) > 2)}
     for folder in sorted(folders, key=len, reverse=True):
-        text = re.sub(rf'("|\\n){re.escape(json.dumps(folder)[1:-1])}/', r"\1", text)
+        text = re.sub(rf'("|\\n){re.escape(json.dumps(folder + os.sep)[1:-1])}', r"\1", text)
     return text
 
 

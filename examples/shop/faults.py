@@ -2,11 +2,13 @@
 
 import json
 import os
+import threading
 import time
 from pathlib import Path
 from typing import NamedTuple
 
 true_time_ns = time.time_ns  # bound before a fault moves the clock
+noting = threading.Lock()  # on Windows, threads that append at once overwrite each other
 
 
 class Fault(NamedTuple):
@@ -51,5 +53,5 @@ def struck(fault: str, detail: str) -> None:
     context = trace.get_current_span().get_span_context()
     if context.is_valid:
         note |= {"trace_id": f"{context.trace_id:032x}", "span_id": f"{context.span_id:016x}"}
-    with Path(os.environ["SHOP_FOLDER"], f"{fault}.struck").open("a") as file:
+    with noting, Path(os.environ["SHOP_FOLDER"], f"{fault}.struck").open("a") as file:
         file.write(json.dumps(note) + "\n")

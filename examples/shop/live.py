@@ -41,7 +41,7 @@ def serving(store: Path) -> Iterator[str]:
 def read_endpoint(lines: Iterator[str]) -> str:
     for line in lines:
         print(line, end="", flush=True)
-        if found := re.search(r"OTEL_EXPORTER_OTLP_ENDPOINT=(\S+)", line):
+        if found := re.search(r"OTEL_EXPORTER_OTLP_ENDPOINT\W+(http://[\d.:]+)", line):
             return found[1]
     raise OSError("the server did not start")
 

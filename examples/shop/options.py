@@ -1,6 +1,7 @@
 """The command line. It needs nothing installed."""
 
 import argparse
+import os
 import re
 from pathlib import Path
 
@@ -36,7 +37,7 @@ def visits(text: str) -> int:
 
 
 def output(text: str) -> Path:
-    if text.endswith("/") or Path(text).is_dir():
+    if text.endswith(("/", os.sep)) or Path(text).is_dir():
         return Path(text, "shop")
     return Path(text.removesuffix(".gz").removesuffix(".jsonl"))
 

@@ -7,4 +7,6 @@ from examples.shop.services import clock
 
 clock.install()  # before the SDK is imported, which binds `time.time_ns`
 import_module("examples.shop.services.telemetry").install()
-import_module(f"examples.shop.services.{os.environ['OTEL_SERVICE_NAME']}").main()
+service = import_module(f"examples.shop.services.{os.environ['OTEL_SERVICE_NAME']}")
+import_module("examples.shop.services.network").exchange_ports()
+service.main()

@@ -1,7 +1,6 @@
 """What each customer has chosen."""
 
 import os
-import signal
 
 from examples.shop.faults import ON, struck
 from examples.shop.services.database import query
@@ -23,7 +22,7 @@ def products(name: str) -> list[str]:
 def fill(name: str) -> str:
     if "crash" in ON and name == "ada-3":
         struck("crash", "killed; spans that were not exported yet are lost")
-        os.kill(os.getpid(), signal.SIGKILL)
+        os._exit(1)  # as sudden as SIGKILL, which Windows lacks
     for place, product in enumerate(request.get_json()):
         query("INSERT INTO carts VALUES (?, ?, ?)", name, place, product)
     return "done"

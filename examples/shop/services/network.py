@@ -4,11 +4,14 @@ import itertools
 import json
 import logging
 import os
+import socket
 import sys
 import threading
 import time
 import urllib.request
+from collections.abc import Iterator
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 from examples.shop.services.telemetry import log
@@ -16,8 +19,18 @@ from flask import Flask
 from opentelemetry.instrumentation.flask import FlaskInstrumentor
 from werkzeug.serving import make_server
 
-PORTS = {name: itertools.cycle(each) for name, each in json.loads(os.environ["SHOP_PORTS"]).items()}
+PORTS: dict[str, Iterator[int]] = {}
+listening = socket.create_server(("127.0.0.1", 0))  # if this process dies, calls are refused
 closed = threading.Event()
+
+
+def exchange_ports() -> None:
+    """Note this host's port for launch.py, which answers with those of all services."""
+    note = Path(os.environ["SHOP_FOLDER"], f"{os.environ['SHOP_HOST']}.port")
+    note.write_text(f"{listening.getsockname()[1]}\n")
+    if not (answer := sys.stdin.readline()):
+        sys.exit(1)  # the shop has closed before it opened
+    PORTS.update({name: itertools.cycle(each) for name, each in json.loads(answer).items()})
 
 
 def call(service: str, path: str, body: Any = None, *, timeout: float = 60) -> Any:
@@ -42,7 +55,7 @@ def retry(attempts: int, service: str, path: str, body: Any = None, *, timeout: 
 
 
 def serve(app: Flask) -> None:
-    """Answer on the socket that this process was given, until the shop closes."""
+    """Answer on this host's port, until the shop closes."""
 
     @app.errorhandler(OSError)
     def failed(error: OSError) -> tuple[str, int]:
@@ -52,7 +65,7 @@ def serve(app: Flask) -> None:
     app.get("/ready")(lambda: "yes")
     FlaskInstrumentor.instrument_app(app, excluded_urls="/ready")
     logging.getLogger("werkzeug").setLevel(logging.ERROR)
-    server = make_server("127.0.0.1", 0, app, threaded=True, fd=int(os.environ["SHOP_SOCKET"]))
+    server = make_server("127.0.0.1", 0, app, threaded=True, fd=listening.fileno())
     threading.Thread(target=server.serve_forever, daemon=True).start()
     sys.stdin.read()
     closed.set()

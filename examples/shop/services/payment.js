@@ -1,4 +1,5 @@
 // Charges an order. The JavaScript SDK rounds each span's start down to the millisecond.
+const { writeFileSync } = require("node:fs");
 const http = require("node:http");
 const { json } = require("node:stream/consumers");
 const { setTimeout: sleep } = require("node:timers/promises");
@@ -33,6 +34,9 @@ http
       response.end("paid");
     });
   })
-  .listen({ fd: Number(process.env.SHOP_SOCKET) });
+  .listen(0, "127.0.0.1", function notePort() {
+    const { SHOP_FOLDER, SHOP_HOST } = process.env; // launch.py waits for this file
+    writeFileSync(`${SHOP_FOLDER}/${SHOP_HOST}.port`, `${this.address().port}\n`);
+  });
 
 process.stdin.resume().on("end", () => sdk.shutdown().finally(() => process.exit()));
