@@ -46,3 +46,4 @@ with TemporaryDirectory() as folder:
     browser.request("POST", path)
     print(f"One click on POST {path}:", browser.getresponse().read().decode())
     print("The provider has got", charges)
+    engine.dispose()  # Windows cannot delete a file that is open

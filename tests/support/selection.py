@@ -28,6 +28,7 @@ OUTSIDE_THE_PACKAGE = {
     r"examples/": "tests/whole/test_docs.py",
     r"tests/transcripts/": TRANSCRIPTS,
     r"\.ci/(readability|dense-code)": "tests/whole/test_readability.py",
+    r"run(\.cmd)?$|running/": "tests/whole/test_run.py",
     r"pyproject\.toml$|run$|\.ci/|tests/conftest\.py$": "tests/whole/test_tooling.py",
 }
 

@@ -15,7 +15,7 @@ import pytest
 from tests.support.paths import ROOT
 
 STEP = re.compile(r"`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-LINKED = ("benchmarks", "building", "examples", "tests/data", "src/spanproof/kernels")
+LINKED = ("benchmarks", "building", "examples", "running", "tests/data", "src/spanproof/kernels")
 END_OF_CHECKS = "    )\n}\n"
 
 

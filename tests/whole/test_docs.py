@@ -223,7 +223,7 @@ def test_examples_read_no_test_data(path: Path) -> None:
 
 def test_every_page_that_the_source_mentions_exists() -> None:
     files = [ROOT / "pyproject.toml", ROOT / "run"]
-    for folder in ("src", "building", "benchmarks", "examples"):
+    for folder in ("src", "building", "running", "benchmarks", "examples"):
         found = (ROOT / folder).rglob("*")
         files += (
             path

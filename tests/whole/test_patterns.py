@@ -18,7 +18,7 @@ from tests.support.paths import ROOT
 from tests.support.selection import list_python_files
 
 pytestmark = pytest.mark.every_case
-FOLDERS = ("src", "tests", "building", "benchmarks", "docs", "examples", ".ci")
+FOLDERS = ("src", "tests", "building", "running", "benchmarks", "docs", "examples", ".ci")
 POSSESSIVE = r"(?:[*+?]|\{+[\w,{}(?:)]*\})\+"  # its bounds may be placeholders
 ONE_CHARACTER = (_constants.LITERAL, _constants.NOT_LITERAL, _constants.ANY, _constants.IN)
 UNKNOWN = "(?:ab)"  # stands for a part that is only known at run time

@@ -10,7 +10,7 @@ from functools import cache
 
 import pytest
 from examples.shop.faults import FAULTS
-from tests.support.paths import ROOT
+from running.demos import USUAL_FAULTS
 from tests.support.shop_runs import (
     CODE,
     FOLDER,
@@ -48,7 +48,7 @@ def test_a_fault_of_requests_is_found_once_and_in_no_other_recording(fault):
 
 def test_the_demo_names_its_three_faults_in_one_screen():
     demo = run("demo")
-    assert f"--faults {','.join(demo.faults)} " in (ROOT / "run").read_text("utf-8")
+    assert ",".join(demo.faults) == USUAL_FAULTS
     assert len(demo.faults) == 3
     for fault in demo.faults:
         assert_named(demo, fault)
