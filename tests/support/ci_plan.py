@@ -87,7 +87,7 @@ _SECRETS = "credential|secret|password"
 _MASKING = r"calls/|.*/test_(masks|urls|regression_tests|repeats)\.py"
 """Paths in tests/ that test masking, or the patterns that it needs, under another name."""
 
-_PACKAGING = r"building/|pyproject\.toml|run$|\.ci/(run|wheel|requirements)"
+_PACKAGING = r"building/|pyproject\.toml|run(\.cmd)?$|running/|\.ci/(run|wheel|requirements)"
 STAGES = {
     "workflows": r"\.github/|action|\.ci/run",
     "site": r"docs/|[A-Z]+\.md$|tests/whole/test_site|\.ci/requirements",
