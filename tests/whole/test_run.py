@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -46,7 +47,7 @@ class Checkout:
         """`cases` are branches of sh's `case`, which say what the tools do."""
         for name in ("python", "pip", "uv", "spanproof", "ruff", "mypy", "lint-imports"):
             path = self.folder / ".venv/bin" / name
-            path.write_text(STUB.format(python=sys.executable, cases=cases))
+            path.write_text(STUB.format(python=shlex.quote(sys.executable), cases=cases))
             path.chmod(0o755)
 
     def start(self, *arguments, python=sys.executable, **variables):
