@@ -13,7 +13,7 @@ import pytest
 from tests.support.server import PATIENCE_S, SERVE, clean_environment, running_server
 
 from spanproof import cli
-from spanproof.serve.command import exempt_from_proxy, point_exporters, run_command
+from spanproof.serve.command import exempt_from_proxy, is_insistent, point_exporters, run_command
 
 RECORDED = Path(__file__).parents[2] / "examples/shop/recorded"
 EXPORTING = """
@@ -250,3 +250,10 @@ def test_a_signal_while_the_command_starts_reaches_it(number, monkeypatch):
     monkeypatch.setattr(subprocess, "Popen", start_and_signal)
     assert run_command(["sleep", str(PATIENCE_S)], clean_environment()) == 128 + number
     assert signal.getsignal(number) == handler
+
+
+@pytest.mark.parametrize(
+    ("presses", "kills"), [([0, 1], False), ([0, 1, 2], False), ([0, 5, 6, 6.5], True)]
+)
+def test_reloads_by_ctrl_c_do_not_add_up_to_a_kill(presses, kills):
+    assert is_insistent(presses, 1.5) == kills

@@ -20,10 +20,14 @@ def ignore_keyboard() -> None:
 
 def start_child(command: Sequence[str], *, is_urgent: bool = False) -> subprocess.Popen[bytes]:
     """A new interpreter, which inherits neither the store's lock nor the server's sockets."""
+    flags = 0
+    if sys.platform == "win32":  # in a group of its own, Ctrl-C misses it even while it starts
+        flags = subprocess.CREATE_NEW_PROCESS_GROUP
+        flags |= 0 if is_urgent else subprocess.BELOW_NORMAL_PRIORITY_CLASS
     return subprocess.Popen(  # noqa: S603 - a fixed command
         command,
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         env=os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, sys.path))},
-        creationflags=getattr(subprocess, "BELOW_NORMAL_PRIORITY_CLASS", 0) * (not is_urgent),
+        creationflags=flags,
     )

@@ -5,12 +5,14 @@ https://opentelemetry.io/docs/specs/otel/protocol/exporter/#configuration-option
 
 from __future__ import annotations
 
+import math
 import os
 import re
 import signal
 import subprocess
 import sys
 import threading
+import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
@@ -30,6 +32,9 @@ _RELAYED: Final = ("SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2")
 # In this time, a command ends by itself if SIGINT went to the whole group. Gunicorn first waits
 # 2 s for an open connection. Source: Gunicorn 27, `util.close_graceful`.
 _GROUP_S: Final = 4
+# On Windows, uvicorn reloads by sending Ctrl-C to the whole console. So only quick presses add up
+# there. Source: uvicorn, `BaseReload.restart`.
+_PRESSES_S: Final = 1.5 if sys.platform == "win32" else math.inf
 
 
 def point_exporters(
@@ -73,12 +78,18 @@ def start_process(words: Sequence[str], environment: Mapping[str, str]) -> Proce
     return subprocess.Popen(words, env=environment)  # noqa: S603 - the user's own command
 
 
+def is_insistent(presses: Sequence[float], within_s: float) -> bool:
+    """Whether the last three presses of Ctrl-C, at these times, ask to kill the command."""
+    return len(presses) >= 3 and presses[-1] - presses[-3] <= within_s
+
+
 class _Relay:
     """Handles the signals that arrive while the command runs."""
 
     def __init__(self, process: Process, *, relays_interrupts: bool) -> None:
         self._process, self._relays_interrupts = process, relays_interrupts
         self.received: list[int] = []
+        self._presses: list[float] = []  # when Ctrl-C came
         self.has_ended = threading.Event()
 
     def handle(self, number: int, _frame: object) -> None:
@@ -86,10 +97,13 @@ class _Relay:
         self.received.append(number)
         if number != signal.SIGINT:
             self._process.send_signal(number)
-        elif self.received.count(signal.SIGINT) >= 3:
+            return
+        self._presses.append(time.monotonic())
+        if is_insistent(self._presses, _PRESSES_S):
             self._process.kill()
         elif sys.platform == "win32":
-            threading.Thread(target=self._advise_later, daemon=True).start()
+            if not self._relays_interrupts and len(self._presses) == 1:
+                threading.Thread(target=self._advise_later, daemon=True).start()
         elif self._relays_interrupts and not _is_in_foreground():
             threading.Thread(target=self._interrupt_later, daemon=True).start()
 
@@ -101,9 +115,9 @@ class _Relay:
 
     def _advise_later(self) -> None:
         """On Windows, Ctrl-C does not interrupt a Python program that waits for a lock."""
-        if not self.has_ended.wait(_GROUP_S) and self.received == [signal.SIGINT]:
+        if not self.has_ended.wait(_GROUP_S):
             with suppress(OSError):
-                os.write(2, b"spanproof: to end the program, press Ctrl-C twice more\n")
+                os.write(2, b"spanproof: to end the program, press Ctrl-C three times quickly\n")
 
 
 def run_command(
