@@ -1,2 +1,2 @@
-@setlocal & set "launcher=python" & call python -c "" >nul 2>&1 || set "launcher=py -3"
+@setlocal & set "launcher=python" & call python -c "" >nul 2>&1 & if errorlevel 1 set "launcher=py -3"
 @%launcher% "%~dp0run" %*
