@@ -18,6 +18,7 @@ from spanproof.findings.replays import Record
 from spanproof.probe.races.serving.messages import DevChannel
 from spanproof.serve.dev.races import coordinating
 from spanproof.serve.dev.races.coordinating import Coordinator
+from spanproof.serve.dev.races.storing import Obstacles
 
 PROOF = make_proof(("POST /pay", "POST /pay"))
 CLEAN, END = "remove the copies", "end"
@@ -61,8 +62,9 @@ class Dev:
         }.items():
             monkeypatch.setattr(coordinating, name, fake)
         self._n_waits = 0
+        self.obstacles = Obstacles(self._store, "default", self.warnings.append, lambda: False)
         self.coordinator = Coordinator(
-            folder, self._store, int, self.warnings.append, self.shown.append
+            folder, self._store, int, self.warnings.append, self.shown.append, self.obstacles
         )
 
     def connect(self):

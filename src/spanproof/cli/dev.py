@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import os
-import platform
 import signal
 import sys
 import time
@@ -78,13 +77,9 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.errors import UsageError
     from spanproof.serve.dev.ownership import prepare_owner
 
     command_runs.require_server("dev")
-    if args.races and platform.system() != "Linux":
-        hint = "run it on Linux, for example in a container"
-        raise UsageError("--races needs Linux, since only that can confine a replay", hint)
     with ExitStack() as until_end:
         command = until_end.enter_context(prepare_owner())
         return command_runs.run_and_check(args, partial(_receive, args, command, until_end))
@@ -101,6 +96,10 @@ def _receive(
 
     if isinstance(command, Supervised):
         command.remove_at_end(temporary)  # before the slow imports
+
+    from spanproof.cli.dev_races import Racing
+
+    racing = Racing() if args.races else None  # it forks, so before any library starts a thread
 
     from spanproof.cli.dev_console import Console
     from spanproof.cli.dev_installing import provide_java, provide_packages
@@ -150,16 +149,10 @@ def _receive(
         is_silent = partial(_is_silent, server)
         if not java:  # which lacks nothing, though a build tool listens long before the application
             receiving.enter_context(silence.hint_at_setup(program, is_silent, console.say))
-        if args.races:
-            from spanproof.cli.dev_races import ProgressLines
-            from spanproof.serve.dev.races.coordinating import Coordinator
-
-            lines = ProgressLines(write, lists_requests=lists_requests)
-            helpers = server.receive, spool.find_last_edit, warn, lines.show
-            # The forks remove their copies while the report is made.
-            races = until_end.enter_context(Coordinator(temporary / "races", *helpers))
-            receiving.callback(races.stop)
-            probed["SPANPROOF_RACES"] = races.address
+        if racing:
+            helpers = temporary / "races", server.receive, spool, console, is_silent
+            probed |= racing.start(*helpers, until_end, lists_requests=lists_requests)
+            receiving.callback(racing.stop)
         until_end.enter_context(protect_report())  # it takes over when the command has ended
         words = adapt_command(args.command, java)
         status = run_command(
@@ -168,11 +161,11 @@ def _receive(
         if command.n_left_behind:
             n_processes = plural(command.n_left_behind, "process")
             console.say(f"ended {n_processes} that the command had left running\n")
-        if args.races:
-            lines.wait(races)
+        if racing:
+            racing.wait()
         receiving.close()
-        if args.races and not is_silent():
-            races.store_totals(Path.cwd().name, is_node=spool.languages == {"Node"})
+        if racing and not is_silent():
+            racing.store_totals(is_node=spool.languages == {"Node"})
         # The version of an SDK's last requests is not known until they are checked.
         n_versions = max(len(terminal.versions | {*spool.versions}), _has_sdk(server, spool))
         is_followed = _knows_more(args, n_versions, directory) and _catch_up(server, warn)

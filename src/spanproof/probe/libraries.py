@@ -135,6 +135,7 @@ _RACE_HOOKS = {  # these do not wait, or they could meet a module in the middle 
     "aiohttp.client": "race_calls.watch_aiohttp",
     "celery.app.base": "race_jobs.watch_celery",
     "django.core.cache.backends.locmem": "races.watch_local_cache",
+    "django.db.backends.sqlite3.base": "races.watch_django_sqlite",
     "django.test.client": "races.watch_test_client",
     "dramatiq.actor": "race_jobs.watch_actors",
     "dramatiq.brokers.rabbitmq": "race_jobs.watch_brokers",
@@ -148,6 +149,7 @@ _RACE_HOOKS = {  # these do not wait, or they could meet a module in the middle 
     "httpx2": "race_calls.watch_httpx",
     "kombu.messaging": "race_jobs.watch_kombu",
     "rq.queue": "race_jobs.watch_rq",
+    "sqlalchemy.dialects.sqlite.base": "races.watch_sqlalchemy_sqlite",
     "urllib3.connection": "race_calls.watch_urllib3",
 }
 UNHOOKED = {  # a module: its `db.system.name`, or "sql"
@@ -197,6 +199,10 @@ def start() -> None:
     if Interpreter.is_main:
         spool.races = os.environ.get("SPANPROOF_RACES", "")
         spool.notify("started", "Python")
+    if spool.races:
+        from .races.starting import can_confine
+
+        spool.races = spool.races if can_confine() else ""
     Interpreter.watch_audit_hooks()
     ImportWatcher(("_interpreters", "_xxsubinterpreters"), _watch_interpreters).start()
     install_hooks()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import inspect
-import sys
 from collections.abc import Callable
 
 from spanproof.diagnosis.races.text import describe_race, shorten_path
@@ -11,6 +10,7 @@ from spanproof.errors import SpanproofError
 from spanproof.findings.printable import printable
 from spanproof.probe.races import mocks  # noqa: F401 - it must load before the test's mocks
 from spanproof.probe.races.model import NotReplayedError
+from spanproof.probe.races.obstacles import check_platform
 
 __unittest = __tracebackhide__ = True  # a failure's traceback ends in the test
 
@@ -42,11 +42,8 @@ def assert_no_race(first: Callable[[], object], second: Callable[[], object] | N
                 f"assert_no_race needs functions, but got an object of {type(function).__name__}; "
                 "write `lambda: client.post(…)` instead of `client.post(…)`"
             )
-    if not sys.platform.startswith("linux"):
-        raise ReplayError(
-            "not replayed: only Linux can confine a replay\n"
-            "  help: run this test on Linux, for example in a container"
-        )
+    if obstacle := check_platform():
+        raise ReplayError(_explain(obstacle))
     from spanproof.probe.races.replaying import replay
 
     try:

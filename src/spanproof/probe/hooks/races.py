@@ -10,13 +10,34 @@ from typing import Any
 from ..guard import Call, Steps, around
 from ..objects import peek, read_text
 from ..races import mocks  # noqa: F401 - it remembers what a test may replace
+from ..races.obstacles import check_sqlite
 from ..races.serving import watching
 from ..races.serving.messages import DJANGO_ASGI, DJANGO_WSGI
+from ..races.starting import tell_dev
 from ..spans import Links
 
 
 def watch_statements(_module: Any) -> None:
     Links.before_statement, Links.before_commands = watching.note_statement, watching.note_commands
+
+
+def watch_django_sqlite(module: Any) -> None:
+    _watch_sqlite(module.DatabaseWrapper)
+
+
+def watch_sqlalchemy_sqlite(module: Any) -> None:
+    _watch_sqlite(module.SQLiteDialect)
+
+
+def _watch_sqlite(backend: type) -> None:
+    """An application makes one as it starts. Alembic, for one, only imports the class."""
+    if obstacles := [*filter(None, [check_sqlite()])]:
+
+        @around(backend, "__init__")
+        def begin(_call: Call) -> Steps:
+            while obstacles:
+                tell_dev(obstacles.pop())
+            yield
 
 
 def watch_local_cache(module: Any) -> None:

@@ -29,6 +29,7 @@ from .model import (
     Step,
     Store,
 )
+from .obstacles import describe_hidden_memory, describe_killed
 from .processes import Channel, Mailbox, fork, kill, read_file, wait_for_input
 from .sandbox.supervising import ForbiddenError, Guard, HeldCall
 from .sandbox.system_calls import call_kernel
@@ -175,10 +176,7 @@ class Handle:
         try:
             self._guard = Guard(listener, self.process, self._setting.folder)
         except PermissionError:
-            raise NotReplayedError(
-                "this system does not let a process read its child's memory, as the sandbox must",
-                "set kernel.yama.ptrace_scope to 1",
-            ) from None
+            raise describe_hidden_memory() from None
 
     def _decide(self) -> None:
         assert self._guard
@@ -200,6 +198,8 @@ class Handle:
             kind, *values = self._channel.receive()
         except EOFError:
             status = self.stop()
+            if status == -signal.SIGSYS and not self._guard:
+                raise describe_killed() from None
             cause = signal.strsignal(-status) if status < 0 else f"exit status {status}"
             raise NotReplayedError(f"the process of {self.name} ended ({cause})") from None
         self.read_notes()  # which came before

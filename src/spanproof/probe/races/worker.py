@@ -45,6 +45,7 @@ from .processes import Channel, Mailbox, read_file
 from .sandbox.confining import confine
 from .sandbox.inheritance import replace_descriptors
 from .sandbox.system_calls import end_with_parent
+from .sandbox.trial import explain
 from .warming import Loaded, connect_early
 
 STACK_SIGNAL: Final = signal.SIGUSR2  # the thread that gets it writes its stack, and all end
@@ -189,10 +190,7 @@ def _enter_sandbox(gate: Gate, channel: Channel, setting: Setting) -> None:
         listener = confine(setting.folder, channel.descriptor)
     except OSError as error:
         send()
-        raise NotReplayedError(
-            f"this system cannot confine a replay ({error.strerror})",
-            "use Linux 5.7 or later, where seccomp's user notifications are allowed",
-        ) from None
+        raise explain(error) from None
     send([(_socket.SOL_SOCKET, _socket.SCM_RIGHTS, struct.pack("i", listener))])
     os.close(listener)
 

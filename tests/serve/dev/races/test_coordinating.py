@@ -221,7 +221,8 @@ def test_no_fork_is_added_once_half_of_the_free_memory_is_gone(dev, free_bytes, 
 def test_a_system_that_does_not_tell_its_memory_has_room(dev, tmp_path):
     dev.close()
     dev.free_bytes = None
-    dev.coordinator = Coordinator(tmp_path / "again", dev._store, int, dev.warnings.append, id)
+    helpers = dev._store, int, dev.warnings.append, id, dev.obstacles
+    dev.coordinator = Coordinator(tmp_path / "again", *helpers)
     dev.send(PAY), dev.send(RENAME)
     assert dev.coordinator.read_progress().n_left == 2
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from spanproof.cli.dev_races import is_line_due
+from spanproof.cli.dev_progress import is_line_due
 from spanproof.serve.dev.races.coordinating import Progress
 
 pytestmark = pytest.mark.every_case

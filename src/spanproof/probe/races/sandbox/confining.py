@@ -13,6 +13,7 @@ from typing import Final
 
 from .system_calls import ARCHITECTURES, CALLS, FIRST_UNKNOWN, MACHINE, call_kernel
 
+HAS_KNOWN_PROCESSOR: Final = MACHINE in ARCHITECTURES and struct.calcsize("P") == 8
 _PR_SET_DUMPABLE, _PR_SET_NO_NEW_PRIVS = 4, 38
 _SET_MODE_FILTER: Final = 1
 _FILTER_FLAGS: Final = 1 | 8 | 16  # TSYNC, NEW_LISTENER and TSYNC_ESRCH: all threads, one listener
@@ -31,8 +32,8 @@ _WRITE_FILE, _CHANGE_FILES = 0x2, 0x3FF2  # Landlock's rights, as of its version
 
 def confine(folder: str, channel: int) -> int:
     """Return the descriptor on which held calls are reported. It can be sent over `channel`."""
-    if MACHINE not in ARCHITECTURES or struct.calcsize("P") != 8:
-        raise OSError(errno.ENOSYS, "it needs a 64-bit Python on x86-64 or ARM")
+    if not HAS_KNOWN_PROCESSOR:
+        raise OSError(errno.ENOSYS, "the numbers of its system calls are not known")
     call_kernel("prctl", _PR_SET_DUMPABLE, 1)  # the supervisor reads paths from our memory
     call_kernel("prctl", _PR_SET_NO_NEW_PRIVS, 1)
     restrict_files(folder)

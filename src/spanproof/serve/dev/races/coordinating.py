@@ -18,9 +18,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple, Self
 
-import msgspec
-
-from spanproof.findings.replays import RECORD, SPAN, Record, encode_record
+from spanproof.findings.replays import Record
+from spanproof.probe.races.model import NotReplayedError
+from spanproof.probe.races.obstacles import KINDS, OF_SQLITE
 from spanproof.probe.races.reasons import NOT_RECORDED
 from spanproof.probe.races.serving.messages import DevChannel, Job, Result, Visit
 from spanproof.probe.races.worker import describe_own_failure
@@ -35,9 +35,9 @@ from spanproof.serve.dev.races.explaining import (
 from spanproof.serve.dev.races.following import Follower
 from spanproof.serve.dev.races.planning import Planner
 from spanproof.serve.dev.races.skipping import Skips
+from spanproof.serve.dev.races.storing import Obstacles, Store, store_record
 from spanproof.serve.dev.races.tasks import Candidate, Purpose, Task
 from spanproof.serve.dev.races.tokens import RecentCalls
-from spanproof.vocabulary.otlp import SpanKind
 
 _JOBS_MAX: Final = 4  # at once; each has a database, and connections to it
 _QUIET_S: Final = 2  # the user counts as busy for so long after a request
@@ -73,10 +73,11 @@ class Coordinator:
     def __init__(
         self,
         folder: Path,
-        store: Callable[[str, bytes], object],
+        store: Store,
         find_version: Callable[[str], int],
         warn: Callable[[str], None],
         show: Callable[[Progress], None],
+        obstacles: Obstacles,
     ) -> None:
         folder.mkdir(mode=0o700)
         self.address = str(folder / "socket")
@@ -100,7 +101,7 @@ class Coordinator:
         self._progress, self._service, self._quiet_at = Progress(), "", 0.0
         self._starts: dict[Task, float] = {}  # of those that run
         self._durations: deque[float] = deque(maxlen=_TIMED_MAX)
-        self._skips = Skips(self._save, warn)
+        self._skips, self._obstacles = Skips(self._save, warn), obstacles
         self._is_last, self._is_skipped = threading.Event(), threading.Event()
         self._thread = threading.Thread(target=self._run, name="races", daemon=True)
 
@@ -146,7 +147,7 @@ class Coordinator:
         self._service = self._service or service
         self._skips.add_jobs_of_jobs()
         progress = self._progress
-        if not (progress.n_requests or self._skips):
+        if not (progress.n_requests or self._skips or self._obstacles.add_announced()):
             self._save(Record(skipped=_ONLY_PYTHON if is_node else _NOTHING_RACED))
         self._save(Record(tried=(progress.n_requests, progress.n_pairs, progress.n_schedules)))
 
@@ -195,6 +196,9 @@ class Coordinator:
             return
         if isinstance(message, Visit):
             self._early[channel] = message
+        elif isinstance(message, NotReplayedError):  # the application is starting
+            is_certain = message.kind != OF_SQLITE
+            (self._obstacles.add if is_certain else self._obstacles.announce)(message)
         elif task := self._find_running(self._forks[channel]):
             self._finish(task, self._calls.hide_tokens(message, (task.host.visit, *task.visits)))
 
@@ -273,7 +277,9 @@ class Coordinator:
                 self._save(record, task.host.visit)
         except Exception:  # noqa: BLE001 - it costs only this pair
             self._skips.add_task(task, explain_error(describe_own_failure()))
-        if _is_worth_naming(task, result):
+        if result.error and result.error.kind in KINDS:  # it is the same for every request
+            self._obstacles.add(result.error)
+        elif _is_worth_naming(task, result):
             requests = tuple(visit.request for visit in task.visits)
             self._skips.add_task(task, explain_result(result, requests))
         self._show(self.read_progress())
@@ -308,24 +314,9 @@ class Coordinator:
             channel.close()
 
     def _save(self, record: Record, visit: Visit | None = None) -> None:
-        """Store a record as a span."""
-        text = encode_record(record)
         # By the time of the request, the record's lines are found after an edit.
-        moment = str(visit.start_ns if visit else time.time_ns())
-        span = {
-            "traceId": os.urandom(16).hex(),
-            "spanId": os.urandom(8).hex(),
-            "name": SPAN,
-            "kind": SpanKind.INTERNAL,
-            "startTimeUnixNano": moment,
-            "endTimeUnixNano": moment,
-            "attributes": [{"key": RECORD, "value": {"stringValue": text}}],
-        }
-        name = {"stringValue": visit.service if visit else self._service}
-        resource = {"attributes": [{"key": "service.name", "value": name}]}
-        scope = {"scope": {"name": "spanproof.races"}, "spans": [span]}
-        body = {"resourceSpans": [{"resource": resource, "scopeSpans": [scope]}]}
-        self._store("traces", msgspec.json.encode(body))
+        moment_ns = visit.start_ns if visit else time.time_ns()
+        store_record(self._store, record, visit.service if visit else self._service, moment_ns)
 
 
 def _is_worth_naming(task: Task, result: Result) -> bool:
