@@ -12,8 +12,6 @@ from pathlib import Path
 import pytest
 from tests.support.paths import ROOT
 
-from spanproof.probe.races.copies.base import check_local
-from spanproof.probe.races.model import NotReplayedError
 from spanproof.probe.races.sandbox import system_calls, waiting
 from spanproof.probe.races.sandbox.system_calls import list_calls
 
@@ -81,10 +79,3 @@ def test_the_numbers_of_system_calls_are_the_kernels(machine, header, table):
     numbers.setdefault("fchmodat2", "452")  # since Linux 6.6
     ours = {name: str(call.number) for name, call in list_calls(machine, table).items()}
     assert ours == {name: numbers[name] for name in list_calls("x86_64", table) if name in numbers}
-
-
-def test_a_server_on_another_machine_is_refused_without_contact():
-    for host in ("", "/run/postgresql", "localhost", "127.0.0.2", "::1"):
-        check_local("PostgreSQL", host)
-    with pytest.raises(NotReplayedError, match="on another machine"):
-        check_local("PostgreSQL", "203.0.113.7")  # RFC 5737; only a local bind is tried

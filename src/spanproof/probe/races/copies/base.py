@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import _socket
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
@@ -108,23 +107,3 @@ def check_size(name: str, n_rows: int = 0, n_bytes: int = 0) -> None:
             test_hint="use a test database with only the rows that the requests need",
             kind=TOO_LARGE,
         )
-
-
-def check_local(system: str, host: str) -> None:
-    """Refuse a host unless its addresses are this machine's. It does not contact that host."""
-    if not host or host.startswith(("/", "@")):
-        return
-    try:
-        found = _socket.getaddrinfo(host, 0, 0, _socket.SOCK_STREAM)
-        for family, kind, _, _, address in found:
-            if address[0] != "::1":  # localhost has it even where IPv6 is off
-                socket = _socket.socket(family, kind)
-                try:
-                    socket.bind(address)
-                finally:
-                    socket.close()
-    except OSError:
-        raise NotReplayedError(
-            f"{system} at {host} is on another machine",
-            "use a server on this machine; for one in a container, publish its port on localhost",
-        ) from None

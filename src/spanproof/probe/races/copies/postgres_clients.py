@@ -9,14 +9,14 @@ import os
 from collections.abc import Coroutine
 from importlib import import_module
 from typing import Any, Final
-from urllib.parse import urlsplit
 
 from ..model import POSTGRESQL, NotReplayedError
 from ..processes import wait_for_input
 from ..sandbox.supervising import Address
-from .base import check_local
+from .hosts import check_host, list_contacted, list_hosts
 
 DISK_FULL, LOCKED = "53100", "55P03"  # Source: PostgreSQL, "Error Codes"
+TLS_KEYS: Final = ("sslmode", "sslcert", "sslkey", "sslrootcert")  # of libpq
 _STATE_FIELD: Final = ord("C")  # libpq's PG_DIAG_SQLSTATE
 _LOGIN_SECONDS_MAX: Final = 60
 _PREPARED_MAX: Final = 200
@@ -177,14 +177,12 @@ class Asyncpg(Client):
 
 
 def connect(driver: str, parameters: dict[str, Any], label: str, database: str = "") -> Client:
-    """Connect as the application does, but to this database, and only on this machine.
+    """Connect as the application does, but to this database, and only to a host that is allowed.
 
     It leaves nothing in the session, which a pooler may give to the application next.
     """
-    named = parameters.get("hostaddr") or parameters.get("host")
-    named = named or urlsplit(parameters.get("dsn") or "").hostname or os.environ.get("PGHOST", "")
-    for host in named.split(",") if isinstance(named, str) else named:
-        check_local(POSTGRESQL, host)
+    for host in list_hosts(parameters) if driver == "asyncpg" else list_contacted(parameters):
+        check_host(POSTGRESQL, host)
     module, parameters = import_module(driver), amend(driver, parameters, label, database)
     client: Client
     try:
@@ -201,7 +199,7 @@ def connect(driver: str, parameters: dict[str, Any], label: str, database: str =
     except Exception as error:  # noqa: BLE001 - each driver has its own classes
         raise ServerError(error) from None
     if not isinstance(address := client.find_address(), str):
-        check_local(POSTGRESQL, address[0])  # a service file can name the host too
+        check_host(POSTGRESQL, address[0])  # a service file can name the host too
     return client
 
 
@@ -216,6 +214,20 @@ def amend(driver: str, parameters: dict[str, Any], label: str, database: str) ->
         amended.pop("database", None)
         amended[key] = database
     return amended
+
+
+def aim(driver: str, parameters: dict[str, Any], address: Address) -> dict[str, Any]:
+    """Return the parameters with only this address, so that no name has to be looked up.
+
+    libpq keeps the name, by which it finds a password in `.pgpass` and verifies a certificate.
+    """
+    host, port = split_address(address)
+    if driver == "asyncpg":
+        return {**parameters, "host": host, "port": port}
+    if isinstance(address, str):
+        return {**parameters, "host": host, "hostaddr": "", "port": port}
+    name, *others = list_hosts(parameters)
+    return {**parameters, "host": host if others else name or host, "hostaddr": host, "port": port}
 
 
 def split_address(address: Address) -> tuple[str, int]:

@@ -18,7 +18,7 @@ from typing import Any, Final, NamedTuple
 from ...system import make_id
 from ..model import POSTGRESQL, NotReplayedError, Store
 from .base import Login
-from .postgres_clients import Client, ServerError, connect, quote, split_address
+from .postgres_clients import TLS_KEYS, Client, ServerError, aim, connect, quote
 from .postgres_locks import lock_tables, repeat_while_locked
 from .postgres_schema import RELATIONS, SCHEMAS, DumpError, dump_schema, leave_out_keys
 from .postgres_snapshot import SETTINGS, Snapshot, begin_reading
@@ -288,10 +288,15 @@ class Original:
 
     def _dump_schema(self, snapshot: Snapshot) -> list[str]:
         """`pg_dump` waits for one lock after the other, which is safe while we hold them all."""
-        host, port = split_address(self.address)
+        aimed = aim("libpq", self._parameters, self.address)
         password = self._parameters.get("password") or os.environ.get("PGPASSWORD", "")
-        environment = {"PGHOST": host, "PGPORT": str(port), "PGDATABASE": self.name}
-        environment |= {"PGUSER": self.facts["user"], "PGPASSWORD": password}
+        keys = aimed.keys() & {"host", "hostaddr", "port", *TLS_KEYS}
+        environment = {f"PG{key.upper()}": str(aimed[key]) for key in keys}
+        environment |= {
+            "PGDATABASE": self.name,
+            "PGUSER": self.facts["user"],
+            "PGPASSWORD": password,
+        }
 
         def dump(client: Client) -> list[str]:
             client.execute("BEGIN")

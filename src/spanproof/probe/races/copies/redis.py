@@ -18,7 +18,8 @@ from ..model import CACHE, Change, NotReplayedError, Store, Value
 from ..processes import read_seconds
 from ..reasons import TOO_LARGE
 from ..stopwatch import Stopwatch
-from .base import BYTES_MAX, Copy, Route, check_local
+from .base import BYTES_MAX, Copy, Route
+from .hosts import check_host
 
 KEYS_MAX: Final = 10_000
 _START_SECONDS_MAX: Final = 10  # of the server's own time
@@ -42,7 +43,7 @@ Keys = list[tuple[bytes, int, bytes]]  # each with the milliseconds that it has 
 def read_keys(store: Store) -> Keys:
     """Its driver is redis or valkey, and its parameters are those of their client."""
     library = import_module(store.driver)
-    check_local("Redis", store.parameters.get("host", ""))
+    check_host("Redis", store.parameters.get("host", ""))
     try:
         with library.Redis(**store.parameters, socket_timeout=60) as client:
             return _dump(client)

@@ -5,14 +5,16 @@ from __future__ import annotations
 import os
 import pickle
 import sqlite3
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import closing, suppress
 from functools import partial
 from typing import Any
 from urllib.parse import unquote, urlsplit
 
 from ..model import POSTGRESQL, SQLITE, NotReplayedError, Store
+from ..obstacles import check_sqlite
 from ..processes import read_file, write_file
+from .hosts import list_contacted, list_hosts, name_machine
 from .migrating import migrate_postgres, migrate_sqlite
 from .postgres_clients import ServerError
 from .postgres_server import Original
@@ -24,11 +26,26 @@ Identity = tuple[object, ...]
 Ask = Callable[..., Any]  # as `read_uncommitted`, without the heap
 
 
-def identify_store(store: Store) -> Identity:
-    """The same for most ways to address it. It needs no connection."""
-    given = store.parameters
+def identify_store(store: Store, known: Iterable[Identity] = ()) -> Identity:
+    """The same for most ways to address it. It needs no connection.
+
+    Its settings may list several machines, or leave that to a service file. Then it is taken for
+    one of those `known` that fits.
+    """
     if store.system == SQLITE:
-        return SQLITE, given
+        return SQLITE, store.parameters
+    given, place = store.parameters, _identify_on_machine(store)
+    hosts, is_open = [given.get("host", "")], False
+    if store.system == POSTGRESQL:
+        hosts = [*filter(None, list_hosts(given))] or list_contacted(given)
+        is_open = "service" in given or "PGSERVICE" in os.environ
+    machines = [*map(name_machine, hosts)]
+    fitting = (one for one in known if one[:-1] == place and (is_open or one[-1] in machines))
+    return next(fitting, (*place, machines[0]))
+
+
+def _identify_on_machine(store: Store) -> Identity:
+    given = store.parameters
     if store.system != POSTGRESQL:
         return store.system, given.get("unix_socket_path"), given.get("port"), given["db"]
     url = urlsplit(given.get("dsn") or "")
@@ -51,7 +68,8 @@ class Snapshots:
 
     def begin(self, store: Store, ask_program: Ask, *, has_uncommitted: bool = False) -> None:
         """Afterwards the program may write to it. It may change its schema only after `finish`."""
-        if (identity := identify_store(store)) not in {*self._contents, *self._unread}:
+        known = [*self._contents, *self._unread]
+        if (identity := identify_store(store, known)) not in known:
             begin = partial(_begin, store, ask_program, self.shelf, has_uncommitted=has_uncommitted)
             read = _attempt(begin)
             self._unread[identity] = read if callable(read) else lambda: read
@@ -65,7 +83,7 @@ class Snapshots:
         """Return its content. One that the program had not used is read as it is now."""
         self.begin(store, ask_nobody)
         self.finish()
-        if isinstance(content := self._contents[identify_store(store)], Exception):
+        if isinstance(content := self._contents[identify_store(store, self._contents)], Exception):
             raise content
         return content
 
@@ -133,8 +151,8 @@ def _begin(store: Store, ask_program: Ask, shelf: Shelf | None, *, has_uncommitt
 
 
 def _read_sqlite(identity: str, ask_program: Ask, *, has_uncommitted: bool) -> bytes:
-    if not hasattr(sqlite3.Connection, "serialize"):
-        raise NotReplayedError("this Python cannot copy SQLite", "use Python 3.11 or later")
+    if obstacle := check_sqlite():
+        raise obstacle
     is_file = identity.startswith("/")
     image: bytes | None = None
     if has_uncommitted or not is_file:

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import os
-import sqlite3
 from collections.abc import Callable, Sequence
 from importlib import import_module
 from typing import Any, Final
 
 from ..copies.base import Route
 from ..copies.postgres import label_session
-from ..copies.postgres_clients import ServerError, amend, split_address
+from ..copies.postgres_clients import TLS_KEYS, ServerError, aim, amend
 from ..copies.uncommitted import identify_sqlite
 from ..gate import Gate
 from ..model import POSTGRESQL, SQLITE, OwnRoleNeededError
+from ..obstacles import check_sqlite
 
 _PARSERS: Final = {
     "psycopg": ("psycopg.conninfo", "conninfo_to_dict"),
@@ -21,7 +21,7 @@ _PARSERS: Final = {
 }
 _FOR_LOGIN: Final = (  # the other parameters shape a connection, and the supervisor needs none
     *("host", "hostaddr", "port", "dbname", "database", "dsn", "service"),
-    *("user", "password", "passfile", "ssl", "sslmode", "sslcert", "sslkey", "sslrootcert"),
+    *("user", "password", "passfile", "ssl", *TLS_KEYS),
 )
 
 
@@ -35,8 +35,8 @@ def connect_to_copy(
 ) -> tuple[Route, Any]:
     """`connect` takes the driver's arguments. `owner` is as for `identify_sqlite`."""
     if driver in ("sqlite3", "pysqlite", "aiosqlite"):
-        if not hasattr(sqlite3.Connection, "serialize"):
-            gate.refuse("uses SQLite, which this Python cannot copy", "use SQLite 3.36 or later")
+        if obstacle := check_sqlite():
+            gate.end(obstacle)
         identity = identify_sqlite(args[0] if args else kwargs["database"], owner)
         with gate.connect(SQLITE, "", identity) as route:
             if args:
@@ -52,8 +52,7 @@ def connect_to_copy(
     with gate.connect(POSTGRESQL, driver, login) as route:
         assert route.address
         parameters = amend(driver, parameters, label_session(os.getpid()), route.name)
-        host, parameters["port"] = split_address(route.address)
-        parameters["host"] = host  # a name would have to be looked up
+        parameters = aim(driver, parameters, route.address)
         if driver != "asyncpg":
             parameters["gssencmode"] = "disable"  # it would ask Kerberos for a ticket
         if not route.login:

@@ -10,6 +10,7 @@ from typing import Any
 from ...connections import Database, find_driver_connection
 from ...objects import get_class_name, get_module_name, peek, peek_first, peek_item, read_text
 from ...origins import ORM
+from ..copies.postgres_clients import TLS_KEYS
 from ..copies.uncommitted import identify_sqlite
 from ..model import CACHE, POSTGRESQL, SQLITE, Store
 
@@ -42,9 +43,18 @@ def describe_database(database: Database, holders: list[Any]) -> Store | None:
                 "port": database.get("server.port"),
                 "database" if driver == "asyncpg" else "dbname": name,
                 **{key: read_text(getattr(login, key)) for key in ("user", "password")},
+                **_read_tls(driver, login),
             }
             return Store(POSTGRESQL, driver, {k: v for k, v in parameters.items() if v})
     return None
+
+
+def _read_tls(driver: str, login: Any) -> dict[str, str]:
+    """On the way to another machine, the password must be as safe as the application's is."""
+    given = login.dsn_parameters if driver == "psycopg2" else {}
+    if driver == "psycopg":
+        given = {read_text(option.keyword): read_text(option.val) for option in login.info}
+    return {key: given.get(key, "") for key in TLS_KEYS}
 
 
 def describe_redis(client: object) -> Store | None:
