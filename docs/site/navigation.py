@@ -28,6 +28,7 @@ GROUPS: Final = {
         "docs/fixes": "Fix an N+1 query",
         "docs/growth": "Indexes and connections",
         "docs/find-races": "Find races",
+        "docs/races-in-a-container": "Races in a container",
         "docs/payments-and-jobs": "Payments, jobs and caches",
         "docs/page": "The page",
         "docs/mcp": "Coding assistants",
