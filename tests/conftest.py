@@ -15,6 +15,7 @@ from tests.support.kernel_calls import EveryKernel
 from tests.support.transcript import Rewriting
 
 _KEY = pytest.StashKey[Rewriting]()
+collect_ignore = ["platforms"]  # for an installed wheel, on other systems
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -89,7 +89,7 @@ _MASKING = r"calls/|.*/test_(masks|urls|regression_tests|repeats)\.py"
 
 _PACKAGING = r"building/|pyproject\.toml|run(\.cmd)?$|running/|\.ci/(run|wheel|requirements)"
 STAGES = {
-    "workflows": r"\.github/|action|\.ci/run",
+    "workflows": r"\.github/|action|\.ci/(run|arm|wine)",
     "site": r"docs/|[A-Z]+\.md$|tests/whole/test_site|\.ci/requirements",
     "wheel": rf"{_PACKAGING}|examples/pytest/|(src/spanproof|tests)/(kernels|runtime|testing)/",
     "sdk": r"src/spanproof/runtime/recorder/|tests/runtime/test_recorder|\.ci/newest-sdk",
@@ -98,7 +98,7 @@ STAGES = {
 }
 """Stages of `.ci/run`, and the paths whose change calls for them."""
 USUAL_STAGES = ["lint", "tests", "credentials", "pythons"]
-ONLY_WITH_ALL = ["long", "collector", "languages"]
+ONLY_WITH_ALL = ["long", "collector", "languages", "arm", "wine"]
 """No change calls for these stages, which run long or build other programs."""
 
 

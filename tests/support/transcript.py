@@ -77,13 +77,18 @@ def _ended(text: str) -> str:
 
 @dataclass(slots=True)
 class Folder:
-    """A fresh folder in which the commands of one text run, one after another."""
+    """A fresh folder in which the commands of one text run, one after another.
+
+    Without `has_links`, the caller puts there what they read. `shell` takes the place of `sh`.
+    """
 
     path: Path
+    has_links: bool = True
+    shell: Callable[[str], Answer] | None = None
     status: int = field(default=0, init=False)
 
     def __post_init__(self) -> None:
-        for name in LINKED:
+        for name in LINKED if self.has_links else ():
             link = self.path / name
             link.parent.mkdir(parents=True, exist_ok=True)
             link.symlink_to(ROOT / name, target_is_directory=True)
@@ -94,13 +99,19 @@ class Folder:
             answer = Answer(0, f"{self.status}\n", "")
         else:
             with _prepared(self.path):
-                words = shlex.split(command)
-                unquoted = re.sub(r"'[^']*'|\"[^\"]*\"", "", command)
-                ours = words[0] == "spanproof" and words[1:2] != ["record"]  # which becomes another
-                plain = ours and not _SHELL.search(unquoted)
-                answer = _called(words[1:]) if plain else _in_shell(command)
+                if needs_shell(command):
+                    answer = (self.shell or _in_shell)(command)
+                else:
+                    answer = _called(shlex.split(command)[1:])
         self.status = answer.status
         return answer
+
+
+def needs_shell(command: str) -> bool:
+    words = shlex.split(command)
+    unquoted = re.sub(r"'[^']*'|\"[^\"]*\"", "", command)
+    ours = words[0] == "spanproof" and words[1:2] != ["record"]  # which becomes another
+    return not ours or bool(_SHELL.search(unquoted))
 
 
 @contextmanager
