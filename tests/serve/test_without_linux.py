@@ -13,7 +13,7 @@ from tests.support.paths import ROOT
 from tests.support.server import PATIENCE_S
 from tests.support.without_linux import make_python
 
-from spanproof.serve.dev.descendants import Process, read_table, select
+from spanproof.serve.dev.descendants import Descendants, Process, read_table, select
 
 on_linux = pytest.mark.skipif(
     sys.platform != "linux" or not Path("/bin/ps").exists(), reason="needs Linux, with ps"
@@ -51,6 +51,21 @@ def test_an_orphan_and_its_child_are_found_by_an_earlier_look_or_the_mark(orphan
 def test_a_parent_comes_before_its_descendants_however_they_are_found():
     table = [Process(2, 3, is_marked=True), Process(3, 4), Process(4, 5)]
     assert [one.pid for one in select(table, 5, ())] == [4, 3, 2]
+
+
+@on_linux
+def test_under_emulation_an_orphan_is_found_by_its_mark():
+    """QEMU lets no process be a subreaper. The orphan lives until its input is closed."""
+    descendants = Descendants(is_subreaper=False)
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    script = "exec 3<&0; cat <&3 >/dev/null & echo $!"
+    with subprocess.Popen(["sh", "-c", script], env={"RUN": "1f"}, **pipes) as parent:
+        orphan = int(parent.stdout.readline())
+        parent.wait()
+        descendants.mark = "RUN=1"
+        assert orphan not in descendants.find()
+        descendants.mark = "RUN=1f"
+        assert orphan in descendants.find()
 
 
 @pytest.fixture(scope="module")

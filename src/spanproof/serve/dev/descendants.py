@@ -1,8 +1,8 @@
 """Finds the processes that the supervisor's command has started, even after their parent has ended.
 
-On Linux the supervisor is a subreaper, so all of them remain its descendants. Elsewhere an orphan
-goes to the system's first process. It is then known from an earlier look, or by a variable in its
-environment. macOS does not show the environment of its own programs, such as sh.
+On Linux the supervisor is a subreaper, so all of them remain its descendants. On macOS and under
+emulation, an orphan goes to the system's first process. It is then known from an earlier look, or
+by a variable in its environment. macOS does not show that of its own programs, such as sh.
 
 It needs only the standard library.
 Source: proc_pid_stat(5); ps(1) of macOS and procps; XNU, bsd/kern/kern_sysctl.c, sysctl_procargsx.
@@ -20,6 +20,7 @@ from typing import Final, NamedTuple
 
 _COLUMNS: Final = ("pid", "ppid", "state", "lstart", "command")
 _N_START_WORDS: Final = 5  # as in "Fri Jan  1 09:30:00 2027"
+_START: Final = 17  # `starttime`, among the fields after the parent's id
 
 
 class Process(NamedTuple):
@@ -33,15 +34,16 @@ class Process(NamedTuple):
 
 
 class Descendants:
-    def __init__(self) -> None:
+    def __init__(self, *, is_subreaper: bool) -> None:
+        self._is_subreaper = is_subreaper
         self.mark = ""  # a word that only the command and what it starts have in their environment
         self._known: set[tuple[int, str]] = set()
 
     def find(self, spared: str = "") -> list[int]:
         """Return their ids, without the processes that are named `spared` and their descendants."""
-        table = _read_proc() if sys.platform == "linux" else _ask_ps(self.mark)
+        table = _read_proc(self.mark) if sys.platform == "linux" else _ask_ps(self.mark)
         found = select(table, os.getpid(), self._known, spared)
-        if sys.platform != "linux":
+        if not self._is_subreaper:
             self._known = {(one.pid, one.start) for one in found} or self._known
         return [one.pid for one in found]
 
@@ -82,9 +84,18 @@ def _ask_ps(mark: str) -> list[Process]:
     return []
 
 
-def _read_proc() -> Iterator[Process]:
+def _read_proc(mark: str) -> Iterator[Process]:
+    """With a mark, it leaves out zombies, since it is not for us to collect an orphan's."""
     for name in filter(str.isdigit, os.listdir("/proc")):  # noqa: PTH208 - only the names
-        with suppress(OSError, IndexError):
+        with suppress(OSError, IndexError, ValueError):
             head, _, fields = Path("/proc", name, "stat").read_bytes().rpartition(b")")
             title = os.fsdecode(head.partition(b"(")[2])
-            yield Process(int(name), int(fields.split()[1]), name=title)
+            state, parent, *rest = fields.decode().split()
+            if not (mark and state == "Z"):
+                yield Process(int(name), int(parent), rest[_START], title, _has_mark(name, mark))
+
+
+def _has_mark(pid: str, mark: str) -> bool:
+    with suppress(OSError):  # it runs as another user
+        return bool(mark) and mark.encode() in Path("/proc", pid, "environ").read_bytes().split(b"\0")
+    return False

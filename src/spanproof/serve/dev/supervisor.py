@@ -2,7 +2,7 @@
 
 `dev` cannot clean up after SIGKILL, but this process then sees their socket close. On Linux it is a
 subreaper (prctl(2)), so even a daemon that forks twice remains its descendant; `descendants` says
-how it is found elsewhere. It has a process group of its own, which a signal to that of `dev`
+how it is found otherwise. It has a process group of its own, which a signal to that of `dev`
 misses. The command is in the group of `dev`, and so keeps the terminal. The parked forks of
 `--races` may outlive the command. They outlive `dev` only until they have removed their copies.
 
@@ -54,10 +54,11 @@ class _Supervisor:
         self._channel, self._folder = channel, ""
         self._dev, self._group = os.getppid(), int(sys.argv[2])
         self._command: subprocess.Popen[bytes] | None = None
-        self._wakeup, self._descendants = socket.socketpair(), Descendants()
+        self._is_subreaper = _set_option(_PR_SET_CHILD_SUBREAPER, 1)  # QEMU refuses it
+        self._descendants = Descendants(is_subreaper=self._is_subreaper)
+        self._wakeup = socket.socketpair()
 
     def run(self) -> None:
-        _set_option(_PR_SET_CHILD_SUBREAPER, 1)
         try:
             with suppress(ConnectionError):
                 for kind, *values in self._list_messages():
@@ -95,7 +96,7 @@ class _Supervisor:
                     return
                 *lines, rest = (rest + data).split(b"\n")
                 yield from map(json.loads, lines)
-            if sys.platform != "linux" and time.monotonic() >= next_look:
+            if not self._is_subreaper and time.monotonic() >= next_look:
                 self._descendants.find()
                 next_look = time.monotonic() + _LOOK_S
             self._reap()
@@ -112,7 +113,7 @@ class _Supervisor:
         self._channel.sendall(f"{json.dumps(message)}\n".encode())
 
     def _start(self, words: list[str], environment: dict[str, str], folder: str) -> None:
-        if sys.platform != "linux":
+        if not self._is_subreaper:
             self._descendants.mark = f"{_MARK}={(value := os.urandom(8).hex())}"
             environment[_MARK] = value
         try:
@@ -168,7 +169,7 @@ class _Supervisor:
             (signal.SIGKILL, _GRACE_S),
         ):
             stopwatch = Stopwatch(lambda: self._read_shares(spared), first={})
-            while (self._reap() or sys.platform != "linux") and stopwatch.read() < seconds:
+            while (self._reap() or not self._is_subreaper) and stopwatch.read() < seconds:
                 if not (left := self._descendants.find(spared)):
                     break
                 for pid in left if number else ():
@@ -184,11 +185,13 @@ class _Supervisor:
         return read_processes([self._dev, *self._descendants.find(spared)])
 
 
-def _set_option(option: int, value: int) -> None:
-    if sys.platform == "linux":
-        import ctypes
+def _set_option(option: int, value: int) -> bool:
+    """Return whether the system has taken it."""
+    if sys.platform != "linux":
+        return False
+    import ctypes
 
-        ctypes.CDLL(None).prctl(option, *map(ctypes.c_ulong, (value, 0, 0, 0)))
+    return not ctypes.CDLL(None).prctl(option, *map(ctypes.c_ulong, (value, 0, 0, 0)))
 
 
 if __name__ == "__main__":
