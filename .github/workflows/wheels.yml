@@ -1,9 +1,12 @@
 # One wheel a platform, kept as artifacts of the run. Settings: [tool.cibuildwheel] in pyproject.toml.
+# Each wheel is installed, and runs tests/platforms on its own system.
 name: Wheels
 
 on:
   push:
     tags: ["v*"]
+  schedule:
+    - cron: "17 3 * * 2"
   workflow_dispatch:
 
 permissions:
@@ -17,7 +20,7 @@ jobs:
         # manylinux x86-64 and aarch64, macOS on Arm, Windows x86-64
         runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, windows-2025]
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
         with:

@@ -2,7 +2,7 @@
 
     python -m pytest tests/platforms --application=FOLDER
 
-That Python has spanproof with the extra `serve`, pytest and Django.
+That Python has spanproof with the extras `serve` and `mcp`, pytest and Django.
 `.ci/wine`, `.ci/arm` and the jobs that build wheels run them; `./run test` does not.
 """
 

@@ -14,21 +14,19 @@ from queue import Empty, Queue
 
 import pytest
 
-PATIENCE_S = 300  # emulation on a busy machine is slow
+PATIENCE_S = 40  # emulation on a busy machine is slow
 PROGRAMS = Path(__file__).with_name("programs")
 IS_WINDOWS = sys.platform == "win32"
 
 # The event reaches all processes of the sender's console, so a helper joins that of the command.
 # https://learn.microsoft.com/windows/console/generateconsolectrlevent
-_PRESS_CTRL_C = """import ctypes, sys
+_PRESS_CTRL_C = """import ctypes, sys, time
 system = ctypes.WinDLL("kernel32", use_last_error=True)
 system.FreeConsole()
-if not (
-    system.AttachConsole(int(sys.argv[1]))
-    and system.SetConsoleCtrlHandler(None, True)
-    and system.GenerateConsoleCtrlEvent(0, 0)
-):
-    raise ctypes.WinError(ctypes.get_last_error())
+assert system.AttachConsole(int(sys.argv[1])) and system.SetConsoleCtrlHandler(None, True)
+for _ in range(int(sys.argv[2])):
+    assert system.GenerateConsoleCtrlEvent(0, 0)
+    time.sleep(0.2)  # a finger's pace
 """
 
 
@@ -66,10 +64,10 @@ class Running:
         assert "Traceback" not in self.output, self.output
         return self.process.wait(PATIENCE_S)
 
-    def press_ctrl_c(self):
+    def press_ctrl_c(self, *, times_on_windows=1):
         if IS_WINDOWS:
             helper = [sys.executable, "-I", "-c", _PRESS_CTRL_C, str(self.process.pid)]
-            subprocess.run(helper, check=True, timeout=PATIENCE_S)
+            subprocess.run([*helper, str(times_on_windows)], check=True, timeout=PATIENCE_S)
         else:
             os.killpg(self.process.pid, signal.SIGINT)
 

@@ -7,7 +7,6 @@ import shutil
 import subprocess
 import tempfile
 import time
-from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -54,19 +53,26 @@ def _run_outside_wine(command):
         for program in ("spanproof", "python"):
             text = _THROUGH_WINE.format(program=shlex.quote(shutil.which(program)))
             (folder / program).write_bytes(text.encode())
-        script = f"""here=$(dirname "$0"); chmod +x "$here"/*
+        script = f"""here=$(cd "$(dirname "$0")" && pwd -P); chmod +x "$here"/*
 : | PATH=$here:$PATH sh -c {shlex.quote(command)} >"$here/out" 2>"$here/err"
 echo $? >"$here/new"; mv "$here/new" "$here/status"
 """
         (folder / "script").write_bytes(script.encode())
-        with suppress(OSError):  # Python misses the handles of the process
-            subprocess.Popen(["Z:/bin/sh", _name_in_linux(folder / "script")])
+        _start_in_linux("Z:/bin/sh", _name_in_linux(folder / "script"))
         deadline = time.monotonic() + PATIENCE_S
         while not (folder / "status").exists():
             assert time.monotonic() < deadline, command
             time.sleep(0.02)
         status, out, err = ((folder / n).read_bytes().decode() for n in ("status", "out", "err"))
     return Answer(int(status), out, err)
+
+
+def _start_in_linux(*words):
+    """`Popen` would complain that the process has no handle."""
+    import _winapi
+
+    line = subprocess.list2cmdline(words)
+    _winapi.CreateProcess(None, line, None, None, False, 0, None, None, subprocess.STARTUPINFO())  # noqa: FBT003
 
 
 def _name_in_linux(path):

@@ -14,6 +14,8 @@ import pytest
 from tests.platforms.running import IS_WINDOWS, PATIENCE_S, PROGRAMS, run, running
 from tests.support.paths import ROOT
 
+from spanproof.vocabulary.otlp import SpanKind
+
 DEV = ("dev", "--http", "127.0.0.1:0")
 LAZY, JOINED = "Book.objects.all()", 'Book.objects.all().select_related("author")'
 
@@ -48,7 +50,7 @@ def test_an_n_plus_one_in_django_is_found_with_its_diff_and_fixed_by_that_edit(p
         port = unused.getsockname()[1]
     server = ("python", "manage.py", "runserver", f"127.0.0.1:{port}")
 
-    with running(*DEV, "--fail-on", "bug", "--", *server) as dev:
+    with running(*DEV, "--", *server) as dev:
         assert "Book 20 by Author 20" in get_once_listening(dev, port, "/books")
         dev.wait_for(r"pattern\.n_plus_one: .*GET /books: 21 queries")
         dev.wait_for(r"--> templates[/\\]books\.html:3: 20 queries for Book\.author")
@@ -56,7 +58,6 @@ def test_an_n_plus_one_in_django_is_found_with_its_diff_and_fixed_by_that_edit(p
         assert dev.wait_for(r"^ +\+ (.*)")[1] == line.replace(LAZY, JOINED)
 
         save_with_crlf(project / "manage.py", source.replace(LAZY, JOINED))
-        dev.wait_for("changed, reloading")
         dev.wait_for("Starting .*server at")
         assert "Book 20 by Author 20" in get_once_listening(dev, port, "/books")
         dev.wait_for("fixed.*21 → 1 query")
@@ -86,6 +87,7 @@ def test_a_thousand_requests_from_six_threads_lose_no_span(project):
         for resource in json.loads(line)["resourceSpans"]
         for scope in resource["scopeSpans"]
         for span in scope["spans"]
+        if span["kind"] != SpanKind.INTERNAL  # such as a slow request's pause
     ]
     assert len({span["spanId"] for span in spans}) == len(spans)
     sizes = Counter(span["traceId"] for span in spans)

@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from tests.platforms.running import IS_WINDOWS, run, running
+from tests.platforms.running import IS_WINDOWS, PATIENCE_S, run, running
 from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.usefixtures("project")
@@ -26,10 +26,12 @@ def test_a_deadlock_of_two_locks_is_explained_with_both_threads():
     shutil.copy(ROOT / "examples/concurrency/deadlock.py", ".")
     with running("record", "-o", "hang.jsonl", "--deadlock-after", "1", "deadlock.py") as record:
         record.wait_for(r"wrote \d+ open spans")
-        while record.process.poll() is None:  # as docs/hangs.md says: until it exits
-            record.press_ctrl_c()
+        for _ in range(10):  # as docs/hangs.md says: until it exits
+            record.press_ctrl_c(times_on_windows=3)
             with suppress(subprocess.TimeoutExpired):
-                record.process.wait(2)
+                record.process.wait(PATIENCE_S / 10)
+                break
+        assert record.process.poll() is not None, record.output
 
     status, output = run("check", "--only", "deadlock", "hang.jsonl")
     assert status == 1, output
