@@ -49,7 +49,7 @@ def show_recorded_race() -> None:
     prepare()
     print(
         "Proving a race needs Linux, so nothing is proved on this machine.\n"
-        "To do it in a container, see docs/find-races.md.\n"
+        "To do it in a container, see docs/races-in-a-container.md.\n"
         "The proof below was recorded on Linux, from\n"
         "`spanproof dev --races -- python examples/races/pay.py`.\n"
     )

@@ -2,7 +2,7 @@
 
     python -m pytest tests/platforms --application=FOLDER
 
-That Python has spanproof with the extras `serve` and `mcp`, pytest and Django.
+That Python has spanproof with the extras `serve`, `mcp` and `shop`, and pytest and Django.
 `.ci/wine`, `.ci/arm` and the jobs that build wheels run them; `./run test` does not.
 """
 
@@ -12,8 +12,6 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
-
-_COMMANDS = pytest.StashKey[Counter]()
 
 
 def pytest_addoption(parser):
@@ -51,13 +49,18 @@ def project(pytestconfig, monkeypatch, tmp_path):
 
 
 @pytest.fixture
-def commands(pytestconfig):
+def commands(record_property):
     """How many commands of the transcripts were compared, and how many skipped for each reason."""
-    return pytestconfig.stash.setdefault(_COMMANDS, Counter())
+    counts = Counter()
+    yield counts
+    record_property("commands", dict(counts))  # the report of the teardown has it, also under xdist
 
 
-def pytest_terminal_summary(terminalreporter, config):
-    if counts := config.stash.get(_COMMANDS, None):
+def pytest_terminal_summary(terminalreporter):
+    counts = Counter()
+    for report in terminalreporter.stats.get("", ()):
+        counts.update(dict(report.user_properties).get("commands", {}))
+    if counts:
         terminalreporter.section(f"{counts.total()} commands of transcripts")
         for outcome, n_commands in sorted(counts.items()):
             terminalreporter.line(f"{n_commands:5} {outcome}")

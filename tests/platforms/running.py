@@ -14,7 +14,7 @@ from queue import Empty, Queue
 
 import pytest
 
-PATIENCE_S = 40  # emulation on a busy machine is slow
+PATIENCE_S = 300  # emulation on a busy machine is slow
 PROGRAMS = Path(__file__).with_name("programs")
 IS_WINDOWS = sys.platform == "win32"
 

@@ -72,7 +72,7 @@ def _start_in_linux(*words):
     import _winapi
 
     line = subprocess.list2cmdline(words)
-    _winapi.CreateProcess(None, line, None, None, False, 0, None, None, subprocess.STARTUPINFO())  # noqa: FBT003
+    _winapi.CreateProcess(None, line, None, None, False, 0, None, None, subprocess.STARTUPINFO())
 
 
 def _name_in_linux(path):

@@ -49,7 +49,7 @@ def test_every_answer_is_that_of_linux(path, tmp_path, commands):
     folder = Folder(tmp_path, has_links=False, shell=shell)
     for n_done, (command, told) in enumerate(steps):
         if not shell and needs_shell(command):
-            commands["skipped: they need a POSIX shell, or follow one that does"] += len(steps) - n_done
+            commands["skipped: they need sh, or follow one that does"] += len(steps) - n_done
             break
         if excuse := find_excuse(command):
             commands[f"skipped: {excuse}"] += 1

@@ -41,7 +41,7 @@ def test_only_the_arguments_of_a_batch_file_are_quoted_for_cmd():
 
 @pytest.mark.parametrize(
     ("words", "cause"),
-    [(["flask"], "no such program"), (["app.py"], "no .exe"), (["npm", "a\nb"], "line break")],
+    [(["flask"], "No such file"), (["app.py"], "no .exe"), (["npm", "a\nb"], "line break")],
 )
 def test_a_command_that_cannot_run_names_the_cause(words, cause):
     with pytest.raises(OSError, match=cause):

@@ -1,4 +1,4 @@
-"""`family.py PORT N`: N generations, of which each lives until the test at PORT writes or leaves."""
+"""`family.py PORT N`: N generations, each of which lives until the test writes or leaves."""
 
 import socket
 import subprocess

@@ -96,6 +96,7 @@ def _read_proc(mark: str) -> Iterator[Process]:
 
 
 def _has_mark(pid: str, mark: str) -> bool:
-    with suppress(OSError):  # it runs as another user
-        return bool(mark) and mark.encode() in Path("/proc", pid, "environ").read_bytes().split(b"\0")
+    if mark:
+        with suppress(OSError):  # it runs as another user
+            return mark.encode() in Path("/proc", pid, "environ").read_bytes().split(b"\0")
     return False

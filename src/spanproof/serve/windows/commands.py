@@ -10,6 +10,7 @@ Source: Microsoft, "CreateProcessW", on lpCommandLine; "cmd", on /c and /s; CVE-
 from __future__ import annotations
 
 import errno
+import os
 import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -39,8 +40,9 @@ def write_command_line(words: Sequence[str], environment: Mapping[str, str]) -> 
     """Raises OSError if the command cannot be run. The names in `environment` are in capitals."""
     name, *arguments = words
     if not (program := find_program(name, environment.get("PATH", ""))):
-        cause = "it is no .exe, .cmd or .bat file" if _is_file(Path(name)) else "no such program"
-        raise OSError(errno.ENOENT, cause)
+        if _is_file(Path(name)):
+            raise OSError(errno.ENOEXEC, "it is no .exe, .cmd or .bat file")
+        raise OSError(errno.ENOENT, os.strerror(errno.ENOENT))
     if program.suffix.lower() not in _BATCH:
         return subprocess.list2cmdline([program, *arguments])
     if any({"\r", "\n"} & {*word} for word in arguments):  # cmd.exe would drop the rest
