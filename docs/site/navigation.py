@@ -17,6 +17,7 @@ GROUPS: Final = {
     "Start": {
         "README": "Overview",
         "docs/install": "Install",
+        "docs/platforms": "Windows, macOS and Arm",
         "docs/first-bug": "Your first bug",
         "docs/dev": "Your application",
         "docs/java": "Your Spring application",
