@@ -39,13 +39,13 @@ class System(NamedTuple):
 
 
 def check_platform() -> NotReplayedError | None:
-    if sys.platform == "linux":
-        return None
-    return NotReplayedError(
-        "only Linux can confine a replay",
-        "use a container, as docs/races-in-a-container.md shows",
-        kind=OF_SYSTEM,
-    )
+    if sys.platform != "linux":
+        return NotReplayedError(
+            "only Linux can confine a replay",
+            "use a container, as docs/races-in-a-container.md shows",
+            kind=OF_SYSTEM,
+        )
+    return None
 
 
 def explain_refusal(error: OSError, system: System) -> NotReplayedError:
