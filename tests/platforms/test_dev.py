@@ -1,9 +1,11 @@
 """`spanproof dev` around real applications."""
 
 import json
+import re
 import shutil
 import socket
 import subprocess
+import sys
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, suppress
@@ -114,6 +116,18 @@ def test_children_and_grandchildren_end_with_dev(is_killed):
                 assert connection.recv(1) == b""
         dev.finish()
     assert ("that the command had left running" in dev.output) != is_killed
+
+
+@pytest.mark.usefixtures("project")
+def test_a_race_is_proved_or_dev_says_once_why_not_and_goes_on():
+    _, output = run(*DEV, "--races", "--", sys.executable, ROOT / "examples/races/pay.py")
+    causes = re.findall("warning: races are not looked for: (.*)", output)
+    if sys.platform == "linux" and not causes:
+        assert "replay.guard_passed_twice" in output
+        return
+    [cause] = causes
+    assert ("under emulation" if sys.platform == "linux" else "only Linux") in cause
+    assert re.search(r"(?m)^unknown: .* in 1 request", output), output
 
 
 def test_a_script_on_the_path_is_a_command_and_gets_its_arguments(project, monkeypatch):
