@@ -127,7 +127,8 @@ def test_a_race_is_proved_or_dev_says_once_why_not_and_goes_on():
         return
     [cause] = causes
     assert ("under emulation" if sys.platform == "linux" else "only Linux") in cause
-    assert re.search(r"(?m)^unknown: .* in 1 request", output), output
+    assert "POST /bookings/1/pay: paid" in output.partition(cause)[2]
+    assert f"unknown: replay: races are not looked for: {cause}" in output
 
 
 def test_a_script_on_the_path_is_a_command_and_gets_its_arguments(project, monkeypatch):
