@@ -1,8 +1,8 @@
-"""Raft's safety properties over a long run, and over etcd's own trace.
+"""Raft's safety properties over a long run, over etcd's own trace, and over its server's logs.
 
-    python benchmarks/run.py consensus
+    python benchmarks/run.py consensus server_logs
 
-The baseline is one pass in plain Python over the same events as tuples. It checks six of the
+The first baseline is one pass in plain Python over the same events as tuples. It checks six of the
 thirteen properties, with dictionaries and a hash of each log prefix.
 """
 
@@ -10,8 +10,13 @@ from __future__ import annotations
 
 import gzip
 import json
+import re
+import tempfile
 from collections import defaultdict
+from collections.abc import Iterator
 from dataclasses import replace
+from datetime import date, timedelta
+from pathlib import Path
 
 from measuring import SHARED, Ratio, cpu, missing, row
 
@@ -34,6 +39,8 @@ VOTED, LEADS, APPENDED, APPLIED, TERM = map(
     ),
 )
 RESTARTED = int(Kind.RESTARTED)
+RECORDED = Path(__file__).parents[1] / "tests/data/clusters/etcd/follower-cut-off"
+N_ROTATIONS = 100
 
 
 def plain(events: list[tuple[int, ...]]) -> int:
@@ -91,4 +98,38 @@ def consensus(_n_spans: int, repeats: int) -> None:
     )
 
 
-PARTS = {"consensus": consensus}
+def _write_member(node: str, terms: range) -> Iterator[str]:
+    """A recorded log of etcd, again and again with later times and terms."""
+    recorded = gzip.decompress((RECORDED / f"{node}.log.gz").read_bytes()).decode()
+    for term in terms:
+        day = date(2030, 1, 1) + timedelta(days=term)
+        text = re.sub(r'"ts":"\d{4}-\d\d-\d\d', f'"ts":"{day}', recorded)
+        yield re.sub(
+            r"(?<=term )\d+|(?<=term: )\d+", lambda n, k=term: str(int(n[0]) + 9 * k), text
+        )
+
+
+def server_logs(_n_spans: int, repeats: int) -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        paths = []
+        for node in "abc":
+            for nth, text in enumerate(_write_member(node, range(N_ROTATIONS))):
+                paths.append(Path(folder, f"{node}.log.{N_ROTATIONS - nth}"))
+                paths[-1].write_text(text)
+        lines = [line for path in paths for line in path.read_bytes().splitlines()]
+        assert len(spanproof.check(paths).leadership) == 1
+        r = Ratio(
+            lambda: cpu(lambda: spanproof.check(paths)),
+            lambda: cpu(lambda: list(map(json.loads, lines))),
+            repeats,
+        )
+    row(
+        f"etcd's logs of 3 members in {len(paths)} rotated files, {len(lines):,} lines, to report",
+        f"{len(lines) / r.piece / 1e3:.0f} k lines/s; "
+        f"baseline {len(lines) / r.baseline / 1e3:.0f} k",
+        f"{r.of(lambda a, b: a / b)} × the time of `json.loads` alone",
+        "none",
+    )
+
+
+PARTS = {"consensus": consensus, "server_logs": server_logs}

@@ -10,7 +10,7 @@ levels, linear_logs, linear_together, linear_register, linear_rules, linear_spec
 versions, turing, busy_beaver, universal, meta_tracing, aggregates, metric_groups,
 metric_histograms, signals, minimisation, weak_minimisation, explanations, refinement, cspm, pi,
 cspm_large, conformance, collector, consensus, simulation, exploration, guided, store, flp, pytest,
-probe, replays, growth.
+probe, replays, growth, server_logs.
 Only when named, since they take long: engines, real_engine, hundred_million, serve, serve_latency,
 serve_large, serve_queries, serve_fetching, serve_checks, serve_indexing, serve_memory,
 page, mcp, web, backends, why_large, why_simulated, cspm_scripts, installing, ci, dev_races,

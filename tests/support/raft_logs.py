@@ -81,3 +81,27 @@ PREFIXES = {
     "kubectl with times": "[pod/{0}/server] 2026-01-05T10:00:00.000000001Z {1}",
     "journalctl": "Jan 05 10:00:00 {0} store[81]: {1}",
 }
+IDS = {"a": "a1", "b": "b2", "c": "c3", "d": "d4", "e": "e5"}
+
+
+def switch(second, node, voters):
+    """etcd's list of voters; `voters` has the first letter of each."""
+    numbers = " ".join(str(int(IDS[letter], 16)) for letter in voters)
+    return second, f"{node} switched to configuration voters=({numbers})"
+
+
+def start(second, node, term, voters):
+    """Of etcd, for `timed`."""
+    return [
+        (second, f"{node} became follower at term {term}"),
+        (second, f"newRaft {node} [peers: [], term: {term}, commit: 0, applied: 0]"),
+        switch(second, node, voters),
+    ]
+
+
+def configure(host, servers, index=1):
+    """The start of a node of hashicorp/raft."""
+    return [
+        f'initial configuration: index={index} servers="{servers}"',
+        f'entering follower state: follower="Node at h{host}:7000 [Follower]" leader=',
+    ]

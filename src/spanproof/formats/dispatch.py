@@ -162,21 +162,22 @@ def _std(source: Source, name: str, _how: How) -> Reading:
 
 
 def _journal(source: Source, name: str, how: How) -> Reading:
-    from spanproof.formats.journals import ccf, etcd, mapped, paxos, servers
+    from spanproof.formats.journals import ccf, etcd, mapped, paxos, server_events, servers
     from spanproof.formats.journals.lines import Lines
 
     lines = Lines(source, keep_going=how.keep_going)
+    log = None
     if how.log_map:
         journals = [mapped.of_text(lines, source.path, how.log_map)]
     elif name in SERVER_LOGS:
-        journals = servers.journals_of(lines, source.path, name)
+        log = servers.read_log(lines, source.path, name)
+        journals = [journal for _path, journal in server_events.journals_of([log])]
     else:
         reader = {"raft-etcd": etcd, "raft-ccf": ccf, "paxos-messages": paxos}.get(name)
         journals = [reader.journal_of(lines) if reader else mapped.of_events(lines)]
     signals = Counter(consensus_events=sum(journal.n_records for journal in journals))
-    return replace(
-        make_reading(source, name, {}, Mixed()), journals=tuple(journals), signals=signals
-    )
+    reading = make_reading(source, name, {}, Mixed())
+    return replace(reading, journals=tuple(journals), server_log=log, signals=signals)
 
 
 def _lines(source: Source, name: str, how: How) -> Reading:

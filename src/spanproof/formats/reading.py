@@ -27,6 +27,7 @@ from spanproof.table.mixed import Mixed
 if TYPE_CHECKING:
     from spanproof.execution import Execution
     from spanproof.formats.journals.lines import Lines
+    from spanproof.formats.journals.servers import ServerLog
     from spanproof.journal import Journal
 
 _TABLES: Final[dict[str, Any]] = {"traces": Table, "metrics": Metrics, "logs": Logs}
@@ -76,6 +77,7 @@ class Reading:
     left_out: tuple[TraceError, ...] = ()
     execution: Execution | None = None  # of threads, where the file holds no spans but that
     journals: tuple[Journal, ...] = ()  # of a consensus protocol, likewise: one a cluster
+    server_log: ServerLog | None = None  # what its journals were made of, to join with other files
     lines: Lines | None = None  # for a monitor
     remarks: tuple[str, ...] = ()  # on the settings that it was read with
     unsettled: Unsettled | None = None
@@ -106,7 +108,7 @@ class Reading:
         return self.execution is not None or bool(self.journals or self.lines)
 
     def without_events(self) -> Self:
-        return replace(self, execution=None, journals=(), lines=None)
+        return replace(self, execution=None, journals=(), server_log=None, lines=None)
 
     def describe_skipped(self) -> list[str]:
         """What was skipped or guessed without an error, a sentence each."""
@@ -121,9 +123,8 @@ class Reading:
         if self.journals:
             from spanproof.journal import spans
 
-            return replace(
-                self, table=Table.concat(map(spans.spans_of, self.journals)), journals=()
-            )
+            table = Table.concat(map(spans.spans_of, self.journals))
+            return replace(self, table=table, journals=(), server_log=None)
         if self.execution is None:
             return self
         from spanproof.formats.std.spans import spans_of

@@ -96,6 +96,18 @@ _EXCERPTS: Final = {  # without an election; these count only if no line above i
         rb"|(?:send|copy|receive whole|finalize|restore) snapshot)"
     ),
 }
+QUIET_LOGS: Final = {  # a rotated file may have no line on elections at all
+    "raft-etcd-server": (
+        rb'"(?:local-member-id|remote-peer-id|remote-member-id)": ?"[0-9a-f]+"'
+        rb'|"caller": ?"(?:etcdserver|rafthttp|v3rpc|mvcc|traceutil|embed|etcdmain)/\w+\.go:'
+        rb"|\d [DINWEC] \| (?:etcdserver|rafthttp|mvcc|embed|etcdmain)[\w/]{0,40}: "
+        rb"|INFO: [0-9a-f]{1,16} (?:switched to configuration|has received \d)"
+    ),
+    "raft-hashicorp": (
+        rb"\[(?:INFO|WARN|ERROR|ERR)\] {1,2}(?:\w{1,20}\.){0,3}(?:raft|raft[.-]net|snapshot): "
+        rb'|"@module": ?"(?:\w{1,20}\.){0,3}(?:raft|raft[.-]net)"'
+    ),
+}
 _DOCUMENT: Final = re.compile(rb'"(?:resource_?(?:[Ss]pans|[Ll]ogs)|spans|traceId)"\s*:')
 _JOURNALS: Final = {
     "raft-etcd": (rb'"role"\s*:\s*"State[FCLP]|"tag"\s*:\s*"meta"',),
@@ -203,7 +215,7 @@ def server_log(text: bytes) -> str:
     """The format of a server's ordinary log, by a line of its Raft library; else ""."""
     if not text or _DOCUMENT.search(text, 0, _HEAD):  # a broken trace may quote such a line
         return ""
-    formats = (*SERVER_LOGS.items(), *_EXCERPTS.items())
+    formats = (*SERVER_LOGS.items(), *_EXCERPTS.items(), *QUIET_LOGS.items())
     return next((name for name, marks in formats if re.search(marks, text)), "")
 
 

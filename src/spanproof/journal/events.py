@@ -66,7 +66,7 @@ class Journal:
     wrote all rows, so that the order holds between nodes too. `from_log`: its writer may have
     left out any kind of event. `doubts`: by kind, why such events may be missing or misread.
     `doubts_at_lines`: the kinds whose doubt names a line of the log.
-    `cluster`: its name, where a log has several. `alias`: another name of its only node.
+    `cluster`: its name, where a log has several. `paths`: each event's file, if it has several.
     `edges`: where events may be missing. `is_numbered`: each node counts its events, so gaps show.
     `first_order`: of spans, the logical clock of its first event, or else its time.
     `signs`: of a server's log, what its lines show of the leadership.
@@ -101,11 +101,10 @@ class Journal:
     doubts: Mapping[Kind, str] = field(default_factory=dict)
     doubts_at_lines: frozenset[Kind] = frozenset()
     cluster: str = ""
-    alias: str = ""
     edges: Edges = NO_EDGES
     is_numbered: bool = False
     first_order: int = 0
-    paths: Mapping[int, str] = field(default_factory=dict)  # by node, if each has its own file
+    paths: Sequence[str] = ()
     large: Sequence[int] = ()
     signs: Sequence[Sign] = ()
 
@@ -151,6 +150,10 @@ class Journal:
 
     def name(self, node: int) -> str:
         return self.nodes[node] if node >= 0 else ""
+
+    def get_path(self, row: int) -> str:
+        """Return the event's file; "" unless the journal has several."""
+        return self.paths[row] if self.paths else ""
 
     def proposal(self, number: int) -> str | int:
         return self.proposals[number] if self.proposals and number >= 0 else int(number)

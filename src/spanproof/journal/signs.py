@@ -1,6 +1,7 @@
 """`Sign`: what a line of a Raft log shows of who leads, or of why no node does.
 
-No safety property is judged by signs, so a line can be one although it names no node or no term.
+None of Raft's properties is judged by signs, so a line can be one although it names no node
+or no term.
 """
 
 from __future__ import annotations
@@ -53,7 +54,14 @@ class Shows(IntEnum):
     OTHER_CLUSTER = auto()
     REMOVED = auto()
     PENDING_CHANGE = auto()
-    VOTERS = auto()  # detail: their number
+    REMOVES = auto()  # peer: a member that leaves; etcd logs it again when it replays its log
+    STOPS = auto()  # the server shuts down
+    FORCED = auto()  # it is about to start with voters that an operator has chosen
+    BLANK = auto()  # it starts without any configuration
+    KNOWN_MEMBER = auto()  # it refuses to start blank, since the cluster knows it
+    NEW_RUN = auto()  # all nodes start anew; detail: the highest term with a leader before
+    CLUSTER_ID = auto()  # detail
+    VOTERS = auto()  # they are in the sign's `voters`
     ADDRESS = auto()  # peer; detail: its address
     LAST_ENTRY = auto()  # of a candidate; detail: its term
     TERM = auto()
@@ -62,7 +70,8 @@ class Shows(IntEnum):
 
 class Sign(NamedTuple):
     """`node` is "" if the log does not tell whose line it is. `time_ns` is 0 and `term` −1 if the
-    line has none. `path` is set where a cluster has several files."""
+    line has none. `path` is set where a cluster has several files. A peer or a voter has the name
+    of its node, if the logs show which node has that id or address."""
 
     shows: Shows
     node: str
@@ -72,3 +81,4 @@ class Sign(NamedTuple):
     peer: str = ""
     detail: str = ""
     path: str = ""
+    voters: frozenset[str] = frozenset()

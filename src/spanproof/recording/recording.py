@@ -470,13 +470,19 @@ class Recording:
     def journals(self) -> tuple[tuple[str, Journal], ...]:
         """The consensus events of each cluster, as `(path, journal)` pairs.
 
-        The path is the input in which the journal begins. Each log file counts as a separate run,
-        unless every file is the log of a single, different node.
+        The path is the input in which the journal begins, or "" if it joins several logs. The
+        lines of servers' logs are sorted by member, cluster and run. Any other log file counts as a
+        separate run, unless every file is the log of a single, different node.
         """
+        from spanproof.formats.journals import server_events
         from spanproof.journal.clusters import clusters_of
         from spanproof.journal.recorded import journals_of
 
-        logs = clusters_of(self.journal_files)
+        servers = [read.server_log for read in self._contents.readings if read.server_log]
+        together = {log.path: log for log in servers} if len(servers) > 1 else {}
+        others = {path: own for path, own in self.journal_files.items() if path not in together}
+        logs = clusters_of(others)
+        logs += server_events.journals_of(list(together.values())) if together else []
         recorded = journals_of(self.spans) if len(self.spans) else []
         return (*((self.input_of(one.place[0]), one) for one in recorded), *logs)
 

@@ -284,6 +284,8 @@ def test_an_outage_that_ended_is_measured():
             "nodes": {
                 "a1": {"elections": 9, "leaderless_ns": 30 * SECOND_NS, "ends_leaderless": False}
             },
+            "cut_off": [],
+            "forced": [],
         }
     ]
     assert all("leaderless for 30 s" in form for form in (report.text(), report.markdown()))
@@ -310,9 +312,12 @@ def test_a_log_with_its_newest_line_first():
 
 def test_a_node_that_is_cut_off_is_not_the_whole_cluster():
     alone = repeated(20, "a1 became pre-candidate at term 4", start=5)
-    others = [(0, "b2 became leader at term 4"), (50, "compacted")]
+    others = [
+        (0, "b2 became leader at term 4"),
+        (50, "b2 [commit: 9] restored snapshot [index: 9]"),
+    ]
     report = check(timed(sorted([*alone, *others])))
-    assert "node b2 still had a leader" in report.findings[0].details[-1]
+    assert "node b2 had a leader" in report.findings[0].details[-1]
 
 
 def test_a_follower_has_the_leader_that_another_node_s_line_shows():

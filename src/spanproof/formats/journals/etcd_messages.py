@@ -79,46 +79,38 @@ _ROLES: Final = {
 
 
 class EtcdReader:
-    """`default`: the name of a node that neither its line nor a prefix names."""
+    """Reads the messages of one file, in order."""
 
-    def __init__(self, default: str) -> None:
-        self.observations: list[Observation] = []
-        self._default = default
+    def __init__(self) -> None:
         self._not_leaders: set[tuple[str, str, str, int]] = set()
 
-    def read(self, message: Message) -> bool:
-        """Whether the message is the library's. Raises ValueError if a part of it is missing."""
+    def read(self, message: Message) -> Observation | None:
+        """Return None unless the message is the library's. Raises ValueError if a part is missing.
+
+        The node is "" if the line names none, as raft-rs without a logger's keys.
+        """
         text = message.text
         found = _FORM.search(text)
         if found is None:
-            return False
+            return None
         form = str(found.lastgroup)
         keys = dict(_KEY.findall(text, found.end()))
         parts = {
             name.removeprefix(f"{form}_"): part for name, part in found.groupdict().items() if part
         }
-        node = (
-            keys.get("raft_id")
-            or node_of(text[: found.start()])
-            or parts.get("node")
-            or node_before(text, found.start())
-        )
         if form in ("higher", "lower"):  # the sender's term counts, not the node's
             keys["term"] = keys.get("message_term", keys.get("msg term", ""))
         if form == "keyed" and "peer" in parts and "Vote" not in keys.get("type", ""):
-            return False
-        if not node and ("raft::raft" not in text or "raft_" in text):
-            raise ValueError("no node")
-        seen = Observation(message, node or message.server or self._default, Kind.LOGGED)
-        seen.group = group_of(text)
+            return None
+        node = _find_node(text, found.start(), keys, parts)
+        seen = Observation(message, node, Kind.LOGGED, group=group_of(text))
         try:
             self._fill(seen, form, keys | parts, text[found.end() :])
         except KeyError as error:
             raise ValueError(f"no {error}") from None
         if not node and seen.kind not in (*_ROLES.values(), Kind.RESTARTED):
             seen.kind, seen.members = Kind.LOGGED, ()  # it names others in another way than itself
-        self.observations.append(seen)
-        return True
+        return seen
 
     def _fill(self, seen: Observation, form: str, parts: dict[str, str], rest: str) -> None:
         if form == "voters":
@@ -160,6 +152,19 @@ class EtcdReader:
             case _:
                 pass
         seen.fields = fields
+
+
+def _find_node(text: str, begin: int, keys: dict[str, str], parts: dict[str, str]) -> str:
+    """`begin`: where the message's words begin. Raises ValueError if the line should name one."""
+    node = (
+        keys.get("raft_id")
+        or node_of(text[:begin])
+        or parts.get("node")
+        or node_before(text, begin)
+    )
+    if not node and ("raft::raft" not in text or "raft_" in text):
+        raise ValueError("no node")
+    return node
 
 
 def _is_vote(parts: dict[str, str]) -> bool:

@@ -92,10 +92,9 @@ class Lines:
         self.notes["unread_lines"] += 1
         self._missed.append((number, line if len(line) <= _SHOWN else f"…{line[-_SHOWN:]}"))
 
-    def add_missed(self, writer: Writer) -> None:
-        """Add an event `events_missing` for each line that could not be read."""
-        for number, text in sorted(self._missed):
-            writer.add(Kind.EVENTS_MISSING, None, {"value": f"line {number}: {text}"}, number)
+    def list_missed(self) -> list[tuple[int, str]]:
+        """Return each line that could not be read, with the value of its `events_missing`."""
+        return [(number, f"line {number}: {text}") for number, text in sorted(self._missed)]
 
     def finish(
         self,
@@ -109,7 +108,8 @@ class Lines:
         for panic in self.panics.found:
             if panic.of_library:
                 writer.add(Kind.PANICKED, None, {"error": panic.error}, panic.message.line)
-        self.add_missed(writer)
+        for number, value in self.list_missed():
+            writer.add(Kind.EVENTS_MISSING, None, {"value": value}, number)
         other = self.panics.describe_others()
         at_lines = {Kind.PANICKED: other} if other else {}
         doubts = {**(doubts or {}), **at_lines}

@@ -2,8 +2,8 @@
 
 Sources: `raft.go` and `node.go` of etcd-io/raft; `etcdserver/`, `rafthttp/` and `wal/` of etcd 3.2
 and 3.6; `raft.go` and `replication.go` of hashicorp/raft from 0.1 to 1.7; `src/raft.rs` of
-tikv/raft-rs; TiKV's raftstore; Consul's `agent/structs/errors.go`; Vault's HTTP handler; and the
-logs of etcd 3.4, Consul 1.7 and Vault 2.0.
+tikv/raft-rs; TiKV's raftstore; Consul's `agent/structs/errors.go`; Vault's HTTP handler; the
+recovery from `peers.json` of both; and the logs of etcd 3.4, Consul 1.7 and Vault 2.0.
 """
 
 from __future__ import annotations
@@ -17,6 +17,8 @@ from spanproof.journal.signs import Shows
 _IS: Final = r'\\?"?[=:] ?\\?"?'  # between a key and its value, in text and in JSON
 _NAME: Final = r"[\w\[][\w.:\[\]@/-]{0,200}(?<![.:])"
 _ID: Final = r"(?P<peer>\w{1,32})"
+_HEX_ID: Final = r"(?P<peer>[0-9a-f]{1,16})\b"
+_CLUSTER_ID: Final = r"(?P<detail>[0-9a-f]{1,16})\b"
 _TERM: Final = r"(?P<term>\d{1,20})\b"
 _TYPE: Final = r"(?P<detail>Msg\w{0,12}Vote|vote)"
 _LOG: Final = r"\[log_?term: (\d{1,20}), index: (\d{1,20})"
@@ -110,6 +112,13 @@ _OF_SERVERS: Final = (
     _Rule("sync duration of", Shows.SLOW_DISK, r" \S+ expected less than"),
     _Rule("cluster id mismatch", Shows.OTHER_CLUSTER),
     _Rule("has been permanently removed from the cluster", Shows.REMOVED),
+    _Rule("removed member", Shows.REMOVES, rf"(?: |.*?removed-remote-peer-id{_IS}){_HEX_ID}"),
+    _Rule("starting local member", Shows.CLUSTER_ID, rf".*?\bcluster-id{_IS}{_CLUSTER_ID}"),
+    _Rule("starting member", Shows.CLUSTER_ID, rf" \w+ in cluster {_CLUSTER_ID}"),
+    _Rule("forcing restart", Shows.FORCED, "(?: of)? member"),
+    _Rule("has already been bootstrapped", Shows.KNOWN_MEMBER),
+    _Rule("received signal; shutting down", Shows.STOPS),
+    _Rule(" signal, shutting down...", Shows.STOPS),
     _Rule("failed to send database snapshot", Shows.SNAPSHOT_FAILED, _PEER_ID),
     _Rule("snapshot [index: ", Shows.SNAPSHOT_FAILED, rf"\d+, to: {_ID}\] failed to be sent out"),
     _Rule("failed to save incoming database snapshot", Shows.SNAPSHOT_FAILED),
@@ -147,6 +156,8 @@ _OF_SERVERS: Final = (
     _Rule("not part of a stable configuration", Shows.NOT_VOTER),
     _Rule("starting leadership transfer", Shows.TRANSFER),
     _Rule("removed ourself", Shows.REMOVED),
+    _Rule("updating configuration", Shows.REMOVES, rf".*?RemoveServer.*?server-id{_IS}{_SERVER}"),
+    _Rule("initial configuration", Shows.BLANK, r'(?=.*\bindex=0\b).*\[\]"?(?:$|\s)'),
     _Rule("failed to make requestvote rpc", Shows.ASKED, _TARGET),
     _Rule("failed to make requestvote rpc", Shows.UNREACHABLE, _TARGET),
     _Rule("failed to heartbeat", Shows.UNREACHABLE, _TARGET),
@@ -199,6 +210,8 @@ _OF_SERVERS: Final = (
     _Rule("cluster leadership acquired", Shows.LEADS),
     _Rule("cluster leadership lost", Shows.FOLLOWER),
     _Rule("cluster leadership lost", Shows.DEPOSED),
+    _Rule("found peers.json file, recovering", Shows.FORCED),
+    _Rule("raft recovery initiated", Shows.FORCED),
     _Rule("no cluster leader", Shows.NO_LEADER),
     _Rule("active cluster node not found", Shows.NO_LEADER),
     _Rule("the swarm does not have a leader", Shows.NO_LEADER),

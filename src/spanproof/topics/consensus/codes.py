@@ -135,6 +135,20 @@ CODES: Final[dict[str, Code]] = {
         "them.",
         harm=Harm.FAILURE,
     ),
+    "raft.split_cluster": Code(
+        Severity.ERROR,
+        "a node leads a cluster of its own while the others keep their leader",
+        "Both sides take writes, and their data can no longer be joined.",
+        "Stop one side, save its data, and add its nodes to the other side as new members with "
+        "empty data directories.",
+    ),
+    "raft.lost_state": Code(
+        Severity.ERROR,
+        "a node started again without its term, vote or log",
+        "The node can vote twice in a term, or help to elect a leader that lacks committed writes.",
+        "Remove the node from the cluster, empty its data directory, and add it as a new member; "
+        "keep that directory on a volume that outlives a restart.",
+    ),
     "paxos.agreement": Code(
         Severity.ERROR,
         "two different values were chosen",

@@ -16,13 +16,14 @@ import numpy as np
 
 from spanproof.arrays import Int64
 from spanproof.errors import LimitError
-from spanproof.findings import Finding, Judgement
+from spanproof.findings import Finding, Judgement, Severity
 from spanproof.journal import Journal
 from spanproof.journal.recorded import journals_of
 from spanproof.order.runs import UNCONFIRMED
 from spanproof.recording import Recording
 from spanproof.recording.extracts import gather_all, gather_extract, select_operations
 from spanproof.recording.steps import Steps, gather
+from spanproof.topics.consensus.leadership.hazards import find_hazards
 from spanproof.topics.consensus.leadership.notes import find_notes
 from spanproof.topics.consensus.leadership.summary import summarise
 from spanproof.topics.consensus.leadership.timeline import Timeline
@@ -159,7 +160,8 @@ def _judge_leadership(journal: Journal, path: str) -> tuple[list[Finding], dict[
     timeline = Timeline(journal)
     notes = find_notes(timeline, journal.cluster, path)
     names = {key: name for key, name in (("cluster", journal.cluster), ("input", path)) if name}
-    return notes, names | summarise(timeline, has_notes=bool(notes))
+    summary = names | summarise(timeline, has_notes=bool(notes))
+    return [*find_hazards(timeline, journal.cluster, path), *notes], summary
 
 
 def _join_reasons(properties: Sequence[Judgement]) -> str:
@@ -177,9 +179,12 @@ def _combine(clusters: Sequence[_Cluster], limit: int | None) -> Judgement:
         runs = {"clusters" if any(each.is_named for each in clusters) else "runs": len(clusters)}
         parts = tuple(replace(part, covered=part.covered | runs) for part in parts)
     notes = [note for each in clusters for note in each.notes]
-    findings = [finding for each in clusters for finding in each.findings]
+    # A split and lost state are causes, so they come before the properties that they break.
+    causes = [note for note in notes if note.severity is Severity.ERROR]
+    findings = [*causes, *(finding for each in clusters for finding in each.findings)]
+    findings += (note for note in notes if note.severity is not Severity.ERROR)
     return replace(
-        Judgement.of(NAME, [*findings, *notes], limit),
+        Judgement.of(NAME, findings, limit),
         counts={code: n for part in parts for code, n in part.counts.items()}
         | Counter(note.code for note in notes),
         leadership=tuple(each.leadership for each in clusters if each.leadership),

@@ -109,10 +109,10 @@ def _describe_unread(journal: Journal) -> str:
     if not rows.size:
         return ""
     places = [
-        f"{journal.paths.get(journal.node[row], '')} {journal.text(journal.value[row])}".strip()
+        f"{journal.get_path(row)} {journal.text(journal.value[row])}".strip()
         for row in rows[:_UNREAD_SHOWN]
     ]
-    more = ", …" * (rows.size > _UNREAD_SHOWN)
+    more = ", …" if rows.size > _UNREAD_SHOWN else ""
     return f"{plural(rows.size, 'line')} could not be read: {', '.join(places)}{more}"
 
 
@@ -130,9 +130,7 @@ def _located(journal: Journal, breach: Breach) -> str:
         breach = breach._replace(message=f"{journal.cluster}: {breach.message}")
     rows = [row for row in (breach.earlier, breach.row) if row >= 0]
     if journal.paths:
-        places = [
-            f"{journal.paths.get(journal.node[row], '')}:{journal.place[row]}" for row in rows
-        ]
+        places = [f"{journal.get_path(row)}:{journal.place[row]}" for row in rows]
         return f"{breach.message} ({' and '.join(places)})"
     lines = list(dict.fromkeys(str(journal.place[row]) for row in rows))
     return f"{breach.message} ({'lines' if len(lines) > 1 else 'line'} {' and '.join(lines)})"
@@ -148,7 +146,7 @@ def judgement(journal: Journal, one: Property, path: str = "") -> Judgement:
         evidence |= breach.evidence | _cone(journal, rows, _CONE_SHORT if nth else CONE_MAX)
         if journal.cluster:
             evidence["cluster"] = journal.cluster
-        if source := journal.paths.get(journal.node[breach.row], path):
+        if source := journal.get_path(breach.row) or path:
             evidence["input"] = source
         spans = tuple(dict.fromkeys(places)) if journal.of_spans else ()
         findings.append(Finding.of(CODES, one.code, _located(journal, breach), spans, evidence))

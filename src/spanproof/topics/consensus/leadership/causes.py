@@ -10,15 +10,21 @@ from typing import Any, Final, NamedTuple
 
 from spanproof.findings.durations import plural
 from spanproof.journal.signs import Shows, Sign
-from spanproof.topics.consensus.leadership.timeline import AT_ONCE_NS, Timeline, is_after
+from spanproof.topics.consensus.leadership.timeline import AT_ONCE_NS, CAMPAIGNS, Timeline, is_after
 
 _NAMED_MAX: Final = 4
 _LINES_MAX: Final = 100
 _SIGNS_BEFORE: Final = 8  # the end of a reign, among which its reason is looked for
-_REACH: Final = (
-    "start those peers, or fix their addresses, firewall or certificates; if a majority is gone "
-    "for good, follow your product's procedure to recover from a lost quorum"
+# The least share of a node's campaigns that a partition must have met to be their cause. Without
+# pre-votes, a node that returns loses several more elections before its outage is over.
+_CUT_SHARE: Final = 0.5
+_CUT_SHARE_OF_PAST: Final = 0.2
+_REACH: Final = "start those peers, or fix their addresses, firewall or certificates"
+_READ_PEERS: Final = (
+    "read those peers' logs: they are down or unreachable, or they ignore the requests because "
+    "they still have a leader"
 )
+_CONTACTS: Final = (Shows.REACHED, Shows.ANSWERED, Shows.REJECTED)
 _DISK: Final = (
     "check the disk's fsync latency and the CPU load; give the data a faster disk, or raise the "
     "heartbeat interval and the election timeout"
@@ -121,6 +127,11 @@ class Cause(NamedTuple):
         """Whether it is worth knowing even while the cluster has a stable leader."""
         return self.name in _OF_HEALTH
 
+    @property
+    def is_of_reach(self) -> bool:
+        """Whether messages between the nodes did not arrive."""
+        return self.name in ("unreachable", "no_answer")
+
 
 def list_names(names: Iterable[str]) -> str:
     """ "a, b and c"; of many, the first."""
@@ -132,7 +143,12 @@ def list_names(names: Iterable[str]) -> str:
 
 def name_nodes(names: Iterable[str], nobody: str = "a node") -> str:
     known = list(dict.fromkeys(filter(None, names)))
-    return f"node{'s' * (len(known) > 1)} {list_names(known)}" if known else nobody
+    noun = "nodes" if len(known) > 1 else "node"
+    return f"{noun} {list_names(known)}" if known else nobody
+
+
+def to_sentence(text: str) -> str:
+    return f"{text[:1].upper()}{text[1:]}."
 
 
 def locate(signs: Sequence[Sign]) -> str:
@@ -148,32 +164,63 @@ def list_lines(signs: Sequence[Sign]) -> list[dict[str, Any]]:
 
 
 def find_causes(timeline: Timeline, begin: int, end: int, node: str = "") -> list[Cause]:
-    """Of these signs of the timeline; with `node`, of those that concern it. Likeliest first."""
+    """Of these signs of the timeline; with `node`, of those that concern it. Likeliest first.
+
+    When a partition heals, the peers refuse the returning node: it lags, or they have a leader.
+    Those refusals are effects of the partition, unless they go on for much longer than it did.
+    """
+    causes = _list_causes(timeline, begin, end, node)
+    share = _CUT_SHARE_OF_PAST if end < len(timeline.signs) else _CUT_SHARE
+    healed = _find_healing(timeline.signs[begin:end], node, share) if node else None
+    if healed is None:
+        return causes
+    earlier = _list_causes(timeline, begin, begin + healed, node)
+    if not any(cause.is_of_reach for cause in earlier):
+        return causes
+    decisive = {_PLAIN[shows][0] for shows in _DECISIVE}
+    return [
+        *(cause for cause in causes if cause.name in decisive),
+        *(cause for cause in earlier if cause.name not in decisive),
+    ]
+
+
+def _find_healing(signs: Sequence[Sign], node: str, share: float) -> int | None:
+    """Return the first contact with a peer that was silent for that share of the campaigns."""
+    kinds: defaultdict[tuple[Shows, str], list[int]] = defaultdict(list)
+    for at, sign in enumerate(signs):
+        if sign.node == node and sign.shows in CAMPAIGNS:
+            kinds[sign.shows, sign.peer].append(at)
+    if len(campaigns := max(kinds.values(), key=len, default=[])) < 2:
+        return None
+    firsts: dict[str, int] = {}
+    for at, sign in enumerate(signs[campaigns[0] :], campaigns[0]):
+        if sign.node == node and sign.shows in _CONTACTS:
+            firsts.setdefault(sign.peer, at)
+        elif _is_answer(sign, node):
+            firsts.setdefault(sign.node, at)
+    silent_until = campaigns[max(int(share * len(campaigns)), 1)]
+    return min((at for at in firsts.values() if at > silent_until), default=None)
+
+
+def _list_causes(timeline: Timeline, begin: int, end: int, node: str) -> list[Cause]:
     found: defaultdict[Shows, list[Sign]] = defaultdict(list)
-    unreachable: defaultdict[str, list[Sign]] = defaultdict(list)
     for sign in timeline.signs[begin:end]:
-        if node and sign.node not in (node, "") and not _is_answer(timeline, sign, node):
-            continue
-        found[sign.shows].append(sign)
-        if sign.shows is Shows.UNREACHABLE:
-            unreachable[timeline.name(sign.peer)].append(sign)
-        elif node and sign.shows in (Shows.REACHED, Shows.ANSWERED, Shows.REJECTED):
-            unreachable.pop(timeline.name(sign.peer), None)
+        if not node or sign.node in (node, "") or _is_answer(sign, node):
+            found[sign.shows].append(sign)
     found[Shows.HIGHER_TERM] = _find_disruptions(timeline, begin, end, node)
     if node:  # what it answers to others does not keep it from winning
         for shows in (Shows.REFUSES_FOR_LEADER, Shows.REFUSES_STALE_LOG, Shows.REFUSES_STRANGER):
             found[shows] = [sign for sign in found[shows] if _may_matter(sign, node)]
     if found[Shows.REFUSES_STALE_LOG]:
         found[Shows.REJECTED] = []
-    causes = [describe_plain(timeline, shows, found[shows]) for shows in _PLAIN if found[shows]]
-    peers = _describe_peers(timeline, unreachable, found, node, end)
+    causes = [describe_plain(shows, found[shows]) for shows in _PLAIN if found[shows]]
     n_before = sum(bool(found[shows]) for shows in _DECISIVE) if node else len(causes)
-    causes[n_before:n_before] = peers
+    causes[n_before:n_before] = _describe_peers(timeline, begin, end, found, node)
     return causes
 
 
-def _is_answer(timeline: Timeline, sign: Sign, node: str) -> bool:
-    return Shows.GRANTS <= sign.shows <= Shows.REFUSES_STRANGER and timeline.name(sign.peer) == node
+def _is_answer(sign: Sign, node: str) -> bool:
+    return Shows.GRANTS <= sign.shows <= Shows.REFUSES_STRANGER and sign.peer == node
 
 
 def _may_matter(sign: Sign, node: str) -> bool:
@@ -181,10 +228,10 @@ def _may_matter(sign: Sign, node: str) -> bool:
     return sign.node != node or sign.shows is not Shows.REFUSES_FOR_LEADER
 
 
-def describe_plain(timeline: Timeline, shows: Shows, signs: list[Sign]) -> Cause:
+def describe_plain(shows: Shows, signs: list[Sign]) -> Cause:
     name, sentence, advice = _PLAIN[shows]
     nodes = name_nodes(sign.node for sign in signs)
-    peers = name_nodes((timeline.name(sign.peer) for sign in signs), "a peer")
+    peers = name_nodes((sign.peer for sign in signs), "a peer")
     if shows is Shows.REJECTED and not signs[0].peer:
         sentence = "a majority refused or did not answer the pre-votes of {nodes}"
     return Cause(
@@ -216,15 +263,19 @@ def _find_disruptions(timeline: Timeline, begin: int, end: int, node: str) -> li
     return own or [sign for sign in seen if n_terms[sign.peer] > 1]
 
 
-def _without_aliases(peers: dict[str, list[Sign]]) -> dict[str, list[Sign]]:
-    """hashicorp/raft names a peer by its address in some lines, and by its id in others."""
+def _drop_aliases(timeline: Timeline, peers: dict[str, list[Sign]]) -> dict[str, list[Sign]]:
+    """hashicorp/raft names a peer by address and by id, which an excerpt may not connect."""
     if not any(":" in peer for peer in peers):
         return peers
-    return {peer: own for peer, own in peers.items() if ":" in own[0].peer or own[0].detail}
+    return {
+        peer: own
+        for peer, own in peers.items()
+        if ":" in peer or own[0].detail or peer in timeline.last_signs
+    }
 
 
 def describe_unreachable(timeline: Timeline, by_peer: dict[str, list[Sign]]) -> Cause:
-    by_peer = _without_aliases(by_peer) or by_peer
+    by_peer = _drop_aliases(timeline, by_peer)
     signs = [sign for own in by_peer.values() for sign in own]
     signs.sort(key=lambda sign: (sign.time_ns, sign.line))
     peers = list_names(_name_peer(timeline, *each) for each in by_peer.items())
@@ -233,56 +284,70 @@ def describe_unreachable(timeline: Timeline, by_peer: dict[str, list[Sign]]) -> 
 
 
 def _describe_peers(
-    timeline: Timeline,
-    unreachable: dict[str, list[Sign]],
-    found: dict[Shows, list[Sign]],
-    node: str,
-    end: int,
+    timeline: Timeline, begin: int, end: int, found: dict[Shows, list[Sign]], node: str
 ) -> list[Cause]:
-    """The peers that could not be reached, and those that did not answer."""
-    unreachable = _without_aliases(unreachable)
+    """The peers that could not be reached, those that did not answer, and those that missed it."""
+    unreachable, missing = _list_unreachable(timeline.signs[begin:end], node)
+    unreachable = _drop_aliases(timeline, unreachable)
     causes = [describe_unreachable(timeline, unreachable)] if unreachable else []
     if not node:
         return causes
-    answered = {sign.peer for shows in (Shows.ANSWERED, Shows.REJECTED) for sign in found[shows]}
     asked = [sign for sign in found[Shows.ASKED] if sign.term >= 0]
-    has_own_vote = bool(answered)
-    answered |= {s.node for signs in found.values() for s in signs if _is_answer(timeline, s, node)}
-    last = next(sign for sign in reversed(timeline.signs) if sign.node == node) if asked else None
-    # Only an excerpt that has the node's own vote would have the others' answers. They take
-    # some time.
-    answered |= unreachable.keys()
     silent = [
-        sign
-        for sign in asked
-        if has_own_vote
-        and sign.peer not in answered
-        and last
-        and (sign.term < asked[-1].term or not sign.time_ns or is_after(sign, last, AT_ONCE_NS))
+        s for s in _list_unanswered(timeline, asked, found, node) if s.peer not in unreachable
     ]
-    if silent:
+    if silent and not found[Shows.REFUSES_FOR_LEADER]:
         names = list_names(_name_peer(timeline, sign.peer, []) for sign in silent)
-        advice = (
-            "read those peers' logs: they are down or unreachable, or they ignore the requests "
-            "because they still have a leader"
-        )
         sentence = f"node {node} got no answer from {names} ({locate(silent)})"
-        causes += (
-            []
-            if found[Shows.REFUSES_FOR_LEADER]
-            else [Cause("no_answer", sentence, advice, silent)]
-        )
-    absent = {*unreachable, *(sign.peer for sign in silent)}
+        causes.append(Cause("no_answer", sentence, _READ_PEERS, silent))
     if causes:
+        absent = {*unreachable, *(sign.peer for sign in silent)}
         quorum = _describe_quorum(timeline, node, end, {sign.peer for sign in asked}, absent)
         causes[-1] = causes[-1]._replace(sentence=causes[-1].sentence + quorum)
+    if missing and not unreachable:
+        causes.append(describe_unreachable(timeline, {node: missing}))
     return causes
+
+
+def _list_unreachable(signs: Sequence[Sign], node: str) -> tuple[dict[str, list[Sign]], list[Sign]]:
+    """Return the node's last failures by peer, and the others' last failures to reach it."""
+    unreachable: defaultdict[str, list[Sign]] = defaultdict(list)
+    missing: list[Sign] = []
+    for sign in signs:
+        is_about_it = bool(node) and sign.peer == node != sign.node
+        is_its_own = not node or sign.node in (node, "")
+        if sign.shows is Shows.UNREACHABLE and is_about_it:
+            missing.append(sign)
+        elif sign.shows is Shows.UNREACHABLE and is_its_own:
+            unreachable[sign.peer].append(sign)
+        elif is_about_it and (sign.shows is Shows.REACHED or _is_answer(sign, node)):
+            missing = [failure for failure in missing if failure.node != sign.node]
+        elif node and is_its_own and sign.shows in _CONTACTS:
+            unreachable.pop(sign.peer, None)
+    return unreachable, missing
+
+
+def _list_unanswered(
+    timeline: Timeline, asked: list[Sign], found: dict[Shows, list[Sign]], node: str
+) -> list[Sign]:
+    """Only an excerpt that has the node's own vote would have the others' answers."""
+    answered = {sign.peer for shows in (Shows.ANSWERED, Shows.REJECTED) for sign in found[shows]}
+    if not (asked and answered):
+        return []
+    answered |= {sign.node for signs in found.values() for sign in signs if _is_answer(sign, node)}
+    last = timeline.ends[node]
+
+    def is_overdue(sign: Sign) -> bool:
+        return sign.term < asked[-1].term or not sign.time_ns or is_after(sign, last, AT_ONCE_NS)
+
+    return [sign for sign in asked if sign.peer not in answered and is_overdue(sign)]
 
 
 def _name_peer(timeline: Timeline, peer: str, signs: list[Sign]) -> str:
     errors = Counter(sign.detail for sign in signs if sign.detail).most_common(1)
     address = timeline.addresses.get(peer, peer)
-    about = [address] * (address not in peer) + [error for error, _n in errors]
+    about = [] if address in peer else [address]
+    about += (error for error, _n in errors)
     return f"{peer} ({', '.join(about)})" if about else peer
 
 
@@ -291,7 +356,7 @@ def _describe_quorum(
 ) -> str:
     """Empty unless the other voters are too few. A candidate asks all voters."""
     logged = [s for s in timeline.signs[:end] if (s.shows, s.node) == (Shows.VOTERS, node)]
-    n_voters = max(len(asked) + 1 if asked else 0, int(logged[-1].detail) if logged else 0)
+    n_voters = max(len(asked) + 1 if asked else 0, len(logged[-1].voters) if logged else 0)
     n_left, n_needed = n_voters - len(absent), n_voters // 2 + 1
     if not 0 < n_left < n_needed:
         return ""

@@ -49,17 +49,16 @@ def find_lagging(timeline: Timeline) -> Iterator[tuple[str, Cause, list[str]]]:
     """(node, what keeps it behind, further sentences)."""
     by_node: defaultdict[str, list[Sign]] = defaultdict(list)
     for sign in timeline.signs:
-        node = timeline.name(sign.peer) or sign.node
+        node = sign.peer or sign.node
         if sign.shows in _OF_LAG:
             by_node[node].append(sign)
         elif sign.shows in (Shows.CAUGHT_UP, Shows.LEADS, Shows.NEW_LEADER):
             by_node.pop(node, None)
         elif _explains_snapshot(sign, by_node.get(node)):
             del by_node[node]
-    ends = {sign.node: sign for sign in timeline.signs}
     for node, signs in by_node.items():
         for cause, details in _find_causes(signs):
-            if _lasts(list(cause.signs), ends[cause.signs[-1].node]):
+            if _lasts(list(cause.signs), timeline.ends[cause.signs[-1].node]):
                 yield node, cause, details
                 break
 

@@ -13,6 +13,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterator
+from itertools import takewhile
 from typing import Any, Final
 
 from spanproof.journal.signs import Shows, Sign
@@ -39,9 +40,10 @@ _LINES_NEAR: Final = 20  # for lines without times
 _TRANSFER: Final = "transfer", "the leadership was transferred on request"
 _HIGHER_TERM: Final = "higher_term", "{peer} had a higher term"
 _TIMEOUT: Final = "heartbeat_timeout", "no heartbeat came within the election timeout"
+_REMOVED: Final = "removed", "the leader was removed from the voters"
 _OF_LEADER: Final = {
     Shows.QUORUM_LOST: ("quorum_lost", "it lost contact with a quorum"),
-    Shows.REMOVED: ("removed", "it was removed from the voters"),
+    Shows.REMOVED: _REMOVED,
     Shows.WRITE_FAILED: ("write_failed", "it could not write the Raft state to disk"),
     Shows.TRANSFER: _TRANSFER,
     Shows.HIGHER_TERM: _HIGHER_TERM,
@@ -52,6 +54,7 @@ _OF_FOLLOWER: Final = {
     Shows.PRE_VOTE: _TIMEOUT,  # a transfer skips the pre-vote
     Shows.HIGHER_TERM: _HIGHER_TERM,
 }
+_LEAVING: Final = (Shows.START, Shows.REMOVED)
 _CONTACTS: Final = (Shows.REACHED, Shows.CAUGHT_UP)
 _SYMPTOMS: Final = ("quorum_lost", "higher_term", "heartbeat_timeout")  # these have causes in turn
 
@@ -124,12 +127,12 @@ def _is_same(timeline: Timeline, views: dict[str, Reign], reign: Reign) -> bool:
 
 
 def _choose_view(timeline: Timeline, views: dict[str, Reign]) -> Reign | None:
-    """The leader's, or else the first that ended. A follower's restart ends no leadership."""
+    """The leader's, or else the first that ended. A follower that leaves ends no leadership."""
     ended = [
         reign
         for reign in views.values()
         if reign.end is not None
-        and (reign.leader == reign.node or timeline.signs[reign.end].shows is not Shows.START)
+        and (reign.leader == reign.node or timeline.signs[reign.end].shows not in _LEAVING)
     ]
     return min(ended, key=lambda reign: (reign.leader != reign.node, reign.end), default=None)
 
@@ -144,6 +147,8 @@ def _describe(timeline: Timeline, reign: Reign) -> dict[str, Any]:
     if cause in (*_SYMPTOMS, "unknown"):
         if earlier := " and ".join(_describe_earlier(timeline, reign, sign, before)):
             parts.append(f"before that, {earlier}")
+        elif later := _describe_later(timeline, reign, sign):
+            parts.append(f"after that, {later}")
         elif cause != "unknown":
             parts.append("no earlier line shows why")
     what = "the leadership" if reign.leader == reign.node else f"its leader {reign.leader}".strip()
@@ -160,58 +165,86 @@ def _describe(timeline: Timeline, reign: Reign) -> dict[str, Any]:
 def _find_cause(timeline: Timeline, reign: Reign, before: list[Sign]) -> tuple[str, str, Sign]:
     """Its name, its words and the sign that shows it. `before` ends with the reign."""
     signs, end, is_own = timeline.signs, before[-1], reign.leader == reign.node
-    latest = {
-        sign.shows: sign
-        for sign in before
-        if _is_near(sign, end)
-        and (_is_of(sign, reign) if sign.shows is Shows.TRANSFER else sign.node in (reign.node, ""))
-    }
-    for shows, (name, words) in (_OF_LEADER if is_own else _OF_FOLLOWER).items():
-        # A leader steps down on the line that says that it has no quorum: an earlier one is old.
-        if (sign := latest.get(shows)) and (shows is not Shows.QUORUM_LOST or sign is end):
-            return name, words.format(peer=name_nodes([timeline.name(sign.peer)], "a peer")), sign
+    if found := _find_announced_cause(reign, [sign for sign in before if _is_near(sign, end)]):
+        return found
     if is_own and reign.restart is not None and not is_after(end, signs[reign.restart], TIMEOUT_NS):
         return "restart", "it stopped or crashed, and started again", signs[reign.restart]
     if end.shows is Shows.ELECTION and not is_own:
         return "unknown", "it started an election, and the log does not show the cause", end
     # The line that ends the reign may itself have the new term or the new leader.
     for sign in signs[reign.end : (reign.end or 0) + _SIGNS_AFTER]:
-        if (sign.node, sign.line) != (end.node, end.line):
-            continue
-        peer = timeline.name(sign.peer)
-        is_led = sign.shows in (Shows.HAS_LEADER, Shows.NEW_LEADER) and peer != reign.leader
-        is_higher = sign.shows in (Shows.FOLLOWER, Shows.TERM) and sign.term > reign.term >= 0
-        if (is_led or is_higher) and peer != reign.node:
+        if (sign.node, sign.line) == (end.node, end.line) and _shows_successor(sign, reign):
             name, words = _HIGHER_TERM
-            return name, words.format(peer=name_nodes([peer], "a peer")), sign
+            return name, words.format(peer=name_nodes([sign.peer], "a peer")), sign
     return "unknown", "the log does not show the cause", end
+
+
+def _find_announced_cause(reign: Reign, near: list[Sign]) -> tuple[str, str, Sign] | None:
+    """Of the lines that say why a leader goes. `near` ends with the reign."""
+    latest: dict[Shows, Sign] = {}
+    for sign in near:
+        if sign.shows is Shows.REMOVES and sign.peer == reign.leader:
+            return *_REMOVED, sign
+        if _is_of(sign, reign) if sign.shows is Shows.TRANSFER else sign.node in (reign.node, ""):
+            latest[sign.shows] = sign
+    for shows, (name, words) in (
+        _OF_LEADER if reign.leader == reign.node else _OF_FOLLOWER
+    ).items():
+        found = latest.get(shows)
+        # A leader steps down on the line that says that it has no quorum: an earlier one is old.
+        if found and (shows is not Shows.QUORUM_LOST or found is near[-1]):
+            return name, words.format(peer=name_nodes([found.peer], "a peer")), found
+    return None
+
+
+def _shows_successor(sign: Sign, reign: Reign) -> bool:
+    is_led = sign.shows in (Shows.HAS_LEADER, Shows.NEW_LEADER) and sign.peer != reign.leader
+    is_higher = sign.shows in (Shows.FOLLOWER, Shows.TERM) and sign.term > reign.term >= 0
+    return (is_led or is_higher) and sign.peer != reign.node
 
 
 def _describe_earlier(
     timeline: Timeline, reign: Reign, cause: Sign, before: list[Sign]
 ) -> Iterator[str]:
     """Slow disks, missed heartbeats, and lost connections between the nodes that took part."""
-    parties = {reign.node, reign.leader, timeline.name(cause.peer), ""}
+    parties = {reign.node, reign.leader, cause.peer, ""}
     recent = [sign for sign in before if _is_near(sign, cause)]
     is_quorum = cause.shows is Shows.QUORUM_LOST
     for shows in (Shows.SLOW_DISK, Shows.LATE_HEARTBEAT):
         if found := [s for s in recent if s.shows is shows and (is_quorum or s.node in parties)]:
-            yield describe_plain(timeline, shows, found).sentence
+            yield describe_plain(shows, found).sentence
     timeouts = [s for s in recent if s.shows is Shows.TIMEOUT and _is_of(s, reign)]
     timeouts = [sign for sign in timeouts if sign.node not in (reign.node, "")]
     if timeouts and reign.leader == reign.node:
         who = name_nodes(sign.node for sign in timeouts)
         yield f"{who} got no heartbeat in time ({locate(timeouts)})"
+    if unreachable := _list_unreachable(reign, cause, before):
+        yield describe_unreachable(timeline, unreachable).sentence
+
+
+def _list_unreachable(reign: Reign, cause: Sign, signs: list[Sign]) -> dict[str, list[Sign]]:
+    """By peer, the failures of the reign's node to reach the nodes that took part."""
+    is_quorum = cause.shows is Shows.QUORUM_LOST
     # A peer that was cut off brings its higher term only when it is back, which takes longer.
     is_return = cause.shows is Shows.HIGHER_TERM and reign.leader == reign.node
     unreachable: defaultdict[str, list[Sign]] = defaultdict(list)
-    for sign in before if is_return else recent:
-        peer = timeline.name(sign.peer)
-        if sign.node not in (reign.node, "") or not (is_quorum or peer in parties):
+    for sign in signs:
+        is_its_own = sign.node in (reign.node, "") and sign.peer != reign.node
+        is_party = is_quorum or sign.peer in (reign.leader, cause.peer, "")
+        is_near = _is_near(sign, cause)
+        if not (is_its_own and is_party and (is_near or is_return)):
             continue
         if sign.shows is Shows.UNREACHABLE:
-            unreachable[peer].append(sign)
-        elif sign.shows in _CONTACTS and not (is_return and _is_near(sign, cause)):
-            unreachable.pop(peer, None)
-    if unreachable:
-        yield describe_unreachable(timeline, unreachable).sentence
+            unreachable[sign.peer].append(sign)
+        elif sign.shows in _CONTACTS and not (is_return and is_near):
+            unreachable.pop(sign.peer, None)
+    return unreachable
+
+
+def _describe_later(timeline: Timeline, reign: Reign, cause: Sign) -> str:
+    """A connection whose packets are dropped times out only after Raft has given up on it."""
+    at = reign.end or 0
+    later = takewhile(lambda sign: _is_near(sign, cause), timeline.signs[at : at + _SIGNS_BEFORE])
+    failures = [sign for sign in later if sign.shows is Shows.UNREACHABLE]
+    unreachable = _list_unreachable(reign, cause, failures)
+    return describe_unreachable(timeline, unreachable).sentence if unreachable else ""

@@ -24,8 +24,10 @@ from spanproof.topics.consensus.leadership.causes import (
     list_lines,
     locate,
     name_nodes,
+    to_sentence,
 )
 from spanproof.topics.consensus.leadership.lagging import find_lagging
+from spanproof.topics.consensus.leadership.quorum import find_last_leader, find_led_nodes
 from spanproof.topics.consensus.leadership.timeline import (
     AT_ONCE_NS,
     SECOND_NS,
@@ -51,8 +53,15 @@ _CHANGES_ALONE: Final = 6  # more than a rolling restart of five nodes needs
 _CHANGES_APART_NS: Final = 600 * SECOND_NS
 _SHORT_REIGN_NS: Final = 5 * SECOND_NS
 _SHORT_REIGNS_APART_NS: Final = 60 * SECOND_NS
-_LINES_BEFORE: Final = 20  # without times, the signs before a gap that may show its cause
 _CAUSES_SHOWN: Final = 4
+_CUT_OFF: Final = (
+    "the cluster works without this node, so check the network between it and the others: routes, "
+    "addresses, firewall and certificates"
+)
+_RECOVER: Final = (
+    "if a majority is gone for good, and no other node has a leader, follow your product's "
+    "procedure to recover from a lost quorum"
+)
 _STATES: Final = (Shows.NO_LEADER, Shows.QUORUM_LOST, Shows.NO_PEERS, Shows.NOT_VOTER)
 
 
@@ -103,40 +112,63 @@ def _during(first: Sign, last: Sign, word: str = "in") -> str:
 
 def _judge_gap(timeline: Timeline, gap: Gap) -> _Case | None:
     campaigns, duration_ns = gap.campaigns, gap.duration_ns
-    n_lost = len(campaigns) - (gap.signs[-1].shows is Shows.LEADS)
-    is_open = gap.is_open and (not gap.may_follow or gap.n_followed > 0)
-    states = [sign for sign in gap.signs if sign.shows in _STATES]
-    wait_ns = _WAIT_AT_START_NS if gap.is_at_start else _WAIT_NS
-    if duration_ns is None:
-        is_endless = n_lost >= (_ELECTIONS_AT_START if gap.is_at_start else _ELECTIONS)
-    else:
-        least_ns = SILENCE_NS if gap.is_at_start else _ELECTIONS_NS
-        is_endless = n_lost >= _ELECTIONS and duration_ns >= least_ns
+    n_lost, last = _count_lost(gap), gap.signs[-1]
+    is_open = _is_surely_open(gap)
+    states = _list_states(gap)
     if gap.is_before_leader and n_lost <= _ELECTIONS_AT_END:  # its excerpt ends sooner
         return None
     end = len(timeline.signs) if gap.is_open else gap.end
     is_repeated = is_open and n_lost >= _ELECTIONS_AT_END
-    if is_endless or (is_repeated and not _is_brief(n_lost, campaigns[0], gap.signs[-1])):
+    if _is_endless(gap, n_lost) or (is_repeated and not _is_brief(n_lost, campaigns[0], last)):
         code, signs = "raft.endless_elections", campaigns[:n_lost]
         message = _describe_elections(gap, signs)
     elif is_open and campaigns and (since := _describe_old_entry(timeline, gap, end)):
         code, signs, message = "raft.endless_elections", campaigns, since
     elif (gap.is_open and states) or (is_open and campaigns):
         code, signs = "raft.no_leader", sorted([*campaigns, *states], key=lambda sign: sign.line)
-        is_long = is_after(gap.signs[0], gap.signs[-1], AT_ONCE_NS)
-        during = _during(gap.signs[0], gap.signs[-1], "for") if is_long else ""
-        message = f"node {gap.node} has no leader{during} at the end of its log"
-        if gap.may_follow:
-            message = f"node {gap.node} lost its leader, and the log ends before it shows a new one"
-    elif states and (duration_ns or 0) >= wait_ns:
+        message = _describe_open_gap(gap)
+    elif states and _is_long_wait(gap):
         code, signs = "raft.no_leader", states
         message = f"node {gap.node} had no leader{_during(gap.signs[0], gap.signs[-1], 'for')}"
     else:
         return None
     evidence = {"elections": n_lost, "duration_ns": duration_ns, "ends_leaderless": gap.is_open}
-    rank, begin = (gap.is_open, len(signs)), max(_look_back(timeline, gap.begin), gap.since)
+    rank, begin = (gap.is_open, len(signs)), max(timeline.look_back(gap.begin), gap.since)
     revision = 2 if is_repeated and code == "raft.no_leader" else 1
     return _Case(code, gap.node, message, signs, begin, end, rank, evidence, revision)
+
+
+def _count_lost(gap: Gap) -> int:
+    n_campaigns = len(gap.campaigns)
+    return n_campaigns - 1 if gap.signs[-1].shows is Shows.LEADS else n_campaigns
+
+
+def _list_states(gap: Gap) -> list[Sign]:
+    return [sign for sign in gap.signs if sign.shows in _STATES]
+
+
+def _is_surely_open(gap: Gap) -> bool:
+    """A node that became a follower last may have a leader, unless that has proved false before."""
+    return gap.is_open and (not gap.may_follow or gap.n_followed > 0)
+
+
+def _is_endless(gap: Gap, n_lost: int) -> bool:
+    if gap.duration_ns is None:
+        return n_lost >= (_ELECTIONS_AT_START if gap.is_at_start else _ELECTIONS)
+    least_ns = SILENCE_NS if gap.is_at_start else _ELECTIONS_NS
+    return n_lost >= _ELECTIONS and gap.duration_ns >= least_ns
+
+
+def _is_long_wait(gap: Gap) -> bool:
+    return (gap.duration_ns or 0) >= (_WAIT_AT_START_NS if gap.is_at_start else _WAIT_NS)
+
+
+def _describe_open_gap(gap: Gap) -> str:
+    if gap.may_follow:
+        return f"node {gap.node} lost its leader, and the log ends before it shows a new one"
+    is_long = is_after(gap.signs[0], gap.signs[-1], AT_ONCE_NS)
+    during = _during(gap.signs[0], gap.signs[-1], "for") if is_long else ""
+    return f"node {gap.node} has no leader{during} at the end of its log"
 
 
 def _describe_elections(gap: Gap, campaigns: list[Sign]) -> str:
@@ -167,23 +199,14 @@ def _describe_old_entry(timeline: Timeline, gap: Gap, end: int) -> str:
     return ""
 
 
-def _look_back(timeline: Timeline, at: int) -> int:
-    """The first sign that may show why this one came."""
-    signs, begin = timeline.signs, at
-    if not signs[at].time_ns:
-        return max(at - _LINES_BEFORE, 0)
-    while begin and not is_after(signs[begin - 1], signs[at], TIMEOUT_NS):
-        begin -= 1
-    return begin
-
-
 def _find_candidates(timeline: Timeline) -> Iterator[_Case]:
     """Endless elections as a voter sees them: requests of one node, and no new leader."""
     runs: list[list[int]] = []
     last: dict[tuple[str, str, str], list[int]] = {}
     begins: defaultdict[str, list[int]] = defaultdict(list)
     for reign in timeline.reigns:
-        begins[reign.node] += [reign.begin] * reign.is_announced
+        if reign.is_announced:
+            begins[reign.node].append(reign.begin)
     for at, sign in enumerate(timeline.signs):
         if Shows.GRANTS <= sign.shows <= Shows.REFUSES_STRANGER:
             run, own = last.get(key := (sign.node, sign.peer, sign.detail)), begins[sign.node]
@@ -195,13 +218,12 @@ def _find_candidates(timeline: Timeline) -> Iterator[_Case]:
                 runs.append(run := [])
             last[key] = run
             run.append(at)
-    ends = {sign.node: sign for sign in timeline.signs}
     named = set()
     for run in sorted(runs, key=len, reverse=True):
         signs = [timeline.signs[at] for at in run]
-        voter, node = signs[0].node, timeline.name(signs[0].peer)
+        voter, node = signs[0].node, signs[0].peer
         is_last = bisect_right(begins[voter], run[-1]) == len(begins[voter])
-        is_last &= not is_after(signs[-1], ends[voter], TIMEOUT_NS)
+        is_last &= not is_after(signs[-1], timeline.ends[voter], TIMEOUT_NS)
         is_last &= not _is_brief(len(run), signs[0], signs[-1])
         duration_ns = elapsed_ns(signs[0], signs[-1])
         is_long = len(run) >= _ELECTIONS and (duration_ns is None or duration_ns >= _ELECTIONS_NS)
@@ -282,7 +304,7 @@ def _judge_series(timeline: Timeline, node: str, reigns: list[Reign]) -> _Case |
 def _describe_series(timeline: Timeline, node: str, reigns: list[Reign]) -> _Case:
     ends = [reign.end or 0 for reign in reigns]
     signs = [timeline.signs[at] for at in ends]
-    begin, end = _look_back(timeline, ends[0]), ends[-1] + 1
+    begin, end = timeline.look_back(ends[0]), ends[-1] + 1
     duration_ns = elapsed_ns(signs[0], signs[-1])
     leaders = [reign.leader for reign in reigns if reign.leader]
     if not node:
@@ -307,12 +329,13 @@ def _write(timeline: Timeline, cases: list[_Case], cluster: str, path: str) -> F
         causes = [
             one for one in causes if one.name not in ("leader_alive", "stale_log", "rejected")
         ]
-    details = [_to_sentence(cause.sentence) for cause in causes[:_CAUSES_SHOWN]]
+    details = [to_sentence(cause.sentence) for cause in causes[:_CAUSES_SHOWN]]
     details = details or ["The log does not show the cause."]
-    if case.node and (led := _find_led_nodes(timeline, case)):
-        details.append(
-            f"Meanwhile {name_nodes(led)} still had a leader, so the others may have a quorum."
-        )
+    led = find_led_nodes(timeline, case.node, case.signs) if case.node else []
+    if led:
+        details.append(f"Meanwhile {name_nodes(led)} had a leader, so the others had a quorum.")
+    if case.node and causes and causes[0].is_of_reach:
+        causes[0] = causes[0]._replace(advice=_advise_on_reach(timeline, case, causes[0], led))
     if len(cases) > 1:
         others = name_nodes(other.node for other in cases[1:])
         details.append(f"The log has {plural(len(cases) - 1, 'more such period')}, of {others}.")
@@ -333,10 +356,11 @@ def _to_finding(
         **({"cluster": cluster} if cluster else {}),
         **({"input": path} if path else {}),
     }
+    message = f"{case.message} ({locate(case.signs)})"
     return Finding(
         code=case.code,
         severity=CODES[case.code].severity,
-        message=f"{cluster}{': ' * bool(cluster)}{case.message} ({locate(case.signs)})",
+        message=f"{cluster}: {message}" if cluster else message,
         evidence=evidence,
         details=tuple(details),
         advice=causes[0].advice if causes else "",
@@ -345,24 +369,15 @@ def _to_finding(
     )
 
 
-def _find_led_nodes(timeline: Timeline, case: _Case) -> list[str]:
-    """The other nodes that still had a leader, well after the case began."""
-    first, last = case.signs[0], case.signs[-1]
-    alive = {
-        sign.node: at
-        for at, sign in enumerate(timeline.signs[case.begin : case.end], case.begin)
-        if sign.node != case.node and is_after(first, sign, TIMEOUT_NS)
-    }
-    return [
-        reign.node
-        for reign in timeline.reigns
-        if reign.begin <= alive.get(reign.node, -1) < (reign.end or len(timeline.signs))
-        and is_after(timeline.signs[reign.begin], last, TIMEOUT_NS)
-    ]
-
-
-def _to_sentence(text: str) -> str:
-    return f"{text[:1].upper()}{text[1:]}."
+def _advise_on_reach(timeline: Timeline, case: _Case, cause: Cause, led: list[str]) -> str:
+    """A recovery splits a cluster whose other nodes still have a leader."""
+    may_have_leader = find_last_leader(timeline, case.node) is not None
+    is_lasting = case.evidence.get("ends_leaderless", False)
+    if led and (may_have_leader or not is_lasting):
+        return _CUT_OFF
+    if may_have_leader or not is_lasting or cause.name != "unreachable":
+        return cause.advice
+    return f"{cause.advice}; {_RECOVER}"
 
 
 def _to_data(cause: Cause) -> dict[str, Any]:

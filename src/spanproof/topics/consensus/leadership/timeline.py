@@ -12,7 +12,7 @@ from bisect import bisect_left
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from itertools import accumulate, pairwise
+from itertools import pairwise
 from typing import Final
 
 import numpy as np
@@ -25,6 +25,7 @@ SECOND_NS: Final = 10**9
 SILENCE_NS: Final = 120 * SECOND_NS  # a node without a leader says so more often than this
 TIMEOUT_NS: Final = 15 * SECOND_NS  # longer than the default election timeouts
 AT_ONCE_NS: Final = SECOND_NS // 2
+_LINES_BEFORE: Final = 20  # without times, the signs before a gap that may show its cause
 CAMPAIGNS: Final = (Shows.TIMEOUT, Shows.PRE_VOTE, Shows.ELECTION, Shows.ASKED)
 _LEADERLESS: Final = (Shows.LOST_LEADER, Shows.QUORUM_LOST, Shows.NO_PEERS, Shows.NOT_VOTER)
 _OF_EVENTS: Final = {
@@ -109,7 +110,7 @@ class Timeline:
 
     def __init__(self, journal: Journal) -> None:
         self.shows_wins = Kind.BECAME_LEADER in journal.recorded  # else gaps cannot be known
-        self._of_events = not journal.signs
+        self.is_of_events = not journal.signs
         self.signs = _in_order(journal.signs or list(_read_events(journal)))
         self.gaps: list[Gap] = []
         self.reigns: list[Reign] = []
@@ -117,11 +118,6 @@ class Timeline:
             sign.peer or sign.node: sign.detail
             for sign in self.signs
             if sign.shows is Shows.ADDRESS
-        }
-        self._names = {
-            sign.detail: sign.node
-            for sign in self.signs
-            if sign.shows is Shows.ADDRESS and not sign.peer
         }
         won = (sign for sign in self.signs if sign.shows in (Shows.LEADS, Shows.NEW_LEADER))
         self._led_terms = sorted({sign.term for sign in won})
@@ -131,19 +127,36 @@ class Timeline:
         self._started: set[str] = set()
         self._transfer: Sign | None = None
         self._last_found = -1  # where any node last announced a leader
-        ends: dict[str, Sign] = {}
+        self.last_signs: dict[str, Sign] = {}  # by node
         for at, sign in enumerate(self.signs):
             if sign.node and self.shows_wins:
                 self._step(at, sign)
-                ends[sign.node] = sign
+                self.last_signs[sign.node] = sign
         self.reigns.sort(key=lambda reign: reign.begin)
+        self.ends = _find_ends(self.signs)
         for gap in list(self._gap.values()):
-            self._finish(gap, ends[gap.node])
-        self.nodes = list(ends)
+            self._finish(gap, self.ends[gap.node])
+        self.nodes = list(self.last_signs)
 
-    def name(self, peer: str) -> str:
-        """The node's name, where a line gives its address."""
-        return self._names.get(peer, peer)
+    def look_back(self, at: int) -> int:
+        """Return the first sign that may show why this one came."""
+        signs, begin = self.signs, at
+        if not signs[at].time_ns:
+            return max(at - _LINES_BEFORE, 0)
+        while begin and not is_after(signs[begin - 1], signs[at], TIMEOUT_NS):
+            begin -= 1
+        return begin
+
+    def is_missed(self, at: int, node: str) -> bool:
+        """Whether this line is of a node with a leader, although it does not name its node.
+
+        It is about `node`, and so another's; and no other node is without a leader then.
+        """
+        sign = self.signs[at]
+        if sign.node or (sign.shows, sign.peer) != (Shows.UNREACHABLE, node):
+            return False
+        gaps = (gap for gap in self.gaps if gap.node != node)
+        return not any(gap.begin <= at and (at <= gap.end or gap.is_open) for gap in gaps)
 
     def _step(self, at: int, sign: Sign) -> None:
         node, shows = sign.node, sign.shows
@@ -151,29 +164,38 @@ class Timeline:
         if shows in (Shows.LEADS, Shows.NEW_LEADER, Shows.HAS_LEADER):
             self._learn(at, sign, reign)
         elif shows is Shows.START:
-            self._end_reign(at)
-            last = self._last_reign.pop(node, None)
-            if last and not is_after(self.signs[last.end or 0], sign, SILENCE_NS):
-                last.is_planned |= last.end == at or not (gap and gap.campaigns)
-                last.restart = at if last.is_planned else None
-            self._started.add(node)
-            if gap and is_after(gap.signs[-1], sign, TIMEOUT_NS):  # it was down
-                del self._gap[node]
+            self._restart(at, sign, gap)
         elif shows is Shows.TRANSFER:
             self._transfer = sign
+        elif shows is Shows.REMOVED and reign:  # etcd exits without stepping down
+            self._end_reign(at)
+            reign.is_planned = True
         elif shows is Shows.FOLLOWER:
-            if reign and (reign.leader == node or sign.term > reign.term >= 0):
-                self._end_reign(at)
-                gap = self._widen(at, sign)
-            elif gap:
-                gap.signs.append(sign)
-                gap.end = at
-            if gap:
-                gap.may_follow = True
+            self._follow(at, sign, reign, gap)
         elif self._is_leaderless(sign, reign, gap):
             self._add_lost_leader(at, sign, reign, gap)
             self._end_reign(at)
             self._widen(at, sign)
+
+    def _restart(self, at: int, sign: Sign, gap: Gap | None) -> None:
+        self._end_reign(at)
+        last = self._last_reign.pop(sign.node, None)
+        if last and not is_after(self.signs[last.end or 0], sign, SILENCE_NS):
+            last.is_planned |= last.end == at or not (gap and gap.campaigns)
+            last.restart = at if last.is_planned else None
+        self._started.add(sign.node)
+        if gap and is_after(gap.signs[-1], sign, TIMEOUT_NS):  # it was down
+            del self._gap[sign.node]
+
+    def _follow(self, at: int, sign: Sign, reign: Reign | None, gap: Gap | None) -> None:
+        if reign and (reign.leader == sign.node or sign.term > reign.term >= 0):
+            self._end_reign(at)
+            gap = self._widen(at, sign)
+        elif gap:
+            gap.signs.append(sign)
+            gap.end = at
+        if gap:
+            gap.may_follow = True
 
     def _add_lost_leader(self, at: int, sign: Sign, reign: Reign | None, gap: Gap | None) -> None:
         """An excerpt may lack the line on which the leader that is now lost was found."""
@@ -194,7 +216,7 @@ class Timeline:
 
     def _learn(self, at: int, sign: Sign, known: Reign | None) -> None:
         node, is_announced = sign.node, sign.shows is not Shows.HAS_LEADER
-        leader = node if sign.shows is Shows.LEADS else self.name(sign.peer)
+        leader = node if sign.shows is Shows.LEADS else sign.peer
         if gap := self._gap.pop(node, None):
             # A line that only mentions a leader may come long after the election.
             if not is_after(gap.signs[-1], sign, SILENCE_NS if is_announced else AT_ONCE_NS):
@@ -251,7 +273,7 @@ class Timeline:
 
     def _has_ended(self, gap: Gap, sign: Sign) -> bool:
         """Whether the node may have had a leader before this sign, although it logged none."""
-        is_unsure = gap.may_follow or self._of_events
+        is_unsure = gap.may_follow or self.is_of_events
         last = gap.signs[-1]
         if (is_unsure or last.shows is Shows.NO_LEADER) and is_after(last, sign, SILENCE_NS):
             return True
@@ -266,11 +288,21 @@ class Timeline:
         )
 
     def _finish(self, gap: Gap, end: Sign) -> None:
-        is_unsure = gap.may_follow or self._of_events
+        is_unsure = gap.may_follow or self.is_of_events
         if is_after(gap.signs[-1], end, TIMEOUT_NS if gap.may_follow else SILENCE_NS):
             return
         gap.is_before_leader = self._last_found > gap.end
         gap.is_open = not (is_unsure and (gap.is_before_leader or self._was_led(gap.term, 2**64)))
+
+
+def _find_ends(signs: Sequence[Sign]) -> dict[str, Sign]:
+    """Return where each node's log ends. In a merged file, that is later than its last line."""
+    ends = {sign.node: sign for sign in signs}
+    shared = {sign.path: sign for sign in signs if sign.shows is Shows.END and not sign.node}
+    return {
+        node: last if last.shows is Shows.END else shared.get(last.path, last)
+        for node, last in ends.items()
+    }
 
 
 def _in_order(signs: Sequence[Sign]) -> list[Sign]:
@@ -278,20 +310,24 @@ def _in_order(signs: Sequence[Sign]) -> list[Sign]:
     files: defaultdict[str, list[Sign]] = defaultdict(list)
     for sign in signs:
         files[sign.path].append(sign)
-    nodes: defaultdict[tuple[str, str], list[tuple[int, Sign]]] = defaultdict(list)
-    for own in files.values():
-        times = [sign.time_ns for sign in own if sign.time_ns and sign.shows is not Shows.END]
-        steps = Counter(after > before for before, after in pairwise(times) if after != before)
-        if steps[False] > 1 + 4 * steps[True]:
-            own.sort(key=lambda sign: -sign.line)
-            own[:] = [sign for sign in own if sign.shows is not Shows.END]
-        for at, sign in enumerate(own):
-            nodes[sign.path, sign.node].append((at, sign))
-    keyed = []
-    for (path, _node), own_signs in nodes.items():
-        times = list(accumulate((sign.time_ns for _at, sign in own_signs), max))
-        keyed += [(ns, path, at, sign) for ns, (at, sign) in zip(times, own_signs, strict=True)]
-    return [sign for *_key, sign in sorted(keyed)]
+    turned = {path: own for path, own in files.items() if _is_newest_first(own)}
+    signs = [sign for sign in signs if sign.path not in turned]
+    for own in turned.values():
+        signs += sorted((s for s in own if s.shows is not Shows.END), key=lambda s: -s.line)
+    latest_ns: defaultdict[str, int] = defaultdict(int)
+    times = []
+    for sign in signs:
+        # Lines of no known node may be of several, so they have no order of their own.
+        earliest_ns = latest_ns[sign.node] if sign.node or not sign.time_ns else 0
+        times.append(max(sign.time_ns, earliest_ns))
+        latest_ns[sign.node] = times[-1]
+    return [signs[at] for at in sorted(range(len(signs)), key=times.__getitem__)]
+
+
+def _is_newest_first(signs: list[Sign]) -> bool:
+    times = [sign.time_ns for sign in signs if sign.time_ns and sign.shows is not Shows.END]
+    steps = Counter(after > before for before, after in pairwise(times) if after != before)
+    return steps[False] > 1 + 4 * steps[True]
 
 
 def _read_events(journal: Journal) -> Iterator[Sign]:
@@ -301,10 +337,10 @@ def _read_events(journal: Journal) -> Iterator[Sign]:
     kinds = [kind for kind in _OF_EVENTS if kind is not Kind.ENTRIES_ACKNOWLEDGED]
     rows = np.union1d(rows[firsts], np.flatnonzero(np.isin(journal.kind, kinds)))
     columns = ("kind", "node", "place", "time", "term", "peer")
-    for kind, node, line, time_ns, term, peer in zip(
-        *(journal.listed(column, rows) for column in columns), strict=True
+    for row, kind, node, line, time_ns, term, peer in zip(
+        rows.tolist(), *(journal.listed(column, rows) for column in columns), strict=True
     ):
         shows = _OF_EVENTS[Kind(kind)]
         shows = Shows.LOST_LEADER if shows is Shows.NEW_LEADER and peer < 0 else shows
-        path = journal.paths.get(node, "")
+        path = journal.get_path(row)
         yield Sign(shows, journal.name(node), line, time_ns, term, journal.name(peer), path=path)

@@ -1,0 +1,158 @@
+"""What `splits` and `lost_state` decide → findings, in words."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Final, NamedTuple
+
+from spanproof.findings import Finding, Severity
+from spanproof.journal.signs import Shows, Sign
+from spanproof.topics.consensus.leadership import splits
+from spanproof.topics.consensus.leadership.causes import (
+    list_lines,
+    list_names,
+    locate,
+    name_nodes,
+    to_sentence,
+)
+from spanproof.topics.consensus.leadership.lost_state import Loss, find_losses
+from spanproof.topics.consensus.leadership.splits import Rival, Secession
+from spanproof.topics.consensus.leadership.timeline import Timeline
+
+_SPLIT: Final = "raft.split_cluster"
+_LOST: Final = "raft.lost_state"
+_IF_SPLIT: Final = (
+    "check now whether those nodes have a leader, and add their logs; keep them stopped until "
+    "their data directories are empty"
+)
+_IF_UNINTENDED: Final = (
+    "if that was not intended, keep the data directories on volumes that outlive a restart"
+)
+
+
+class _Hazard(NamedTuple):
+    """`signs` begin with the line that the finding is about."""
+
+    code: str
+    severity: Severity
+    node: str
+    message: str
+    signs: Sequence[Sign]
+    details: Sequence[str]
+    evidence: dict[str, Any]
+    advice: str = ""
+
+
+def find_hazards(timeline: Timeline, cluster: str, path: str) -> list[Finding]:
+    """`path`: the cluster's file, if there are several inputs."""
+    if timeline.is_of_events:  # such a log shows the nodes' disks, and its properties say more
+        return []
+    hazards = [*_list_splits(timeline), *map(_describe_loss, find_losses(timeline))]
+    hazards += (_describe_new_run(sign) for sign in timeline.signs if sign.shows is Shows.NEW_RUN)
+    return [_to_finding(hazard, cluster, path) for hazard in hazards]
+
+
+def _in_term(term: int) -> str:
+    return f" term {term}" if term >= 0 else ""
+
+
+def describe_secession(timeline: Timeline, secession: Secession) -> str:
+    """ "node a was forced into a cluster of its own (line 3)"."""
+    others = sorted(secession.voters - {secession.node})
+    whose = f"with {list_names(others)}" if len(secession.voters) > 1 else "of its own"
+    how = "was forced into" if splits.is_forced(timeline, secession) else "started again in"
+    where = locate([timeline.signs[secession.start]])
+    return f"node {secession.node} {how} a cluster {whose} ({where})"
+
+
+def _list_splits(timeline: Timeline) -> Iterator[_Hazard]:
+    """A proven split is reported once, although each side may have been forced."""
+    secessions = splits.find_secessions(timeline)
+    for secession in secessions:
+        if rival := splits.find_rival(timeline, secession):
+            yield _describe_split(timeline, secession, rival)
+            return
+    for secession in (one for one in secessions if splits.is_forced(timeline, one)):
+        if others := splits.list_unaccounted(timeline, secession):
+            yield _describe_risk(timeline, secession, others)
+            return
+
+
+def _describe_split(timeline: Timeline, secession: Secession, rival: Rival) -> _Hazard:
+    node, won = secession.node, timeline.signs[secession.won]
+    message = (
+        f"the cluster is split: node {node} leads{_in_term(won.term)} while node {rival.leader} "
+        f"leads{_in_term(rival.term)} ({locate([won])} and {locate([rival.sign])})"
+    )
+    details = [
+        to_sentence(describe_secession(timeline, secession)),
+        "Both sides can take writes, and neither gets the other's.",
+    ]
+    signs = [won, timeline.signs[secession.start], rival.sign]
+    evidence = {"nodes": [node, rival.leader], "voters": sorted(secession.voters)}
+    return _Hazard(_SPLIT, Severity.ERROR, node, message, signs, details, evidence)
+
+
+def _describe_risk(timeline: Timeline, secession: Secession, others: list[str]) -> _Hazard:
+    node, message = secession.node, describe_secession(timeline, secession)
+    detail = f"The logs do not show that {name_nodes(others)} stopped, so the cluster may be split."
+    signs = [timeline.signs[secession.start], timeline.signs[secession.won]]
+    evidence = {"nodes": [node], "voters": sorted(secession.voters)}
+    return _Hazard(_SPLIT, Severity.WARNING, node, message, signs, [detail], evidence, _IF_SPLIT)
+
+
+def _describe_loss(loss: Loss) -> _Hazard:
+    node, where = loss.sign.node, locate([loss.sign])
+    before = locate([loss.earlier]) if loss.earlier else ""
+    evidence: dict[str, Any] = {"cause": loss.kind}
+    if loss.kind == "term_fell":
+        what = f"its term fell from {loss.earlier_term} to {loss.term} at a restart"
+        where = f"{before} and {where}"
+        evidence |= {"term": loss.term, "earlier_term": loss.earlier_term}
+        detail = (
+            f"Term {loss.proof.term} had been on its disk ({locate([loss.proof])})."
+            if loss.proof
+            else "Its data directory was emptied or restored, unless it crashed before those "
+            "terms were on disk."
+        )
+    elif loss.kind == "started_blank":
+        what = "it started again with an empty log and no members"
+        detail = f"It was a member before ({before}), and the logs do not show its removal."
+    else:
+        what = "it started with an empty data directory, but has already been bootstrapped"
+        detail = "etcd refuses to start it, so the cluster survives one failure fewer."
+    severity = Severity.ERROR if loss.proof else Severity.WARNING
+    signs = [*filter(None, (loss.sign, loss.earlier, loss.proof))]
+    message = f"node {node} lost its state: {what} ({where})"
+    return _Hazard(_LOST, severity, node, message, signs, [detail], evidence)
+
+
+def _describe_new_run(sign: Sign) -> _Hazard:
+    after = f" after term {sign.detail}" if sign.detail != "0" else ""
+    message = f"the cluster started anew{after}, without its earlier terms ({locate([sign])})"
+    details = [
+        "That is expected after a restore from a snapshot, or if the cluster was created again.",
+        "The two runs are checked separately.",
+    ]
+    evidence = {"cause": "started_anew"}
+    return _Hazard(_LOST, Severity.NOTE, "", message, [sign], details, evidence, _IF_UNINTENDED)
+
+
+def _to_finding(hazard: _Hazard, cluster: str, path: str) -> Finding:
+    names = {"node": hazard.node, "cluster": cluster, "input": path}
+    evidence = {
+        "event": hazard.signs[0].line,
+        "earlier_event": None,
+        **hazard.evidence,
+        "lines": list_lines(hazard.signs),
+        **{key: name for key, name in names.items() if name},
+    }
+    return Finding(
+        code=hazard.code,
+        severity=hazard.severity,
+        message=f"{cluster}: {hazard.message}" if cluster else hazard.message,
+        evidence=evidence,
+        details=tuple(hazard.details),
+        advice=hazard.advice,
+        subject=f"{cluster} {hazard.severity.label} {hazard.node}".strip(),
+    )

@@ -1,0 +1,219 @@
+"""A split cluster, lost state, and advice that could cause them: both sides of each boundary."""
+
+import json
+
+import pytest
+from tests.support.raft_logs import check, configure, repeated, start, switch, timed
+
+from spanproof import Verdict
+from spanproof.report.known import baseline_of
+
+pytestmark = pytest.mark.every_case
+SPLIT, LOST = "raft.split_cluster", "raft.lost_state"
+MISSES_A = "health check for peer a1 could not connect: i/o timeout"
+
+
+def judge(**logs):
+    """Each keyword is a server's prefix, with its (second, message)."""
+    return check(f"{name}-1 | {line}" for name, own in logs.items() for line in timed(own))
+
+
+def grave(report):
+    return [(f.code, f.severity.label) for f in report.findings if f.code in (SPLIT, LOST)]
+
+
+def follow(node, leader="b2", late=0):
+    elected = (late + 1, f"raft.node: {node} elected leader {leader} at term 2")
+    return [*start(late, node, 0, "abc"), elected]
+
+
+B_LEADS = [*start(0, "b2", 0, "abc"), (1, "b2 became leader at term 2")]
+FORCES = [(100, "forcing restart of member a1 in cluster 7 at commit index 9")]
+ALONE = [*start(100, "a1", 2, "abc"), switch(100, "a1", "a"), (101, "a1 became leader at term 3")]
+FORCED = [*follow("a1"), *FORCES, *ALONE]
+REMOVED = "the member has been permanently removed from the cluster"
+NO_QUORUM = "b2 stepped down to follower since quorum is not active"
+
+
+@pytest.mark.parametrize(
+    ("later", "expected"),
+    [
+        ([(103, MISSES_A)], "error"),
+        ([(102, MISSES_A)], "warning"),  # whole seconds leave the order open
+        ([(99, MISSES_A)], None),  # it died before
+        ([(103, MISSES_A), (106, REMOVED)], "error"),
+        ([(103, MISSES_A), (104, REMOVED)], None),  # it learns of the new cluster, and exits
+        ([(103, MISSES_A), (119, NO_QUORUM)], "error"),
+        ([(103, MISSES_A), (110, NO_QUORUM)], None),  # it had not noticed yet
+        ([(50, NO_QUORUM), (200, "b2 became leader at term 9")], "error"),
+    ],
+)
+def test_a_split_needs_a_line_on_which_the_other_side_leads(later, expected):
+    report = judge(a=FORCED, b=[*B_LEADS, *later], c=follow("c3"))
+    assert grave(report) == ([(SPLIT, expected)] if expected else [])
+    assert (report.verdict is Verdict.VIOLATED) == (expected == "error")
+    assert report.leadership[0]["forced"] == ["a1"]
+
+
+def test_a_forced_node_alone_is_a_warning_that_asks_for_the_other_logs():
+    (finding,) = judge(a=FORCED).findings
+    assert (finding.code, finding.severity.label) == (SPLIT, "warning")
+    assert "nodes b2 and c3 stopped" in finding.details[0]
+
+
+def test_a_follower_is_a_witness_of_the_other_side():
+    assert grave(judge(a=FORCED, c=[*follow("c3"), (110, MISSES_A)])) == [(SPLIT, "error")]
+
+
+def test_voters_that_shrink_at_a_start_need_no_line_that_says_so():
+    b = [*B_LEADS, (110, MISSES_A)]
+    assert grave(judge(a=[*follow("a1"), *ALONE], b=b)) == [(SPLIT, "error")]
+    assert grave(judge(a=[*follow("a1"), *ALONE])) == []
+    one_left = [*follow("a1"), *start(100, "a1", 2, "ac"), (101, "a1 became leader at term 3")]
+    assert grave(judge(a=one_left, b=b)) == []  # b2 was removed, and has not heard of it
+
+
+def test_a_clock_that_is_ahead_makes_no_split():
+    def ahead(seconds):
+        own = [*B_LEADS, (20, MISSES_A)]
+        return [(second + seconds, line) for second, line in own]
+
+    assert (SPLIT, "error") not in grave(judge(a=FORCED, b=ahead(3600)))
+    assert grave(judge(a=FORCED, b=[*ahead(3600), (3710, MISSES_A)])) == [(SPLIT, "error")]
+
+
+def test_a_side_that_was_shut_down_leads_no_longer():
+    b = [*B_LEADS, (50, NO_QUORUM), (200, "b2 became leader at term 9")]
+    stopped = [*FORCED, (150, "received terminated signal, shutting down...")]
+    assert (SPLIT, "error") not in grave(judge(a=stopped, b=b))
+
+
+def test_a_new_member_of_the_recovered_cluster_is_no_other_side():
+    d = [*start(200, "d4", 0, "abc"), switch(200, "d4", "ad"), (300, "d4 became leader at term 4")]
+    assert grave(judge(a=FORCED, b=B_LEADS, c=follow("c3"), d=d)) == []
+
+
+def test_an_old_baseline_is_not_failed_by_the_new_codes(tmp_path):
+    lines = [f"a-1 | {x}" for x in timed(FORCED)] + [
+        f"b-1 | {x}" for x in timed([*B_LEADS, (110, MISSES_A)])
+    ]
+    baseline = json.loads(baseline_of([])[0])
+    baseline["codes"].remove(SPLIT)
+    (path := tmp_path / "known.json").write_text(json.dumps(baseline))
+    assert check(lines).verdict is Verdict.VIOLATED
+    assert check(lines, baseline=path).verdict is not Verdict.VIOLATED
+
+
+HEARS = (5, "a1 became follower at term 4")
+WINS = (5, "a1 became leader at term 4")
+COUNTED = (5, "b2 received MsgVoteResp from a1 at term 4")
+GOES_ON = (70, "b2 became follower at term 5")
+
+
+@pytest.mark.parametrize(
+    ("own", "others", "term", "expected"),
+    [
+        (HEARS, [GOES_ON], 4, None),
+        (HEARS, [GOES_ON], 3, "warning"),
+        (HEARS, [COUNTED, GOES_ON], 3, "error"),
+        (WINS, [GOES_ON], 3, "error"),
+        (WINS, [], 1, "warning"),  # it may be the first node of a restore
+    ],
+)
+def test_a_term_that_falls_at_a_restart(own, others, term, expected):
+    report = judge(a=[own, *start(60, "a1", term, "abc")], b=others)
+    assert grave(report) == ([(LOST, expected)] if expected else [])
+    assert (f"its term fell from 4 to {term} at a restart" in report.text()) == bool(expected)
+
+
+def test_files_that_were_concatenated_newest_first_lose_no_state():
+    assert grave(judge(a=[(90, "a1 became follower at term 4"), *start(0, "a1", 0, "abc")])) == []
+
+
+def test_a_member_that_etcd_refuses_to_start():
+    refused = (60, "etcdmain: member a1 has already been bootstrapped")
+    (finding,) = judge(a=[*follow("a1"), refused]).findings
+    assert (finding.code, finding.evidence["cause"]) == (LOST, "refused_to_start")
+
+
+def servers(*hosts):
+    return "[" + " ".join(f"{{Suffrage:Voter ID:n{n} Address:h{n}:7000}}" for n in hosts) + "]"
+
+
+def at(second, lines):
+    return [(second, line) for line in lines]
+
+
+@pytest.mark.parametrize(("asked", "is_lost"), [(5, False), (4, True)])
+def test_a_candidate_of_hashicorp_raft_asks_for_a_term_above_its_own(asked, is_lost):
+    asks = 'entering candidate state: node="Node at h1:7000 [Candidate]" term={}'.format
+    own = [
+        (0, "election won: term=4 tally=2"),
+        (5, asks(5)),
+        *at(60, configure(1, servers(1, 2, 3))),
+    ]
+    assert bool(grave(judge(a=[*own, (62, asks(asked))]))) == is_lost
+
+
+@pytest.mark.parametrize("was_removed", [False, True])
+def test_a_member_of_hashicorp_raft_starts_blank(was_removed):
+    own = [*at(0, configure(1, servers(1, 2, 3))), *at(60, configure(1, "[]", index=0))]
+    removes = f'updating configuration: command=RemoveServer server-id=n1 servers="{servers(2, 3)}"'
+    leader = [*at(0, configure(2, servers(1, 2, 3))), *[(30, removes)] * was_removed]
+    assert grave(judge(a=own, b=leader)) == ([] if was_removed else [(LOST, "warning")])
+    assert grave(judge(a=own[2:])) == []  # a new server
+
+
+def isolate(error):
+    misses = (f"health check for peer {peer} could not connect: {error}" for peer in ("b2", "c3"))
+    return [*follow("a1"), *repeated(8, "a1 became pre-candidate at term 2", *misses, start=10)]
+
+
+@pytest.mark.parametrize(
+    ("error", "others", "advice"),
+    [
+        ("i/o timeout", {}, "lost quorum"),
+        ("i/o timeout", {"b": [*B_LEADS, (20, MISSES_A)]}, "works without this node"),
+        ("i/o timeout", {"b": B_LEADS}, "start those peers"),  # it may be quiet, or dead
+        ("connection refused", {"b": B_LEADS}, "lost quorum"),
+        ("i/o timeout", {"b": [*B_LEADS, (12, NO_QUORUM)], "c": follow("c3")}, "lost quorum"),
+    ],
+)
+def test_no_recovery_is_advised_while_another_log_shows_a_leader(error, others, advice):
+    report = judge(a=isolate(error), **others)
+    assert advice in report.findings[0].advice
+    assert ("lost quorum" in report.text()) == (advice == "lost quorum")
+    assert ("at the end no leader" in report.text()) == (advice == "lost quorum")
+
+
+@pytest.mark.parametrize(
+    ("n_cut", "n_refused", "has_ended", "cause"),
+    [
+        (6, 2, False, "no_answer"),
+        (3, 6, False, "rejected"),
+        (3, 6, True, "no_answer"),
+        (1, 12, True, "rejected"),
+    ],
+)
+def test_refusals_after_a_partition_are_not_its_cause(n_cut, n_refused, has_ended, cause):
+    asks = ["a1 became candidate at term {t}", "a1 received MsgVoteResp from a1 at term {t}"]
+    asks += ["a1 [logterm: 2, index: 9] sent MsgVote request to b2 at term {t}"]
+    lines = repeated(
+        n_cut + n_refused, *asks, "a1 received MsgVoteResp rejection from b2 at term {t}"
+    )
+    lines = [
+        (second, line) for second, line in lines if second >= 2 * n_cut or "reject" not in line
+    ]
+    lines += [(40, "raft.node: a1 elected leader b2 at term 30")] * has_ended
+    assert judge(a=lines).findings[0].evidence["causes"][0]["cause"] == cause
+
+
+@pytest.mark.parametrize(("times_out", "cause"), [(False, "transfer"), (True, "unknown")])
+def test_a_candidacy_without_a_timeout_is_a_transfer(times_out, cause):
+    timeout = "heartbeat timeout reached, starting election: last-leader-addr="
+    state = 'entering {0} state: node="Node at h{1}:7000 [X]" term={2}'.format
+    a = [(0, timeout), (0, state("candidate", 1, 2)), (0, "election won: term=2 tally=2")]
+    a += [(60, configure(1, "")[1])]
+    b = [*at(0, configure(2, servers(1, 2))), *[(59, timeout)] * times_out]
+    b += [(59, state("candidate", 2, 3)), (60, "election won: term=3 tally=2")]
+    assert [loss["cause"] for loss in judge(a=a, b=b).leadership[0]["losses"]] == [cause]

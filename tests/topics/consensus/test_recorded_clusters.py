@@ -1,0 +1,75 @@
+"""Logs of real clusters: the true answer, and the same one however the lines lie in files."""
+
+import json
+
+import pytest
+from tests.clusters.faults import Truth
+from tests.clusters.judging import advises_recovery, names_cause
+from tests.support.log_layouts import LAYOUTS, admits_mixed_lines, lay_out, read_logs, sum_up
+from tests.support.paths import ROOT
+from tests.support.steady import draw_seeds
+
+import spanproof
+
+CLUSTERS = ROOT / "tests/data/clusters"
+SPLIT, LOST = "raft.split_cluster", "raft.lost_state"
+TWO_LEADERS = ("raft.election_safety", "error")
+GRAVE = {
+    "follower-split-off": [(SPLIT, "error")],
+    "leader-split-off": [TWO_LEADERS, (SPLIT, "error")],
+    "majority-forgets": [TWO_LEADERS],
+    "old-directory": [(LOST, "error")],
+    "wiped": [(LOST, "warning")],
+}
+RUNS = sorted(path.relative_to(CLUSTERS).as_posix() for path in CLUSTERS.glob("*/*"))
+
+
+def check(run):
+    return spanproof.check(sorted((CLUSTERS / run).glob("?.log.gz")))
+
+
+@pytest.mark.parametrize("run", RUNS)
+def test_only_unsafe_runs_are_accused(run):
+    report = check(run)
+    assert sum_up(report)[1] == GRAVE.get(run.partition("/")[2], [])
+    assert advises_recovery(report) == run.endswith("quorum-lost")
+
+
+@pytest.mark.parametrize("run", [run for run in RUNS if run.startswith("etcd/")])
+def test_the_cause_is_the_injected_one(run):
+    truth = Truth(**json.loads((CLUSTERS / run / "truth.json").read_text()))
+    assert names_cause(check(run), truth)
+
+
+@pytest.mark.parametrize("form", ["text", "json"])
+@pytest.mark.parametrize(
+    ("fault", "causes", "n_cut_off", "n_leaders"),
+    [
+        ("transfers", ["transfer"] * 4, 0, 5),
+        ("leader-removed", ["removed"], 0, 2),
+        ("follower-cut-off", [], 1, 1),
+    ],
+)
+def test_the_causes_in_hashicorp_raft(form, fault, causes, n_cut_off, n_leaders):
+    report = check(f"hashicorp-{form}/{fault}")
+    (cluster,) = report.leadership
+    assert [loss["cause"] for loss in cluster["losses"]] == causes
+    assert (len(cluster["cut_off"]), len(cluster["leaders"])) == (n_cut_off, n_leaders)
+    assert "raft.flapping_leader" not in report.counts
+    assert "no election and no term" not in report.text()
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+@pytest.mark.parametrize("run", RUNS)
+def test_the_layout_changes_no_verdict_unless_the_report_says_so(run, layout, tmp_path):
+    expected = sum_up(check(run))
+    for seed in draw_seeds(2 if layout in ("rotated", "saved twice") else 1):
+        report = spanproof.check(
+            lay_out(layout, read_logs(CLUSTERS / run), tmp_path / str(seed), seed)
+        )
+        if admits_mixed_lines(report):
+            assert run.startswith("hashicorp-json/")
+            assert layout in ("merged", "concatenated")
+            assert set(sum_up(report)[1]) <= set(expected[1])
+        else:
+            assert sum_up(report) == expected, seed
