@@ -72,6 +72,7 @@ OUTSIDE_THE_PACKAGE = {
     r"\.ci/requirements\.lock|tests/conftest\.py": EVERYTHING,
     r"tests/support/(databases|steady|tiers)\.py": EVERYTHING,  # they act through conftest.py
     r"building/": "tests/kernels",
+    r"tests/clusters/(faults|judging)": "tests/topics/consensus/test_recorded_clusters.py",
     r"docs/": "tests/whole/test_reference.py",
     r"\.ci/\w+-libraries\.lock": "tests/probe",
     r"package\.json": "tests/browser",
@@ -98,7 +99,7 @@ STAGES = {
 }
 """Stages of `.ci/run`, and the paths whose change calls for them."""
 USUAL_STAGES = ["lint", "tests", "credentials", "pythons"]
-ONLY_WITH_ALL = ["long", "collector", "languages", "arm", "wine"]
+ONLY_WITH_ALL = ["long", "clusters", "collector", "languages", "arm", "wine"]
 """No change calls for these stages, which run long or build other programs."""
 
 

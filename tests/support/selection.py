@@ -47,7 +47,8 @@ def packages() -> dict[str, str]:
     """Each name that can be asked for, with its folder below src/spanproof or tests."""
     folders = [*SOURCE.glob("[a-z]*/"), *SOURCE.glob("topics/[a-z]*/")]
     named = {folder.name: folder.relative_to(SOURCE).as_posix() for folder in folders}
-    others = ("browser", "building", "collector", "java", "languages", "platforms", "whole")
+    others = ("browser", "building", "clusters", "collector", "java", "languages", "platforms")
+    others += ("whole",)
     return named | {path: path for path in (*named.values(), *others)}
 
 
