@@ -111,40 +111,49 @@ def _during(first: Sign, last: Sign, word: str = "in") -> str:
 
 
 def _judge_gap(timeline: Timeline, gap: Gap) -> _Case | None:
-    campaigns, duration_ns = gap.campaigns, gap.duration_ns
-    n_lost, last = _count_lost(gap), gap.signs[-1]
-    is_open = _is_surely_open(gap)
-    states = _list_states(gap)
+    n_lost = _count_lost(gap)
     if gap.is_before_leader and n_lost <= _ELECTIONS_AT_END:  # its excerpt ends sooner
         return None
     end = len(timeline.signs) if gap.is_open else gap.end
-    is_repeated = is_open and n_lost >= _ELECTIONS_AT_END
-    if _is_endless(gap, n_lost) or (is_repeated and not _is_brief(n_lost, campaigns[0], last)):
-        code, signs = "raft.endless_elections", campaigns[:n_lost]
-        message = _describe_elections(gap, signs)
-    elif is_open and campaigns and (since := _describe_old_entry(timeline, gap, end)):
-        code, signs, message = "raft.endless_elections", campaigns, since
-    elif (gap.is_open and states) or (is_open and campaigns):
-        code, signs = "raft.no_leader", sorted([*campaigns, *states], key=lambda sign: sign.line)
-        message = _describe_open_gap(gap)
-    elif states and _is_long_wait(gap):
-        code, signs = "raft.no_leader", states
-        message = f"node {gap.node} had no leader{_during(gap.signs[0], gap.signs[-1], 'for')}"
+    is_repeated = _is_surely_open(gap) and n_lost >= _ELECTIONS_AT_END
+    if found := _find_endless_elections(timeline, gap, end, is_repeated=is_repeated):
+        code, revision = "raft.endless_elections", 1
+    elif found := _find_wait(gap):
+        code, revision = "raft.no_leader", 2 if is_repeated else 1
     else:
         return None
-    evidence = {"elections": n_lost, "duration_ns": duration_ns, "ends_leaderless": gap.is_open}
+    signs, message = found
+    evidence = {"elections": n_lost, "duration_ns": gap.duration_ns, "ends_leaderless": gap.is_open}
     rank, begin = (gap.is_open, len(signs)), max(timeline.look_back(gap.begin), gap.since)
-    revision = 2 if is_repeated and code == "raft.no_leader" else 1
     return _Case(code, gap.node, message, signs, begin, end, rank, evidence, revision)
+
+
+def _find_endless_elections(
+    timeline: Timeline, gap: Gap, end: int, *, is_repeated: bool
+) -> tuple[list[Sign], str] | None:
+    campaigns, n_lost = gap.campaigns, _count_lost(gap)
+    goes_on = is_repeated and not _is_brief(n_lost, campaigns[0], gap.signs[-1])
+    if goes_on or _is_endless(gap, n_lost):
+        return campaigns[:n_lost], _describe_elections(gap, campaigns[:n_lost])
+    if _is_surely_open(gap) and campaigns and (since := _describe_old_entry(timeline, gap, end)):
+        return campaigns, since
+    return None
+
+
+def _find_wait(gap: Gap) -> tuple[list[Sign], str] | None:
+    campaigns = gap.campaigns
+    states = [sign for sign in gap.signs if sign.shows in _STATES]
+    if (gap.is_open and states) or (_is_surely_open(gap) and campaigns):
+        return sorted([*campaigns, *states], key=lambda sign: sign.line), _describe_open_gap(gap)
+    wait_ns = _WAIT_AT_START_NS if gap.is_at_start else _WAIT_NS
+    if states and (gap.duration_ns or 0) >= wait_ns:
+        return states, f"node {gap.node} had no leader{_during(gap.signs[0], gap.signs[-1], 'for')}"
+    return None
 
 
 def _count_lost(gap: Gap) -> int:
     n_campaigns = len(gap.campaigns)
     return n_campaigns - 1 if gap.signs[-1].shows is Shows.LEADS else n_campaigns
-
-
-def _list_states(gap: Gap) -> list[Sign]:
-    return [sign for sign in gap.signs if sign.shows in _STATES]
 
 
 def _is_surely_open(gap: Gap) -> bool:
@@ -157,10 +166,6 @@ def _is_endless(gap: Gap, n_lost: int) -> bool:
         return n_lost >= (_ELECTIONS_AT_START if gap.is_at_start else _ELECTIONS)
     least_ns = SILENCE_NS if gap.is_at_start else _ELECTIONS_NS
     return n_lost >= _ELECTIONS and gap.duration_ns >= least_ns
-
-
-def _is_long_wait(gap: Gap) -> bool:
-    return (gap.duration_ns or 0) >= (_WAIT_AT_START_NS if gap.is_at_start else _WAIT_NS)
 
 
 def _describe_open_gap(gap: Gap) -> str:
