@@ -126,8 +126,15 @@ def view_order(
         return closure(so | {(w, r) for r, w in source.items() if w != INITIAL})
     if level == "pram":
         return so
-    if level == "read-your-writes":
+    if level == "weak-read-your-writes":
         return {(a, b) for a, b in so if a in writes and b in mine}
+    if level == "read-your-writes":  # also its writes of a key in order, and none read too early
+        own = {w for w in writes if accesses[w].session == session}
+        return (
+            view_order("weak-read-your-writes", accesses, source, session)
+            | {(a, b) for a, b in so if {a, b} <= own and accesses[a].key == accesses[b].key}
+            | {(r, source[r]) for r in mine if source[r] in own and r < source[r]}
+        )
     if level == "monotonic-writes":
         return read_order | {(a, b) for a, b in so if {a, b} <= writes}
     if level == "writes-follow-reads":

@@ -363,6 +363,7 @@ REVISIONS: Final = {
     # The items of containers that `record --memory` names.
     **dict.fromkeys(("race.schedulable", "race.sync_preserving", "race.predictable"), 2),
     **dict.fromkeys(("race.happens_before", "race.lockset"), 2),
+    "consistency.session": 2,  # a session that reads its own overwritten write
     "convention.credentials": 2,  # in statements and their parameters
     "raft.no_leader": 2,  # a few elections within moments, which are not endless
 }

@@ -50,7 +50,12 @@ LEVELS: Final[dict[str, dict[str, Level]]] = {
         "monotonic-reads": Level(
             "MR", "a session never reads an older state than it has already read"
         ),
-        "read-your-writes": Level("RYW", "a session's reads see its own earlier writes"),
+        "read-your-writes": Level(
+            "RYW", "a session reads its own latest write, or a write of another session"
+        ),
+        "weak-read-your-writes": Level(
+            "weak RYW", "a session's reads see its own earlier writes, applied in any order"
+        ),
         "monotonic-writes": Level(
             "MW", "a session's writes are seen in the order they were issued"
         ),
@@ -161,10 +166,14 @@ EDGES: Final[dict[str, tuple[Edge, ...]]] = {
         Edge("ccv", "cc", "Bouajjani et al. 2017, section 3"),
         Edge("ccv", "cache", "Perrin, Mostéfaoui & Jard 2016"),
         Edge("ccv", "monotonic-reads", "Viotti & Vukolić 2016"),
-        Edge("ccv", "read-your-writes", "Viotti & Vukolić 2016"),
+        Edge("ccv", "read-your-writes", "by the definitions: it follows from `cc`"),
         Edge("ccv", "monotonic-writes", "Viotti & Vukolić 2016"),
         Edge("ccv", "writes-follow-reads", "Viotti & Vukolić 2016"),
-        Edge("cc", "read-your-writes", "by the definitions"),
+        Edge(
+            "cc",
+            "read-your-writes",
+            "by the definitions: a session's writes causally precede its later operations",
+        ),
         Edge(
             "cache", "monotonic-reads", "by the definitions: both levels concern one key at a time"
         ),
@@ -172,8 +181,17 @@ EDGES: Final[dict[str, tuple[Edge, ...]]] = {
             "cache", "read-your-writes", "by the definitions: both levels concern one key at a time"
         ),
         Edge("pram", "monotonic-reads", _BRZEZINSKI),
-        Edge("pram", "read-your-writes", _BRZEZINSKI),
+        Edge(
+            "pram",
+            "read-your-writes",
+            "by the definitions: a session's view keeps its own operations in order",
+        ),
         Edge("pram", "monotonic-writes", _BRZEZINSKI),
+        Edge(
+            "read-your-writes",
+            "weak-read-your-writes",
+            "by the definitions: the weak form is that of Terry et al. 1994",
+        ),
         Edge(
             "monotonic-writes",
             "monotonic-reads",
@@ -230,7 +248,8 @@ EDGES: Final[dict[str, tuple[Edge, ...]]] = {
 }
 
 GUARANTEES: Final = (
-    "monotonic-reads", "read-your-writes", "monotonic-writes", "writes-follow-reads",
+    "monotonic-reads", "read-your-writes", "weak-read-your-writes", "monotonic-writes",
+    "writes-follow-reads",
 )  # fmt: skip
 """Of sessions (Terry et al. 1994). Promised together, they speak of one view."""
 SAME_TOGETHER: Final = {

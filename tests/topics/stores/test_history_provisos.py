@@ -202,7 +202,7 @@ REPLY = (*OWN_OLDER[:2], "1 read nil -> 2", "1 write 3", "2 read nil -> 3", "2 r
 @pytest.mark.parametrize(
     ("told", "levels"),
     [
-        (OWN_OLDER, ["read-your-writes", "monotonic-writes"]),
+        (OWN_OLDER, ["weak-read-your-writes", "monotonic-writes"]),
         (
             ["0 write 1", "1 read nil -> 1", "1 write 2", "1 read nil -> 1"],
             ["read-your-writes", "writes-follow-reads"],
@@ -253,7 +253,7 @@ def test_a_read_without_a_balance_hides_no_other():
 def test_levels_that_are_named_one_by_one_are_all_promised(tmp_path):
     path = tmp_path / "h.edn"
     path.write_text(edn(calls("0 write 1", "0 write 2", "0 read nil -> 1")))
-    levels = ["--levels", "read-your-writes", "--levels", "monotonic-writes"]
+    levels = ["--levels", "weak-read-your-writes", "--levels", "monotonic-writes"]
     assert main(["consistency", str(path), *levels]) == 1
 
 
@@ -284,14 +284,23 @@ def test_prefix_and_psi_together_are_snapshot_isolation():
 
 
 def test_a_mapping_promises_several_levels_together(tmp_path):
-    text = '[history.a]\nf = "attr:f"\nlevel = ["read-your-writes", "monotonic-writes"]\n'
+    text = '[history.a]\nf = "attr:f"\nlevel = ["weak-read-your-writes", "monotonic-writes"]\n'
     (file := tmp_path / "m.toml").write_text(text, "utf-8")
     (mapping,) = read_mappings(str(file))
     same = {"who": "a"}
     spans = traced([write(0, 10, also=same), write(20, 30, 2, also=same), reads(40, 50, also=same)])
     told = checked(spans, [replace(REGISTER, level=mapping.level)])
     assert told.counts == {"consistency.session": 1}
-    assert "violates read-your-writes+monotonic-writes" in told.findings[0].message
+    assert "violates weak-read-your-writes+monotonic-writes" in told.findings[0].message
+
+
+@pytest.mark.parametrize(("seen", "revision"), [(1, 2), (0, 1)])
+@pytest.mark.parametrize("level", ["read-your-writes", ""])
+def test_only_an_overwritten_own_write_is_new_to_a_baseline(level, seen, revision):
+    same = {"who": "a"}
+    spans = [write(0, 10, also=same), write(20, 30, 2, also=same), reads(40, 50, seen, also=same)]
+    (finding,) = checked(traced(spans), [replace(REGISTER, level=level)]).findings
+    assert (finding.evidence["level"], finding.impact.revision) == ("read-your-writes", revision)
 
 
 # -- the mark, and keys

@@ -16,6 +16,7 @@ from tests.support.level_worlds import draw, history
 from tests.support.paths import OURS
 from tests.support.tiers import thin_out
 
+from spanproof import consistency
 from spanproof.findings import Verdict
 from spanproof.history import History, Operation, history_of
 from spanproof.topics.stores import sessions
@@ -35,7 +36,7 @@ SHORT = {
     "cc": "CC",
     "pram": "PRAM",
     "monotonic-reads": "MR",
-    "read-your-writes": "RYW",
+    "weak-read-your-writes": "RYW",
     "monotonic-writes": "MW",
     "writes-follow-reads": "WFR",
 }
@@ -114,7 +115,7 @@ def test_what_is_accused_violates_on_its_own_and_no_less_does() -> None:
     while seen < 60:
         accesses = draw(dice)
         h = history(accesses)
-        for answer in sessions.answers(h, frozenset(SHORT), Budget()):
+        for answer in sessions.answers(h, frozenset(sessions.JUDGES), Budget()):
             if answer.verdict is not Verdict.VIOLATED:
                 continue
             seen += 1
@@ -128,10 +129,11 @@ def test_what_is_accused_violates_on_its_own_and_no_less_does() -> None:
             assert all(f"session {a.session}" in answer.reason for a in core)
 
 
-def test_the_lattice_is_never_contradicted() -> None:
+@pytest.mark.parametrize("values", [0, 2])
+def test_the_lattice_is_never_contradicted(values: int) -> None:
     dice = random.Random(9)
     for _ in thin_out(range(150)):
-        h = history(draw(dice, open_=0.1))
+        h = history(draw(dice, values=values, open_=0.1))
         answers = [
             Answer(level=level, verdict=shown.verdict, algorithm=shown.algorithm)
             for level, shown in judged(h).items()
@@ -180,6 +182,43 @@ def told(h: History, level: str) -> tuple[str, str]:
 
 
 A, B = 0, 1
+
+
+W1, W2, R1 = Access(A, 0, put=1), Access(A, 0, put=2), Access(A, 0, seen=1)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("accesses", "strong", "weak"),
+    [
+        ([W1, W2, R1], "violated", "holds"),
+        ([W1, W2, R1, W1], "violated", "holds"),  # the same value again, but too late
+        ([W1, W2, W1, R1], "holds", "holds"),
+        ([W1, R1, W2], "holds", "holds"),
+        ([W1, W2._replace(key=1), R1], "holds", "holds"),
+        ([W1, W2, W1._replace(session=B), R1], "holds", "holds"),
+        ([W1._replace(session=B), W2, R1], "holds", "holds"),
+        ([W1._replace(open=True), W2, R1], "holds", "holds"),  # the first may have come late
+        ([W1, W2._replace(open=True), R1], "holds", "holds"),  # the second may be lost
+        ([W1, R1._replace(seen=0)], "violated", "violated"),
+    ],
+)
+def test_a_session_reads_its_latest_write(accesses: list[Access], strong: str, weak: str) -> None:
+    h = history(accesses)
+    assert (told(h, "read-your-writes")[0], told(h, "weak-read-your-writes")[0]) == (strong, weak)
+
+
+def test_an_overwritten_value_may_come_from_a_missing_write() -> None:
+    (found,) = consistency(history([W1, W2, R1]), levels=["read-your-writes"], complete=False)
+    assert found.verdict is Verdict.UNKNOWN
+
+
+def test_repeated_values_need_no_search_for_read_your_writes() -> None:
+    rounds = [W1, R1, W2, R1._replace(seen=2)] * 30
+    level = "read-your-writes"
+    for last, verdict in ((2, Verdict.HOLDS), (1, Verdict.VIOLATED)):
+        h = history([*rounds, R1._replace(seen=last)])
+        assert decide(h, [level], Budget(steps=1))[level].verdict is verdict
 
 
 def test_a_value_that_nobody_wrote() -> None:

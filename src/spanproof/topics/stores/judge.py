@@ -20,6 +20,7 @@ from spanproof.arrays import Int64, Mask
 from spanproof.errors import TraceError
 from spanproof.findings import Finding, Judgement, Severity, Verdict
 from spanproof.findings.durations import plural
+from spanproof.findings.harm import Impact
 from spanproof.history import History, Outcome, Transactions, operation, transaction
 from spanproof.history.recorded import Recorded, histories
 from spanproof.history.recorded.reading import find_candidates
@@ -37,7 +38,7 @@ from spanproof.topics.stores.recorded import Timing, decide_recorded
 from spanproof.topics.stores.runs import split_by_run
 from spanproof.topics.stores.together import AND
 from spanproof.topics.stores.untested import untested
-from spanproof.vocabulary.consistency import EDGES, WORKLOADS, resolve_levels
+from spanproof.vocabulary.consistency import EDGES, GUARANTEES, WORKLOADS, resolve_levels
 
 NAME: Final = "consistency"
 UNASKED: Final = Budget(steps=500_000, bytes=2**28)
@@ -47,10 +48,7 @@ CODE_OF: Final = {
     "sequential": "sequential",
     "cache": "sequential",
     **dict.fromkeys(("cm", "ccv", "cc", "pram"), "causal"),
-    **dict.fromkeys(
-        ("monotonic-reads", "read-your-writes", "monotonic-writes", "writes-follow-reads"),
-        "session",
-    ),
+    **dict.fromkeys(GUARANTEES, "session"),
     "eventual": "convergence",
     "strong-eventual": "convergence",
 }
@@ -58,6 +56,8 @@ CODE_OF: Final = {
 `invariant`."""
 INVARIANTS: Final = {"bank": ("total-constant",)}
 """What an object is by definition, so that nobody has to promise it."""
+_RYW: Final = "read-your-writes"
+_WEAK_RYW: Final = "weak-read-your-writes"
 _SHOWN: Final = 20
 _NOUN: Final = {History: "operation", Transactions: "transaction"}
 
@@ -112,7 +112,7 @@ def judge(recording: Recording, *, limit: int | None = None) -> Judgement:
             assumed.setdefault(_in_check(NO_REPEATS), []).append(recorded.title)
         for note in _apart(recorded, answers):
             assumed.setdefault(note, []).append(recorded.title)
-        findings += (*_mapping(recorded), *_violations(recorded, answers))
+        findings += (*_mapping(recorded), *_violations(recorded, timing, answers))
     return Judgement.of(
         NAME,
         findings,
@@ -221,20 +221,34 @@ def _best(recorded: Recorded, answers: dict[str, Answer]) -> str:
     return ", ".join(strongest(answers, EDGES[lattice]))
 
 
-def _violations(recorded: Recorded, answers: dict[str, Answer]) -> Iterator[Finding]:
+def _violations(
+    recorded: Recorded, timing: Timing, answers: dict[str, Answer]
+) -> Iterator[Finding]:
     """Promises that were broken; without any, what no level allows. The first of each code."""
     promised, known = bool(_promised(recorded)), levels_of(recorded.history.object)
     told = set()
     for level, answer in answers.items():
         part = level.partition(AND)[0]
-        weakest = not any(edge.stronger == level for edge in EDGES[known[part]])
+        weaker = {edge.weaker for edge in EDGES[known[part]] if edge.stronger == level}
+        weakest = weaker <= {_WEAK_RYW}  # no store promises only that
         if answer.verdict is not Verdict.VIOLATED or not (promised or weakest):
             continue
         code = _code(part, known[part])
         if code in told:
             continue
         told.add(code)
-        yield _finding(recorded, answer, code, promised=promised)
+        finding = _finding(recorded, answer, code, promised=promised)
+        yield replace(finding, impact=Impact(revision=_find_revision(recorded, timing, level)))
+
+
+def _find_revision(recorded: Recorded, timing: Timing, level: str) -> int:
+    """The first revision that finds this violation: the first one had only weak RYW."""
+    parts = level.split(AND)
+    if _RYW not in parts:
+        return 1
+    weak = [_WEAK_RYW if part == _RYW else part for part in parts]
+    answers = decide_recorded(recorded, timing, weak, UNASKED).values()
+    return 1 if any(answer.verdict is Verdict.VIOLATED for answer in answers) else 2
 
 
 def _code(level: str, lattice: str) -> str:

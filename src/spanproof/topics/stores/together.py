@@ -12,12 +12,10 @@ from typing import Final
 from spanproof.findings import Verdict
 from spanproof.history import History, Transactions
 from spanproof.topics.stores.decision import Answer, Budget
-from spanproof.vocabulary.consistency import GUARANTEES, SAME_TOGETHER
+from spanproof.vocabulary.consistency import EDGES, GUARANTEES, OPERATIONS, SAME_TOGETHER
 
 AND: Final = "+"
 PROMISE: Final = "for each session, one order of operations satisfies all of these guarantees"
-_IN_READ_ORDER: Final = frozenset({"monotonic-writes", "writes-follow-reads"})
-"""Guarantees that contain monotonic reads."""
 
 
 def with_joint(levels: Collection[str], known: Collection[str]) -> list[str]:
@@ -31,7 +29,7 @@ def jointly(
 ) -> dict[str, Answer]:
     """The answer for these session guarantees together, as `a+b`; none where that is no news."""
     parts = [level for level in answers if level in GUARANTEES]
-    apart = set(parts) - ({"monotonic-reads"} if _IN_READ_ORDER & set(parts) else set())
+    apart = set(parts) - {edge.weaker for edge in EDGES[OPERATIONS] if edge.stronger in parts}
     if len(apart) < 2 or any(answers[level].verdict is Verdict.VIOLATED for level in parts):
         return {}
     from spanproof.topics.stores.sessions import together

@@ -19,8 +19,9 @@ from spanproof.topics.stores.decision import Answer, Budget, holds, unknown
 from spanproof.topics.stores.lattice import settled
 from spanproof.topics.stores.sessions.causal import causal, convergent
 from spanproof.topics.stores.sessions.guarantees import guaranteed
+from spanproof.topics.stores.sessions.latest_write import latest_write, may_see
 from spanproof.topics.stores.sessions.own_writes import own_writes
-from spanproof.topics.stores.sessions.reads_from import Case, Judge
+from spanproof.topics.stores.sessions.reads_from import Case, EachRead, Judge
 from spanproof.topics.stores.sessions.reads_writes import (
     ReadsWrites,
     Unordered,
@@ -46,7 +47,8 @@ JUDGES: Final[dict[str, Judge]] = {
     "monotonic-writes": viewed("monotonic-writes"),
     "writes-follow-reads": viewed("writes-follow-reads"),
     "monotonic-reads": viewed("monotonic-reads"),
-    "read-your-writes": own_writes,
+    "read-your-writes": EachRead(latest_write, may_see),
+    "weak-read-your-writes": own_writes,
 }
 # How to replay what a judge shows.
 REPLAYED: Final = {

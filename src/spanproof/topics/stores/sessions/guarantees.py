@@ -8,21 +8,30 @@ Terry et al., PDIS 1994, section 3.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from typing import Final
 
 import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
+from spanproof.findings import Verdict
 from spanproof.topics.stores.decision import Budget
 from spanproof.topics.stores.sessions.accesses import INITIAL, NO_READ, Accesses
+from spanproof.topics.stores.sessions.latest_write import latest_write
 from spanproof.topics.stores.sessions.result import Shown
 from spanproof.topics.stores.sessions.views import Kept, judged
+
+_OWN_WRITES: Final = frozenset({"read-your-writes", "weak-read-your-writes"})
 
 
 def guaranteed(parts: frozenset[str]) -> Callable[[Accesses, Budget], Shown]:
     """The judge of these guarantees together, one of which keeps a session's reads in order."""
 
     def judge(a: Accesses, budget: Budget) -> Shown:
-        marked = (a.writes > 0) & ~a.open & ("read-your-writes" in parts)
+        if "read-your-writes" in parts:  # it asks more of each read than the marks do
+            alone = latest_write(a, budget)
+            if alone.verdict is Verdict.VIOLATED:
+                return alone
+        marked = (a.writes > 0) & ~a.open & bool(parts & _OWN_WRITES)
         more, of, nth = _with_marks(a, marked)
         shown = judged(more, _kept(more, parts, nth), budget)
         return shown._replace(accused=of[shown.accused], views=_Unmarked(shown.views))

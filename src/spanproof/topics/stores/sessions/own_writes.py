@@ -1,4 +1,4 @@
-"""Read your writes: each read of a session comes after the writes that the session did before.
+"""Weak read your writes: each read of a session comes after the writes that it did before.
 
 Sound and complete where each read is known to have seen one write. A write of the session at a,
 read by it for the last time at b, must come before every other that it reads after a: two writes
@@ -23,7 +23,7 @@ ZONES: Final = "own writes and last reads"
 
 
 def own_writes(a: Accesses, _budget: Budget) -> Shown:
-    """RYW."""
+    """Weak RYW."""
     if (missed := _initial_after_own(a)) is not None:
         return accuse(ZONES, missed)
     begin, end, group = _zones(a)

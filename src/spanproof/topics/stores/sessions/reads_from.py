@@ -8,11 +8,12 @@ accesses it has looked at.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final
+from itertools import chain
+from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int64
+from spanproof.arrays import Int64, Integers, Mask
 from spanproof.findings import Verdict
 from spanproof.history.operations import NOTHING
 from spanproof.topics.stores.decision import Budget
@@ -30,6 +31,19 @@ TWICE: Final = (
 COST: Final = 2_000  # of a judgement beside its accesses, in steps
 
 
+class EachRead(NamedTuple):
+    """A judge to whom it does not matter for one read which writes the others saw.
+
+    `may_see`: whether it allows each of some reads to have seen that write, or INITIAL.
+    """
+
+    judge: Judge
+    may_see: Callable[[Accesses, Integers, Integers], Mask]
+
+    def __call__(self, a: Accesses, budget: Budget) -> Shown:
+        return self.judge(a, budget)
+
+
 def accesses(told: ReadsWrites, source: Int64, invoke: Int64) -> Accesses:
     """With one write a read; unknown writes that nobody read had no effect."""
     if told.open.any():
@@ -44,6 +58,10 @@ def accesses(told: ReadsWrites, source: Int64, invoke: Int64) -> Accesses:
         source = source[kept]
         source = np.where(source >= 0, place[np.maximum(source, 0)], source)
         told = told.keep(kept)
+    return _all_accesses(told, source, invoke)
+
+
+def _all_accesses(told: ReadsWrites, source: Int64, invoke: Int64) -> Accesses:
     return Accesses(
         told.row,
         told.session,
@@ -102,10 +120,20 @@ class Case:
         reads = list(self._options)
         source = self._source.copy()
         source[reads] = [(*options, NO_READ)[0] for options in self._options.values()]
+        if isinstance(judge, EachRead):
+            self._prefer_allowed(source, judge)
         shown = _judged(self._accesses(source), judge, budget)
-        if shown.verdict is not Verdict.HOLDS:
+        if shown.verdict is not Verdict.HOLDS and not isinstance(judge, EachRead):
             shown = self._tried(judge, budget)
         return shown._replace(algorithm=f"{shown.algorithm}, {TRIED}")
+
+    def _prefer_allowed(self, source: Int64, judge: EachRead) -> None:
+        """Give each read in `source` the likeliest write that the judge allows, if there is one."""
+        read = np.repeat(list(self._options), [len(each) for each in self._options.values()])
+        write = np.fromiter(chain.from_iterable(self._options.values()), np.int64)
+        allowed = judge.may_see(_all_accesses(self.told, source, self._invoke), read, write)
+        reads, first = np.unique(read[allowed], return_index=True)
+        source[reads] = write[allowed][first]
 
     def _tried(self, judge: Judge, budget: Budget) -> Shown:
         """One read after the other, as long as those settled so far do not violate the level."""

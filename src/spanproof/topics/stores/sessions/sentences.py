@@ -24,9 +24,13 @@ FEW: Final = 64  # operations, to begin with
 TOLD: Final = 12  # operations that a sentence can hold
 # Of the operations that are left, the first level that they violate names the pattern.
 PATTERNS: Final = {
-    "read-your-writes": (
+    "weak-read-your-writes": (
         "own write missed",
         "a session must read its own write or a later one",
+    ),
+    "read-your-writes": (
+        "own write missed",
+        "a session must not read a value that it has overwritten",
     ),
     "monotonic-reads": (
         "non-monotonic read",
