@@ -185,8 +185,10 @@ def test_an_unknown_word_is_refused_by_name_or_skipped(told, kind, tmp_path):
         (
             ["0 enqueue 1", "0 read nil -> [1]"],
             None,
-            "'read' is not a function of the object 'queue'",
+            "no known object has the function 'read' beside",
         ),
+        (["0 enqueue 1", "0 read nil"], "queue", "'read' is not a function of the object 'queue'"),
+        (["0 write 1", "0 acquire nil", "0 read nil -> 1"], None, "function 'acquire' beside"),
         (["0 enqueue 1", "0 drain nil -> 1"], None, "a drain without a list"),
         (["0 write [[:w 1 2]]"], "register", "this is a transaction"),
     ],

@@ -278,7 +278,14 @@ def test_a_mapping_s_own_rules_come_first(tmp_path: Path) -> None:
     ]
     told = recorded(mapping, *spans)
     assert ops(told) == ["write 1 0-1", "write 2 2- info", "write 3 4-5 fail"]
-    assert told.notes == {"error 'odd' matches no rule, so its outcome is fail": 1}
+    note = "operations that ended with 'odd' count as having had no effect, by default_error"
+    assert told.notes == {note: 1}
+
+
+def test_an_error_without_a_name_leaves_the_outcome_open():
+    told = recorded(REGISTER, write(0, 1, error=True))
+    note = "operations that ended with an unnamed error may or may not have taken effect"
+    assert told.notes == {note: 1}
 
 
 # -- calls and their tries

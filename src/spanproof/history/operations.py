@@ -67,6 +67,25 @@ class Remarks(NamedTuple):
     lacking: tuple[str, ...] = ()
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class Servers:
+    """The server that each operation or transaction was sent to.
+
+    `of` has an index into `names` for each, or −1. It is empty if the input names no server.
+    """
+
+    of: Int32 = field(default_factory=lambda: np.zeros(0, np.int32))
+    names: tuple[str, ...] = ()
+
+    def at(self, row: int) -> str:
+        """Return the name of its server, or "" if that is unknown."""
+        return self.names[self.of[row]] if self.of.size and self.of[row] >= 0 else ""
+
+    def keep(self, rows: npt.NDArray[Any]) -> Servers:
+        """Return the servers of only these rows."""
+        return Servers(self.of[rows], self.names) if self.of.size else self
+
+
 def _names() -> pa.StringArray:
     return pa.array([], pa.string())
 
@@ -112,6 +131,7 @@ class History:
     - `strange`: the functions of a file that match no known type of object. Such a history has no
       operations.
     - `unique`: in the whole run, no key gets an earlier value again and no element is added twice.
+    - `servers`: the server that each operation was sent to, if the input names it.
     """
 
     object: str
@@ -138,6 +158,7 @@ class History:
     strange: tuple[str, ...] = ()
     remarks: Remarks = field(default_factory=Remarks)
     unique: bool = False
+    servers: Servers = field(default_factory=Servers)
 
     def __len__(self) -> int:
         return int(self.f.size)
@@ -160,7 +181,7 @@ class History:
             place[kept] = np.arange(kept.size)
             heard = place[self.heard]
             changes["heard"] = heard[(heard >= 0).all(axis=1)]
-        return replace(self, **changes)
+        return replace(self, servers=self.servers.keep(rows), **changes)
 
 
 def expect_in_time(begin: Int64, end: Int64, what: str) -> None:

@@ -14,7 +14,7 @@ import numpy.typing as npt
 import pyarrow as pa
 
 from spanproof.arrays import Bytes, Int32, Int64
-from spanproof.history.operations import NOTHING, Assumed, Remarks
+from spanproof.history.operations import NOTHING, Assumed, Remarks, Servers
 
 
 class Access(IntEnum):
@@ -60,6 +60,7 @@ class Transactions:
     - `assumed`: the assumptions that the reader made because neither the file nor the caller stated
       them.
     - `unique`: in the whole run, no key gets an earlier value again.
+    - `servers`: the server that each transaction was sent to, if the input names it.
     """
 
     object: str
@@ -82,6 +83,7 @@ class Transactions:
     assumed: frozenset[Assumed] = frozenset()
     remarks: Remarks = field(default_factory=Remarks)
     unique: bool = False
+    servers: Servers = field(default_factory=Servers)
 
     def __len__(self) -> int:
         return int(self.outcome.size)

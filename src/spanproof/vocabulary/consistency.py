@@ -282,6 +282,7 @@ OBJECTS: Final[dict[str, Kind]] = {
     "kv": Kind((OPERATIONS,), {"get": _VALUE, "put": "", "append": "", "delete": ""}),
     "counter": Kind((OPERATIONS, WORKLOADS), {"read": _VALUE, "add": ""}, 0),
     "fetch-add": Kind((OPERATIONS,), {"read": _VALUE, "fetch_add": _VALUE}, 0),
+    "integer": Kind((OPERATIONS,), {**_REGISTER, "add": "", "incr": "", "decr": ""}, 0),
     "set": Kind(
         (OPERATIONS, WORKLOADS),
         {"add": _FLAG, "remove": _FLAG, "contains": _FLAG, "read": _VALUE},
@@ -327,6 +328,8 @@ OBJECTS: Final[dict[str, Kind]] = {
     "long-fork": Kind((WORKLOADS,), {}),
 }
 CONTAINERS: Final = ("set", "queue", "stack", "priority-queue", "deque")
+BY_ONE: Final = ("incr", "decr")
+"""Functions of an integer whose argument is 1 if there is none."""
 _ALIASES: Final = {"causal": "cc", "causal+": "ccv"}  # Lloyd et al. 2011 for the second
 
 

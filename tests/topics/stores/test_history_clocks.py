@@ -65,6 +65,17 @@ def test_a_violation_that_no_offset_explains_is_one() -> None:
     assert answer.verdict is Verdict.VIOLATED
 
 
+def test_a_doubt_about_one_clock_names_that_clock_alone() -> None:
+    operations = [Operation("write", 2, None, i, i + 1, "a") for i in (0, 2)]
+    operations += [
+        Operation("read", None, 1, 10, 20, "b"),
+        Operation("write", 1, None, 30, 40, "a"),
+    ]
+    early = history_of("register", operations)
+    answer = decide_timed(early, clocks(None, None, (0, 0, 1, 0)), [LIN])[LIN]
+    assert "the offset of b to the other clocks" in answer.reason
+
+
 @pytest.mark.parametrize("most", [100, 5000, None])
 def test_one_that_an_offset_explains_is_unknown_with_what_would_decide_it(most: int | None) -> None:
     """The read began 100 ns after the second write had returned, by the clocks."""

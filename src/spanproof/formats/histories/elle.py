@@ -13,7 +13,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.errors import TraceError
-from spanproof.formats.histories.events import OK, Calls, Events
+from spanproof.formats.histories.events import OK, Calls, Events, find_nodes
 from spanproof.formats.histories.notation import Tokens
 from spanproof.history import NOTHING, Access, Outcome, Transactions
 from spanproof.history.building import Coder, Names, assumed_first
@@ -78,6 +78,7 @@ def transactions(events: Events, calls: Calls, kind: str, initial: Any) -> Trans
         keys=keys.array(),
         row=tokens.lines(events.event[calls.asked]),
         assumed=assumed_first(initial),
+        servers=find_nodes(events, calls),
     )
 
 

@@ -18,10 +18,11 @@ from spanproof.formats.histories.notation import Tokens
 from spanproof.formats.histories.remarks import Remarker, meant, some
 from spanproof.history import NEVER, NOTHING
 from spanproof.history.building import Names
+from spanproof.history.operations import Servers
 
 INVOKE, OK, FAIL, INFO = range(4)
 TYPES: Final = {"invoke": INVOKE, "ok": OK, "fail": FAIL, "info": INFO}
-FIELDS: Final = ("type", "f", "process", "value", "time", "index", "key", "error", "tied")
+FIELDS: Final = ("type", "f", "process", "value", "time", "index", "key", "error", "tied", "node")
 NEMESIS: Final = "nemesis"
 _JUDGED_BY: Final = ("f", "process", "value", "key", "error")
 _FIELDS_MAX: Final = 1000  # unknown ones that are compared with these
@@ -47,6 +48,7 @@ class Events(NamedTuple):
     key: Int64
     error: Int64
     tied: Int64  # ours: it is at the very moment of the event before it, not after it
+    node: Int64  # the server, which some tests add
 
     def does(self, *functions: str) -> Mask:
         """Where the function is one of these."""
@@ -156,7 +158,7 @@ def logged(tokens: Tokens) -> Events:
     type_ = _types(tokens, event + 2)
     event, type_ = event[type_ >= 0], type_[type_ >= 0]
     none = np.full(event.size, -1, np.int64)
-    return Events(tokens, Remarker(), event, type_, event + 3, event + 1, event + 4, *[none] * 5)
+    return Events(tokens, Remarker(), event, type_, event + 3, event + 1, event + 4, *[none] * 6)
 
 
 def of_clients(events: Events) -> Events:
@@ -207,6 +209,18 @@ def calls_of(events: Events, room: Int64 | int = 0) -> Calls:
     calls = Calls(names.told(), asked, answered, outcome, process[asked], time[begun], returned)
     _remark_on(events, calls)
     return calls
+
+
+def find_nodes(events: Events, calls: Calls) -> Servers:
+    """Return the :node of each call: that of its completion, else that of its invocation."""
+    node = np.where(calls.answered >= 0, events.node[calls.answered], -1)
+    node = np.where(node < 0, events.node[calls.asked], node)
+    if (node < 0).all():
+        return Servers()
+    node[events.tokens.spell(node, ("nil", "null"))] = -1
+    names = Names()
+    of = events.tokens.coded(node, names.codes)
+    return Servers(of, tuple(names.told()))
 
 
 def _with_own_value(events: Events, lonely: Mask) -> Mask:

@@ -8,9 +8,10 @@ from typing import Final, TypeVar
 
 from spanproof.errors import TraceError
 from spanproof.findings.printable import shell_line
+from spanproof.formats.histories.remarks import some
 from spanproof.history import History, Transactions
 from spanproof.history.operations import Assumed
-from spanproof.vocabulary.consistency import OBJECTS
+from spanproof.vocabulary.consistency import BY_ONE, OBJECTS
 
 H = TypeVar("H", History, Transactions)
 
@@ -20,6 +21,10 @@ FOREIGN: Final[dict[str, dict[str, str]]] = {  # kind: {foreign name: ours}
     "cas-register": {"r": "read", "w": "write", "read_modify_write": "cas", "rmw": "cas"},
     "counter": {"increment": "add", "inc": "add"},
     "fetch-add": {"faa": "fetch_add", "fetch-add": "fetch_add"},
+    "integer": {"r": "read", "get": "read", "w": "write", "set": "write", "put": "write"}
+    | dict.fromkeys(("inc", "increment"), "incr")
+    | dict.fromkeys(("dec", "decrement"), "decr")
+    | {"incrby": "add"},
     "set": {"insert": "add", "contain": "contains"},
     "queue": {"enqueue": "enq", "add": "enq", "offer": "enq"} | dict.fromkeys(_REMOVE, "deq"),
     "stack": {"add": "push", "remove": "pop"},
@@ -35,7 +40,7 @@ FOREIGN: Final[dict[str, dict[str, str]]] = {  # kind: {foreign name: ours}
 _LIKELY: Final = (
     "register", "cas-register", "kv", "mutex", "counter", "stack", "queue", "set", "bank",
     "multi-register", "priority-queue", "deque", "fetch-add", "semaphore", "id-generator", "echo",
-    "broadcast",
+    "broadcast", "integer",
 )  # fmt: skip
 
 
@@ -49,30 +54,35 @@ def own_name(kind: str, function: str) -> str:
 
 
 def functions_of(
-    kind: str, names: Iterable[str], place: Callable[[int], str], *, skippable: bool = False
+    kind: str,
+    names: Iterable[str],
+    place: Callable[[int], str],
+    *,
+    is_guess: bool,
+    skippable: bool = False,
 ) -> list[str]:
     """What we call each. Raises TraceError for one that an object of ours does not have.
 
-    `place`: where the i-th name stands. `skippable`: the reader can leave a function out.
+    `place`: where the i-th name stands. `is_guess`: neither the file nor the caller named the
+    object. `skippable`: the reader can leave a function out.
     """
-    known, own, found = OBJECTS.get(kind), dict[str, str](), []
-    for i, name in enumerate(names):
-        if name not in own:
-            own[name] = own_name(kind, name)
-            if known is not None and own[name] not in known.functions:
-                hint = (
-                    f"its functions are {', '.join(known.functions)}; choose another object with "
-                    "--object"
-                )
-                hint += (
-                    f"; if the function changes nothing, ignore it with --skip {shell_line(name)}"
-                    * skippable
-                )
-                raise TraceError(
-                    f"{name!r} is not a function of the object {kind!r}", place(i), hint
-                )
-        found.append(own[name])
-    return found
+    spelled = list(names)
+    own = {name: own_name(kind, name) for name in dict.fromkeys(spelled)}
+    odd = [name for name in own if kind in OBJECTS and not _has(kind, name)]
+    if not odd:
+        return [own[name] for name in spelled]
+    name, fitting = odd[0], [name for name in own if name not in odd]
+    if is_guess:  # which has just turned out wrong, so it is not named
+        beside = f" beside {some(fitting)}" if fitting else ""
+        found = f"no known object has the function {name!r}{beside}"
+        hint = "describe your own object, and name it with --object module:attribute"
+    else:
+        found = f"{name!r} is not a function of the object {kind!r}"
+        functions = ", ".join(OBJECTS[kind].functions)
+        hint = f"its functions are {functions}; choose another object with --object"
+    if skippable:
+        hint += f"; if the function changes nothing, ignore it with --skip {shell_line(name)}"
+    raise TraceError(found, place(spelled.index(name)), hint)
 
 
 def guessed(history: H, kind: str | None) -> H:
@@ -83,12 +93,21 @@ def guessed(history: H, kind: str | None) -> H:
 def kind_of(functions: Collection[str]) -> str | None:
     """The object that has most of these functions; None where there are some, and none has any.
 
-    Where none has all, a function that few objects have says more than `read` does.
+    Of those that have equally many, a function that few objects have says more than `read` does.
     """
-    having = [
-        [kind for kind in _LIKELY if own_name(kind, f) in OBJECTS[kind].functions]
-        for f in sorted(functions)
-    ]
+    # An integer has many other objects' functions, so only arithmetic suggests one.
+    counts = any(own_name("integer", f) in ("add", *BY_ONE) for f in functions)
+    likely = [kind for kind in _LIKELY if counts or kind != "integer"]
+    having = [[kind for kind in likely if _has(kind, f)] for f in sorted(functions)]
     if having and not any(having):
         return None
-    return max(_LIKELY, key=lambda kind: sum(1 / len(kinds) for kinds in having if kind in kinds))
+
+    def rank(kind: str) -> tuple[int, float]:
+        rarities = [1 / len(kinds) for kinds in having if kind in kinds]
+        return len(rarities), sum(rarities)
+
+    return max(likely, key=rank)
+
+
+def _has(kind: str, function: str) -> bool:
+    return own_name(kind, function) in OBJECTS[kind].functions

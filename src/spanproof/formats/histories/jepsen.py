@@ -8,6 +8,7 @@ Decides what :value means for each object. How arguments and answers are stored,
     broadcast       read: a tuple of messages; with `:final? true` it is a final-read
     echo            the :echo of the reply, where the answer is its whole body, as Maelstrom's is
     counter         add: what is added; read: the number
+    integer         incr, decr: the amount, or nil for 1
     multi-register  txn: a tuple of ("r" | "w", key, value), with what was read where that is known,
                     else nil
 
@@ -27,11 +28,21 @@ from spanproof.arrays import Bytes, Int32, Int64, Mask
 from spanproof.errors import TraceError
 from spanproof.findings.printable import shell_line
 from spanproof.formats.histories import elle, jepsen_kafka
-from spanproof.formats.histories.events import FAIL, INVOKE, OK, Calls, Events, calls_of, of_clients
+from spanproof.formats.histories.events import (
+    FAIL,
+    INVOKE,
+    OK,
+    Calls,
+    Events,
+    calls_of,
+    find_nodes,
+    of_clients,
+)
 from spanproof.formats.histories.functions import functions_of, guessed, own_name
 from spanproof.formats.histories.jepsen_drains import DRAIN, drained
 from spanproof.formats.histories.jepsen_objects import by_key, object_of
 from spanproof.formats.histories.notation import Tokens
+from spanproof.formats.histories.remarks import UNCHECKED_RESULT
 from spanproof.history import (
     EMPTY,
     FALSE,
@@ -45,7 +56,7 @@ from spanproof.history import (
 )
 from spanproof.history.building import Coder, Names, assumed_first, history_of
 from spanproof.history.operations import Assumed
-from spanproof.vocabulary.consistency import CONTAINERS, OBJECTS
+from spanproof.vocabulary.consistency import BY_ONE, CONTAINERS, OBJECTS
 
 OUTCOMES: Final = np.array([Outcome.INFO, Outcome.OK, Outcome.FAIL, Outcome.INFO], np.uint8)
 """By what the events say."""
@@ -122,7 +133,8 @@ def _history(
         return units
     if about in {"register", "cas-register"} and kind:
         _expect_no_transactions(events, about)
-    found = _operations(*_said(events, about, spelled), initial, failed_cas=failed_cas)
+    said, calls = _said(events, about, spelled, is_guess=not kind)
+    found = _operations(said, calls, initial, failed_cas=failed_cas)
     return guessed(found, kind)
 
 
@@ -151,7 +163,7 @@ def _expect_no_transactions(events: Events, kind: str) -> None:
         raise TraceError(f"this is a transaction, not an operation on a {kind}", place, hint)
 
 
-def _said(events: Events, kind: str, spelled: list[str]) -> tuple[_Said, Calls]:
+def _said(events: Events, kind: str, spelled: list[str], *, is_guess: bool) -> tuple[_Said, Calls]:
     """The calls, with the functions of this kind of object."""
     tokens, names, same = events.tokens, Names(), dict[str, str]()
     if kind in _DRAINED and DRAIN in spelled:
@@ -172,6 +184,7 @@ def _said(events: Events, kind: str, spelled: list[str]) -> tuple[_Said, Calls]:
         kind,
         [same.get(name, name) for name in names.told()],
         lambda i: tokens.place(int(events.event[calls.asked[f == i][0]])),
+        is_guess=is_guess,
         skippable=True,
     )
     number = [functions.index(name) for name in [*own, *functions[-1:]]]  # the last: without :f
@@ -187,6 +200,7 @@ def _said(events: Events, kind: str, spelled: list[str]) -> tuple[_Said, Calls]:
     lonely = events.type[calls.asked] != INVOKE  # only its answer is in the file
     said.asked[lonely & said.returns("value")] = -1
     late = (said.asked < 0) & (calls.outcome == OK) & (said.returns("") | said.does("cas"))
+    late &= ~said.does(*BY_ONE)  # their completion may hold the result, not the amount
     said.asked[late] = told[late]
     if kind == "broadcast":
         final = tokens.spell(tokens.member(events.event, "final?"), ("true",))
@@ -216,6 +230,8 @@ def _remark_on(said: _Said, calls: Calls, ret: Int32) -> None:
         events.remark(rows, "answer", "without a usable value", lacking=True)
         rows = calls.asked[said.does("write", "put") & (said.asked < 0) & (calls.outcome != FAIL)]
         events.remark(rows, "write", "without a value", lacking=True)
+    if said.kind == "integer":
+        events.remark(calls.answered[_find_results(said)], "result", UNCHECKED_RESULT, lacking=True)
     named = said.key >= 0
     if named.any():
         rows = calls.asked[~named & (calls.outcome == OK)]
@@ -229,6 +245,13 @@ def _remark_on(said: _Said, calls: Calls, ret: Int32) -> None:
         "write",
         "whose completion and invocation have different values",
     )
+
+
+def _find_results(said: _Said) -> Int64:
+    """The increments and decrements whose completion has another value than their amount."""
+    rows, plain = np.flatnonzero(said.does(*BY_ONE) & (said.told >= 0)), said.events.tokens.plain
+    pairs = zip(plain(said.told[rows]), plain(said.asked[rows]), strict=True)
+    return rows[np.array([told not in (None, asked) for told, asked in pairs], bool)]
 
 
 def _operations(said: _Said, calls: Calls, initial: Any, *, failed_cas: bool) -> History:
@@ -274,6 +297,7 @@ def _operations(said: _Said, calls: Calls, initial: Any, *, failed_cas: bool) ->
         keys=keys.array(),
         row=tokens.lines(said.events.event[calls.asked]),
         assumed=frozenset(assumed),
+        servers=find_nodes(said.events, calls),
     )
 
 

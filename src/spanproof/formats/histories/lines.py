@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Annotated, Any, Final, Literal, TypeVar
 
@@ -23,11 +23,11 @@ import numpy as np
 from msgspec import UNSET, Struct, UnsetType
 
 from spanproof.errors import LimitError, TraceError
-from spanproof.formats.histories.functions import functions_of, guessed, kind_of
-from spanproof.formats.histories.remarks import Remarker, meant, some
+from spanproof.formats.histories.functions import functions_of, guessed, kind_of, own_name
+from spanproof.formats.histories.remarks import UNCHECKED_RESULT, Remarker, meant, some
 from spanproof.history import NEVER, NOTHING, History, Transaction, Transactions, transactions_of
 from spanproof.history.building import OUTCOMES, Columns, history_from
-from spanproof.vocabulary.consistency import CONTAINERS, OBJECTS
+from spanproof.vocabulary.consistency import BY_ONE, CONTAINERS, OBJECTS
 
 Name = int | str | None
 Outcome = Literal["ok", "fail", "info"]
@@ -200,9 +200,10 @@ def _named(kind: str | None) -> str | None:
 
 def _history(calls: list[Call], kind: str | None, initial: Any) -> History:
     said, kind = kind, kind or _likely(calls)
+    names = (call.f for call in calls)
     columns = Columns(
-        f=functions_of(kind, (call.f for call in calls), lambda i: f"operation {i + 1}"),
-        arg=[call.value if _writes_value(call) else call.arg for call in calls],
+        f=functions_of(kind, names, lambda i: f"operation {i + 1}", is_guess=not said),
+        arg=[call.value if _writes_value(call, kind) else call.arg for call in calls],
         ret=[call.value if call.ret is ... else call.ret for call in calls],
         invoke=[call.invoke for call in calls],
         returned=[call.returned for call in calls],
@@ -218,6 +219,7 @@ def _history(calls: list[Call], kind: str | None, initial: Any) -> History:
     open_ = [i for i, call in enumerate(calls) if call.returned is None and not call.outcome]
     remarks.add(len(open_), "operation", "without a return: outcome unknown", _first(open_))
     if kind in OBJECTS:
+        _remark_on_results(remarks, calls, columns.f)
         answers = {f for f, returns in OBJECTS[kind].functions.items() if returns == "value"}
         mute = np.isin(history.f, [history.functions.index(f) for f in answers])
         rows = np.flatnonzero(
@@ -239,12 +241,18 @@ def _history(calls: list[Call], kind: str | None, initial: Any) -> History:
     return replace(history, heard=heard)
 
 
+def _remark_on_results(remarks: Remarker, calls: list[Call], functions: Sequence[str]) -> None:
+    rows = [i for i, f in enumerate(functions) if f in BY_ONE and calls[i].ret not in (..., None)]
+    remarks.add(len(rows), "result", UNCHECKED_RESULT, _first(rows), lacking=True)
+
+
 def _first(rows: list[int]) -> str:
     return f"operation {rows[0] + 1}" if rows else ""
 
 
-def _writes_value(call: Call) -> bool:
-    return call.arg is None and call.f in {"write", "put", "append"}
+def _writes_value(call: Call, kind: str) -> bool:
+    changes_integer = kind == "integer" and own_name(kind, call.f) != "read"
+    return call.arg is None and (changes_integer or call.f in {"write", "put", "append"})
 
 
 def _likely(calls: list[Call]) -> str:

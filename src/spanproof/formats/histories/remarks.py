@@ -13,6 +13,7 @@ from spanproof.history.operations import Remarks
 
 H = TypeVar("H", bound=History | Transactions)
 
+UNCHECKED_RESULT: Final = "of an increment or decrement, which may be the old value or the new one"
 _NAMED_MAX: Final = 5
 _ALIKE: Final = 0.7
 

@@ -106,7 +106,7 @@ def _calls(data: bytes, kind: str | None, initial: Any) -> History:
     names = [events[at][1] or "" for at in asked]
     said = _named(data, kind)
     kind = said or kind_of(set(names)) or "queue"
-    f = functions_of(kind, names, lambda i: f"line {numbers[asked[i]]}")
+    f = functions_of(kind, names, lambda i: f"line {numbers[asked[i]]}", is_guess=not said)
     told = [_value(events[at][2] or events[at][3]) for at in asked]
     answers = {name for name in f if kind in OBJECTS and OBJECTS[kind].functions[name] == "value"}
     return _history(
@@ -142,7 +142,7 @@ def _intervals(
     names = [str(f) for _process, _begin, _end, f, _values in rows]
     said = _named(data, kind)
     kind = said or kind_of(set(names)) or "queue"
-    f = functions_of(kind, names, lambda i: f"line {numbers[i]}")
+    f = functions_of(kind, names, lambda i: f"line {numbers[i]}", is_guess=not said)
     invoke, returned = ([int(row[i] or 0) for row in rows] for i in (1, 2))
     for begin, end, number in zip(invoke, returned, numbers, strict=True):
         if not begin <= end < NEVER:

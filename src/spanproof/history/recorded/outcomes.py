@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from spanproof.arrays import Bytes, Mask
+from spanproof.findings.printable import printable
 from spanproof.history.operations import Outcome
 from spanproof.history.recorded.cells import Pool
 from spanproof.history.recorded.mapping import Condition, Mapping, Part, Predicate, source
@@ -87,7 +88,18 @@ COMPLETION_UNKNOWN: Final = tuple(
 
 _ERROR_TYPE: Final = source("attr:error.type")
 _WORDS: Final = {outcome.name.lower(): outcome for outcome in Outcome}
+_ERROR_NAMES: Final = (
+    _ERROR_TYPE,
+    source("event:exception/attr:exception.type"),
+    source("span:message"),
+)
+_ASSUMED: Final = {
+    Outcome.INFO: "may or may not have taken effect",
+    Outcome.FAIL: "count as having had no effect, by default_error",
+    Outcome.OK: "count as having taken effect, by default_error",
+}
 _SHOWN: Final = 10
+_ERROR_MAX: Final = 80  # characters
 
 
 class Ends(NamedTuple):
@@ -127,7 +139,7 @@ def ends(places: Places, mapping: Mapping, rows: Mask) -> Ends:
             outcome[failed & mask] = what
             listed |= mask
     unlisted = {
-        f"error {error!r} matches no rule, so its outcome is {mapping.outcome.default}": n
+        _describe_unlisted(error, _WORDS[mapping.outcome.default]): n
         for error, n in _counted(places, rows & ~listed & (told < 0)).items()
     }
     never = places.end == 0
@@ -155,9 +167,14 @@ def _predicates() -> list[Predicate]:
 
 
 def _counted(places: Places, rows: Mask) -> dict[str, int]:
-    """How often each error is in these rows, the most frequent first."""
+    """How often each error is in these rows, the most frequent first; "" has no name."""
     if not rows.any():
         return {}
-    codes, texts = places.names(_ERROR_TYPE)
-    told = Counter(texts[code] if code >= 0 else "error" for code in codes[rows].tolist())
+    codes, texts = places.first_name(_ERROR_NAMES)
+    told = Counter(texts[code] if code >= 0 else "" for code in codes[rows].tolist())
     return dict(sorted(told.items(), key=lambda item: (-item[1], item[0]))[:_SHOWN])
+
+
+def _describe_unlisted(error: str, outcome: Outcome) -> str:
+    how = f"with {printable(error, _ERROR_MAX)!r}" if error else "with an unnamed error"
+    return f"operations that ended {how} {_ASSUMED[outcome]}"

@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 
 from spanproof.arrays import Int64, Mask
+from spanproof.history.operations import Servers
 from spanproof.history.recorded.answer import Recorded
 from spanproof.history.recorded.defaults import CONVENTIONS, find_described, find_own_operations
 from spanproof.history.recorded.excerpts import FAN_OUT, Excerpt
@@ -17,6 +18,7 @@ from spanproof.history.recorded.operations import find_losses, operations
 from spanproof.history.recorded.places import Places
 from spanproof.history.recorded.requests import NO_ANSWERS
 from spanproof.history.recorded.selection import selected
+from spanproof.history.recorded.servers import find_servers
 from spanproof.history.recorded.transaction_spans import told_whole, whole
 from spanproof.history.recorded.transactions import transactions
 from spanproof.history.windows import mark_as_window
@@ -40,10 +42,19 @@ def histories(
     coarse the times of each span are, if not exact. `edges`: where spans may be missing.
     O(n log n) each, for n spans.
     """
-    found = _read(Places(identity, coarse_ns), mappings, initial, edges)
+    places = Places(identity, coarse_ns)
+    found = _read(places, mappings, initial, edges)
+    if found:
+        servers = find_servers(places)
+        found = [_add_servers(each, servers) for each in found]
     if any(edges):
         return [replace(each, history=mark_as_window(each.history)) for each in found]
     return found
+
+
+def _add_servers(recorded: Recorded, of_spans: Servers) -> Recorded:
+    history = recorded.history
+    return replace(recorded, history=replace(history, servers=of_spans.keep(history.row)))
 
 
 def _read(

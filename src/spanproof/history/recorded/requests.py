@@ -23,7 +23,7 @@ from spanproof.history.recorded.places import Places
 from spanproof.history.recorded.reasons import NO_ANSWER, NO_KEY, UNKNOWN_CHANGE
 from spanproof.history.recorded.selection import returns, selected
 from spanproof.history.recorded.values import BARE, OBSERVING, Values, pool_of, values
-from spanproof.vocabulary.consistency import OBJECTS
+from spanproof.vocabulary.consistency import BY_ONE, OBJECTS
 
 TRIES: Final = "parts of a call that another span records"
 NO_ANSWERS: Final = "no span records an answer"
@@ -78,7 +78,7 @@ def gathered(places: Places, mapping: Mapping) -> Gathered:
     left_out[TRIES] = _without(rows | parts, grouped.speaks, grouped.again)
     pool = pool_of(mapping)
     told = values(places, mapping, pool, functions, found.f)
-    observes, bare = (_of(functions, wanted) for wanted in (OBSERVING, BARE))
+    observes, bare = (_of(functions, wanted) for wanted in (OBSERVING, BARE | {*BY_ONE}))
     asked = _asked(grouped, (found.f, keys), done, told, observes, places)
 
     mute = observes[asked.f] & (~asked.values.ret.there | (asked.outcome != Outcome.OK))

@@ -56,7 +56,7 @@ def unwritten(history: History | Transactions) -> Any:
         return _counted_from(history)
     elif history.object == "multi-register":
         return _of_atomic(history)
-    elif history.object in {"register", "cas-register", "kv"}:
+    elif history.object in {"register", "cas-register", "kv", "integer"}:
         seen, written = _of_registers(history)
     else:
         return ...

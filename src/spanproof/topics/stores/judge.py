@@ -36,6 +36,7 @@ from spanproof.topics.stores.levels import are_adjectives, levels_of, no_level
 from spanproof.topics.stores.missing import NO_REPEATS, advise_unique, rests_on_no_repeats
 from spanproof.topics.stores.recorded import Timing, decide_recorded
 from spanproof.topics.stores.runs import split_by_run
+from spanproof.topics.stores.servers import list_server
 from spanproof.topics.stores.together import AND
 from spanproof.topics.stores.untested import untested
 from spanproof.vocabulary.consistency import EDGES, GUARANTEES, WORKLOADS, resolve_levels
@@ -271,7 +272,9 @@ def _finding(recorded: Recorded, answer: Answer, code: str, *, promised: bool) -
             "level": answer.level,
             "promised": promised,
             "decided_by": answer.algorithm,
-            "operations": [_told(history, row) for row in answer.rows[:_SHOWN]],
+            "operations": [
+                _told(history, row) | list_server(history, row) for row in answer.rows[:_SHOWN]
+            ],
             **answer.evidence,
         },
     )

@@ -178,7 +178,8 @@ def _undecided(likely: History | Transactions, clocks: Clocks, found: Answer) ->
     """The violation as an unknown, with how well the clocks would have to be known."""
     rows = np.array(found.rows, np.int64)
     of = np.unique(clocks.of[rows]).tolist()
-    names = " and ".join([", ".join(clocks.names[i] for i in of[:-1]), clocks.names[of[-1]]][-2:])
+    *others, last = (clocks.names[i] for i in of)
+    names = f"{', '.join(others)} and {last}" if others else last
     if len(of) < 2:
         wide_ns = clocks.widen_ns + int(np.max(clocks.late_ns))
         doubt = f"operations may have taken effect up to {duration(wide_ns)} outside their spans"

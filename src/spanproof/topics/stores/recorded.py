@@ -31,6 +31,7 @@ from spanproof.topics.stores.first_values import with_unless
 from spanproof.topics.stores.levels import decide, levels_of
 from spanproof.topics.stores.missing import excused
 from spanproof.topics.stores.real_time import Clocks, decide_timed
+from spanproof.topics.stores.servers import name_servers
 from spanproof.topics.stores.together import jointly, with_joint
 from spanproof.topics.stores.untested import is_open, untested
 from spanproof.vocabulary.consistency import OBJECTS
@@ -212,6 +213,7 @@ def _apart(
         history = _without_sessions(history)
     answers = excused(history, asked.answers(history), asked.answers)
     answers = with_unless(history, answers, asked.answers)
+    answers = {level: name_servers(history, answer) for level, answer in answers.items()}
     if not lacking:
         return answers
     silent = is_open(history)  # which is then the one reason for all

@@ -39,6 +39,8 @@ def linearizable(history: History, budget: Budget) -> Answer:
         late, early, old, new = (said(history, row) for row in turned)
         why = f"{late} came after {early} in one drain, but {old} returned before {new} began"
         return violated(LEVEL, "order of a drain", why, turned)
+    if history.object == "integer" and (odd := _list_other_values(history)):
+        return unknown(LEVEL, "none", f"the value {odd[0]!r:.40} is not an integer")
     if history.object not in STEPS or not (hidden := untold(history)).any():
         return _recorded(history, budget)
     rows = np.flatnonzero(~np.isin(history.key, history.key[hidden]))
@@ -48,6 +50,11 @@ def linearizable(history: History, budget: Budget) -> Answer:
     first = int(np.argmax(hidden))
     why = f"{hidden.sum():,} arguments are unknown, such as the argument of {said(history, first)}"
     return unknown(LEVEL, answer.algorithm, f"{why}; help: record them", rows=(first,))
+
+
+def _list_other_values(history: History) -> list[Any]:
+    """The values that are not integers."""
+    return [value for value in history.values.tolist() if not isinstance(value, int)]
 
 
 def _recorded(history: History, budget: Budget) -> Answer:

@@ -50,6 +50,14 @@ def counter(state: Any, f: str, arg: Any) -> Steps:
     return [(state if f == "fetch_add" else None, state + arg)]
 
 
+def integer(state: Any, f: str, arg: Any) -> Steps:
+    """A register that can be added to; nil then counts as 0, as a missing key does in Redis."""
+    if f in {"read", "write"}:
+        return register(state, f, arg)
+    amount = 1 if arg is None else arg
+    return [(None, (state or 0) + (-amount if f == "decr" else amount))]
+
+
 def whole_set(state: Any, f: str, arg: Any) -> Steps:
     """`add` tells whether it was new, `remove` whether it was there."""
     if f == "read":
@@ -130,6 +138,7 @@ STEPS: Final[dict[str, Callable[[Any, str, Any], Steps]]] = {
     "kv": kv,
     "counter": counter,
     "fetch-add": counter,
+    "integer": integer,
     "set": whole_set,
     "queue": queue,
     "stack": stack,

@@ -15,6 +15,7 @@ from spanproof.topics.stores.decision import Answer
 from spanproof.topics.stores.report.model import Judged, highest, promise
 from spanproof.topics.stores.report.sentences import overall
 from spanproof.topics.stores.report.wording import decided, view_name
+from spanproof.topics.stores.servers import list_server
 
 SCHEMA: Final = "spanproof.consistency/1"
 _VIEWED_MAX: Final = 1_000_000  # operations in the views of one answer
@@ -85,7 +86,7 @@ def _answer(judged: Judged, answer: Answer) -> dict[str, Any]:
         "unless": answer.unless._asdict() if answer.unless else None,
         "anomaly": answer.anomaly,
         "rows": list(answer.rows),
-        "witness": [_row(history, row) for row in answer.rows],
+        "witness": [_row(history, row) | list_server(history, row) for row in answer.rows],
         "order": None if follows or answer.order is None else answer.order.tolist(),
         "views": views,
         "views_left_out": 0 if follows else len(answer.views) - len(views),
