@@ -446,7 +446,7 @@ def frozen(value: Any) -> Any:
         (
             "{:type :invoke :f :write}\n{:type :invoke :f :raed}",
             "line 2",
-            "'raed' is not a function",
+            "'raed' beside 'write'",
         ),
         (
             "{:type :invoke :f :read :process 1}\n{:type :ok :f :read :process 1 :value x}",

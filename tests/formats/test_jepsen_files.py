@@ -164,16 +164,16 @@ def test_a_vector_of_balances_names_the_account_by_its_place():
 
 
 @pytest.mark.parametrize(
-    ("told", "kind"),
+    ("told", "why"),
     [
-        (["0 enqueue 1", "1 dequeue nil -> 1"], "queue"),
-        (["0 write 1", "1 cas [1 2]"], "cas-register"),
-        (["0 txn [[:w 1 1]]", "1 txn [[:r 1 nil]] -> [[:r 1 1]]"], "transaction"),
+        (["0 enqueue 1", "1 dequeue nil -> 1"], "beside 'enqueue', 'dequeue'"),
+        (["0 write 1", "1 cas [1 2]"], "beside 'write', 'cas'"),
+        (["0 txn [[:w 1 1]]", "1 txn [[:r 1 nil]] -> [[:r 1 1]]"], "is not a transaction"),
     ],
 )
-def test_an_unknown_word_is_refused_by_name_or_skipped(told, kind, tmp_path):
+def test_an_unknown_word_is_refused_by_name_or_skipped(told, why, tmp_path):
     (file := tmp_path / "h.edn").write_text(edn(calls(*told, "2 stats nil -> [1 2]")), "utf-8")
-    with pytest.raises(TraceError, match=f"'stats' is not a .*{kind}") as refused:
+    with pytest.raises(TraceError, match=f"'stats' {why}") as refused:
         spanproof.consistency(file)
     assert (refused.value.place, refused.value.hint[-12:]) == ("line 5", "--skip stats")
     assert spanproof.consistency(file, skip=["stats"])[0].verdict is Verdict.HOLDS

@@ -109,6 +109,10 @@ class Execution:
     time_ns  int64   Unix time; empty where nothing was timed
     limited  bool    a lock was had by who would not have waited for ever; empty where nobody was
     unsure   bool    what is not recorded may order it after any earlier event; empty where none is
+    value    int32   of an access: row of `values`, what it read or stored; −1 unknown
+
+    `process` and `python` have an entry for each of `variables`: a number for its process, and
+    whether that runs Python. Like `value`, they are empty where there are no spans.
 
     `complete`: no thread does anything after the last event; else the recording was cut, and a
     thread that seems to wait may yet go on. `non_reentrant`: rows of `locks` that their holder
@@ -127,6 +131,10 @@ class Execution:
     time_ns: Nanoseconds = field(default_factory=lambda: np.empty(0, np.int64))
     limited: Mask = field(default_factory=lambda: np.empty(0, np.bool_))
     unsure: Mask = field(default_factory=lambda: np.empty(0, np.bool_))
+    value: Int32 = field(default_factory=lambda: np.empty(0, np.int32))
+    values: pa.StringArray = field(default_factory=_names)
+    process: Int32 = field(default_factory=lambda: np.empty(0, np.int32))
+    python: Mask = field(default_factory=lambda: np.empty(0, np.bool_))
     threads: pa.StringArray
     variables: pa.StringArray = field(default_factory=_names)
     locks: pa.StringArray = field(default_factory=_names)

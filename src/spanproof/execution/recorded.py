@@ -187,6 +187,9 @@ def _execution(
     if (processes := _partial(records, make, losses, steps)).any():
         of = processes[records.process[steps["record"]]]
         partial[thread[of]] = partial[other[of & (other >= 0)]] = True
+    accesses = operand == Operand.VARIABLE
+    a_record = np.empty(len(told[Operand.VARIABLE]), np.int64)  # of each variable
+    a_record[object_[accesses]] = steps["record"][accesses]
     return Execution(
         thread=thread,
         op=steps["op"].copy(),
@@ -198,6 +201,10 @@ def _execution(
         time_ns=steps["time"].copy(),
         limited=limited if limited.any() else limited[:0],
         unsure=_unsure(records, steps),
+        value=records.codes(names.MEMORY_VALUE)[steps["record"]],
+        values=records.texts,
+        process=records.process[a_record],
+        python=records.are_python(a_record),
         threads=views.taken(found.threads, threads_met),
         variables=told[Operand.VARIABLE],
         locks=told[Operand.LOCK],

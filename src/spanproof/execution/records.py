@@ -23,6 +23,7 @@ from spanproof.table.identity import Identity
 from spanproof.table.instances import Instance, identify_instances
 from spanproof.table.values import python_value
 from spanproof.vocabulary import concurrency as names
+from spanproof.vocabulary.attributes import SDK_LANGUAGE
 
 EVENTS: Final = (
     names.MEMORY_ACCESS,
@@ -110,6 +111,12 @@ class Records:
     def process_of(self, spans: Integers) -> Int32:
         """The life of a process in which any rows of the table ran."""
         return self._lives[0][spans]
+
+    def are_python(self, rows: Integers) -> Mask:
+        """Whether a Python program made each of these records."""
+        languages = self.table.attribute("resources", SDK_LANGUAGE)
+        is_python = np.array([language == "python" for language in languages], np.bool_)
+        return is_python[self._identity.resource[self.span[rows]]]
 
     @property
     def lives(self) -> list[Instance]:

@@ -86,8 +86,8 @@ CHECKS: Final = {
             package="spanproof.topics.threads.race",
             question="Can two threads access one location at the same moment, one of them writing?",
             sound="yes for `schedulable`, `sync_preserving` and `predictable`, which each come "
-            "with a schedule. `happens_before` may result from an earlier race, and `lockset` is a "
-            "hint",
+            "with a schedule. `happens_before` may result from an earlier race, `lockset` is a "
+            "hint, and `double_checked` is a harmless race",
             complete="for the schedules that each code describes; `lockset` is complete for "
             "locations",
             cost="O(events) if a lock protects each location; otherwise O(events · live threads)",

@@ -12,6 +12,7 @@ NUMBERED: Final = " (container "
 ITEMS: Final = "): "
 READ_BY: Final = " read by "
 CHANGED_BY: Final = " changed by "
+SIZE: Final = "size"  # which keys or positions there are
 
 UNWATCHED: Final = "spanproof.memory.unwatched"
 NAME: Final = "spanproof.memory.name"

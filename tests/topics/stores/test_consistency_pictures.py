@@ -35,8 +35,8 @@ STALE = [
 
 
 IMPLIED = (
-    "cm, ccv, cc, cache, pram, monotonic-reads, read-your-writes, monotonic-writes and "
-    "writes-follow-reads"
+    "cm, ccv, cc, cache, pram, monotonic-reads, read-your-writes, weak-read-your-writes, "
+    "monotonic-writes and writes-follow-reads"
 )
 
 

@@ -8,13 +8,14 @@ from typing import Final, TypeVar
 
 from spanproof.errors import TraceError
 from spanproof.findings.printable import shell_line
-from spanproof.formats.histories.remarks import some
+from spanproof.formats.histories.remarks import meant, some
 from spanproof.history import History, Transactions
 from spanproof.history.operations import Assumed
 from spanproof.vocabulary.consistency import BY_ONE, OBJECTS
 
 H = TypeVar("H", History, Transactions)
 
+_OWN_OBJECT: Final = "describe your own object, and name it with --object module:attribute"
 _REMOVE: Final = ("remove", "dequeue", "take")
 FOREIGN: Final[dict[str, dict[str, str]]] = {  # kind: {foreign name: ours}
     "register": {"r": "read", "w": "write"},
@@ -75,7 +76,8 @@ def functions_of(
     if is_guess:  # which has just turned out wrong, so it is not named
         beside = f" beside {some(fitting)}" if fitting else ""
         found = f"no known object has the function {name!r}{beside}"
-        hint = "describe your own object, and name it with --object module:attribute"
+        right = meant(name, OBJECTS[kind].functions)
+        hint = f"correct it if it means {right!r}" if right else _OWN_OBJECT
     else:
         found = f"{name!r} is not a function of the object {kind!r}"
         functions = ", ".join(OBJECTS[kind].functions)

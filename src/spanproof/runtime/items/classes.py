@@ -13,7 +13,7 @@ from spanproof.runtime.attributes import ABSENT, Objects, TracedAttribute
 from spanproof.runtime.identity_map import IdentityMap
 from spanproof.runtime.items.values import find_in_class, mangle, read_fields
 from spanproof.runtime.items.watchlist import Watchlist
-from spanproof.runtime.memory import READ, WRITE, Location
+from spanproof.runtime.memory import READ, WRITE, Location, itself
 from spanproof.runtime.standstill.frames import skip_ours
 from spanproof.runtime.tracebacks import transparent_methods
 from spanproof.vocabulary.items import NEVER_USED
@@ -87,21 +87,22 @@ class _Watched(TracedAttribute):
         self._watch(None)
 
     def __get__(self, instance: Any, owner: type | None = None) -> Any:
-        value = super().__get__(instance, owner)
-        if self._watchlist.is_open:
-            self._classes.unused.discard(self._title)
-            if instance is None or self._name not in vars(instance):
-                self._of_class.record(READ)
-                instance = None
-            self._watch(instance, skip_ours(sys._getframe()))  # noqa: SLF001 - the documented way
+        if not self._watchlist.is_open:
+            return super().__get__(instance, owner)
+        value = None if instance is None else super().__get__(instance, owner)
+        if instance is None or self._name not in vars(instance):
+            value = self._of_class.access(READ, partial(super().__get__, None), itself)
+            instance = None
+        self._classes.unused.discard(self._title)
+        self._watch(instance, skip_ours(sys._getframe()))  # noqa: SLF001 - the documented way
         return value
 
     def __set__(self, instance: Any, value: Any) -> None:
         self._classes.unused.discard(self._title)
         self._watchlist.forget_stale(value)
         if instance is None:
-            self._of_class.record(WRITE)
-            self.default = value
+            put = partial(setattr, self, "default", value)
+            self._of_class.access(WRITE, put, lambda _none: value)
         else:
             super().__set__(instance, value)
         if self._watchlist.is_open:

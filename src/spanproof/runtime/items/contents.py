@@ -25,9 +25,8 @@ from spanproof.runtime import tasks
 from spanproof.runtime.items.values import hash_state, identify_key, is_safe, name_class
 from spanproof.runtime.memory import READ, WRITE, Location
 from spanproof.runtime.recording import SpanWriter
-from spanproof.vocabulary.items import CHANGED_BY, ITEMS, MUTABLE_ITEMS, READ_BY
+from spanproof.vocabulary.items import CHANGED_BY, ITEMS, MUTABLE_ITEMS, READ_BY, SIZE
 
-SIZE: Final = "size"  # which keys or positions there are
 VALUES: Final = "values"  # what is stored under them
 EVERY_KEY: Final = "keys"  # each lookup reads this, and `clear` changes it
 _LANES_MAX: Final = 256  # of one side: the cost grows with the product of both sides

@@ -14,12 +14,12 @@ from typing import Any, Final
 
 from spanproof.runtime.items.callees import Effect, classify
 from spanproof.runtime.items.classes import Classes
-from spanproof.runtime.items.contents import EVERY_KEY, SIZE, VALUES, Contents
+from spanproof.runtime.items.contents import EVERY_KEY, VALUES, Contents
 from spanproof.runtime.items.operations import METHODS, READERS, VIEWS, Loop, Operand, Target
 from spanproof.runtime.items.values import SCALARS, follow, name_class, read_fields
 from spanproof.runtime.items.watchlist import LAZY, NESTING, Found, Watchlist
 from spanproof.runtime.places import MACHINERY, rank_of
-from spanproof.vocabulary.items import ITS_ATTRIBUTE, PASSED_TO
+from spanproof.vocabulary.items import ITS_ATTRIBUTE, PASSED_TO, SIZE
 
 Path = tuple[str, ...]
 

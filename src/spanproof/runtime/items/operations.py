@@ -10,10 +10,11 @@ from types import FunctionType, MethodType
 from typing import Any, Final
 
 from spanproof.runtime import tasks
-from spanproof.runtime.items.contents import EVERY_KEY, SIZE, VALUES, Contents
+from spanproof.runtime.items.contents import EVERY_KEY, VALUES, Contents
 from spanproof.runtime.items.values import is_container
 from spanproof.runtime.memory import READ, WRITE
 from spanproof.runtime.tracebacks import transparent, transparent_methods
+from spanproof.vocabulary.items import SIZE
 
 VIEWS: Final = frozenset({"keys", "values", "items", "elements"})  # these read nothing yet
 READERS: Final = frozenset(

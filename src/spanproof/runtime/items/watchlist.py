@@ -18,7 +18,7 @@ from typing import Any, Final, NamedTuple
 from opentelemetry.trace import Tracer
 
 from spanproof.runtime import tasks
-from spanproof.runtime.items.contents import SIZE, VALUES, Contents, name_type
+from spanproof.runtime.items.contents import VALUES, Contents, name_type
 from spanproof.runtime.items.values import is_container, is_safe
 from spanproof.runtime.places import place
 from spanproof.runtime.recording import SpanWriter, here
@@ -169,7 +169,7 @@ class Watchlist:
         """List the watched containers that the value is, or is a view or an iterator of."""
         if id(value) in self.entries and (contents := self.get(value)):
             has_keys = issubclass(type(value), dict | set)
-            return [Found(value, contents, (SIZE,) if has_keys else (SIZE, VALUES))]
+            return [Found(value, contents, (names.SIZE,) if has_keys else (names.SIZE, VALUES))]
         cls = id(type(value))
         if cls not in through or depth > _DEPTH_MAX:
             return []
@@ -184,7 +184,7 @@ class Watchlist:
             for one in self.find(part, depth + 1, through)
         ]
         if cls in _OF_VALUES:
-            return [one._replace(iterated=(SIZE, VALUES)) for one in found]
+            return [one._replace(iterated=(names.SIZE, VALUES)) for one in found]
         return found
 
     def find_nested(self, value: object) -> list[Found]:

@@ -46,4 +46,12 @@ CODES: Final[dict[str, Code]] = {
         "first.",
         flag="data race",
     ),
+    "race.double_checked": Code(
+        Severity.NOTE,
+        "double-checked locking: a variable is read without its lock, but tested again under the "
+        "lock and set once",
+        "This is a data race by definition, but correct in Python. It never fails the check.",
+        "Change nothing, if the value is complete before it is assigned.",
+        flag="data race",
+    ),
 }

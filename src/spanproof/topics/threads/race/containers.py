@@ -6,7 +6,7 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from math import inf
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
@@ -29,6 +29,29 @@ if TYPE_CHECKING:
     from spanproof.topics.threads.race.search import Races
 
 _LOCATION: Final = re.compile(rf"([^\[]*){re.escape(items.NUMBERED)}\d+{re.escape(items.ITEMS)}")
+_ITEM: Final = re.compile(rf"(key \d+|\w+)({items.READ_BY}|{items.CHANGED_BY})?")
+
+
+class Item(NamedTuple):
+    """What a location within a container stands for.
+
+    `aspect`: a key, or a property such as the size. `is_lane`: it is one thread's record of its
+    reads, if `reads`, or else of its changes.
+    """
+
+    container: str
+    aspect: str
+    is_lane: bool
+    reads: bool
+
+
+def read_item(location: str) -> Item | None:
+    """Return the parts of its name, or None if it is not within a container."""
+    container = _LOCATION.match(location)
+    found = container and _ITEM.match(location, container.end())
+    if not (container and found):
+        return None
+    return Item(container[0], found[1], found[2] is not None, found[2] == items.READ_BY)
 
 
 def find_variable(location: str) -> str:

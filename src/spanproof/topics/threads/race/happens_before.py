@@ -71,10 +71,15 @@ class Clocks:
         """Complete for the order recorded; what follows its first race may be the fruit of it."""
         return self._in_parts(self._where, locations)
 
-    def without_locks(self, locations: Integers) -> Pairs:
-        """Those that only the order of locks keeps apart, if anything does."""
-        of_lock = np.full_like(self._where.of_lock, -1)
-        return self._in_parts(self._where._replace(of_lock=of_lock), locations)
+    def without_locks(self, locations: Integers, ordering: Integers | None = None) -> Pairs:
+        """Those that only the order of locks keeps apart, if anything does.
+
+        `ordering`: as for `after_reads`.
+        """
+        where = self._where._replace(of_lock=np.full_like(self._where.of_lock, -1))
+        if ordering is None or not ordering.size:
+            return self._in_parts(where, locations)
+        return Clocks(self._execution, where).after_reads(locations, ordering)
 
     def schedulable(self, plain: Pairs) -> Pairs:
         """Those that some schedule has, whatever else is a race (Mathur et al. 2018).
@@ -86,9 +91,21 @@ class Clocks:
         locations = np.unique(self._execution.object[plain.event])
         if not 0 < locations.size <= self._at_once:
             return Pairs(plain.event[:0], plain.earlier[:0])
+        return self.after_reads(locations, locations)
+
+    def after_reads(self, locations: Integers, ordering: Integers) -> Pairs:
+        """Those that remain if each read of the locations in `ordering` follows its write.
+
+        If their clocks do not fit, reads order nothing.
+        """
+        both = np.union1d(locations, ordering)
+        if both.size > self._at_once:
+            return self.happens_before(locations)
         writer = np.full(len(self._execution.variables), -1, np.int32)
-        writer[locations] = np.arange(locations.size) + self._where.n_rows
-        return self._among(self._where, locations, writer)
+        writer[ordering] = np.arange(ordering.size) + self._where.n_rows
+        event, earlier = self._among(self._where, both, writer)
+        asked = np.isin(self._execution.object[event], locations)
+        return Pairs(event[asked], earlier[asked])
 
     @property
     def _at_once(self) -> int:
@@ -158,6 +175,17 @@ def unordered(execution: Execution, where: Room, writer: Int32 | None = None) ->
 
 def picked(execution: Execution, events: slice | Integers) -> Execution:
     """Some events of an execution, with the same names."""
-    names = ("thread", "op", "object", "lock", "token", "place", "row", "time_ns", "unsure")
+    names = (
+        "thread",
+        "op",
+        "object",
+        "lock",
+        "token",
+        "place",
+        "row",
+        "time_ns",
+        "unsure",
+        "value",
+    )
     columns = {name: getattr(execution, name) for name in names}
     return replace(execution, **{k: column[events] for k, column in columns.items() if column.size})

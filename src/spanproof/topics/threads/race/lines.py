@@ -6,7 +6,7 @@ Decides what must have happened before an event under every schedule: kernels/ra
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -17,6 +17,14 @@ from spanproof.topics.threads.race.happens_before import Room
 
 CELLS_MAX: Final = 2**24  # of what lines remember to have known
 NODES_MAX: Final = 2**25  # of chains of sections
+
+
+class Hold(NamedTuple):
+    """A critical section, numbered in the order of the acquisitions, and its lock."""
+
+    section: int
+    lock: int
+    is_shared: bool
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
@@ -50,6 +58,16 @@ class Lines:
             self.acquired,
             self.held,
         )
+
+    def list_held(self, event: int) -> list[Hold]:
+        """Return the critical sections around an event, the last acquired first."""
+        holds, node = [], int(self.entry[4 * self.at[event] + 3])
+        while node >= 0:
+            section = int(self.held[2 * node])
+            lock, is_shared = divmod(int(self.section[5 * section + 4]), 2)
+            holds.append(Hold(section, lock, bool(is_shared)))
+            node = int(self.held[2 * node + 1])
+        return holds
 
 
 def lines(execution: Execution, where: Room, ends: Int32) -> Lines:

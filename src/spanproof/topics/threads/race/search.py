@@ -9,6 +9,7 @@
    taken, and the rest of a critical section if a later one on its lock is required too. If this set
    excludes the other access, the two can collide.
 5. Independent code replays each schedule. A schedule that does not run is not reported.
+6. The races of correct double-checked locking become a note (double_checked.py).
 
 Sources: Savage et al. 1997 (Eraser); O'Callahan & Choi 2003; Flanagan & Freund 2009 (FastTrack);
 Mathur, Kini & Viswanathan 2018; Mathur, Pavlogiannis & Viswanathan 2020 and 2021.
@@ -25,6 +26,7 @@ from spanproof.arrays import Int32, Integers
 from spanproof.execution import Execution, Op
 from spanproof.guards.budget import check_deadline
 from spanproof.topics.threads.certainty import Certainty
+from spanproof.topics.threads.race.double_checked import DoubleChecks
 from spanproof.topics.threads.race.exact import exhausted
 from spanproof.topics.threads.race.happens_before import Clocks, Pairs, Room
 from spanproof.topics.threads.race.lines import lines
@@ -86,6 +88,30 @@ class Search:
             "race.predictable": self._certain(self.exhausted.pairs, reordered=True),
             "race.happens_before": self._certain(plain),
         }
+        self._checked: Integers = np.empty(0, np.int64)  # the double-checked locations
+        self._has_race = np.zeros(bare.size, bool)  # by location
+        for pairs in self.found.values():
+            self._has_race[execution.object[pairs.event]] = True
+        if execution.python.any() and self._has_race.any():
+            self._set_apart(DoubleChecks(execution, where, self.laid, ends))
+
+    def _set_apart(self, checks: DoubleChecks) -> None:
+        """Move the races of double-checked variables to a code of their own, one for each."""
+        object_, racy = self._execution.object, np.flatnonzero(self._has_race)
+        is_checked = checks.find(racy[self._execution.python[racy]])
+        if not is_checked.any():
+            return
+        event, earlier = (np.concatenate(side) for side in zip(*self.found.values(), strict=True))
+        moved = np.flatnonzero(is_checked[object_[event]])
+        first = moved[np.unique(checks.variable[object_[event[moved]]], return_index=True)[1]]
+        first = first[np.argsort(event[first])]
+        # What was written before such a variable was set is ordered for a thread that saw it set.
+        self._checked = np.flatnonzero(is_checked)
+        ordered = self._clocks.after_reads(racy, self._checked)
+        self.found["race.happens_before"] = self._certain(ordered)
+        for code, pairs in self.found.items():
+            self.found[code] = Pairs(*(side[~is_checked[object_[pairs.event]]] for side in pairs))
+        self.found["race.double_checked"] = Pairs(event[first], earlier[first])
 
     def _certain(self, pairs: Pairs, *, reordered: bool = False) -> Pairs:
         """Those that nothing missing can have ordered."""
@@ -122,12 +148,10 @@ class Search:
         """The first pair of each location that has neither a common lock nor a race, if only the
         order of locks keeps it apart (O'Callahan & Choi 2003, Hybrid Dynamic Data Race Detection).
         """
-        object_, asked = self._execution.object, self._bare >= 0
-        for pairs in self.found.values():
-            asked[object_[pairs.event]] = False
+        object_, asked = self._execution.object, (self._bare >= 0) & ~self._has_race
         if not asked.any():
             return Races("race.lockset", *(np.empty(0, np.int64),) * 3)
-        event, earlier = self._clocks.without_locks(np.flatnonzero(asked))
+        event, earlier = self._clocks.without_locks(np.flatnonzero(asked), self._checked)
         hinted = event >= self._bare[object_[event]]  # not while there was a common lock
         hinted[hinted] = ~share_a_lock(self._execution, event[hinted], earlier[hinted])
         hinted[hinted] = self._certainty.unordered(earlier[hinted], event[hinted], reordered=True)

@@ -95,13 +95,12 @@ class RaceFindings:
 
     def _locks(self, row: int) -> list[str]:
         """Held there, the last acquired first."""
-        laid, names = self._laid, []
-        node = int(laid.entry[4 * laid.at[row] + 3])
-        while node >= 0:
-            mode = int(laid.section[5 * laid.held[2 * node] + 4])
-            names.append(self._execution.locks[mode >> 1].as_py() + " (shared)" * (mode & 1))
-            node = int(laid.held[2 * node + 1])
-        return names
+        held = self._laid.list_held(row)
+        names = (self._execution.locks[hold.lock].as_py() for hold in held)
+        return [
+            f"{name} (shared)" if hold.is_shared else name
+            for name, hold in zip(names, held, strict=True)
+        ]
 
     def _handover(self, event: int, earlier: int) -> dict[str, Any] | None:
         """The last time that the later access's thread heard directly from the other: what the

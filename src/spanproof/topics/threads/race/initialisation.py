@@ -1,0 +1,124 @@
+"""Decides whether the accesses to one variable have the shape of double-checked locking.
+
+    if shared is None:              the first test, without the lock
+        with lock:
+            if shared is None:      the second test
+                shared = make()     the initialisation
+    return shared                   a read of what the thread has seen set
+
+A recording has accesses, not conditions, so a read counts as a test only on further evidence.
+double_checked.py adds what needs the order of threads.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from enum import Enum, auto
+from itertools import pairwise
+from typing import NamedTuple
+
+
+class Content(Enum):
+    """What an access read or stored."""
+
+    UNKNOWN = auto()  # also of a read that found no such key or attribute
+    UNSET = auto()  # None, False, or a bare `object()`
+    SET = auto()  # any other value
+    NEW_KEY = auto()  # an unknown value, under a key that the container did not have
+
+
+class Access(NamedTuple):
+    """A read or a write. `sections`: for each lock that it holds alone, the critical section."""
+
+    event: int
+    thread: int
+    place: int
+    writes: bool
+    content: Content
+    sections: Mapping[int, int]
+
+
+class Initialisation(NamedTuple):
+    """A double-checked write, its critical section, and the reads that rightly race with it."""
+
+    write: int
+    section: int
+    safe_reads: frozenset[int]
+
+
+def find_initialisations(accesses: Sequence[Access]) -> list[Initialisation]:
+    """Return the double-checked writes; none if a second thread wrote under the same lock."""
+    writes = [at for at, access in enumerate(accesses) if access.writes]
+    found, last_lock = [], None
+    for (previous, at), (_at, following) in pairwise(pairwise([-1, *writes, len(accesses)])):
+        write = accesses[at]
+        if last_lock in write.sections and write.content is not Content.UNSET:
+            return []  # the lock did not keep a second thread from writing
+        before, after = accesses[previous + 1 : at], accesses[at + 1 : following]
+        last_lock = _find_lock(write, before)
+        if last_lock is not None and (one := _initialise(write, last_lock, before, after)):
+            found.append(one)
+    return found
+
+
+def _find_lock(write: Access, before: Sequence[Access]) -> int | None:
+    """The lock that the writer took between two reads, and still holds at the write."""
+    own = [read for read in before if read.thread == write.thread]
+    for lock, section in write.sections.items():
+        if any(lock not in read.sections for read in own) and own[-1].sections.get(lock) == section:
+            return lock
+    return None
+
+
+def _initialise(
+    write: Access, lock: int, before: Sequence[Access], after: Sequence[Access]
+) -> Initialisation | None:
+    """`before` and `after`: the reads since the previous write, and until the next one."""
+    section = write.sections[lock]
+    inside = [read for read in before if read.sections.get(lock) == section]
+    locking = {read.thread for read in (*before, *after) if lock in read.sections}
+    first_tests = {r.place for r in before if r.thread in locking and lock not in r.sections}
+    if write.content is Content.UNSET:  # other threads may be about to use the old value
+        return None
+    if not any(_is_test(read, write, lock, after) for read in inside):
+        return None
+    if _is_used_under_lock(write, lock, first_tests, after):
+        return None
+    safe = [read.event for read in before if read.place in first_tests]
+    has_seen = {write.thread}
+    for read in after:
+        if read.place in first_tests or lock in read.sections:
+            has_seen.add(read.thread)
+        if read.thread in has_seen:  # any other read might have come too early
+            safe.append(read.event)
+    return Initialisation(write.event, section, frozenset(safe))
+
+
+def _is_test(read: Access, write: Access, lock: int, after: Sequence[Access]) -> bool:
+    """Whether this read under the lock decided the write, unlike that of `count += 1`."""
+    if read.content is Content.UNSET:
+        return True
+    was_absent = read.content is Content.UNKNOWN and write.content is not Content.UNKNOWN
+    if was_absent and read.place != write.place:  # not `d[k] = d.get(k, 0) + 1`
+        return True
+    return any(  # another thread came to the same line, and did not write
+        other.place == read.place and other.thread != write.thread and lock in other.sections
+        for other in after
+    )
+
+
+def _is_used_under_lock(
+    write: Access, lock: int, first_tests: set[int], after: Sequence[Access]
+) -> bool:
+    """Whether the writer may be completing an object that others can already see.
+
+    One more line under the lock is harmless if that is where the writer gets its result, as in
+    `return shared`. It then does not read the variable again, except in its next first test.
+    """
+    own = [read for read in after if read.thread == write.thread]
+    inside = [read for read in own if read.sections.get(lock) == write.sections[lock]]
+    if not inside:
+        return False
+    if len({read.place for read in inside}) > 1:
+        return True
+    return len(own) > len(inside) and own[len(inside)].place not in first_tests
