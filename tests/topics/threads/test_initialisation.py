@@ -44,6 +44,8 @@ def parse(text: str) -> list[Access]:
         ("Ar1? Ar2?L1 Aw3?L1", 0),
         ("Ar1- Ar2-L1 Aw3+L1 Ar4+L1", 1),  # it returns the value
         ("Ar1- Ar2-L1 Aw3+L1 Ar4+L1 Ar1+", 1),
+        ("Ar1- Br1- Ar2-L1 Aw3+L1 Ar4+L1 Br2+L2 Br4+L2", 1),
+        ("Ar1- Br1- Ar2-L1 Aw3+L1 Ar4+L1 Br2+L2", 0),  # only the writer runs line 4
         ("Ar1- Ar2-L1 Aw3+L1 Ar4+L1 Ar5+", 0),  # line 4 did something else with it
         ("Ar1- Ar2-L1 Aw3+L1 Ar4+L1 Ar5+L1", 0),
         ("Ar1- Ar2-L1 Aw3+L1 Mw9- Br1- Br2-L2 Bw3+L2", 2),

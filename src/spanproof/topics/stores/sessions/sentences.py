@@ -111,6 +111,8 @@ def _pattern(level: str, least: ReadsWrites, ask: Ask) -> tuple[str, str]:
     for weaker, (name, why) in PATTERNS.items():
         if level not in PATTERNS and weaker not in GUARANTEES:
             return JOINT
+        if weaker == "read-your-writes" and level != weaker:  # others have their own name for it
+            continue
         if weaker == level or ask(weaker, least).verdict is Verdict.VIOLATED:
             return name or _missed(least), why
     return "", ""

@@ -113,12 +113,17 @@ def _is_used_under_lock(
     """Whether the writer may be completing an object that others can already see.
 
     One more line under the lock is harmless if that is where the writer gets its result, as in
-    `return shared`. It then does not read the variable again, except in its next first test.
+    `return shared`. Other threads under the lock then come to that line too, and the writer does
+    not read the variable again before its next first test.
     """
     own = [read for read in after if read.thread == write.thread]
     inside = [read for read in own if read.sections.get(lock) == write.sections[lock]]
     if not inside:
         return False
-    if len({read.place for read in inside}) > 1:
+    places = {read.place for read in inside}
+    if len(places) > 1:
+        return True
+    waiters = {r.place for r in after if r.thread != write.thread and lock in r.sections}
+    if waiters and not places <= waiters:  # they skipped the line, so it belongs to the write
         return True
     return len(own) > len(inside) and own[len(inside)].place not in first_tests
