@@ -95,6 +95,15 @@ LOCAL = """
                     found = shared = Box()
         return found
 """
+LUCKY_RESET = """
+    def get_0():
+        global shared
+        shared = None
+        with other: pass
+    def get_1():
+        with other: pass
+        get()
+"""
 CORRECT = {
     "class": ("Box.shared", write_twice("not Box.shared", "Box.shared = 1", end="Box.shared")),
     "global": ("shared", GLOBAL),
@@ -154,6 +163,7 @@ BROKEN_IF_LATE = {
     "no test at all": ("shared", GLOBAL + "def get_1():\n    shared.load()"),
     "reset": ("shared", GLOBAL + "def get_1():\n    global shared\n    with lock: shared = None"),
     "evicted": ("cache", CORRECT["item"][1] + "def get_1():\n    with lock: del cache['k']"),
+    "reset, ordered by luck": ("shared", GLOBAL + dedent(LUCKY_RESET)),
     "untested before": ("shared", GLOBAL + "def get_0():\n    print(shared)"),
 }
 

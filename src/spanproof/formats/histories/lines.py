@@ -198,11 +198,10 @@ def _named(kind: str | None) -> str | None:
     return kind
 
 
-def _history(calls: list[Call], kind: str | None, initial: Any) -> History:
-    said, kind = kind, kind or _likely(calls)
+def _columns(calls: list[Call], kind: str, *, is_guess: bool) -> Columns:
     names = (call.f for call in calls)
-    columns = Columns(
-        f=functions_of(kind, names, lambda i: f"operation {i + 1}", is_guess=not said),
+    return Columns(
+        f=functions_of(kind, names, lambda i: f"operation {i + 1}", is_guess=is_guess),
         arg=[call.value if _writes_value(call, kind) else call.arg for call in calls],
         ret=[call.value if call.ret is ... else call.ret for call in calls],
         invoke=[call.invoke for call in calls],
@@ -212,6 +211,11 @@ def _history(calls: list[Call], kind: str | None, initial: Any) -> History:
         key=[call.key for call in calls],
         row=[call.span for call in calls],
     )
+
+
+def _history(calls: list[Call], kind: str | None, initial: Any) -> History:
+    said, kind = kind, kind or _likely(calls)
+    columns = _columns(calls, kind, is_guess=not said)
     history = guessed(
         history_from(kind, columns, initial=... if initial in _EMPTY else initial), said
     )

@@ -53,8 +53,11 @@ class DoubleChecks:
         self.variable = self._number_variables()  # by location
         self._resizes = cache(self._find_resizes)
 
-    def find(self, racy: Integers) -> Mask:
-        """Return for each location whether it is double-checked. `racy`: those worth a look."""
+    def find(self, racy: Integers, proven: Integers) -> Mask:
+        """Return for each location whether it is double-checked.
+
+        `racy`: the locations that are worth a look. `proven`: both accesses of each proven race.
+        """
         found = {
             variable: initialisations
             for variable, events in self._group(self.variable[racy])
@@ -62,7 +65,7 @@ class DoubleChecks:
         }
         if found:
             every = [one for initialisations in found.values() for one in initialisations]
-            spoilt = {*self._find_other_races(np.array([*found]), every)}
+            spoilt = {*self._find_other_races(np.array([*found]), every, proven)}
             spoilt.update(self._find_early_publications(every))
             found = {variable: found[variable] for variable in found.keys() - spoilt}
         return np.isin(self.variable, [*found])
@@ -97,14 +100,15 @@ class DoubleChecks:
         return replace(execution, op=op, object=object_), kept
 
     def _group(self, variables: Integers) -> Iterator[tuple[int, Integers]]:
-        """Each of these variables that is rarely written, with its accesses in order."""
+        """Those of the variables that are written rarely and under a lock, with their accesses."""
         plain, kept = self._plain
         rows = np.flatnonzero(kept & (plain.op <= Op.WRITE) & np.isin(plain.object, variables))
         rows = rows[np.argsort(plain.object[rows], kind="stable")]
         distinct, first = np.unique(plain.object[rows], return_index=True)
         for variable, events in zip(distinct.tolist(), np.split(rows, first[1:]), strict=False):
             check_deadline()
-            if np.count_nonzero(plain.op[events] == Op.WRITE) <= _WRITES_MAX:
+            writes = events[plain.op[events] == Op.WRITE]
+            if writes.size <= _WRITES_MAX and any(map(self._laid.list_held, writes.tolist())):
                 yield variable, events
 
     def _describe(self, event: int) -> Access:
@@ -147,7 +151,9 @@ class DoubleChecks:
         item, execution = self._item_at(write), self._execution
         return item.container if item else int(execution.object[write]), int(execution.place[write])
 
-    def _find_other_races(self, variables: Integers, found: list[Initialisation]) -> list[int]:
+    def _find_other_races(
+        self, variables: Integers, found: list[Initialisation], proven: Integers
+    ) -> list[int]:
         """The variables with a race that is not between an initialisation and its safe reads.
 
         A detector names only the last of the accesses that an event races with. So it runs twice,
@@ -166,6 +172,7 @@ class DoubleChecks:
 
         event, earlier = find_races(kept & ~is_early)
         others = [
+            *proven[(kept & ~is_safe & ~is_write)[proven]],  # also under another order of locks
             *event[~(is_safe[event] & is_write[earlier])],
             *find_races(kept & ~is_write).event,
         ]

@@ -98,7 +98,9 @@ class Search:
     def _set_apart(self, checks: DoubleChecks) -> None:
         """Move the races of double-checked variables to a code of their own, one for each."""
         object_, racy = self._execution.object, np.flatnonzero(self._has_race)
-        is_checked = checks.find(racy[self._execution.python[racy]])
+        proven = [pairs for code, pairs in self.found.items() if code != "race.happens_before"]
+        accesses = np.concatenate([side for pairs in proven for side in pairs])
+        is_checked = checks.find(racy[self._execution.python[racy]], accesses)
         if not is_checked.any():
             return
         event, earlier = (np.concatenate(side) for side in zip(*self.found.values(), strict=True))
