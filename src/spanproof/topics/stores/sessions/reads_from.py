@@ -8,8 +8,9 @@ accesses it has looked at.
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from itertools import chain
-from typing import Final, NamedTuple
+from typing import Final
 
 import numpy as np
 
@@ -31,8 +32,9 @@ TWICE: Final = (
 COST: Final = 2_000  # of a judgement beside its accesses, in steps
 
 
-class EachRead(NamedTuple):
-    """A judge to whom it does not matter for one read which writes the others saw.
+@dataclass(frozen=True, slots=True)
+class EachRead:
+    """A judge whose verdict on one read does not depend on which writes the others saw.
 
     `may_see`: whether it allows each of some reads to have seen that write, or INITIAL.
     """
