@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import _socket
+import linecache
 import os
 import re
 import signal
@@ -30,7 +31,7 @@ from .model import (
     Store,
 )
 from .obstacles import describe_hidden_memory, describe_killed
-from .processes import Channel, Mailbox, fork, kill, read_file, wait_for_input
+from .processes import Channel, Mailbox, fork, kill, read_file
 from .sandbox.supervising import ForbiddenError, Guard, HeldCall
 from .sandbox.system_calls import call_kernel
 from .steps import choose_place, cut_stack, is_mocked, list_callers, read_sql
@@ -39,6 +40,11 @@ from .worker import STACK_SIGNAL, Setting, work
 
 _FRAME: Final = r'File "(.*)", line (\d+) in (.*)'  # as faulthandler writes it
 _USE_THE_ORM: Final = "only connections that Django or SQLAlchemy open themselves reach the copy"
+_NO_ATTACH: Final = (
+    f"{_USE_THE_ORM}, and a database that SQLite's ATTACH adds has none; "
+    "give it an engine or an alias of its own"
+)
+_SQLITE_FILE: Final = r"\.(db|sqlite)3?(-journal|-wal|-shm)?$"
 _STACK_SECONDS_MAX: Final = 30  # a worker ends as soon as it has written its stack
 _RECEIVING_SECONDS_MAX: Final = 0.1  # of silence, before we look what it waits for
 _FREE_STEPS_MAX: Final = 30  # between two of its questions, by which we see limits and give way
@@ -53,6 +59,12 @@ class _Origin(NamedTuple):
     place: Frame
     is_mocked: bool
     callers: tuple[Frame, ...]
+
+
+def _opens_sqlite(path: str, stack: tuple[Frame, ...]) -> bool:
+    """Whether a refused file is a database. To open it here would drop this process's locks."""
+    lines = (linecache.getline(file, line) for file, line, _function in stack)
+    return bool(path and (re.search(_SQLITE_FILE, path) or any("ATTACH " in one for one in lines)))
 
 
 class Handle:
@@ -162,7 +174,7 @@ class Handle:
         with suppress(OSError):
             thread = thread or self._thread or self.process
             call_kernel("tgkill", self.process, thread, STACK_SIGNAL)
-            wait_for_input([self._channel.descriptor], _STACK_SECONDS_MAX)
+            self._channel.wait_until_closed(_STACK_SECONDS_MAX)
             text = read_file(self._setting.name_stack_file(self.process)).decode("unicode_escape")
             return cut_stack((path, int(n), name) for path, n, name in re.findall(_FRAME, text))
         return ()
@@ -189,6 +201,8 @@ class Handle:
             self._guard.answer(held)
         except ForbiddenError as error:
             stack = self.interrupt(held.thread)
+            if _opens_sqlite(error.path, stack):
+                raise make_refusal(self.name, str(error), stack, _NO_ATTACH) from None
             if any(re.search(_DRIVERS, path) for path, _line, _function in stack):
                 raise make_refusal(self.name, str(error), stack, _USE_THE_ORM) from None
             raise make_refusal(self.name, str(error), stack, test_hint=MOCK_IT) from None

@@ -50,6 +50,12 @@ class Channel:
             raise reply
         return reply
 
+    def wait_until_closed(self, seconds: float) -> None:
+        """Drop what the other end has still sent. Give up after so long a silence."""
+        with suppress(ConnectionError):
+            while wait_for_input([self.descriptor], seconds) and self.socket.recv(2**16):
+                pass
+
     def close(self) -> None:
         self.socket.close()
 

@@ -7,7 +7,7 @@ from contextlib import suppress
 
 import pytest
 from common import DRIVER, IS_SQLITE, on_postgres, on_sqlite, race, refusal
-from sqlalchemy import ForeignKey, StaticPool, create_engine, func, select, text, update
+from sqlalchemy import ForeignKey, StaticPool, create_engine, event, func, select, text, update
 from sqlalchemy.exc import IntegrityError, OperationalError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
@@ -226,6 +226,17 @@ def test_what_cannot_be_replayed(engine, session):
     assert "a cursor of the driver" in refusal(lambda: engine.raw_connection().cursor())
     session.add(Bicycle(id=2))
     assert "not flushed" in refusal(lambda: ride(session))
+
+
+@on_sqlite
+@pytest.mark.parametrize("name", ["archive.sqlite3", "archive"])
+def test_an_attached_database_is_named(engine, tmp_path, name):
+    @event.listens_for(engine, "connect")
+    def attach(connection, _record):
+        connection.execute("ATTACH ? AS archive", [str(tmp_path / name)])
+
+    assert "SQLite's ATTACH" in refusal(lambda: ride(Session(engine)))
+    assert not (tmp_path / name).exists()
 
 
 @on_sqlite

@@ -40,7 +40,11 @@ class HeldCall(NamedTuple):
 
 
 class ForbiddenError(Exception):
-    """Says what the call would do, as in "starts a process"."""
+    """Says what the call would do, as in "starts a process", and to which file, if any."""
+
+    def __init__(self, deed: str, path: str = "") -> None:
+        super().__init__(deed)
+        self.path = path
 
 
 class Guard:
@@ -146,7 +150,8 @@ class Guard:
         # Calls that alter a file differ in whether they follow a link.
         for own in {"write": [target], "alter": [entry, target]}.get(kind, [entry]):
             if not self._is_private(own):
-                raise ForbiddenError(f"changes the file {own} in a way that cannot be redirected")
+                deed = f"changes the file {own} in a way that cannot be redirected"
+                raise ForbiddenError(deed, own)
         return 0
 
     def _judge_address(self, address: Address | None) -> int:
