@@ -74,6 +74,25 @@ def test_odd_objects(run_suite, grant, rights):
     run_suite("with_odd_objects.py", "psycopg", "-k", "" if rights == "CREATEDB" else "catalogue")
 
 
+@pytest.mark.parametrize(
+    ("locale", "version"), [("icu ICU_LOCALE 'en'", 15), ("builtin BUILTIN_LOCALE 'C.UTF-8'", 17)]
+)
+def test_a_copy_has_the_provider_of_the_locale(run_suite, postgres, monkeypatch, locale, version):
+    """With LC_CTYPE 'C', only the provider knows the upper case of é."""
+    name, login = postgres["PGDATABASE"], {"host": postgres["PGHOST"], "user": "test"}
+    with psycopg.connect(**login, dbname="postgres", autocommit=True) as server:
+        if server.info.server_version < 10_000 * version:
+            pytest.skip(f"it needs PostgreSQL {version}")
+        server.execute(f"DROP DATABASE {name}")
+        server.execute(
+            f"CREATE DATABASE {name} OWNER {name} TEMPLATE template0 ENCODING UTF8 LOCALE 'C' "
+            f"LOCALE_PROVIDER {locale}"
+        )
+    monkeypatch.setenv("ADMIN", "test")
+    monkeypatch.setenv("UPPER", "É")
+    run_suite("with_odd_objects.py", "psycopg", "-k", "locale and catalogue")
+
+
 def test_the_temporary_role_copies_every_kind_of_schema(run_suite, grant):
     grant("SUPERUSER")
     run_suite("with_schemas.py", "psycopg2")

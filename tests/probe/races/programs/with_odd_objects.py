@@ -159,5 +159,11 @@ def test_an_event_trigger():
     prove()
 
 
+def test_the_locale():
+    [upper] = own.execute("SELECT upper(name) FROM extra.item WHERE id = 1").fetchone()
+    assert upper == os.environ.get("UPPER", upper)
+    prove(accepted=[f"SELECT 1 / count(*) FROM extra.item WHERE upper(name) = '{upper}'"])
+
+
 def test_a_pass_needs_none_of_this():
     assert_no_race(lambda: run("UPDATE extra.item SET n = n + 1"))
