@@ -2,6 +2,7 @@
 
 import json
 import os
+import shlex
 import shutil
 import socket
 import subprocess
@@ -10,8 +11,11 @@ from contextlib import chdir
 from pathlib import Path
 
 import pytest
+from tests.support.dev_runs import DEV
 from tests.support.node_packages import write_package
-from tests.support.node_runs import NodeSpool
+from tests.support.node_runs import OFFLINE, NodeSpool
+from tests.support.paths import ROOT
+from tests.support.server import clean_environment
 
 from spanproof.serve.dev import node
 from spanproof.serve.dev.unprobed import describe_unprobed, names_process
@@ -117,6 +121,57 @@ def test_other_programs_and_confined_children_get_nothing(spool):
         [process.execPath, "--permission", "--no-warnings", "-p", "process.env"]])
         console.log(`${child_process.execFileSync(file, words, { env: { PATH: "/bin" } })}`)"""
     assert "/bin" in spool.compare("-e", script)
+
+
+def confine(spool, *allowed):
+    """The command for child.js under the permission model."""
+    is_old = spool.run("--version")[1].startswith("v20")
+    model = "--experimental-permission" if is_old else "--permission"
+    return ["node", "--no-warnings", model, *allowed, "child.js"]
+
+
+@pytest.mark.parametrize("through", [[], ["npm", "run", "--silent", "confined"]])
+@pytest.mark.parametrize("may_write", [False, True])
+def test_a_confined_application_starts_and_is_traced_or_named(spool, through, may_write):
+    readable = "*" if may_write else f"{spool.project}/*"
+    words = confine(spool, f"--allow-fs-read={readable}", *["--allow-fs-write=*"] * may_write)
+    scripts = {"scripts": {"confined": shlex.join(words)}}
+    (spool.project / "package.json").write_text(json.dumps(scripts))
+    done = subprocess.run(
+        [*DEV, "--", *(through or words)],
+        cwd=spool.project,
+        env=clean_environment() | OFFLINE | {"XDG_CACHE_HOME": str(spool.project / "cache")},
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=120,
+    )
+    assert json.loads(done.stdout.partition("\n")[0])["isProbed"] == may_write
+    assert ("permission model forbids the probe" in done.stderr) != may_write
+
+
+def test_the_probe_stays_out_if_it_may_read_only_its_first_file(spool):
+    first = ROOT / "src/spanproof/probe/node/register.cjs"
+    allowed = (f"--allow-fs-read={path}" for path in (first, f"{spool.project}/*"))
+    status, output, errors = spool.run(*confine(spool, *allowed)[1:])
+    assert (status, errors, json.loads(output)["isProbed"]) == (0, "", False)
+
+
+@pytest.mark.parametrize(
+    ("line", "options", "is_confined"),
+    [
+        ("node --permission app.js", "", True),
+        ("sh -c /usr/bin/node --inspect --experimental-permission app.js", "", True),
+        ("npm start", "--permission", True),
+        ("node app.js --permission admin", "", False),
+        ("node --permission --allow-fs-read=* app.js", "", True),
+        ("node --permission --allow-fs-read=* --allow-fs-write=/spool/* app.js", "", False),
+        ("node --permission --allow-fs-read=* --allow-fs-write=/other app.js", "", True),
+        ("node --permission app.js", "--allow-fs-read=/ --allow-fs-write=*", False),
+    ],
+)
+def test_which_commands_may_not_use_the_probe(line, options, is_confined):
+    assert node.is_confined(line.split(), options, Path("/spool/1").resolve()) == is_confined
 
 
 def name_processes(spool, script, environment):

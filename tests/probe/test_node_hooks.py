@@ -4,6 +4,7 @@ import json
 import re
 from collections import Counter
 from contextlib import chdir
+from pathlib import Path
 
 import pytest
 from tests.support.node_runs import APPS, PATIENCE, needs_node, send
@@ -37,6 +38,17 @@ def test_a_query_has_its_line_its_rows_and_a_hash_of_its_values(node_probe, driv
         "SELECT ? UNION SELECT ?",
         "2",
     )
+
+
+@pytest.mark.parametrize("driver", ["better-sqlite3", "node:sqlite"])
+def test_each_sqlite_database_has_its_own_name(node_probe, driver):
+    if node_probe.is_oldest:
+        pytest.skip("the first test covers the oldest releases")
+    node_probe.require_node_22()
+    node_probe.compare("drivers/databases.mjs", driver)
+    names = [Path(call["db.namespace"]).name for call in node_probe.read_spans(CLIENT)[:5]]
+    assert names == ["a.db", "b.db", "a.db", ":memory:1", ":memory:2"]
+    assert node_probe.read_unseen() == []
 
 
 def test_an_http_call_has_its_line_and_continues_in_its_server(node_probe):

@@ -31,6 +31,9 @@ if TYPE_CHECKING:
 _SIGNALLED: Final = 128  # and above: the status of a command that a signal has ended
 _QUIET_S: Final = 0.5  # all spans of a request are stored at once
 _PAGE_PORTS: Final = range(23000, 24000)  # no usual server's, and below the ephemeral ones
+_CONFINED: Final = (
+    "Node's permission model forbids the probe; add --allow-fs-read='*' --allow-fs-write='*'"
+)
 
 _EPILOG: Final = """\
 Python, Node and Java need nothing in the application's environment. `dev` offers to put into your \
@@ -105,7 +108,7 @@ def _receive(
     from spanproof.cli.dev_installing import provide_java, provide_packages
     from spanproof.findings.durations import plural
     from spanproof.serve.command import run_command
-    from spanproof.serve.dev import environment, node, programs, silence
+    from spanproof.serve.dev import environment, programs, silence
     from spanproof.serve.dev.java.launching import adapt_command, add_agent
     from spanproof.serve.dev.ownership import claim_folder
     from spanproof.serve.dev.spool import Spool
@@ -142,8 +145,7 @@ def _receive(
         ports = port, server.http.port, server.grpc.port
         probed = environment.add_probe(pointed, args.command, temporary / "spool", ports)
         _describe_start(args, server, probed, is_first=is_first)
-        probed = node.add_probe(probed, packages) | _describe_fixtures(chosen)
-        probed |= node.install_shim(probed, args.command)
+        probed = _add_node_probe(probed, args.command, packages) | _describe_fixtures(chosen)
         probed = add_agent(probed, java)
         receiving.enter_context(watch_processes(spool.note_loss))
         is_silent = partial(_is_silent, server)
@@ -234,6 +236,18 @@ def _catch_up(server: Server, warn: Callable[[str], None]) -> bool:
         return True
     warn(f"{cause}, so the report lists fixed and muted findings too")
     return False
+
+
+def _add_node_probe(
+    probed: dict[str, str], words: list[str], packages: Path | None
+) -> dict[str, str]:
+    from spanproof.serve.dev import node
+
+    if node.is_confined(words, probed.get("NODE_OPTIONS", ""), Path(probed["SPANPROOF_SPOOL"])):
+        complain(f"spanproof: {command_runs.format_warning(_CONFINED)}")
+        return probed
+    probed = node.add_probe(probed, packages)
+    return probed | node.install_shim(probed, words)
 
 
 def _describe_start(

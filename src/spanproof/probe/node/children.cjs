@@ -10,7 +10,7 @@ const path = require("node:path");
 const { isProxy } = require("node:util").types;
 const threads = require("node:worker_threads");
 const { MARK, writeOption } = require("./settings.cjs");
-const { guarded } = require("./spool.cjs");
+const { guarded, reportUnseen } = require("./spool.cjs");
 const { isObject, peek, wrap } = require("./wrapping.cjs");
 
 const MAY_BE_NODE =
@@ -18,15 +18,36 @@ const MAY_BE_NODE =
 const SHELL = /(^|\/)(ba|da|z)?sh$/;
 // Under these, the child could not read the probe's files, and would fail to start.
 const CONFINED = /--(experimental-)?permission\b/;
+// The same as an option of Node itself, and not of its script.
+const SURELY_CONFINED = /\bnode(\.exe)?"?(\s+-\S+)*\s+--(experimental-)?permission(\s|$)/;
+const OWN_OPTION = new RegExp(`--require="[^"]*${MARK.source}"`);
 
 const option = writeOption();
 const SHIM = path.join(process.env.SPANPROOF_SPOOL, "bin");
+
+/** Whether these words let a child read or write a folder. `is_confined` in node.py does alike. */
+function isAllowed(words, access, folder) {
+  const granted = words.matchAll(new RegExp(`--allow-fs-${access}[= ]["']?([^\\s"'*]*)`, "g"));
+  return [...granted].some(([, start]) => !start || folder.startsWith(path.resolve(start)));
+}
+
+/** A confined child keeps an inherited option only if it may use the probe. */
+function leaveOut(line, options) {
+  const words = `${line} ${options}`;
+  if (!MARK.test(options) || !SURELY_CONFINED.test(line)) return {};
+  if (isAllowed(words, "read", __dirname) && isAllowed(words, "write", SHIM)) return {};
+  reportUnseen(
+    "Node's permission model forbids the probe; add --allow-fs-read='*' --allow-fs-write='*'",
+  );
+  return { NODE_OPTIONS: options.replace(OWN_OPTION, "").trim() };
+}
 
 /** The variables to change for a child. All that a launcher runs is the application. */
 function chooseChanges({ line, isShell, uid }, read, isLauncher) {
   const [options = "", folders] = [read("NODE_OPTIONS"), read("PATH")];
   const isOtherUser = typeof uid === "number" && uid !== process.getuid?.();
-  if (isOtherUser || CONFINED.test(`${line} ${options}`)) return {};
+  if (isOtherUser) return {};
+  if (CONFINED.test(`${line} ${options}`)) return leaveOut(line, options);
   const changes = {};
   if (!MARK.test(options) && (isLauncher || MAY_BE_NODE.test(line))) {
     changes.NODE_OPTIONS = `${option} ${options}`.trim();

@@ -51,12 +51,17 @@ function start(script) {
   })();
 }
 
+// Node's permission model may let it read this file, but not the others.
+const mayLoad = !process.permission || process.permission.has("fs.read", `${__dirname}/spool.cjs`);
+
 // An empty value switches the probe off.
-if (process.env.SPANPROOF_SPOOL === undefined) require("./settings.cjs").restoreVariables();
+if (mayLoad && process.env.SPANPROOF_SPOOL === undefined) {
+  require("./settings.cjs").restoreVariables();
+}
 
 // A second copy, as under a nested `dev` of another installation, would double every span.
 const LOADED = Symbol.for("spanproof.probe");
-if (process.env.SPANPROOF_SPOOL && !process[LOADED]) {
+if (mayLoad && process.env.SPANPROOF_SPOOL && !process[LOADED]) {
   Object.defineProperty(process, LOADED, { value: true });
   start(findScript());
 }

@@ -50,6 +50,8 @@ _SHELL_SHEBANG: Final = re.compile(rb"#!.*[/ ](?:ba|da|z)?sh(?:\s|$)")
 _RUNNERS: Final = frozenset(
     {"bash", "dash", "env", "just", "make", "mise", "pnpm", "sh", "task", "turbo", "yarn", "zsh"}
 )
+# As an option of Node itself, and not of its script.
+_CONFINED: Final = r"\bnode(?:\.exe)?(?:\s+-\S+)*\s+--(?:experimental-)?permission(?:\s|$)"
 _VARIABLES: Final = "SPANPROOF_SPOOL", "SPANPROOF_NODE_PACKAGES", "OTEL_EXPORTER_OTLP_ENDPOINT"
 # It takes its own folder out of PATH, so the application sees the usual one.
 _SHIM: Final = """#!{shell}
@@ -155,6 +157,22 @@ def add_probe(environment: Mapping[str, str], packages: Path | None) -> dict[str
     option, options = _write_option(changed), environment.get("NODE_OPTIONS", "")
     changed["NODE_OPTIONS"] = options if option in options else f"{option} {options}".rstrip()
     return changed
+
+
+def is_confined(words: Sequence[str], options: str, spool: Path) -> bool:
+    """Whether Node's permission model forbids the probe, which would end the command at its start.
+
+    `options` is NODE_OPTIONS. Source: Node's documentation, "Permissions".
+    """
+    line = " ".join(words)
+
+    def is_allowed(access: str, folder: Path) -> bool:
+        granted = re.findall(rf"--allow-fs-{access}[= ][\"']?([^\s\"'*]*)", f"{line} {options}")
+        return any(not one or str(folder).startswith(str(Path(one).resolve())) for one in granted)
+
+    has_model = re.search(_CONFINED, line) or re.search(_CONFINED, f"node {options}")
+    may_run = is_allowed("read", _START_UP_FILE.parent) and is_allowed("write", spool)
+    return bool(has_model) and not may_run
 
 
 def has_probe(options: str) -> bool:

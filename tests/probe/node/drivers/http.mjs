@@ -5,6 +5,7 @@ import { inRequest, print } from "../requests.mjs";
 
 const server = createServer(({ url }, response) => {
   if (url === "/cut") response.destroy();
+  else if (url === "/endless") response.write("begun");
   else response.writeHead(url === "/absent" ? 404 : 200).end("answer");
 });
 await once(server.listen(0, "127.0.0.1"), "listening");
@@ -15,6 +16,13 @@ await inRequest("/", async () => {
   for (const response of await Promise.all([post(), post()])) print(await response.text());
   print((await fetch(`${home}/absent`)).status); // calls: GET failed
   await fetch(`${home}/cut`).catch(print); // calls: GET failed
+  for (const name of ["AbortError", "TimeoutError"]) {
+    const controller = new AbortController(); // `AbortSignal.timeout` has the second reason
+    const { signal } = controller;
+    const begun = await fetch(`${home}/endless`, { signal }); // calls: GET; GET failed
+    controller.abort(new DOMException("enough", name));
+    await begun.text().catch(print);
+  }
   const [response] = await once(get(home, { auth: "me:secret" }), "response"); // calls: GET
   await once(response.resume(), "end");
   await once(request(`${home}/cut`, { method: "PUT" }).end(), "response").catch(print); // calls: PUT failed

@@ -43,6 +43,12 @@ function noteAnswer(span, status) {
   span.endEarly = () => span.finish(undefined, time);
 }
 
+/** Whether the application has cancelled the body. `AbortSignal.timeout` has a DOMException too. */
+function isUnwanted(error) {
+  const kind = peek(error, "constructor", "name");
+  return kind === "DOMException" ? error.name !== "TimeoutError" : /Abort/.test(kind);
+}
+
 function watchUndici() {
   const listen = (event, action) =>
     subscribe(`undici:request:${event}`, guarded("tracing fetch", action));
@@ -58,9 +64,7 @@ function watchUndici() {
   listen("trailers", ({ request }) => calls.get(request)?.span?.finish());
   listen("error", ({ request, error }) => {
     const span = calls.get(request)?.span;
-    const isCancelled =
-      span?.endEarly && /Abort|DOMException/.test(peek(error, "constructor", "name"));
-    span?.finish(isCancelled ? undefined : error); // the application does not want the body
+    span?.finish(span.endEarly && isUnwanted(error) ? undefined : error);
   });
   enter(globalThis, "fetch");
 }

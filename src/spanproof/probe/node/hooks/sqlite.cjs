@@ -19,9 +19,30 @@ const ROWS = {
 
 const patched = new WeakSet();
 const prepared = new WeakMap(); // by statement: `{ connection, text }`
+const inMemory = new WeakMap(); // by connection: the name of its database
+let nInMemory = 0;
+let locate; // `location` of node:sqlite, if it has that, before a subclass can replace it
+
+function findFile(driver, connection) {
+  if (driver !== BUILT_IN) return peek(connection, "name");
+  try {
+    return locate.call(connection) ?? "";
+  } catch {
+    return undefined; // the connection is closed, or this Node cannot say
+  }
+}
+
+/** Without a file, a connection's database is its own. */
+function nameDatabase(driver, connection) {
+  const file = findFile(driver, connection);
+  if (file !== "" && file !== ":memory:") return file;
+  if (!inMemory.has(connection)) inMemory.set(connection, `:memory:${++nInMemory}`);
+  return inMemory.get(connection);
+}
 
 function trace(driver, { connection, text }, values, above, countRows) {
-  const database = describeDatabase("sqlite", connection, { database: peek(connection, "name") });
+  const name = nameDatabase(driver, connection);
+  const database = describeDatabase("sqlite", connection, { database: name });
   const span = startQuery(driver, database, text, values, findDriverEntry(above));
   return (
     span && {
@@ -71,7 +92,9 @@ function patchAddon({ Database }) {
 }
 
 const patchBuiltIn = guarded(`tracing ${BUILT_IN}`, () => {
-  patchDatabase(BUILT_IN, getBuiltinModule(BUILT_IN).DatabaseSync);
+  const { DatabaseSync } = getBuiltinModule(BUILT_IN);
+  locate ??= peek(DatabaseSync.prototype, "location");
+  patchDatabase(BUILT_IN, DatabaseSync);
 });
 
 /** It is loaded only when the application loads it, since Node 22 then prints a warning. */
