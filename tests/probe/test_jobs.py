@@ -136,6 +136,56 @@ def test_a_retry_is_a_failure_only_with_an_error(probe, python):
     assert ["spanproof.job.postponed" in run for run in runs] == [True, False, False, False]
 
 
+LATER = """import celery, datetime, queue
+from celery.contrib.testing.worker import start_worker
+app, ran = celery.Celery(broker="memory://"), queue.Queue()
+app.conf.update(broker_transport_options={"polling_interval": 0.01}, task_protocol=%d)
+@app.task(name="task")
+def task():
+    ran.put(1)
+now = datetime.datetime.now(datetime.timezone.utc)
+with start_worker(app, perform_ping_check=False):
+    for options in ({}, {"countdown": 0}, {"countdown": 0.01}, {"eta": now}):
+        task.apply_async(**options)
+        ran.get()
+"""
+
+
+@pytest.mark.parametrize("protocol", [1, 2])
+@pytest.mark.parametrize("python", [LOCKED, OLDEST])
+def test_a_task_with_a_countdown_or_an_eta_is_delayed(probe, python, protocol):
+    assert probe.run("-c", LATER % protocol, python=python, **WATCHED)[0] == 0
+    for kind in (PRODUCER, CONSUMER):
+        marks = ["spanproof.job.delayed" in span for span in probe.read_spans(kind)]
+        assert marks == [False, False, True, True]
+
+
+MISSED = """import datetime, sqlite3, threading
+from apscheduler import events
+from apscheduler.schedulers.background import BackgroundScheduler
+def query():
+    sqlite3.connect(":memory:").execute("SELECT 1").connection.close()
+scheduler, ended = BackgroundScheduler(timezone="UTC"), threading.Semaphore(0)
+due = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=1)
+for seconds in (1, None):
+    scheduler.add_job(query, next_run_time=due, misfire_grace_time=seconds)
+scheduler.add_listener(lambda _: ended.release(), events.EVENT_JOB_MISSED)
+scheduler.add_listener(lambda _: ended.release(), events.EVENT_JOB_EXECUTED)
+scheduler.start()
+ended.acquire() and ended.acquire()
+"""
+
+
+@with_both_releases
+def test_a_missed_run_is_no_run(probe, dev, python):
+    status, _output, errors = probe.run("-c", MISSED, python=python, **WATCHED)
+    assert (status, "was missed by" in errors) == (0, True)
+    [run], [call] = probe.read_spans(CONSUMER), probe.read_spans(CLIENT)
+    assert call["parentSpanId"] == run["spanId"]
+    done, found = dev(python, "-c", MISSED)
+    assert (done.returncode, found, "unfinished" in done.stderr) == (0, {}, False)
+
+
 FORK = """import os, sqlite3
 for forks in (True, False):
     sqlite3.connect(":memory:").execute("CREATE TABLE t (a)")

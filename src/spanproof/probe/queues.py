@@ -16,6 +16,7 @@ from .requests import start_task
 from .sends import Send, find_send, note_send
 from .spans import PRODUCER, Span, find_parent
 
+DELAYED: Final = "spanproof.job.delayed"
 POSTPONED: Final = "spanproof.job.postponed"
 
 
@@ -43,6 +44,8 @@ def trace_send(call: Call, message: Message, *, is_delayed: bool) -> Steps:
     if is_nested() or (not find_parent() and find_caller({}).rank >= LIBRARY):
         return
     attributes = describe_step(message.system, message.task, "send", message.id)
+    if is_delayed:
+        attributes[DELAYED] = True
     with start_call(f"send {message.task}", attributes, PRODUCER) as span:
         if span.work:
             note_send(message.key, Send(span.traceparent, is_delayed))
@@ -55,7 +58,7 @@ def start_run(function: str, message: Message, attributes: dict[str, Any]) -> Sp
     send = find_send(message.key)
     attributes = describe_step(message.system, message.task, "process", message.id) | attributes
     if send.is_delayed:
-        attributes["spanproof.job.delayed"] = True
+        attributes[DELAYED] = True
     return start_task(function, attributes, send.traceparent)
 
 

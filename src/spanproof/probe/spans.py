@@ -122,6 +122,12 @@ class Span:
             if self.work:
                 self.work.add(self, "stopped" if is_stopped else "ended")
 
+    def withdraw(self) -> None:
+        """Take back a root whose work turns out not to have run."""
+        self.is_finished, self.end = True, read_clock()
+        if self.work:
+            self.work.add(self, "withdrawn")
+
     def fail(self, error: BaseException | None) -> None:
         """Record an exception. A cancellation or an exit is none."""
         if error is None or any(event[0] == "exception" for event in self.events):

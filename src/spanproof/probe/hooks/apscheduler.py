@@ -15,6 +15,7 @@ from ..statements import is_plain
 
 _RUNNERS: Final = frozenset({"run_job", "run_coroutine_job"})
 _RANDOM_ID: Final = "^[0-9a-f]{32}$"  # of a job that was given none
+_MISSED: Final = 2**14  # EVENT_JOB_MISSED: the run is skipped, since its grace time has passed
 
 
 def trace_jobs(module: Any) -> None:
@@ -45,7 +46,11 @@ def _run(call: Call) -> Steps:
     span.work.handler = handler
     with run_work(call, span):
         yield
-    error = peek(call.result[0], "exception") if count_items(call.result) else call.error
+    event = call.result[0] if count_items(call.result) else None
+    if peek(event, "code") == _MISSED:
+        span.withdraw()
+        return
+    error = call.error if event is None else peek(event, "exception")
     span.fail(error)
     span.finish(error)
 

@@ -8,7 +8,7 @@ from ..calls import is_nested, start_call
 from ..guard import Call, Steps, around, wrap
 from ..objects import is_a, peek, peek_item, read_text
 from ..places import locate_definition
-from ..queues import describe_step, note_retry
+from ..queues import DELAYED, describe_step, note_retry
 from ..requests import run_work, start_task
 from ..spans import PRODUCER
 
@@ -21,7 +21,10 @@ def trace_sending(module: Any) -> None:
         if is_nested():
             return
         name = read_text(call.get(1, "name"))
-        with start_call(f"send {name}", describe_step("celery", name, "send"), PRODUCER) as span:
+        attributes = describe_step("celery", name, "send")
+        if _is_time(call.get(4, "countdown")) or _is_time(call.get(5, "eta")):
+            attributes[DELAYED] = True
+        with start_call(f"send {name}", attributes, PRODUCER) as span:
             headers = call.kwargs.get("headers")
             if span.work and (headers is None or type(headers) is dict):
                 call.kwargs["headers"] = {**(headers or {}), HEADER: span.traceparent}
@@ -40,7 +43,10 @@ def trace_tasks(module: Any) -> None:
 
         def run(call: Call) -> Steps:
             attributes = describe_step("celery", name, "process", read_text(call.get(0)))
-            span = start_task(f"process {name}", attributes, _take_header(call.get(3, "request")))
+            request = call.get(3, "request")
+            if _is_time(peek_item(request, "eta")):  # which is also what a countdown becomes
+                attributes[DELAYED] = True
+            span = start_task(f"process {name}", attributes, _take_header(request))
             assert span.work
             span.work.handler = locate_definition(peek(task, "run"))
             span.work.former.was_seen = span.work.former.is_in_hook = True  # also for its outcome
@@ -57,6 +63,11 @@ def trace_tasks(module: Any) -> None:
         yield
         if building.error is None:
             building.result = wrap(building.result, run)
+
+
+def _is_time(value: object) -> bool:
+    """Celery sends a task at once if its countdown is 0."""
+    return value is not None and not (type(value) in (int, float) and value == 0)
 
 
 def _take_header(request: Any) -> str:

@@ -5,6 +5,7 @@ A process can be killed at any time, so a probe writes each span of a request at
     running   It has begun. If it has an end all the same, its answer has gone out.
     ended     This is its last version.
     stopped   Likewise, but an exit, a cancellation or Ctrl-C has cut it short.
+    withdrawn It is a root whose work has not run after all, as when a scheduler skips a job.
 
 A request is stored in one piece when its root has ended. If its process ends first, the running
 spans end at the time when that was last seen. They and the stopped ones are marked as unfinished.
@@ -78,6 +79,9 @@ class RunningRequests:
         self, writer: str, root_id: str, span_id: str, state: str, part: msgspec.Raw
     ) -> list[msgspec.Raw]:
         """`part` has the one span."""
+        if state == "withdrawn":
+            self._requests.pop(root_id, None)
+            return []
         is_root = span_id == root_id
         if not is_root and root_id not in self._requests:  # it has outlived its request
             return [] if state == "running" else [self.attach_catalog(writer, part)]
