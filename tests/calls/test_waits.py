@@ -73,6 +73,11 @@ CASES = {  # spans, exclusive seconds, what was left out
         {"reply": 5, "a": 4},
         {},
     ),
+    "a broker's poll is known by the newer name of its system": (
+        [span("CLIENT poll", 0, 9, 0, {"messaging.system.name": "kafka"}), OTHER],
+        {"pay": 1},
+        {"poll": "queue"},
+    ),
     "a poll goes with what carries it": (
         [
             span("CLIENT x", 0, 9, 0, RECEIVE),

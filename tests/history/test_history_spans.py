@@ -244,6 +244,8 @@ ENDS = {
     "connection lost": ({"db.response.status_code": "08006", **POSTGRESQL}, "info"),
     "the same number elsewhere": ({"db.response.status_code": "23505"}, "info"),
     "precondition": ({"rpc.grpc.status_code": 9}, "fail"),
+    "precondition, by its name": ({"rpc.status_code": "FAILED_PRECONDITION"}, "fail"),
+    "deadline, by its name": ({"rpc.status_code": "DEADLINE_EXCEEDED"}, "info"),
     "deadline": ({"rpc.grpc.status_code": 4}, "info"),
     "nobody listened": ({"error.type": "ConnectionRefusedError"}, "fail"),
     "bad request": ({"http.response.status_code": 400}, "fail"),

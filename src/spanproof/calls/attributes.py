@@ -281,6 +281,14 @@ class CallAttributes(QueryAttributes, SourceAttributes):
     def sends_message(self) -> Mask:
         return self.texts(names.MESSAGING_STEP).matches(("send", "publish").__contains__)
 
+    @cached_property
+    def is_delayed_message(self) -> Mask:
+        """bool[n]: the spans that say that their message is to wait for a given time."""
+        found = self.has(names.DELAYED) | self.texts(names.MESSAGE_TYPE).matches("delay".__eq__)
+        for key in self.find_keys(names.DELAYS.__contains__):  # one may be 0, and another not
+            found |= self.counts((key,)) > 0
+        return found
+
     def read_message_names(self, rows: Integers) -> MessageNames:
         keys = names.MESSAGE_ID, names.PARTITION, names.OFFSET
         return MessageNames(*(self.identifiers(each, rows) for each in keys))

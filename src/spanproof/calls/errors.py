@@ -70,7 +70,7 @@ def merge_logged(known: Logged, more: Logged) -> Logged:
 
 def read_callees(spans: CallAttributes, rows: Integers, *, as_released: bool = False) -> Texts:
     """For these rows: the service or host that a call went to; a bare address with its port."""
-    services = names.PEER_SERVICE[1:] if as_released else names.PEER_SERVICE
+    services = names.PEER_SERVICE[-1:] if as_released else names.PEER_SERVICE
     places = [spans.texts((key,)) for key in (*services, *names.PEER[:2], *names.URL)]
     places += (
         spans.texts(names.RPC_SERVICE) if as_released else spans.rpc_service,

@@ -51,7 +51,10 @@ PAUSE_MIN_NS: Final = 10 * MS
 _DEPTH_MAX: Final = 60
 _SILENT_MIN_NS: Final = 50 * MS
 _RPC_UNANSWERED: Final = ("0", RPC_CANCELLED, RPC_DEADLINE)
-_COUNTER: Final = re.compile(r"(?i)(?:^|\.)(?:try|attempt|(?:retry|resend|attempt)[._]?count)$")
+_COUNTER: Final = re.compile(
+    r"(?i)(?:^|\.)(?:try|attempt|(?:retry|resend|attempt)[._]?count)$"
+    r"|\.message\.delivery_(?:count|attempt)$"  # the conventions for Service Bus and Pub/Sub
+)
 
 
 class Step(NamedTuple):

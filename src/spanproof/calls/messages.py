@@ -27,15 +27,16 @@ from spanproof.findings.credentials import hide_credentials
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.hashes import hash_columns, match_keys
 from spanproof.table.texts import MASK, Style, Texts, combine_texts
-from spanproof.vocabulary.calls import DELAYED, MESSAGE_COUNT, ROUTING_KEY
+from spanproof.vocabulary.calls import CONVERSATION_ID, IS_TEMPORARY, MESSAGE_COUNT, ROUTING_KEY
 from spanproof.vocabulary.otlp import SpanKind
 from spanproof.vocabulary.thresholds import MS
 
-# The inboxes of NATS, RabbitMQ's direct and server-named queues, and the usual names elsewhere.
-_REPLY: Final = re.compile(
+# The inboxes of NATS, RabbitMQ's direct and server-named queues. They hold only replies.
+_INBOX: Final = re.compile(
     r"(?i)\b_INBOX\.|\bamq[._](?:gen-|rabbitmq\.reply-to|[\da-f]{32})|\(temporary\)"
-    r"|[._-](?:reply|replies|responses?)(?: |$)|(?:^| )reply[._-]"
 )
+# The usual names elsewhere. A work queue may have one too, as in `survey.responses`.
+_REPLY_NAME: Final = re.compile(r"(?i)[._-](?:reply|replies|responses?)(?: |$)|(?:^| )reply[._-]")
 _WORK_MIN_NS: Final = 50 * MS  # shorter work may fit into a broker's acknowledgement by chance
 _WORK_SHARE: Final = 0.75  # of a send that waits, although no span shows the reply
 
@@ -49,10 +50,36 @@ class Pairs(NamedTuple):
 
 
 def are_replies(requests: Requests, rows: Integers) -> Mask:
-    """Which of these producers or consumers have a destination that is meant for replies."""
+    """Which of these producers or consumers have a destination that is meant for replies.
+
+    A usual name needs a second sign. A consumer always has the first of them, so `_take_replies`
+    asks its send too.
+    """
+    attributes, entry = requests.attributes, requests.entry[rows]
+    is_consumer, is_producer = map(requests.of_kind, (SpanKind.CONSUMER, SpanKind.PRODUCER))
+    answers_message = (is_consumer | requests.under(is_producer))[entry]
+    is_marked = attributes.has(CONVERSATION_ID)[rows] | attributes.are_true(IS_TEMPORARY)[rows]
+    has_usual_name = _are_named(requests, rows, _REPLY_NAME)
+    return _are_named(requests, rows, _INBOX) | (has_usual_name & (answers_message | is_marked))
+
+
+def _take_replies(requests: Requests, rows: Int32, send: Int32) -> Mask:
+    """Which of these consumers take a reply. Their `send` may then be that of the request."""
+    is_work = _are_named(requests, send, _REPLY_NAME) & ~are_replies(requests, send)
+    return are_replies(requests, rows) & ~is_work
+
+
+def are_newer_queues(requests: Requests, sends: Int32) -> Mask:
+    """Which of these sends release 0.3.0 took for replies, or read without their routing key."""
+    attributes = requests.attributes
+    is_renamed = attributes.has(ROUTING_KEY[:1]) & ~attributes.has(ROUTING_KEY[1:])
+    return _are_named(requests, sends, _REPLY_NAME) | is_renamed[sends]
+
+
+def _are_named(requests: Requests, rows: Integers, pattern: re.Pattern[str]) -> Mask:
     attributes = requests.attributes
     names = attributes.destination, attributes.texts(ROUTING_KEY), attributes.name
-    return np.asarray(np.any([texts.take(rows).matches(_REPLY.search) for texts in names], axis=0))
+    return np.asarray(np.any([texts.take(rows).matches(pattern.search) for texts in names], axis=0))
 
 
 def find_separate_sends(requests: Requests) -> Int32:
@@ -71,10 +98,12 @@ def pair_messages(requests: Requests) -> Pairs:
     if not sends.size or not requests.of_kind(SpanKind.CONSUMER).any():
         return Pairs(sends[:0], sends[:0], sends[:0])
     rows = requests.remember(find_deliveries)
-    rows = rows[requests.of_kind(SpanKind.CONSUMER)[rows] & ~are_replies(requests, rows)]
+    rows = rows[requests.of_kind(SpanKind.CONSUMER)[rows]]
     is_reply = are_replies(requests, sends)
     send = _find_sends(requests, rows, sends[~is_reply])
     rows, send = rows[send >= 0], send[send >= 0]
+    is_work = ~_take_replies(requests, rows, send)
+    rows, send = rows[is_work], send[is_work]
     return Pairs(rows, send, _find_waiters(requests, rows, send, sends[is_reply]))
 
 
@@ -154,7 +183,7 @@ def find_queued(requests: Requests) -> Int32:
     if not rows.size:
         return rows
     rows = rows[~mask_of(requests.parent[rows], len(requests) + 1)[rows]]
-    rows = rows[~attributes.failed[rows] & ~attributes.has(DELAYED)[rows]]
+    rows = rows[~attributes.failed[rows] & ~attributes.is_delayed_message[rows]]
     return rows[~are_replies(requests, rows)]
 
 
@@ -185,7 +214,9 @@ def list_sources(requests: Requests, linked: Requests) -> tuple[Int32, Int32]:
     chosen = is_producer[source] & (rows < len(requests)) & linked.timed[rows] & ~is_producer[rows]
     rows, source = rows[chosen], source[chosen]
     first = Groups.by(np.arange(rows.size), rows, source).first  # a parent may be a link too
-    first = first[~are_replies(requests, rows[first])]
+    # A reply's consumer may hang below the request's send. A source with a usual name is not that.
+    is_reply = are_replies(requests, rows[first]) & ~_are_named(linked, source[first], _REPLY_NAME)
+    first = first[~is_reply]
     is_work = mask_of(requests.remember(find_deliveries), len(requests))
     is_work |= requests.attributes.counts(MESSAGE_COUNT) > 1
     alone = rows_where(is_work & requests.of_kind(SpanKind.CONSUMER) & ~mask_of(rows, is_work.size))

@@ -50,11 +50,8 @@ from spanproof.calls.trees import TRUE_ROOT, Calls
 from spanproof.order.recorded import texts
 from spanproof.table import Table
 from spanproof.table.indexing import mask_of, take
-from spanproof.vocabulary.concurrency import (
-    MESSAGING_OPERATION,
-    MESSAGING_OPERATION_OLD,
-    MESSAGING_SYSTEM,
-)
+from spanproof.vocabulary.calls import MESSAGING_SYSTEM
+from spanproof.vocabulary.concurrency import MESSAGING_OPERATION, MESSAGING_OPERATION_OLD
 from spanproof.vocabulary.otlp import SpanKind
 
 REASONS: Final = ("client", "queue", "heartbeat", "stream", "sibling")
@@ -222,7 +219,7 @@ def _queues(attributes: CallAttributes, kind: npt.NDArray[np.integer], named: _N
         asks |= command.matches(_BLOCKING.__contains__)
     asks |= (kind == SpanKind.CLIENT) & named.match("|".join(_BLOCKING).lower())
     consumes = kind == SpanKind.CONSUMER
-    of_broker = _has(table, (MESSAGING_SYSTEM,)) & ~consumes & (kind != SpanKind.PRODUCER)
+    of_broker = _has(table, MESSAGING_SYSTEM) & ~consumes & (kind != SpanKind.PRODUCER)
     # A consumer that is only called "receive" is a handler as often as not.
     guessed = (consumes & named.match("poll$")) | (of_broker & named.match(_POLLS))
     return asks | (guessed & ~_has(table, _OPERATIONS))

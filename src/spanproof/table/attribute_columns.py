@@ -56,6 +56,14 @@ class AttributeColumns:
         """bool[n]: rows with one of these attributes, whatever its value."""
         return self._places(keys) >= 0 if self._has_any(keys) else np.zeros(self._n, np.bool_)
 
+    def are_true(self, keys: tuple[str, ...]) -> Mask:
+        """bool[n]: rows with true, or the text "true", under the first of these keys."""
+        found = self.texts(keys).matches("true".__eq__)
+        if self._has_any(keys):
+            places, values = self._places(keys), views.values(self._batch.column("bool"), False)
+            found |= (places >= 0) & values[places]
+        return found
+
     def has_prefix(self, prefixes: tuple[str, ...]) -> Mask:
         """bool[n]: rows with an attribute whose key begins with one of these."""
         ranks = np.array([key.startswith(prefixes) for key in self._keys], np.uint8)

@@ -355,11 +355,15 @@ REVISIONS: Final = {
     **dict.fromkeys(("replay.lasting_damage", "replay.guard_passed_twice", "replay.deadlock"), 2),
     **dict.fromkeys(("replay.overwritten_column", "replay.wrong_rows", "replay.server_error"), 2),
     "skew.explained": 2,  # children that start slightly early
-    "pattern.backlog": 2,  # a consumer that has stopped
+    # 2: a consumer that has stopped. 3: a work queue with a name of replies, the conventions 1.45
+    #    and Temporal's Nexus operations.
+    "pattern.backlog": 3,
     # 2: an error that nearly every request handles; an unreported timeout.
     # 3: requests without a response, work that their end cancels, consumers that only log.
     "status.origin": 3,
-    "pattern.processed_twice": 2,  # a job that runs in each of several processes
+    # 2: a job that runs in each of several processes. 3: the conventions 1.45, and Nexus.
+    "pattern.processed_twice": 3,
+    "pattern.poison_message": 2,  # the conventions 1.45, and Nexus
     # The items of containers that `record --memory` names.
     **dict.fromkeys(("race.schedulable", "race.sync_preserving", "race.predictable"), 2),
     **dict.fromkeys(("race.happens_before", "race.lockset"), 2),

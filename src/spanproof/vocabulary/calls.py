@@ -15,7 +15,7 @@ ROUTE: Final = ("http.route",)
 URL_TEMPLATE: Final = ("url.template",)  # a client's route
 HTTP_STATUS: Final = ("http.response.status_code", "http.status_code")
 RPC_STATUS: Final = ("rpc.status_code", "rpc.response.status_code", "rpc.grpc.status_code")
-PEER_SERVICE: Final = ("service.peer.name", "peer.service")
+PEER_SERVICE: Final = ("server.service.name", "service.peer.name", "peer.service")
 PEER: Final = ("server.address", "net.peer.name", *PEER_SERVICE)
 PEER_PORT: Final = ("server.port", "net.peer.port")
 DB_SYSTEM: Final = ("db.system.name", "db.system")
@@ -118,6 +118,7 @@ DESTINATION: Final = (
     "messaging.source.name",
 )
 ROUTING_KEY: Final = (
+    "rabbitmq.destination.routing_key",
     "messaging.rabbitmq.destination.routing_key",
     "messaging.rabbitmq.routing_key",
 )
@@ -128,15 +129,17 @@ PARTITION: Final = (
     "messaging.kafka.source.partition",
     "messaging.kafka.partition",
 )
-OFFSET: Final = ("messaging.kafka.offset", "messaging.kafka.message.offset")
-CLUSTER: Final = ("messaging.kafka.cluster.id",)
-CONSUMPTION_MODEL: Final = ("messaging.rocketmq.consumption_model",)
-MESSAGING_SYSTEM: Final = ("messaging.system",)
+OFFSET: Final = ("kafka.offset", "messaging.kafka.offset", "messaging.kafka.message.offset")
+CLUSTER: Final = ("kafka.cluster.id", "messaging.kafka.cluster.id")
+CONSUMPTION_MODEL: Final = ("rocketmq.consumption_model", "messaging.rocketmq.consumption_model")
+MESSAGING_SYSTEM: Final = ("messaging.system.name", "messaging.system")
 MESSAGING_STEP: Final = (
     "messaging.operation.type",
     "messaging.operation",
     "messaging.operation.name",
 )
+CONVERSATION_ID: Final = ("messaging.message.conversation_id", "messaging.conversation_id")
+IS_TEMPORARY: Final = ("messaging.destination.temporary",)
 MESSAGE_COUNT: Final = ("messaging.batch.message_count",)
 CONSUMER_GROUP: Final = (
     "messaging.consumer.group.name",
@@ -144,9 +147,21 @@ CONSUMER_GROUP: Final = (
     "messaging.kafka.consumer_group",
     "messaging.destination.subscription.name",
 )
-# Of opentelemetry-instrumentation-celery: a task that asked for a retry, and one that was delayed.
+# Of opentelemetry-instrumentation-celery: a task that asked for a retry.
 RETRY_REASON: Final = ("celery.retry.reason",)
-DELAYED: Final = ("celery.eta", "spanproof.job.delayed")
+# Only a delayed message has one of these. The second is of Ruby's older instrumentation.
+DELAYED: Final = ("celery.eta", "messaging.active_job.scheduled_at", "spanproof.job.delayed")
+# Numbers that are above 0 for a delayed message. The last two are of the community's
+# instrumentation, jenniferplusplus/opentelemetry-instrumentation-bullmq.
+DELAYS: Final = (
+    "rocketmq.message.delivery_timestamp",
+    "rocketmq.message.delay_time_level",
+    "messaging.rocketmq.message.delivery_timestamp",
+    "messaging.rocketmq.message.delay_time_level",
+    "messaging.bullmq.job.delay",
+    "messaging.bullmq.job.opts.delay",
+)
+MESSAGE_TYPE: Final = ("rocketmq.message.type", "messaging.rocketmq.message.type")  # or "delay"
 AI_OPERATION: Final = ("gen_ai.operation.name",)
 MODEL: Final = ("gen_ai.request.model", "gen_ai.response.model")
 TOOL: Final = ("gen_ai.tool.name",)

@@ -24,8 +24,10 @@ class Habit(NamedTuple):
 HABITS: Final = (
     Habit(
         "schedules",
-        r"^(?:Start|Signal)(?:Child)?(?:Workflow|Activity)\w*:|^SignalWithStartWorkflow:",
-        "Temporal's SDKs start and signal workflows and activities with CLIENT spans",
+        r"^(?:Start|Signal)(?:Child|External)?(?:Workflow|Activity|NexusOperation)\w*:"
+        r"|^(?:Signal|StartUpdate)WithStartWorkflow(?::|$)",
+        "Temporal's SDKs start and signal workflows, activities and Nexus operations with CLIENT "
+        "spans",
         "temporalio/sdk-python, temporalio/contrib/opentelemetry",
     ),
     Habit(

@@ -67,7 +67,18 @@ def test_a_clock_that_is_off_is_found_and_named_by_its_service(offset_ms, n):
     assert " api (3d3b8252)" in first.message
 
 
-@pytest.mark.parametrize(("name", "n_findings"), [("StartActivity:pack", 0), ("GET", 1)])
+@pytest.mark.parametrize(
+    ("name", "n_findings"),
+    [
+        ("StartActivity:pack", 0),
+        ("StartNexusOperation:Billing/charge", 0),
+        ("SignalExternalWorkflow:paid", 0),
+        ("StartUpdateWithStartWorkflow:Order", 0),
+        ("SignalWithStartWorkflow", 0),
+        ("QueryWorkflow:state", 1),  # which waits for its answer
+        ("GET", 1),
+    ],
+)
 def test_work_that_a_call_only_schedules_says_nothing_of_clocks(name, n_findings):
     world = Script()
     call = world.add(host("web"), name, CLIENT, 0, 20)

@@ -204,9 +204,9 @@ def test_why_tells_a_shorter_limit_from_a_slower_callee():
 SHAPES = ("parent", "created", "beside", "link", "id")
 
 
-def send(world, entry, at, length, shape, **more):
+def send(world, entry, at, length, shape, queue="mails", **more):
     """Return a function that adds the consumer of this message."""
-    named = {"messaging.destination.name": "mails"}
+    named = {"messaging.destination.name": queue}
     named |= {"messaging.message.id": f"m{at}"} if shape == "id" else {}
     above = world.add(WEB, "create", PRODUCER, at, 0, entry, named) if shape == "created" else entry
     sent = world.add(WEB, "publish", PRODUCER, at, length, above, named, **more)
@@ -217,14 +217,14 @@ def send(world, entry, at, length, shape, **more):
     )
 
 
-def replies(shape, work, *, send_waits, seed=0):
+def replies(shape, work, *, send_waits, seed=0, queue="_INBOX.x{}y"):
     world, waited = Script(seed), min(work + 2, 500)
     for nth in range(40):
         at, error = 2000 * (nth + 40 * seed), "timeout" if work > 500 else None
         entry = world.add(WEB, "GET /plan", SERVER, at, waited + 1, error=error)
         sent = (waited, error) if send_waits else (1, None)
         job = send(world, entry, at, sent[0], shape, error=sent[1])(API, 1, work)
-        inbox = {"messaging.destination.name": f"_INBOX.x{at}y"}
+        inbox = {"messaging.destination.name": queue.format(at)}
         world.add(API, "publish", PRODUCER, at + work, 1, job, inbox)
     return world
 
@@ -241,27 +241,76 @@ def test_a_message_that_awaits_a_reply_is_a_call(shape, send_waits):
         assert why(healthy, during).service == "api"
 
 
-def mails(shape, consumer_of, lag=3, seed=0):
+def test_a_consumer_may_reply_to_a_queue_with_a_usual_name():
+    slow = replies("parent", 800, send_waits=False, queue="plans.responses")
+    assert origin(slow).evidence["account"]["callee_ns"] == 800 * MS
+    assert "no span processes" not in render(spanproof.check(slow.table))
+
+
+def mails(shape, consumer_of, lag=3, seed=0, queue="mails"):
     """Sixty messages in 30 s."""
     world = Script(seed)
     for nth in range(60):
         at = 500 * (nth + 60 * seed)
-        process = send(world, world.add(WEB, "POST /signup", SERVER, at, 5), at + 1, 2, shape)
+        entry = world.add(WEB, "POST /signup", SERVER, at, 5)
+        process = send(world, entry, at + 1, 2, shape, queue)
         if consumer := consumer_of(nth):
             process(consumer, lag, 40)
     return world
 
 
+@pytest.mark.parametrize(("queue", "revision"), [("mails", 2), ("survey.responses", 3)])
 @pytest.mark.parametrize("shape", SHAPES)
-def test_a_consumer_that_stops_is_named(shape):
-    world = mails(shape, lambda nth: nth < 20 and MAILER)
+def test_a_consumer_that_stops_is_named(shape, queue, revision):
+    world = mails(shape, lambda nth: nth < 20 and MAILER, queue=queue)
     assert differences(world.table, 3, only="pattern") == []
     (finding,) = world.findings("pattern")
     assert (finding.code, finding.evidence["messages"]) == ("pattern.backlog", 40)
-    assert finding.message.startswith("mailer stopped processing mails at ")
-    dead = mails(shape, lambda _nth: None, seed=1)
-    assert why(mails(shape, lambda _nth: MAILER), dead).service == "mailer"
-    assert "no span processes the 60 messages to mails" in render(spanproof.check(dead.table))
+    assert finding.message.startswith(f"mailer stopped processing {queue} at ")
+    assert finding.impact.revision == revision
+    dead = mails(shape, lambda _nth: None, seed=1, queue=queue)
+    assert why(mails(shape, lambda _nth: MAILER, queue=queue), dead).service == "mailer"
+    assert f"no span processes the 60 messages to {queue}" in render(spanproof.check(dead.table))
+
+
+@pytest.mark.parametrize(
+    ("queue", "kind", "has_sender", "mark", "is_reply"),
+    [
+        ("a.responses", SERVER, False, {}, False),
+        ("a.responses", CONSUMER, False, {}, True),
+        ("a.responses", SERVER, True, {}, True),  # a handler of messages that is called a server
+        ("a.responses", SERVER, False, {"messaging.message.conversation_id": "c"}, True),
+        ("a.responses", SERVER, False, {"messaging.destination.temporary": True}, True),
+        ("a.responses", SERVER, False, {"messaging.destination.temporary": "true"}, True),
+        ("a.responses", SERVER, False, {"messaging.destination.temporary": False}, False),
+        ("a.results", CONSUMER, False, {"messaging.message.conversation_id": "c"}, False),
+        ("_INBOX.a", SERVER, False, {}, True),
+        ("a", SERVER, False, {"rabbitmq.destination.routing_key": "amq.gen-x"}, True),
+    ],
+)
+def test_a_usual_name_of_replies_needs_a_second_sign(queue, kind, has_sender, mark, is_reply):
+    world, named = Script(), {"messaging.destination.name": queue} | mark
+    for at in range(0, 1000, 100):
+        sent = world.add(WEB, "ask", PRODUCER, at, 1) if has_sender else None
+        world.add(API, "send", PRODUCER, at + 3, 1, world.add(API, "run", kind, at, 5, sent), named)
+    text = " ".join(render(spanproof.check(world.table, only="pattern")).split())
+    assert (f"messages to {queue}" not in text) == is_reply
+
+
+@pytest.mark.parametrize(
+    ("key", "counts"),
+    [
+        ("azure.servicebus.message.delivery_count", True),
+        ("messaging.gcp_pubsub.message.delivery_attempt", True),
+        ("shop.delivery_count", False),
+    ],
+)
+def test_a_broker_counts_the_attempts_of_a_consumer(key, counts):
+    world = Script()
+    for nth in range(12):
+        run = world.add(MAILER, "run", CONSUMER, 100 * nth, 9, None, {key: 1 + nth % 4}, error="")
+        world.add(MAILER, "GET", CLIENT, 100 * nth, 5, run, asks("ads/x", 503), error="")
+    assert ("counts up to attempt 4" in str(origin(world).details)) == counts
 
 
 @pytest.mark.parametrize(

@@ -14,6 +14,7 @@ from tests.support.field_worlds import (
     S,
     host,
 )
+from tests.support.parts import differences
 from tests.support.request_worlds import Script, asks
 
 import spanproof
@@ -25,6 +26,9 @@ GROUP = {"messaging.consumer.group.name": "mail"}
 BROADCAST = GROUP | {"messaging.rocketmq.consumption_model": "broadcasting"}
 RQ = {"messaging.system": "rq", "messaging.message.id": "m"}
 OFFSET = {"messaging.destination.partition.id": "0", "messaging.kafka.offset": 1}
+NEW_BROADCAST = GROUP | {"rocketmq.consumption_model": "broadcasting"}
+NEW_OFFSET = {"messaging.destination.partition.id": "0", "kafka.offset": 1}
+NEW_RQ = {"messaging.system.name": "rq", "messaging.message.id": "m"}
 
 
 def send(world, at, attributes=None, parent=None):
@@ -88,6 +92,11 @@ def test_a_delivery_may_fail_without_an_error_status(sign):
         (WORKER, 2000, BROADCAST, BROADCAST, None),
         (WORKER, 2000, *(OFFSET | {"messaging.kafka.cluster.id": name} for name in "ab"), None),
         (WORKER, 2000, *(OFFSET | {"messaging.kafka.cluster.id": name} for name in "aa"), "again"),
+        (WORKER, 2000, {"kafka.offset": 1}, {"kafka.offset": 2}, None),
+        (WORKER, 2000, OFFSET, NEW_OFFSET, "again"),
+        (WORKER, 2000, *(NEW_OFFSET | {"kafka.cluster.id": name} for name in "ab"), None),
+        (SECOND, 600, NEW_BROADCAST, NEW_BROADCAST, None),
+        (SECOND, 2000, NEW_RQ, NEW_RQ, "again"),
         (SECOND, 2000, RQ, RQ, "again"),
         (SECOND, 2000, *(RQ | {"spanproof.job.round": name} for name in "ab"), None),
     ],
@@ -191,6 +200,52 @@ def test_a_backlog_is_a_growing_wait_for_a_busy_consumer(start, work, offset, is
         (one.evidence["wait_ns"], one.evidence["servers"]) for one in world.findings("pattern")
     ]
     assert found == [(5800 * MS, 1)] * is_found
+
+
+@pytest.mark.parametrize("place", ["consumer", "parent", "link", "sender of the id"])
+@pytest.mark.parametrize(
+    ("mark", "is_found"),
+    [
+        ({"messaging.rocketmq.message.delivery_timestamp": 1_790_000_005_600}, False),
+        ({"rocketmq.message.delay_time_level": 3}, False),
+        ({"rocketmq.message.delay_time_level": 0}, True),
+        ({"rocketmq.message.type": "delay"}, False),
+        ({"rocketmq.message.type": "fifo"}, True),
+        ({"messaging.bullmq.job.delay": 0, "messaging.bullmq.job.opts.delay": 500}, False),
+        ({"messaging.bullmq.job.delay": 0, "messaging.bullmq.job.opts.delay": 0}, True),
+        ({"celery.eta": "2026-01-01T09:00:00"}, False),
+    ],
+)
+def test_a_message_that_is_marked_as_delayed_waits_in_no_backlog(place, mark, is_found):
+    world = Script()
+    for nth in range(30):
+        named = {"messaging.destination.name": "mail", "messaging.message.id": nth}
+        of_send, of_run = (named, named | mark) if place == "consumer" else (named | mark, named)
+        sent = send(world, 100 * nth, of_send)
+        parent, link = {"link": (None, sent), "sender of the id": (None, None)}.get(
+            place, (sent, None)
+        )
+        world.add(WORKER, "run", CONSUMER, 300 * nth + 5, 300, parent, of_run, link=link)
+    assert list_codes(world) == ["pattern.backlog"] * is_found
+    assert differences(world.table, 3, only="pattern") == []
+
+
+@pytest.mark.parametrize(("key", "is_newer"), [("kafka.offset", 1), ("messaging.kafka.offset", 0)])
+def test_what_only_a_newer_name_shows_has_a_later_revision(key, is_newer):
+    world = Script()
+    for nth in range(30):
+        named = {"messaging.destination.partition.id": "0", key: nth}
+        send(world, 100 * nth, named)
+        world.add(WORKER, "run", CONSUMER, 300 * nth + 5, 300, None, named)
+    for nth in range(5):
+        named = {"messaging.destination.partition.id": "1", key: 1}
+        world.add(WORKER, "mail", CONSUMER, 20_000 + 2000 * nth, 50, None, named)
+        world.add(WORKER, "bill", CONSUMER, 21_000 + 2000 * nth, 50, None, named, error="no")
+    assert {one.code: one.impact.revision for one in world.findings("pattern")} == {
+        "pattern.backlog": 3 if is_newer else 1,
+        "pattern.processed_twice": 3 if is_newer else 1,
+        "pattern.poison_message": 2 if is_newer else 1,
+    }
 
 
 def serve(world, path, start, length, parent=None):

@@ -100,6 +100,7 @@ class Scene:
         self.sender[consumer] = np.where(waiter < 0, send, -1)
         # A reply is the end of its call, and often has a name that never repeats.
         rows = rows_where(is_among(self.kind, (SpanKind.PRODUCER, SpanKind.CONSUMER)))
+        rows = rows[~np.isin(rows, consumer)]  # a work queue may be named like one of replies
         rows = rows[are_replies(requests, rows) & (requests.n_children[rows] == 0)]
         self._replies = rows[~self.failed[rows]] if (waiter >= 0).any() else rows[:0]
         if self._replies.size:

@@ -49,7 +49,7 @@ REFUSALS: Final = (
     # Not NOT_FOUND and ALREADY_EXISTS: a try before this one may be the reason.
     Refusal(("rpc.grpc.status_code",), (3, 7, 9, 10, 11, 12, 16)),
     Refusal(
-        ("rpc.response.status_code", "error.type"),
+        ("rpc.status_code", "rpc.response.status_code", "error.type"),
         (
             *("INVALID_ARGUMENT", "PERMISSION_DENIED", "FAILED_PRECONDITION", "ABORTED"),
             *("OUT_OF_RANGE", "UNIMPLEMENTED", "UNAUTHENTICATED", "InvalidArgument", "Aborted"),

@@ -43,6 +43,7 @@ _SPELLINGS: Final = {
         calls.DB_SYSTEM, calls.STATEMENT, calls.DATABASE, calls.DB_OPERATION, calls.COLLECTION,
         calls.SOURCE_FILE, calls.SOURCE_FUNCTION, calls.SOURCE_LINE, calls.DESTINATION,
         calls.MESSAGE_ID, calls.PARTITION, calls.OFFSET, calls.MESSAGING_STEP[:2],
+        calls.MESSAGING_SYSTEM, calls.ROUTING_KEY, calls.CLUSTER, calls.CONSUMPTION_MODEL,
         calls.CONSUMER_GROUP, calls.INPUT_TOKENS, calls.OUTPUT_TOKENS, calls.N_QUERIES,
     )
     for key in keys

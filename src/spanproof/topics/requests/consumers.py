@@ -153,6 +153,7 @@ def _add_senders(rows: Columns) -> Sent:
     own, sender = match_keys(wanted, rows["own_id"][senders])
     for name in ("scheduler", "sent_from", "sent_until", "sender"):
         found[name][own] = rows[name][senders[sender]]
+    found["is_delayed"][own] |= rows["is_delayed"][senders[sender]]
     return Sent(found["stretch"], found)
 
 

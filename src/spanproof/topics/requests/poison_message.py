@@ -68,6 +68,7 @@ def find_poison(limits: Thresholds, spans: Timeline, rows: Columns) -> Tally:
         sizes=(n_failed,),
         n_spans=n_failed,
         cost_ns=jobs.sum((spans.duration * rows["failed"])[jobs.rows]),
+        revisions=1 + cases["is_newer"],
     )
 
 

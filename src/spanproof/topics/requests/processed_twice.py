@@ -87,7 +87,7 @@ def find_repeats(_limits: Thresholds, spans: Timeline, rows: Columns) -> Tally:
         sizes=(is_overtaken, messages.sizes),
         n_spans=messages.sizes,
         cost_ns=messages.sum(spans.duration[messages.rows] * (messages.position > 0)),
-        revisions=np.where(is_broadcast, 2, 1),
+        revisions=np.select([cases["is_newer"], is_broadcast], [3, 2], 1),
     )
 
 

@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 import numpy as np
 
 from spanproof.arrays import Int32, Int64
-from spanproof.calls.messages import find_queued, list_sources, name_queues
+from spanproof.calls.messages import are_newer_queues, find_queued, list_sources, name_queues
 from spanproof.calls.requests import Requests
 from spanproof.findings import Finding, Harm
 from spanproof.findings.durations import roughly, time_of_day
@@ -44,7 +44,6 @@ MESSAGES: Final = Threshold("backlog-messages", 10, "messages of one queue that 
 _EXPORT_NS: Final = 6000 * MS  # SDKs export every 5 s by default (OTEL_BSP_SCHEDULE_DELAY)
 _PROCESSED_MIN: Final = 5
 _PROCESSED_SHARE: Final = 0.5  # of the earlier messages; with fewer, the rest may be sampled out
-_REVISION: Final = 2
 
 
 class _Activity(NamedTuple):
@@ -157,7 +156,7 @@ def _tally_later(silent: dict[tuple[str, str], _Activity], part: Recording) -> T
         }
         return Example((service, queue, "stopped"), [rows[case]], facts)
 
-    revisions = np.full(rows.size, _REVISION)
+    revisions = np.where(are_newer_queues(requests, rows), 3, 2)
     return tally(requests, rows, (number,), describe, sizes=(start[rows],), revisions=revisions)
 
 
