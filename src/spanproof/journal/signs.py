@@ -21,6 +21,7 @@ class Shows(IntEnum):
     LEADS = auto()
     NEW_LEADER = auto()  # peer
     HAS_LEADER = auto()  # peer, if the line names it; not necessarily a new one
+    REPLICATES = auto()  # only a leader does, but a request may fail after it has stepped down
     FOLLOWER = auto()  # of a leader or of none
     LOST_LEADER = auto()
     NO_LEADER = auto()  # a request failed for that reason

@@ -48,12 +48,14 @@ def find_failing(
 def _find_worst(judgement: Judgement, code: str, registry: Registry) -> tuple[Severity, Harm]:
     """Of the code's findings; where the worst may be unlisted, what the code says.
 
-    A user's check lists its worst first, and every check lists its minor findings last.
+    A user's check lists its worst first, as does that of Raft's logs, and every check lists its
+    minor findings last.
     """
     about, listed = registry.about(code), [f for f in judgement.findings if f.code == code]
     harms = [find_harm(finding.severity, about, finding.impact) for finding in listed]
     harm = min(harms, default=find_harm(about.severity, about, Impact()))
-    has_worst = len(listed) == judgement.counts[code] or registry.is_own(code) or harm is Harm.MINOR
+    is_worst_first = registry.is_own(code) or bool(judgement.leadership)
+    has_worst = len(listed) == judgement.counts[code] or is_worst_first or harm is Harm.MINOR
     return max(f.severity for f in listed) if listed and has_worst else about.severity, harm
 
 

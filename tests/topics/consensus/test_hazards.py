@@ -217,3 +217,83 @@ def test_a_candidacy_without_a_timeout_is_a_transfer(times_out, cause):
     b = [*at(0, configure(2, servers(1, 2))), *[(59, timeout)] * times_out]
     b += [(59, state("candidate", 2, 3)), (60, "election won: term=3 tally=2")]
     assert [loss["cause"] for loss in judge(a=a, b=b).leadership[0]["losses"]] == [cause]
+
+
+def test_a_new_member_that_misses_the_forced_node_at_its_start_is_no_other_side():
+    d = [(129, MISSES_A), *start(130, "d4", 0, "ad")]
+    assert grave(judge(a=FORCED, b=[*B_LEADS, *d], c=follow("c3"))) == []
+
+
+@pytest.mark.parametrize(("second", "expected"), [(110, [(SPLIT, "error")]), (128, [])])
+def test_a_line_without_a_node_is_a_witness_unless_another_node_starts_then(second, expected):
+    lines = [*FORCED, *B_LEADS, *follow("c3"), (second, MISSES_A), *start(130, "c3", 2, "abc")]
+    assert grave(check(timed(sorted(lines, key=lambda line: line[0])))) == expected
+
+
+def test_other_logs_without_an_election_leave_the_warning():
+    others = {
+        n: [(0, f"{node} [commit: 9] restored snapshot ["), (115, MISSES_A)]
+        for n, node in (("b", "b2"), ("c", "c3"))
+    }
+    assert grave(judge(a=FORCED, **others)) == [(SPLIT, "warning")]
+
+
+def test_two_nodes_that_are_forced_at_once_are_split():
+    b = [*B_LEADS, (100, FORCES[0][1].replace("a1", "b2")), *start(100, "b2", 3, "b")]
+    assert grave(judge(a=FORCED, b=[*b, (101, "b2 became leader at term 4")])) == [(SPLIT, "error")]
+
+
+@pytest.mark.parametrize(
+    ("error", "expected"), [("connection refused", "warning"), ("i/o timeout", "error")]
+)
+def test_the_others_start_again_after_the_forced_node_was_killed(error, expected):
+    b = [*B_LEADS, *start(200, "b2", 2, "abc"), (202, "b2 became leader at term 4")]
+    b += [(205, MISSES_A.replace("i/o timeout", error))]
+    assert grave(judge(a=FORCED, b=b, c=follow("c3"))) == [(SPLIT, expected)]
+
+
+def test_an_excerpt_of_hashicorp_raft_shows_its_leader_by_what_it_sends():
+    lost = "heartbeat timeout reached, starting election: last-leader-addr=h2:7000"
+    asks = 'entering candidate state: node="Node at h1:7000 [Candidate]" term=3'
+    fails = 'failed to make requestVote RPC: target="{Voter n2 h2:7000}" error="i/o timeout"'
+    leader = repeated(20, 'failed to heartbeat to: peer=h1:7000 error="i/o timeout"')
+    cut_off = [(0, lost), *repeated(6, asks, fails, every=3)]
+    assert "works without this node" in judge(a=cut_off, b=leader).findings[0].advice
+    alone = [*at(20, configure(1, servers(1))), (21, "election won: term=3 tally=1")]
+    assert grave(judge(a=[*cut_off, *alone], b=leader)) == [(SPLIT, "error")]
+
+
+@pytest.mark.parametrize(
+    ("next_index", "had_caught_up", "is_lost"),
+    [(2, True, True), (3, True, False), (2, False, False)],
+)
+def test_a_leader_goes_back_to_the_first_entry_of_a_follower(next_index, had_caught_up, is_lost):
+    peer = 'peer="{Voter n2 h2:7000}"'
+    lines = [
+        (0, "election won: term=2 tally=2"),
+        *[(1, f"pipelining replication: {peer}")] * had_caught_up,
+    ]
+    report = judge(
+        a=[*lines, (60, f"appendEntries rejected, sending older logs: {peer} next={next_index}")]
+    )
+    assert [found.evidence["node"] for found in report.findings] == ["h2:7000"] * is_lost
+
+
+def test_a_node_that_has_started_blank_too_does_not_prove_a_loss():
+    b = [COUNTED, *start(61, "b2", 2, "abc"), (70, MISSES_A)]
+    assert (LOST, "error") not in grave(judge(a=[WINS, *start(60, "a1", 2, "abc")], b=b))
+
+
+def test_many_notes_on_new_runs_fail_nothing():
+    lives = (
+        [*start(9 * n, "a1", 0, "a"), (9 * n, "a1 became leader at term 2")] for n in range(110)
+    )
+    report = judge(a=[line for life in lives for line in life])
+    assert (report.counts, report.verdict) == ({LOST: 109}, Verdict.UNKNOWN)
+
+
+def test_a_follower_that_misses_the_growth_of_its_cluster_has_left_nothing():
+    grows = f'updating configuration: command=AddVoter servers="{servers(1, 2, 3, 4, 5)}"'
+    a = [*at(0, configure(1, servers(1, 2))), (60, "election won: term=3 tally=3")]
+    c = [*at(5, configure(3, servers(1, 2, 3))), (90, "election won: term=4 tally=3")]
+    assert grave(judge(a=a, b=[*at(0, configure(2, servers(1, 2))), (9, grows)], c=c)) == []

@@ -195,3 +195,12 @@ def test_no_node_fails_to_reach_itself():
     (finding,) = check(timed(lines)).findings
     assert finding.details[0].startswith("A node could not reach a1")
     assert "node b2 had a leader" in finding.details[1]
+
+
+def test_a_file_that_may_continue_another_is_named(files):
+    logs = {f"n{n}.log": timed((0, line) for line in configure(n, SERVERS)) for n in (1, 2, 3)}
+    later = timed([(90, "failed to heartbeat to: peer=h2:7000")])
+    assert "more.log counts as a node" in reason(
+        spanproof.check(files(logs | {"more.log": later})), LEADERS
+    )
+    assert "counts as" not in reason(spanproof.check(files(logs | {"n1.log.2": later})), LEADERS)

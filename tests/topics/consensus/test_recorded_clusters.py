@@ -73,3 +73,15 @@ def test_the_layout_changes_no_verdict_unless_the_report_says_so(run, layout, tm
             assert set(sum_up(report)[1]) <= set(expected[1])
         else:
             assert sum_up(report) == expected, seed
+
+
+@pytest.mark.parametrize("run", [run for run in RUNS if run.partition("/")[2] not in GRAVE])
+def test_a_safe_run_does_not_fail_if_its_lines_are_sorted_or_a_log_is_missing(run):
+    logs = read_logs(CLUSTERS / run)
+    inputs = [sorted(line for lines in logs.values() for line in lines)]
+    inputs += (
+        [f"{n}-1 | {line}" for n, own in logs.items() if n != missing for line in own]
+        for missing in logs
+    )
+    for nth, lines in enumerate(inputs):
+        assert spanproof.check("\n".join([*lines, ""]).encode()).verdict.value != "violated", nth

@@ -160,6 +160,8 @@ _OF_SERVERS: Final = (
     _Rule("initial configuration", Shows.BLANK, r'(?=.*\bindex=0\b).*\[\]"?(?:$|\s)'),
     _Rule("failed to make requestvote rpc", Shows.ASKED, _TARGET),
     _Rule("failed to make requestvote rpc", Shows.UNREACHABLE, _TARGET),
+    _Rule("failed to contact", Shows.REPLICATES, rf".*?server-id{_IS}| \S+ in \d"),
+    _Rule("failed to heartbeat", Shows.REPLICATES, _TARGET),
     _Rule("failed to heartbeat", Shows.UNREACHABLE, _TARGET),
     _Rule("failed to appendentries", Shows.UNREACHABLE, _TARGET),
     _Rule(

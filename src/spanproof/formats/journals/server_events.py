@@ -29,6 +29,7 @@ _NO_TERMS: Final = Doubt("the log shows no election and no term")
 _NO_PANICS: Final = Doubt(
     "the library writes a panic to standard error, which this log may not include"
 )
+_TIES_MIN: Final = 5
 _VOTES: Final = (Kind.VOTED_FOR_SELF, Kind.VOTE_GRANTED)
 
 
@@ -202,12 +203,24 @@ class _RunWriter:
 
 
 def _find_late_line(own: list[Entry]) -> Entry | None:
-    """Return the first line that has an earlier time than the one before it in its file."""
+    """Return the first line that has an earlier time than the one before it in its file.
+
+    Or an early line, if those of equal times are all sorted as text, which no node's own order is.
+    """
     timed = [(time, entry) for entry in own if (time := entry.message.time)]
     for (before, last), (after, entry) in pairwise(timed):
         if after < before and entry.path == last.path:
             return entry
-    return None
+    ties = [(a.message.text, b.message.text) for (t, a), (u, b) in pairwise(timed) if t == u]
+    is_sorted = len(ties) >= _TIES_MIN and any(
+        all(key(a) <= key(b) for a, b in ties) for key in (str, _collate)
+    )
+    return timed[1][1] if is_sorted else None
+
+
+def _collate(text: str) -> str:
+    """As `sort` compares lines in most locales."""
+    return "".join(filter(str.isalnum, text.lower()))
 
 
 def _drop_preambles(own: list[Observation]) -> list[Observation]:

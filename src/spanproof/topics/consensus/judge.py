@@ -182,7 +182,8 @@ def _combine(clusters: Sequence[_Cluster], limit: int | None) -> Judgement:
     # A split and lost state are causes, so they come before the properties that they break.
     causes = [note for note in notes if note.severity is Severity.ERROR]
     findings = [*causes, *(finding for each in clusters for finding in each.findings)]
-    findings += (note for note in notes if note.severity is not Severity.ERROR)
+    rest = (note for note in notes if note.severity is not Severity.ERROR)
+    findings += sorted(rest, key=attrgetter("severity"), reverse=True)
     return replace(
         Judgement.of(NAME, findings, limit),
         counts={code: n for part in parts for code, n in part.counts.items()}

@@ -65,9 +65,28 @@ def find_runs(lines: Iterable[Entry]) -> Iterator[Run]:
         for part, doubts in _order(cluster, {}):
             termless = hashicorp.add_events(part)
             hashicorp.add_transfers(part)
+            of_files = _doubt_files(part) | doubts
             for run in split_runs(part):
                 at_lines = _doubt_lines(run, termless, mixed)
-                yield Run(cluster.name, cluster.is_hashicorp, run, at_lines | doubts)
+                yield Run(cluster.name, cluster.is_hashicorp, run, of_files | at_lines)
+
+
+def _doubt_files(entries: list[Entry]) -> dict[Kind, Doubt]:
+    """A file of hashicorp/raft without a prefix or an address counts as a node of its own."""
+    members = {one.address for entry in entries if entry.state for one in entry.state.servers}
+    lasts = {entry.node: entry for entry in entries if entry.node}
+    if not 0 < len(members) < len(lasts):
+        return {}
+    for first in {entry.node: entry for entry in reversed(entries) if entry.node}.values():
+        others = (last for last in lasts.values() if last.node != first.node)
+        may_continue = any(last.time_ns <= first.time_ns for last in others)
+        if may_continue and not (first.address or first.message.server):
+            why = (
+                f"{first.path} counts as a node of its own, but may continue another file; help: "
+                "name a node's files alike, such as a.log and a.log.1"
+            )
+            return {Kind.BECAME_LEADER: Doubt(why)}
+    return {}
 
 
 def _doubt_lines(

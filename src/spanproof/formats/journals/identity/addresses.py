@@ -106,7 +106,8 @@ def _trace_addresses(lines: Sequence[_Line]) -> list[str]:
         if state.what == "candidate":
             campaigns[state.address] = state.term
         elif state.what == "started":
-            starts.append(at)
+            addresses[at] = _find_sorted_follower(lines, at)
+            starts += [] if addresses[at] else [at]
         elif state.what == "won":
             wins[state.term].append(at)
         elif state.what == "follower":
@@ -119,6 +120,17 @@ def _trace_addresses(lines: Sequence[_Line]) -> list[str]:
     for at, address in _match_last_wins(wins, campaigns).items():
         addresses[at] = address
     return addresses
+
+
+def _find_sorted_follower(lines: Sequence[_Line], start: int) -> str:
+    """`sort` puts the follower before its start, if both have one time. Return its address."""
+    before, own = lines[max(start - 2, 0) : start], lines[start].entry
+    if not before or any(
+        line.state.what == "started" for line in before[:-1] if line.entry.time_ns == own.time_ns
+    ):
+        return ""
+    entry, state = before[-1]
+    return state.address if state.what == "follower" and 0 < entry.time_ns == own.time_ns else ""
 
 
 def _take_wins(wins: defaultdict[int, list[int]], asked: int | None) -> list[int]:

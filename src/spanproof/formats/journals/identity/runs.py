@@ -13,11 +13,12 @@ It takes clocks that agree better than the time for which the cluster was down.
 
 from __future__ import annotations
 
+import math
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import chain, pairwise
+from itertools import chain, pairwise, takewhile
 from typing import Final, NamedTuple
 
 from spanproof.formats.journals.identity.streams import BLUR_NS, find_period
@@ -136,6 +137,8 @@ def _find_cuts(life: _Life, lives: dict[str, list[_Life]], past: _Past) -> dict[
     """If a new run begins with this life, return the position of each node's first life in it."""
     is_reuse = any(past.is_used_again(claim, is_reset=life.is_reset) for claim in life.claims[:1])
     is_blank = life.is_reset and life.start_term <= _FIRST_TERM
+    votes = (entry.term for entry in life.entries if entry.kind is Kind.VOTE_GRANTED)
+    is_reuse |= is_blank and next(votes, past.top + 1) <= past.top  # a candidate is blank too
     has_started = life.nth > 0 or _find_start(life.entries) is not None
     if not (has_started and (is_reuse or is_blank)):
         return {}
@@ -157,13 +160,17 @@ def _is_missed(life: _Life, unnamed: list[Entry]) -> bool:
     if _count_voters(life) != 1 or not life.claims:
         return False
     node, led_ns = life.entries[0].node, life.claims[0].time_ns
-    later = (entry for entry in unnamed if led_ns + BLUR_NS < entry.time_ns)
+    grown = (entry.time_ns for entry in life.entries if entry.event and entry.event.members[1:])
+    until_ns = next(grown, math.inf)  # a new member may miss it too
+    later = (entry for entry in unnamed if led_ns + BLUR_NS < entry.time_ns < until_ns)
     return any(phrase.peer == node for entry in later for phrase in entry.phrases)
 
 
 def _find_first_fresh(own: list[_Life], life: _Life, led_ns: int, past: _Past) -> int:
     """Return the position of a node's first life without old state; `len(own)` if it has none."""
     later = [at for at, one in enumerate(own) if one.begin_ns >= past.elected_ns]
+    if later[:1] == [0] and not own[0].begin_ns > past.elected_ns > 0:
+        del later[0]  # the old run began with it, within the second of its election
     if resets := [at for at in later if own[at].is_reset]:
         return resets[0]
     if own and own[0].nth == 0 and own[0].begin_ns > life.begin_ns:
@@ -186,8 +193,11 @@ def _count_needed(life: _Life, lives: dict[str, list[_Life]]) -> int:
 
 
 def _count_voters(life: _Life) -> int:
-    """Return the most that it lists, or 0."""
-    return max((len(entry.event.members) for entry in life.entries if entry.event), default=0)
+    """Return the most that it lists until it has a leader, or 0."""
+    first = takewhile(
+        lambda e: e.kind not in (Kind.BECAME_LEADER, Kind.LEADER_TRUSTED), life.entries
+    )
+    return max((len(entry.event.members) for entry in first if entry.event), default=0)
 
 
 def _list_lives(entries: list[Entry]) -> list[_Life]:

@@ -16,7 +16,8 @@ from spanproof.topics.consensus.leadership.causes import (
     to_sentence,
 )
 from spanproof.topics.consensus.leadership.lost_state import Loss, find_losses
-from spanproof.topics.consensus.leadership.splits import Rival, Secession
+from spanproof.topics.consensus.leadership.secessions import Secession, find_secessions
+from spanproof.topics.consensus.leadership.splits import Rival
 from spanproof.topics.consensus.leadership.timeline import Timeline
 
 _SPLIT: Final = "raft.split_cluster"
@@ -60,19 +61,19 @@ def describe_secession(timeline: Timeline, secession: Secession) -> str:
     """ "node a was forced into a cluster of its own (line 3)"."""
     others = sorted(secession.voters - {secession.node})
     whose = f"with {list_names(others)}" if len(secession.voters) > 1 else "of its own"
-    how = "was forced into" if splits.is_forced(timeline, secession) else "started again in"
+    how = "was forced into" if secession.is_forced else "started again in"
     where = locate([timeline.signs[secession.start]])
     return f"node {secession.node} {how} a cluster {whose} ({where})"
 
 
 def _list_splits(timeline: Timeline) -> Iterator[_Hazard]:
     """A proven split is reported once, although each side may have been forced."""
-    secessions = splits.find_secessions(timeline)
+    secessions = find_secessions(timeline)
     for secession in secessions:
-        if rival := splits.find_rival(timeline, secession):
+        if rival := splits.find_rival(timeline, secession, {one.won for one in secessions}):
             yield _describe_split(timeline, secession, rival)
             return
-    for secession in (one for one in secessions if splits.is_forced(timeline, one)):
+    for secession in (one for one in secessions if one.is_forced):
         if others := splits.list_unaccounted(timeline, secession):
             yield _describe_risk(timeline, secession, others)
             return
@@ -102,7 +103,7 @@ def _describe_risk(timeline: Timeline, secession: Secession, others: list[str]) 
 
 
 def _describe_loss(loss: Loss) -> _Hazard:
-    node, where = loss.sign.node, locate([loss.sign])
+    node, where = loss.node, locate([loss.sign])
     before = locate([loss.earlier]) if loss.earlier else ""
     evidence: dict[str, Any] = {"cause": loss.kind}
     if loss.kind == "term_fell":
@@ -118,6 +119,9 @@ def _describe_loss(loss: Loss) -> _Hazard:
     elif loss.kind == "started_blank":
         what = "it started again with an empty log and no members"
         detail = f"It was a member before ({before}), and the logs do not show its removal."
+    elif loss.kind == "log_emptied":
+        what = "its log is empty again"
+        detail = f"It had caught up before ({before}), and the logs do not show its removal."
     else:
         what = "it started with an empty data directory, but has already been bootstrapped"
         detail = "etcd refuses to start it, so the cluster survives one failure fewer."

@@ -182,8 +182,9 @@ def _find_cause(timeline: Timeline, reign: Reign, before: list[Sign]) -> tuple[s
 def _find_announced_cause(reign: Reign, near: list[Sign]) -> tuple[str, str, Sign] | None:
     """Of the lines that say why a leader goes. `near` ends with the reign."""
     latest: dict[Shows, Sign] = {}
+    is_forced = any(sign.shows is Shows.FORCED for sign in near)  # that removes all other nodes
     for sign in near:
-        if sign.shows is Shows.REMOVES and sign.peer == reign.leader:
+        if sign.shows is Shows.REMOVES and sign.peer == reign.leader and not is_forced:
             return *_REMOVED, sign
         if _is_of(sign, reign) if sign.shows is Shows.TRANSFER else sign.node in (reign.node, ""):
             latest[sign.shows] = sign

@@ -9,10 +9,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
+from itertools import islice
 from typing import Final, Literal, NamedTuple
 
 from spanproof.journal.signs import Shows, Sign
-from spanproof.topics.consensus.leadership.timeline import Timeline, elapsed_ns, is_after
+from spanproof.topics.consensus.leadership.timeline import AT_WORK, Timeline, is_after
 
 _OWN_TERMS: Final = (
     Shows.START, Shows.FOLLOWER, Shows.PRE_VOTE, Shows.ELECTION, Shows.LEADS, Shows.NEW_LEADER,
@@ -26,12 +27,17 @@ class Loss(NamedTuple):
     `proof`: a line that shows a lost term to have been on disk, if the cluster also goes on.
     """
 
-    kind: Literal["term_fell", "started_blank", "refused_to_start"]
+    kind: Literal["term_fell", "started_blank", "log_emptied", "refused_to_start"]
     sign: Sign
     earlier: Sign | None = None
     term: int = -1
     earlier_term: int = -1
     proof: Sign | None = None
+
+    @property
+    def node(self) -> str:
+        """Only a leader's line on a log that is empty has a peer."""
+        return self.sign.peer if self.kind == "log_emptied" and self.sign.peer else self.sign.node
 
 
 def find_losses(timeline: Timeline) -> Iterator[Loss]:
@@ -39,12 +45,19 @@ def find_losses(timeline: Timeline) -> Iterator[Loss]:
     by_node: defaultdict[str, list[Sign]] = defaultdict(list)
     for sign in timeline.signs:
         by_node[sign.node].append(sign)
-    for node, own in by_node.items():
-        if not node:
-            continue
+    empty = {sign.peer or sign.node for sign in timeline.signs if _shows_empty_log(sign)}
+    for node in sorted((by_node.keys() | empty) - {""}):
+        own = by_node[node]
         refusals = (Loss("refused_to_start", s) for s in own if s.shows is Shows.KNOWN_MEMBER)
-        if loss := _find_fall(timeline, own) or next(refusals, None) or _find_blank(timeline, own):
+        loss = _find_fall(timeline, own) or next(refusals, None)
+        if loss := loss or (_find_empty_log(timeline, node) if node in empty else None):
             yield loss
+
+
+def _shows_empty_log(sign: Sign) -> bool:
+    """A bootstrap writes entry 1. A leader logs the next index to send, and a node its last."""
+    indexes = ("1", "2") if sign.peer else ("0", "1")
+    return sign.shows is Shows.BLANK or (sign.shows is Shows.BEHIND and sign.detail in indexes)
 
 
 def _find_fall(timeline: Timeline, own: list[Sign]) -> Loss | None:
@@ -66,25 +79,39 @@ def _find_fall(timeline: Timeline, own: list[Sign]) -> Loss | None:
 
 
 def _is_in_order(first: Sign, last: Sign) -> bool:
-    """Files may have been concatenated with the newest first."""
-    return elapsed_ns(first, last) is not None or not (first.time_ns and last.time_ns)
+    """Files may have been concatenated with the newest first, or sorted within each second."""
+    return is_after(first, last, 0) or not (first.time_ns and last.time_ns)
 
 
 def _find_proof(timeline: Timeline, start: Sign, term: int) -> Sign | None:
     """Return a line on which the node started with, won or voted in a higher term.
 
-    Unless the cluster goes on, the start may be the first step of a restore of all nodes.
+    Unless the cluster goes on, the start may be a part of a restore of all nodes.
     """
-    at = timeline.signs.index(start)
-    proofs = [sign for sign in timeline.signs[:at] if sign.term > term and _is_on_disk(sign, start)]
+    signs = timeline.signs
+    at = signs.index(start)
+    proofs = [
+        n for n, sign in enumerate(signs[:at]) if sign.term > term and _is_on_disk(sign, start)
+    ]
     if not proofs:
         return None
-    for sign in timeline.signs[at:]:
-        is_old_term = sign.shows is Shows.NEW_LEADER and sign.term >= proofs[-1].term
-        is_of_other = sign.node != start.node if sign.node else sign.peer == start.node
-        if is_old_term or (is_of_other and is_after(start, sign, 0)):
-            return proofs[-1]
-    return None
+    proof = signs[proofs[-1]]
+    leaders = (s for s in signs[at:] if (s.shows, s.node) == (Shows.NEW_LEADER, start.node))
+    finds_later_term = any(sign.term > proof.term for sign in islice(leaders, 1))
+    return proof if finds_later_term or _does_other_go_on(signs[proofs[-1] :], start) else None
+
+
+def _does_other_go_on(signs: list[Sign], start: Sign) -> bool:
+    """Whether a node logs after this start, and still has the term of the first of these signs."""
+    restarted = set()  # without showing that term
+    for sign in signs:
+        if sign.shows is Shows.START and sign.term < signs[0].term:
+            restarted.add(sign.node)
+        is_of_other = sign.node not in restarted if sign.node else sign.peer == start.node
+        is_running = sign.shows in AT_WORK or sign.term >= signs[0].term
+        if is_of_other and sign.node != start.node and is_running and is_after(start, sign, 0):
+            return True
+    return False
 
 
 def _is_on_disk(sign: Sign, start: Sign) -> bool:
@@ -93,23 +120,27 @@ def _is_on_disk(sign: Sign, start: Sign) -> bool:
     return (sign.shows, sign.peer, sign.detail) == (Shows.ANSWERED, start.node, "vote")
 
 
-def _find_blank(timeline: Timeline, own: list[Sign]) -> Loss | None:
-    """A member that starts without a configuration, although it was not taken out of the cluster.
+def _find_empty_log(timeline: Timeline, node: str) -> Loss | None:
+    """A member of hashicorp/raft has no entries again, although it was not taken out.
 
     After a recovery, the nodes left behind are meant to start like that.
     """
-    node, last = own[0].node, None
-    if not any(sign.shows is Shows.BLANK for sign in own):
-        return None
+    member = caught_up = None
     for sign in timeline.signs:
-        is_removal = sign.shows is Shows.REMOVES and sign.peer == node
-        is_left_out = sign.node != node and bool(sign.voters) and _lacks(sign, node, last)
-        if is_removal or is_left_out or (sign.node, sign.shows) == (node, Shows.REMOVED):
-            last = None
-        elif sign.node == node and sign.shows in (Shows.VOTERS, Shows.LEADS, Shows.ELECTION):
-            last = sign
-        elif sign.node == node and sign.shows is Shows.BLANK and last:
-            return Loss("started_blank", sign, last)
+        is_about_it = (sign.peer or sign.node) == node
+        is_removal = is_about_it and sign.shows in (Shows.REMOVES, Shows.REMOVED)
+        if is_removal or (sign.node != node and sign.voters and _lacks(sign, node, member)):
+            member = caught_up = None
+        elif not is_about_it:
+            continue
+        elif sign.shows in (Shows.VOTERS, Shows.ELECTION):
+            member = sign
+        elif sign.shows in (Shows.CAUGHT_UP, Shows.LEADS):
+            member, caught_up = member or sign, sign
+        elif sign.shows is Shows.BLANK and member:
+            return Loss("started_blank", sign, member)
+        elif _shows_empty_log(sign) and caught_up:
+            return Loss("log_emptied", sign, caught_up)
     return None
 
 

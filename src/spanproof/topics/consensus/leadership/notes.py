@@ -27,7 +27,7 @@ from spanproof.topics.consensus.leadership.causes import (
     to_sentence,
 )
 from spanproof.topics.consensus.leadership.lagging import find_lagging
-from spanproof.topics.consensus.leadership.quorum import find_last_leader, find_led_nodes
+from spanproof.topics.consensus.leadership.quorum import find_led_nodes, may_others_have_leader
 from spanproof.topics.consensus.leadership.timeline import (
     AT_ONCE_NS,
     SECOND_NS,
@@ -376,7 +376,7 @@ def _to_finding(
 
 def _advise_on_reach(timeline: Timeline, case: _Case, cause: Cause, led: list[str]) -> str:
     """A recovery splits a cluster whose other nodes still have a leader."""
-    may_have_leader = find_last_leader(timeline, case.node) is not None
+    may_have_leader = may_others_have_leader(timeline, case.node, case.signs[0])
     is_lasting = case.evidence.get("ends_leaderless", False)
     if led and (may_have_leader or not is_lasting):
         return _CUT_OFF

@@ -16,6 +16,7 @@ from typing import Final
 from spanproof.journal.signs import Shows, Sign
 from spanproof.topics.consensus.leadership.timeline import (
     AT_ONCE_NS,
+    AT_WORK,
     SECOND_NS,
     TIMEOUT_NS,
     Reign,
@@ -74,6 +75,15 @@ def find_last_leader(timeline: Timeline, node: str) -> Reign | None:
         if not (has_stepped_down or _is_down(timeline, reign)):
             return reign
     return None
+
+
+def may_others_have_leader(timeline: Timeline, node: str, since: Sign) -> bool:
+    """Whether another log ends with a leader, or goes on after this sign and misses none."""
+    if find_last_leader(timeline, node):
+        return True
+    leaderless = {gap.node for gap in timeline.gaps if gap.is_open} | {node, ""}
+    others = (sign for sign in timeline.signs if sign.node not in leaderless)
+    return any(sign.shows in AT_WORK and is_after(since, sign, _WAKING_NS) for sign in others)
 
 
 def _is_down(timeline: Timeline, reign: Reign) -> bool:

@@ -1,24 +1,24 @@
-"""A timeline → the nodes that left their cluster by force, and whether the rest went on.
-
-Raft changes its voters through the log, so that old and new majorities overlap (Ongaro 2014,
-chapter 4). `--force-new-cluster`, `peers.json` and `RecoverCluster` bypass the log. That is safe
-only if the other nodes stay down:
+"""After a node has left its cluster by force, did the rest go on? That is safe only if not.
 
     a  ── follows b ──┤ ├── voters: a ── leads term 3 ──────
     b  ── leads term 2 ─────────────────── cannot reach a ──    both take writes
 
 The terms differ, so no property of Raft shows it. The evidence is a line of the other side, well
-after the forced node's election, at which that side has a leader. O(signs) for each such node.
+after the forced node's election, at which that side has a leader. O(signs log signs).
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass, field
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Collection, Iterator
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from spanproof.journal.signs import Shows, Sign
+from spanproof.topics.consensus.leadership.secessions import Secession
 from spanproof.topics.consensus.leadership.timeline import (
+    AT_WORK,
     SECOND_NS,
     TIMEOUT_NS,
     Reign,
@@ -29,24 +29,6 @@ from spanproof.topics.consensus.leadership.timeline import (
 _BLUR_NS: Final = SECOND_NS  # some lines have whole seconds
 _LEAVING_NS: Final = 2 * SECOND_NS  # for nodes that learn of their removal to exit
 _ELECTED: Final = (Shows.LEADS, Shows.NEW_LEADER)
-# Lines of a node that takes part in its cluster. Others may be of its start or its end.
-_AT_WORK: Final = (
-    Shows.UNREACHABLE, Shows.REACHED, Shows.CAUGHT_UP, Shows.HAS_LEADER, Shows.LATE_HEARTBEAT,
-    Shows.SLOW_DISK,
-)  # fmt: skip
-
-
-class Secession(NamedTuple):
-    """A node that won an election among voters that no majority of its cluster chose.
-
-    `start` and `won` index the timeline's signs. `before`: its voters until then, if known.
-    """
-
-    node: str
-    start: int
-    won: int
-    voters: frozenset[str]
-    before: frozenset[str]
 
 
 class Rival(NamedTuple):
@@ -57,89 +39,81 @@ class Rival(NamedTuple):
     sign: Sign
 
 
-@dataclass
-class _Node:
-    """What its log has shown so far."""
+def find_rival(timeline: Timeline, secession: Secession, forced: Collection[int]) -> Rival | None:
+    """Return the first evidence that the nodes left behind have a leader while this one leads.
 
-    voters: frozenset[str] = frozenset()
-    before: frozenset[str] = frozenset()  # at the end of its last life, or the most that it replays
-    start: int | None = None  # until its first election after that start
-    forced: int | None = None
-    replayed: list[frozenset[str]] = field(default_factory=list)
-
-
-def find_secessions(timeline: Timeline) -> list[Secession]:
-    """Return the first of each node."""
-    nodes: dict[str, _Node] = {}
-    found: dict[str, Secession] = {}
-    for at, sign in enumerate(timeline.signs):
-        known = nodes.setdefault(sign.node, _Node())
-        if sign.shows is Shows.FORCED:
-            known.forced, known.voters = at, frozenset()
-        elif sign.shows is Shows.START:
-            known.start, known.before = at, known.before or known.voters
-            known.replayed = []
-        elif sign.shows is Shows.VOTERS:
-            known.voters = sign.voters
-            known.replayed.append(sign.voters)
-        elif sign.shows is Shows.LEADS and sign.node:
-            if secession := _judge_win(timeline, at, known):
-                found.setdefault(sign.node, secession)
-            nodes[sign.node] = _Node(known.voters)
-        elif sign.shows is Shows.NEW_LEADER:  # it has joined another node's cluster
-            nodes[sign.node] = _Node(known.voters)
-    return list(found.values())
-
-
-def _judge_win(timeline: Timeline, at: int, known: _Node) -> Secession | None:
-    """Of a node's first election after a start."""
-    won = timeline.signs[at]
-    same_line = (s for s in timeline.signs[at : at + 3] if (s.node, s.line) == (won.node, won.line))
-    voters = next((sign.voters for sign in same_line if sign.voters), known.voters)
-    before = known.before or max(known.replayed, key=len, default=frozenset())
-    if known.forced is not None:
-        return Secession(won.node, known.forced, at, voters or frozenset({won.node}), before)
-    # A follower may miss a change of the voters, but those that it drops are then too few to lead.
-    has_lost_majority = bool(voters) and 2 * len(before - voters) > len(before)
-    is_same_node = len(voters) == 1 or not voters.isdisjoint(before)  # else addresses changed
-    if known.start is not None and has_lost_majority and is_same_node:
-        return Secession(won.node, known.start, at, voters, before)
+    `forced`: the victories of all secessions. Two of those need no order, since both go on.
+    """
+    outsiders = _list_outsiders(timeline, secession)
+    reigns: defaultdict[str, list[Reign]] = defaultdict(list)
+    for reign in timeline.reigns:
+        if reign.leader in outsiders and reign.node in outsiders:
+            reigns[reign.node].append(reign)
+    leads_ns = {node: _measure_lead(timeline, node, secession.node) for node in reigns}
+    won, alone_until = timeline.signs[secession.won], _find_growth(timeline, secession)
+    for at in range(secession.won, _find_end(timeline, secession)):
+        sign = timeline.signs[at]
+        # A line that names no node and misses the forced one can be a new member's too.
+        is_of_other_side = at < alone_until and timeline.is_missed(at, secession.node)
+        for reign in _list_witnessed(timeline, reigns, at, is_of_other_side=is_of_other_side):
+            is_outside = at < min(outsiders[reign.leader], outsiders[reign.node])
+            is_later = at in forced or is_after(won, sign, _BLUR_NS + leads_ns[reign.node])
+            if is_outside and is_later:
+                is_over = _was_rolled_back(timeline, secession, reign)
+                return None if is_over else Rival(reign.leader, reign.term, sign)
     return None
 
 
-def is_forced(timeline: Timeline, secession: Secession) -> bool:
-    """Whether a line says so. Otherwise its voters may have shrunk while it was a follower."""
-    return timeline.signs[secession.start].shows is Shows.FORCED
+def list_unaccounted(timeline: Timeline, secession: Secession) -> list[str]:
+    """Return the nodes left behind that may still have a leader, if there can be one.
+
+    Those are the nodes that are at work after the forced start and miss no leader, and a majority
+    without logs. None matter once the forced node has been shut down.
+    """
+    signs = timeline.signs
+    if _find_end(timeline, secession) < len(signs):
+        return []
+    left = {n for n, until in _list_outsiders(timeline, secession).items() if until == len(signs)}
+    unseen = sorted(left - timeline.last_signs.keys())
+    leaderless = {gap.node for gap in timeline.gaps if gap.is_open}
+    leads_ns = {node: _measure_lead(timeline, node, secession.node) for node in left}
+    start, running = signs[secession.start], dict[str, bool]()
+    for sign in (sign for sign in signs if sign.node in left):
+        if sign.shows in (Shows.STOPS, Shows.REMOVED):
+            running[sign.node] = False
+        elif sign.shows is Shows.START:
+            running.pop(sign.node, None)
+        elif sign.shows in (*AT_WORK, *_ELECTED) and _may_follow(start, sign, leads_ns[sign.node]):
+            running.setdefault(sign.node, True)
+    led = [node for node, runs in running.items() if runs and node not in leaderless]
+    has_quorum = 2 * len(unseen) > len(secession.before)
+    return [*led, *unseen] if led or has_quorum else []
 
 
-def list_outsiders(timeline: Timeline, secession: Secession) -> dict[str, int]:
+def _may_follow(first: Sign, last: Sign, lead_ns: int) -> bool:
+    return not (first.time_ns and last.time_ns) or is_after(first, last, lead_ns)
+
+
+def _list_outsiders(timeline: Timeline, secession: Secession) -> dict[str, int]:
     """Return the nodes that it left behind, each with the sign from which it is one no longer."""
     signs, own = timeline.signs, {*secession.voters, secession.node}
     earlier = {sign.node for sign in signs[: secession.won]} - {""}
     if len(secession.voters) > 1:  # a node without a known address may be one of them
         earlier &= secession.before
     until = dict.fromkeys(sorted((earlier | secession.before) - own), len(signs))
-    for at, sign in enumerate(signs[secession.won :], secession.won):
-        rejoined = sign.voters if sign.node == secession.node and at > secession.won + 2 else ()
-        for node in (*rejoined, *([sign.node] if sign.shows is Shows.BLANK else [])):
-            if node in until:
-                until[node] = min(until[node], at)
+    for at, sign in enumerate(signs[secession.start :], secession.start):
+        is_own_list = sign.node == secession.node and at > secession.won  # before, it replays
+        rejoined = sign.voters if is_own_list else frozenset()
+        for node in until.keys() & ({sign.node} if sign.shows is Shows.BLANK else rejoined):
+            until[node] = min(until[node], at)
     return until
 
 
-def find_rival(timeline: Timeline, secession: Secession) -> Rival | None:
-    """Return the first evidence that the nodes left behind have a leader while this one leads."""
-    outsiders = list_outsiders(timeline, secession)
-    reigns = [reign for reign in timeline.reigns if reign.leader in outsiders]
-    leads_ns = {node: _measure_lead(timeline, node, secession.node) for node in outsiders}
-    won = timeline.signs[secession.won]
-    for at in range(secession.won, _find_end(timeline, secession)):
-        sign = timeline.signs[at]
-        for reign in _list_witnessed(timeline, reigns, at, secession.node):
-            is_outside = at < min(outsiders[reign.leader], outsiders.get(reign.node, 0))
-            if is_outside and is_after(won, sign, _BLUR_NS + leads_ns[reign.node]):
-                return Rival(reign.leader, reign.term, sign)
-    return None
+def _find_growth(timeline: Timeline, secession: Secession) -> int:
+    """Return where its cluster first has a second member."""
+    later = enumerate(timeline.signs[secession.won :], secession.won)
+    grown = (at for at, sign in later if sign.node == secession.node and len(sign.voters) > 1)
+    return next(grown, len(timeline.signs)) if len(secession.voters) == 1 else secession.won
 
 
 def _find_end(timeline: Timeline, secession: Secession) -> int:
@@ -153,21 +127,34 @@ def _find_end(timeline: Timeline, secession: Secession) -> int:
     return end
 
 
+def _was_rolled_back(timeline: Timeline, secession: Secession, reign: Reign) -> bool:
+    """Whether the other side was started again only after the forced node had been killed.
+
+    Its host then refuses connections. So does a firewall, but that starts no nodes.
+    """
+    signs, node = timeline.signs, secession.node
+    later = range(secession.won, reign.begin)
+    start = next(
+        (at for at in later if (signs[at].shows, signs[at].node) == (Shows.START, reign.node)), None
+    )
+    if start is None or is_after(signs[reign.begin], timeline.last_signs[node], 0):
+        return False
+    errors = (s.detail for s in signs[start:] if (s.shows, s.peer) == (Shows.UNREACHABLE, node))
+    return "refused" in next(filter(None, errors), "")
+
+
 def _list_witnessed(
-    timeline: Timeline, reigns: list[Reign], at: int, forced: str
+    timeline: Timeline, reigns: dict[str, list[Reign]], at: int, *, is_of_other_side: bool
 ) -> Iterator[Reign]:
-    """Yield the reigns that this sign shows to be in force."""
+    """Yield the reigns that this sign shows to be in force. `reigns` are by node."""
     sign = timeline.signs[at]
-    if sign.shows in _ELECTED:  # which takes a quorum
-        yield from (reign for reign in reigns if reign.begin == at)
-        return
-    if sign.shows not in _AT_WORK:
-        return
-    is_of_other_side = timeline.is_missed(at, forced)
-    for reign in reigns:
-        is_witness = reign.node == sign.node or (is_of_other_side and reign.node == reign.leader)
-        if is_witness and reign.begin <= at and _lasts(timeline, reign, sign):
-            yield reign
+    for node in reigns if is_of_other_side else reigns.keys() & {sign.node}:
+        n_begun = bisect_right(reigns[node], at, key=attrgetter("begin"))
+        for reign in reigns[node][max(n_begun - 1, 0) : n_begun]:
+            is_elected = sign.shows in _ELECTED and reign.begin == at  # which takes a quorum
+            is_witness = sign.shows in AT_WORK and node in (sign.node, reign.leader)
+            if is_elected or (is_witness and _lasts(timeline, reign, sign)):
+                yield reign
 
 
 def _lasts(timeline: Timeline, reign: Reign, sign: Sign) -> bool:
@@ -187,22 +174,3 @@ def _measure_lead(timeline: Timeline, node: str, other: str) -> int:
             times[reign.node].setdefault(reign.term, timeline.signs[reign.begin].time_ns)
     common = times[node].keys() & times[other].keys()
     return max(min((times[node][term] - times[other][term] for term in common), default=0), 0)
-
-
-def list_unaccounted(timeline: Timeline, secession: Secession) -> list[str]:
-    """Return the nodes left behind that may still run, if they are enough for a quorum.
-
-    Those are the nodes without a log, and those that still have a leader after the forced start.
-    """
-    start = timeline.signs[secession.start]
-    outsiders = list_outsiders(timeline, secession)
-    left = [node for node, until in outsiders.items() if until == len(timeline.signs)]
-    unseen = [node for node in left if node not in timeline.last_signs]
-    led = [
-        reign.node
-        for reign in timeline.reigns
-        if reign.end is None and reign.node in left and reign.leader in left
-        if not start.time_ns or is_after(start, timeline.last_signs[reign.node], 0)
-    ]
-    has_quorum = 2 * len(unseen) > len(secession.before)
-    return [*led, *unseen] if led or has_quorum else []

@@ -21,7 +21,7 @@ from spanproof.topics.consensus.leadership.hazards import describe_secession
 from spanproof.topics.consensus.leadership.lagging import ERROR_MAX
 from spanproof.topics.consensus.leadership.losses import list_losses
 from spanproof.topics.consensus.leadership.quorum import find_last_leader, find_led_nodes
-from spanproof.topics.consensus.leadership.splits import find_secessions, is_forced
+from spanproof.topics.consensus.leadership.secessions import find_secessions
 from spanproof.topics.consensus.leadership.timeline import AT_ONCE_NS, Gap, Reign, Timeline
 
 _LEADERS_MAX: Final = 100
@@ -37,7 +37,7 @@ def summarise(timeline: Timeline, *, has_notes: bool) -> dict[str, Any]:
     timed = {sign.node for sign in timeline.signs if sign.time_ns}
     nodes = {node: _count(own, is_timed=node in timed) for node, own in gaps.items()}
     cut_off = {node: cause for node, own in gaps.items() if (cause := _find_cut(timeline, own))}
-    forced = [one for one in find_secessions(timeline) if is_forced(timeline, one)]
+    forced = [one for one in find_secessions(timeline) if one.is_forced]
     parts = [_describe_terms(terms), _describe_leaders(leaders), *_describe_gaps(timeline, nodes)]
     parts += (
         f"node {n} was cut off from the others ({locate(c.signs)})" for n, c in cut_off.items()

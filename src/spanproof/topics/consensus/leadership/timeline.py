@@ -27,6 +27,12 @@ TIMEOUT_NS: Final = 15 * SECOND_NS  # longer than the default election timeouts
 AT_ONCE_NS: Final = SECOND_NS // 2
 _LINES_BEFORE: Final = 20  # without times, the signs before a gap that may show its cause
 CAMPAIGNS: Final = (Shows.TIMEOUT, Shows.PRE_VOTE, Shows.ELECTION, Shows.ASKED)
+AT_WORK: Final = (
+    Shows.UNREACHABLE, Shows.REACHED, Shows.CAUGHT_UP, Shows.HAS_LEADER, Shows.LATE_HEARTBEAT,
+    Shows.SLOW_DISK,
+)  # fmt: skip
+"""The lines of a node that takes part in its cluster. Others may be of its start or its end."""
+_STARTING_NS: Final = 5 * SECOND_NS  # a server asks for its peers before and after Raft starts
 _LEADERLESS: Final = (Shows.LOST_LEADER, Shows.QUORUM_LOST, Shows.NO_PEERS, Shows.NOT_VOTER)
 _OF_EVENTS: Final = {
     Kind.RESTARTED: Shows.START,
@@ -125,6 +131,8 @@ class Timeline:
         self._reign: dict[str, Reign] = {}
         self._last_reign: dict[str, Reign] = {}  # since the node's start
         self._started: set[str] = set()
+        self._has_state: set[str] = set()  # the nodes whose state some line has shown
+        self._starts = [at for at, sign in enumerate(self.signs) if sign.shows is Shows.START]
         self._transfer: Sign | None = None
         self._last_found = -1  # where any node last announced a leader
         self.last_signs: dict[str, Sign] = {}  # by node
@@ -132,6 +140,7 @@ class Timeline:
             if sign.node and self.shows_wins:
                 self._step(at, sign)
                 self.last_signs[sign.node] = sign
+                self._has_state |= {sign.node} if sign.shows <= Shows.NOT_VOTER else set()
         self.reigns.sort(key=lambda reign: reign.begin)
         self.ends = _find_ends(self.signs)
         for gap in list(self._gap.values()):
@@ -150,11 +159,15 @@ class Timeline:
     def is_missed(self, at: int, node: str) -> bool:
         """Whether this line is of a node with a leader, although it does not name its node.
 
-        It is about `node`, and so another's; and no other node is without a leader then.
+        It is about `node`, and so another's; and no other node is starting or leaderless then.
         """
         sign = self.signs[at]
         if sign.node or (sign.shows, sign.peer) != (Shows.UNREACHABLE, node):
             return False
+        nth = bisect_left(self._starts, at)
+        for start in (self.signs[other] for other in self._starts[max(nth - 1, 0) : nth + 1]):
+            if start.node != node and abs(start.time_ns - sign.time_ns) <= _STARTING_NS:
+                return False
         gaps = (gap for gap in self.gaps if gap.node != node)
         return not any(gap.begin <= at and (at <= gap.end or gap.is_open) for gap in gaps)
 
@@ -165,6 +178,8 @@ class Timeline:
             self._learn(at, sign, reign)
         elif shows is Shows.START:
             self._restart(at, sign, gap)
+        elif shows is Shows.REPLICATES and node not in self._has_state:  # as in an excerpt
+            self._learn(at, sign._replace(shows=Shows.HAS_LEADER, peer=node), None)
         elif shows is Shows.TRANSFER:
             self._transfer = sign
         elif shows is Shows.REMOVED and reign:  # etcd exits without stepping down
