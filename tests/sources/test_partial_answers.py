@@ -212,6 +212,23 @@ def test_jaeger_is_searched_by_service_in_all_spellings_and_without_its_own_trac
     assert "note: Jaeger's traces of itself were skipped" in report.text()
 
 
+@pytest.mark.parametrize("service", [None, "jaeger"])
+def test_a_new_jaeger_that_does_not_list_itself_yet_is_fetched_only_by_name(service):
+    own = [make_span(n, 1, "jaeger", "/api/v3/traces", n, 1000) for n in (BEGIN + 1, END + 1)]
+    jaeger = stand_ins.Jaeger([*TRAFFIC[:3], *own])
+
+    def answer(asked):
+        return {"services": ["web"]} if asked.path.endswith("/services") else jaeger(asked)
+
+    with serving(answer) as site:
+        where = Filter(service=service or (), since=BEGIN, until=END)
+        found = list_spans(spanproof.read(f"jaeger={site.url}", where=where))
+        text = spanproof.check(f"jaeger={site.url}", where=where).text()
+    assert found == select_plainly(own[:1] if service else TRAFFIC[:3])
+    assert ("traces of itself were skipped" in text) == (not service)
+    assert service or "window" not in text
+
+
 def test_traceql_is_sent_unchanged_and_only_to_tempo():
     query = '{ name = "post /order" }'
     where = Filter(query=query, service="cart", since=BEGIN, until=END)

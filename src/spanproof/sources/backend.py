@@ -70,6 +70,10 @@ Search = Callable[[Window, int], Page]
 """Returns at most so many of the traces that have a matching span in the window."""
 
 
+class OutdatedSearchError(Exception):
+    """An answer has shown that other searches are needed. `list_searches` now gives those."""
+
+
 class Backend(ABC):
     """One server, asked for the traces that meet one condition. Its methods raise TraceError."""
 

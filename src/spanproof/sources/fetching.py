@@ -15,7 +15,7 @@ from spanproof.formats.moments import DAY_NS
 from spanproof.formats.reading import Reading, Unsettled
 from spanproof.guards.http import Client
 from spanproof.guards.urls import Remote
-from spanproof.sources.backend import Backend, Search, Window
+from spanproof.sources.backend import Backend, OutdatedSearchError, Search, Window
 from spanproof.sources.haul import Haul
 from spanproof.sources.paging import GaveUpError, Pager
 from spanproof.sources.selecting import Survey, advise, describe_doubt
@@ -55,7 +55,11 @@ def fetch_traces(remote: Remote, condition: Condition, max_bytes: int, now_ns: i
             if len(trace) in (16, 32) and condition.since_ns is None:
                 hint = "it may have expired; for only the first digits of an id, add --since"
                 raise UsageError(f"{remote}: there is no trace {trace}", hint)
-        return haul.to_reading(_RangeSearch(backend, haul, now_ns).run(), now_ns)
+        try:
+            edges = _RangeSearch(backend, haul, now_ns).run()
+        except OutdatedSearchError:  # the haul keeps what has come, and takes nothing twice
+            edges = _RangeSearch(backend, haul, now_ns).run()
+        return haul.to_reading(edges, now_ns)
 
 
 class _RangeSearch:

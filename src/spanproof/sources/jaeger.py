@@ -23,10 +23,19 @@ import msgspec
 from spanproof.findings.durations import moment
 from spanproof.formats.reading import Reading
 from spanproof.guards.http import Answer
-from spanproof.sources.backend import Backend, Page, Search, Window, fetch_each, is_missing
+from spanproof.sources.backend import (
+    Backend,
+    OutdatedSearchError,
+    Page,
+    Search,
+    Window,
+    fetch_each,
+    is_missing,
+)
 from spanproof.sources.limits import Limits
 from spanproof.table import Table
 from spanproof.table.schema import snake_case
+from spanproof.vocabulary.attributes import SERVICE_NAME
 
 RAW: Final = {"raw": "true", "rawTraces": "true", "raw_traces": "true"}
 _OWN_SERVICES: Final = ("jaeger", "jaeger-all-in-one", "jaeger-query")  # it traces our requests
@@ -124,7 +133,18 @@ class Jaeger(Backend):
             return Page({}, lacking=self.client.describe(answer))
         if is_missing(answer) and b"httpCode" not in answer.body:  # not Jaeger's "no traces"
             raise self.refuse_stranger(self.client.describe(answer))
-        return Page.of(self.read(_with_spans([_keep_found(answer)])))
+        found = self.read(_with_spans([_keep_found(answer)]))
+        if found and not service:
+            self._notice_own_services(found.table)
+        return Page.of(found)
+
+    def _notice_own_services(self, table: Table) -> None:
+        """A new Jaeger lists itself only once it has stored the trace of a query, such as ours."""
+        names = table.attribute("resources", SERVICE_NAME)
+        if own := [name for name in _OWN_SERVICES if name in names]:
+            path, known = self._api
+            self._api = path, sorted({*known, *own})
+            raise OutdatedSearchError
 
     def _search_older(self, service: str, operation: str, window: Window, limit: int) -> Page:
         def ask(window: Window, limit: int) -> Answer:
