@@ -8,11 +8,15 @@ import subprocess
 import sys
 from base64 import b64encode
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from tests.support.server import PATIENCE_S, SERVE, clean_environment, running_server
 
 from spanproof import cli
+from spanproof.cli.serve import _describe_start
+from spanproof.formats.store.retention import Retention
+from spanproof.serve.access import Access, parse_address
 from spanproof.serve.command import exempt_from_proxy, is_insistent, point_exporters, run_command
 
 RECORDED = Path(__file__).parents[2] / "examples/shop/recorded"
@@ -257,3 +261,27 @@ def test_a_signal_while_the_command_starts_reaches_it(number, monkeypatch):
 )
 def test_reloads_by_ctrl_c_do_not_add_up_to_a_kill(presses, kills):
     assert is_insistent(presses, 1.5) == kills
+
+
+@pytest.mark.parametrize(
+    ("host", "local", "shown"),
+    [
+        ("0.0.0.0", "127.0.0.1", "THIS_HOST"),
+        ("[::]", "[::1]", "THIS_HOST"),
+        ("192.0.2.1", "192.0.2.1", "192.0.2.1"),
+        ("127.0.0.1", "127.0.0.1", "127.0.0.1"),
+    ],
+)
+def test_senders_are_not_sent_to_loopback_if_the_server_listens_everywhere(host, local, shown):
+    doors = {"http": parse_address(f"{host}:0"), "grpc": parse_address("127.0.0.1:0")}
+    more = {
+        "access": Access(),
+        "directory": "data",
+        "retention": Retention(10**9, 3600),
+        "judging": None,
+    }
+    urls = {"http_url": f"http://{local}:4318", "grpc_url": "http://127.0.0.1:4317"}
+    text = _describe_start(SimpleNamespace(options=SimpleNamespace(**doors, **more), **urls))
+    assert f"http://{shown}:4318" in text.splitlines()[2]
+    assert f"gRPC:  http://127.0.0.1:4317\npage:  http://{local}:4318/" in text
+    assert ("Replace THIS_HOST" in text) == (shown == "THIS_HOST")

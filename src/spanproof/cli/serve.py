@@ -24,6 +24,7 @@ from spanproof.cli.command_runs import (
 
 if TYPE_CHECKING:
     from spanproof.formats.store.retention import Retention
+    from spanproof.serve.access import Address
     from spanproof.serve.faults.findings import StoredFinding
     from spanproof.serve.printing import Printer
     from spanproof.serve.server import Server
@@ -34,6 +35,7 @@ _ONLY_WITH_COMMAND: Final = (
     "output", "format", "all", "fail_on", "write_baseline", "engine", "memory", "parts", "master",
     "spill", "also", "source_root",
 )  # fmt: skip
+_HOST: Final = "THIS_HOST"
 
 _EPILOG: Final = """\
 Every command that reads files also reads the directory, even while the server runs:
@@ -161,7 +163,7 @@ def _describe_start(server: Server) -> str:
     from spanproof.findings.shells import format_assignment, guess_shell
 
     chosen = server.options
-    http, grpc = server.http_url, server.grpc_url
+    http, grpc = _name_door(server.http_url, chosen.http), _name_door(server.grpc_url, chosen.grpc)
     variables = {"ENDPOINT": http, "PROTOCOL": "http/protobuf"}
     if chosen.access.token:
         variables["HEADERS"] = "authorization=Bearer%20YOUR_TOKEN"
@@ -174,7 +176,7 @@ def _describe_start(server: Server) -> str:
         ),
         "",
         f"gRPC:  {grpc}",
-        f"page:  {http}/",
+        f"page:  {server.http_url}/",
         f"store: {shell_line(str(chosen.directory))} ({_describe_retention(chosen.retention)})",
     ]
     if chosen.http.is_loopback and chosen.grpc.is_loopback:
@@ -182,8 +184,17 @@ def _describe_start(server: Server) -> str:
             "Only this machine can connect. For containers: --http 0.0.0.0:4318 "
             "--grpc 0.0.0.0:4317 --token-file FILE"
         )
+    if chosen.http.is_everywhere or chosen.grpc.is_everywhere:
+        lines.append(f"Replace {_HOST} with the address at which a sender reaches this machine.")
     appearing = "New findings appear below. " if chosen.judging else ""
     return "\n".join([*lines, f"{appearing}Ctrl-C stops the server.", "", ""])
+
+
+def _name_door(local_url: str, address: Address) -> str:
+    """Return its URL for senders. Behind a port mapping or a NAT, only the user knows the host."""
+    if not address.is_everywhere:
+        return local_url
+    return f"{local_url.partition(':')[0]}://{_HOST}:{local_url.rpartition(':')[2]}"
 
 
 def _describe_retention(retention: Retention) -> str:

@@ -37,6 +37,11 @@ class Address:
     def is_loopback(self) -> bool:
         return all(ip_address(host).is_loopback for host in self.hosts)
 
+    @property
+    def is_everywhere(self) -> bool:
+        """Whether it stands for all addresses of the machine, as 0.0.0.0 does."""
+        return any(ip_address(host).is_unspecified for host in self.hosts)
+
     def __str__(self) -> str:
         return join_host_port(self.hosts[0], self.port)
 

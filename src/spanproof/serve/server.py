@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, replace
-from ipaddress import ip_address
 from typing import Self
 
 from spanproof.errors import UsageError
@@ -108,7 +107,7 @@ class Server:
     def _locate(self, address: Address, port: int) -> str:
         """The URL by which a client on this machine reaches a door."""
         host = address.hosts[0]
-        if ip_address(host).is_unspecified:
+        if address.is_everywhere:
             host = "::1" if ":" in host else "127.0.0.1"
         return f"{'https' if self.options.access.tls else 'http'}://{join_host_port(host, port)}"
 
