@@ -22,7 +22,7 @@ from spanproof.table.identity import Identity
 from spanproof.table.resources import same_resource
 from spanproof.table.schema import TIME_MAX
 from spanproof.vocabulary.attributes import PROC, SEQ, THREAD_ID
-from spanproof.vocabulary.otlp import SpanKind, StatusCode
+from spanproof.vocabulary.otlp import SpanKind
 
 Builder = Callable[[Identity, Points], Edges]
 
@@ -49,8 +49,7 @@ def sync_end(identity: Identity, points: Points) -> Edges:
     None from a span that has not ended to one that has.
     """
     kind = identity.table.numbers("spans", "kind")
-    status = identity.table.numbers("spans", "status_code")
-    answers = (kind == SpanKind.CLIENT) & (status != StatusCode.ERROR)
+    answers = recorded.find_waiting_clients(identity.table)
     return _ends(identity, points, Relation.SYNC_END, answers, kind == SpanKind.SERVER)
 
 

@@ -11,6 +11,7 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.table import Table, views
 from spanproof.vocabulary.attributes import FOLLOWS_FROM, REF_TYPE, VECTOR_CLOCK
+from spanproof.vocabulary.otlp import SpanKind, StatusCode
 
 _DIGITS = 18  # of a text that is read as a number: always an int64
 
@@ -79,6 +80,25 @@ def followers(table: Table) -> Mask:
     if FOLLOWS_FROM not in said:
         return np.zeros(len(table), np.bool_)
     return np.asarray(codes == said.index(FOLLOWS_FROM))
+
+
+def find_doubtful_exceptions(table: Table) -> Mask:
+    """By event: the exceptions of CLIENT spans without a status, which may have ended the call."""
+    codes, names = table.codes("events", "name")
+    if (code := views.code_of(names, "exception")) < 0:
+        return np.zeros(codes.size, np.bool_)
+    owner = table.numbers("events", "parent_id")
+    is_client = table.numbers("spans", "kind")[owner] == SpanKind.CLIENT
+    is_unset = table.numbers("spans", "status_code")[owner] == StatusCode.UNSET
+    return np.asarray((codes == code) & is_client & is_unset)
+
+
+def find_waiting_clients(table: Table) -> Mask:
+    """bool[n]: CLIENT spans that report no error, and so have waited for their answer."""
+    found: Mask = table.numbers("spans", "kind") == SpanKind.CLIENT
+    found &= table.numbers("spans", "status_code") != StatusCode.ERROR
+    found[table.numbers("events", "parent_id")[find_doubtful_exceptions(table)]] = False
+    return found
 
 
 def has_clocks(table: Table) -> bool:

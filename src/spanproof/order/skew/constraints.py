@@ -18,7 +18,7 @@ import numpy.typing as npt
 
 from spanproof.arrays import Bytes, Int32, Int64, Integers, Mask, Nanoseconds
 from spanproof.order.edges import dated_back, link_edges, linked_early
-from spanproof.order.recorded import followers
+from spanproof.order.recorded import find_waiting_clients, followers
 from spanproof.order.relations import DEFINITE, EDGE_KINDS, Relation
 from spanproof.table import Table
 from spanproof.table.facts import latest_ns, parent_cycles, started
@@ -28,7 +28,7 @@ from spanproof.table.schema import TIME_MAX
 from spanproof.table.table import offsets
 from spanproof.table.texts import Texts
 from spanproof.vocabulary.habits import SCHEDULES
-from spanproof.vocabulary.otlp import SpanKind, StatusCode
+from spanproof.vocabulary.otlp import SpanKind
 
 if TYPE_CHECKING:
     from spanproof.order.skew.summary import Summary
@@ -273,8 +273,7 @@ def _of_kind(
 def _synchronous(table: Table, above: Int32, child: Int32) -> Mask:
     """bool: pairs of a CLIENT that reports no error and the SERVER that it waited for."""
     kind = table.numbers("spans", "kind")
-    failed = table.numbers("spans", "status_code") == StatusCode.ERROR
-    client = (kind == SpanKind.CLIENT) & ~failed
+    client = find_waiting_clients(table)
     called = take(client, above) & take((kind == SpanKind.SERVER) & ~followers(table), child)
     called[called] = ~Texts(*table.codes("spans", "name")).take(above[called]).matches(
         SCHEDULES.match

@@ -8,6 +8,7 @@ import numpy as np
 
 from spanproof.arrays import Mask
 from spanproof.execution.attributes import which
+from spanproof.order.recorded import find_doubtful_exceptions
 from spanproof.recording import Recording
 from spanproof.table import Table
 from spanproof.vocabulary import attributes, concurrency
@@ -37,7 +38,8 @@ def narrow_spans(part: Recording) -> Table:
     whole[owner[_has_key(table, "span_attributes", attributes.SEQ)]] = True
     whole[above[table.numbers("event_attributes", "parent_id")[numbered]]] = True
     read = whole[owner] | _has_key(table, "span_attributes", *SPAN_KEYS)
-    masks = {"spans": np.ones_like(whole), "span_attributes": read, "events": whole[above]}
+    events = whole[above] | find_doubtful_exceptions(table)
+    masks = {"spans": np.ones_like(whole), "span_attributes": read, "events": events}
     return table.keep_rows(masks)
 
 
