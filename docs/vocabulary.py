@@ -12,7 +12,7 @@ def attributes() -> str:
 
     read: list[str] = []
     no_names = {"DATABASES", "GRPC_CODES", "OTHER_SYSTEMS", "OWN_SPANS", "SCOPE_KEYS"}
-    no_names |= {"CACHES", "MYSQL", "MAIN_THREADS", "PROBE_SCOPE"}
+    no_names |= {"CACHES", "MYSQL", "PLANNERS", "MAIN_THREADS", "PROBE_SCOPE", "EXTENSION_SCOPE"}
     for name, value in vars(names).items():
         if name.isupper() and name not in {"LOGFIRE_PENDING", "FOLLOWS_FROM"}:
             read += [value] if isinstance(value, str) else value

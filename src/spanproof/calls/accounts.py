@@ -15,6 +15,7 @@ from statistics import median_high
 from typing import Any, Final, NamedTuple
 
 from spanproof.calls.failing import KEEPS_UP, OUTLASTS, PAUSE_MIN_NS, SAMPLE_MAX, FailingCall
+from spanproof.calls.query_attributes import lacks_plans
 from spanproof.findings.durations import roughly
 
 ON_EXPIRED: Final = "stop retrying once the deadline has passed, or give each attempt its own"
@@ -235,6 +236,11 @@ class Account(NamedTuple):
                 return "the pool is exhausted: look for connections that are held long or leaked"
             if _CONNECTING.search(message):
                 return _REACH
+            if lacks_plans(call.database):
+                return (
+                    f"find out why {call.database} does not answer within {limit}: check its "
+                    "health and its load, and the network on the way"
+                )
             if call.database:
                 return (
                     f"find out why the query needs over {limit}: read its plan, and look for locks"

@@ -157,3 +157,8 @@ class QueryAttributes(AttributeColumns):
     def checkouts(self) -> Texts:
         """The JSON of `checkouts.py`, on the span of a request."""
         return self.texts(names.CHECKOUTS)
+
+
+def lacks_plans(system: str) -> bool:
+    """Whether this database system is named, and is not known to show the plan of a query."""
+    return bool(system) and system.lower() not in names.PLANNERS

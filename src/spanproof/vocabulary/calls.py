@@ -197,6 +197,15 @@ EXTENSION_SCOPE: Final = "spanproof.java"
 # Values of DB_SYSTEM.
 CACHES: Final = ("redis", "valkey", "memcached")
 MYSQL: Final = ("mysql", "mariadb")
+# Those that can show the plan of a query. Stores of keys, such as etcd and Redis, have none.
+PLANNERS: Final = (
+    *MYSQL, "postgresql", "sqlite", "microsoft.sql_server", "mssql", "oracle.db", "oracle",
+    "other_sql", "actian.ingres", "ingres", "aws.redshift", "redshift", "clickhouse", "cockroachdb",
+    "couchbase", "derby", "duckdb", "edb", "firebirdsql", "firebird", "gcp.spanner", "spanner",
+    "h2database", "h2", "hive", "hsqldb", "ibm.db2", "db2", "ibm.informix", "informix",
+    "ibm.netezza", "netezza", "mongodb", "neo4j", "sap.hana", "hanadb", "snowflake", "sybase",
+    "teradata", "tidb", "trino", "vertica",
+)  # fmt: skip
 
 # Where a URL or a part of one may stand.
 ADDRESSES: Final = (

@@ -36,7 +36,9 @@ def test_a_query_is_slow_if_it_often_takes_long_and_much_of_its_request(lengths,
     assert run_slowly(*lengths, **options).is_found() == is_found
 
 
-@pytest.mark.parametrize(("system", "advice"), [("sqlite", "run it with EXPLAIN QUERY"), ("x", "")])
+@pytest.mark.parametrize(
+    ("system", "advice"), [("sqlite", "run it with EXPLAIN QUERY"), ("trino", "")]
+)
 def test_a_slow_query_is_told_how_its_database_shows_a_plan(system, advice):
     finding = run_slowly(600, 700, about={"db.system.name": system}).find()
     assert finding.advice.partition(" PLAN")[0] == advice

@@ -20,6 +20,7 @@ from spanproof.calls import statements
 from spanproof.calls.keys import Basis, Keys
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import find_calls
+from spanproof.calls.query_attributes import lacks_plans
 from spanproof.calls.requests import Requests
 from spanproof.findings import Finding
 from spanproof.findings.durations import roughly
@@ -83,6 +84,8 @@ def tally_slow(part: Recording) -> Tally:
             "request_ns": int(requests.duration[query.entry]),
             "library": query.find_library(_PLANS),
         }
+        if lacks_plans(system := requests.attributes.db_system.at(query.row)):
+            facts["store"] = system
         operations = frozenset(
             {query.in_route, query.in_service, query.in_request, name_result(query.in_route)}
         )
@@ -136,6 +139,8 @@ def _describe(limits: Thresholds, total: Total) -> Finding:
     )
     plan = _PLANS.get(facts["library"])
     advice = plan and f"run it with {plan}; if it is fast alone, it waits for a lock"
+    if not plan and "store" in facts:
+        advice = f"ask for less at once; if it is fast alone, check the load of {facts['store']}"
     return total.finding(
         CODES,
         "pattern.slow_query",
