@@ -40,7 +40,7 @@ def index() -> str:
         "\n## Known habits\n\nspanproof knows these spans by their names. A span that *schedules* "
         "awaits no answer, and a *backdated* one may\nstart before its parent. A *long poll* has "
         "no gap, and may be cancelled. The errors of a *probe* are minor, and a\nspan that "
-        "*connects* is no request.\n\n"
+        "*connects* is no request. One that *recurs* is not reported as leaked context.\n\n"
     )
     return text + table(
         ("habit", "spans", "source"), ((h.kind, h.meaning, h.source) for h in HABITS)

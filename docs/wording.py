@@ -94,6 +94,8 @@ COVERED: Final = {
     "one or two spans.",
     "unread_queries": "Queries that no rule could read, by the reason. The number is 0 if they "
     "were not recorded.",
+    "unseen_requests": "By service: calls that succeeded while its spans did not arrive. Absent "
+    "if there are none.",
     "request_spans": "SERVER and CONSUMER spans, and other roots that have a call below them.",
     "without_kind": "Spans without a kind, which count as INTERNAL.",
     "selected_traces": "1 if `--trace` restricted the check to one trace; otherwise absent.",

@@ -76,6 +76,22 @@ def leak() -> None:
         serve("web", "/", (start, start + 20), first)
 
 
+def silent() -> None:
+    """The exporter of stock loses its connection, while stock goes on answering."""
+    for start in range(0, 40_000, 1000):
+        request = serve("web", "/product", (start, start + 30))
+        call = get("web", "http://stock/level", (start + 2, start + 20), request)
+        if start < 20_000:
+            serve("stock", "/level", (start + 4, start + 18), call)
+
+
+def timer() -> None:
+    """A request starts a timer, which keeps that request's context for ever."""
+    request = serve("web", "/start", (0, 25))
+    for start in range(60_000, 3_660_000, 60_000):
+        span("web", "sweep sessions", SpanKind.INTERNAL, (start, start + 20), request)
+
+
 def loop() -> None:
     """The author and the cover of each book are loaded one by one."""
     request = serve("library", "/books", (0, 30))
@@ -329,6 +345,8 @@ EXAMPLES = (
         deadlock,
         rows,
         pool,
+        silent,
+        timer,
     ),
 )
 MISTAKES = {one.__name__: one for one in EXAMPLES}

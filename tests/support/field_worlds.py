@@ -61,6 +61,8 @@ class Span:
     exceptions: tuple = ()  # the attributes of each event
     library: str = ""
     moments: tuple = ()  # the name and the time of each other event
+    raised_after_ns: int = 0  # from its start to its exceptions
+    is_ok: bool = False
 
     def encoded(self):
         on = self.on
@@ -75,7 +77,8 @@ class Span:
         fields += [block(11, fixed64(1, at) + text(2, name)) for name, at in self.moments]
         for event in self.exceptions:
             described = b"".join(key_value(3, *pair) for pair in event.items())
-            fields.append(block(11, fixed64(1, start) + text(2, "exception") + described))
+            raised = fixed64(1, start + self.raised_after_ns)
+            fields.append(block(11, raised + text(2, "exception") + described))
         if self.parent:
             fields.append(block(4, self.parent.id))
             if on.flags:
@@ -84,6 +87,8 @@ class Span:
             fields.append(block(13, block(1, self.link.trace) + block(2, self.link.id)))
         if self.error is not None:
             fields.append(block(15, text(2, self.error) + number(3, 2)))
+        elif self.is_ok:
+            fields.append(block(15, number(3, 1)))
         resource = {"service.name": on.service, **on.attributes}
         described = b"".join(key_value(1, *pair) for pair in resource.items())
         scope = block(1, text(1, self.library)) if self.library else b""

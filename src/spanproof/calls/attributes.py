@@ -14,6 +14,7 @@ import numpy as np
 import numpy.typing as npt
 
 from spanproof.arrays import Int64, Integers, Mask
+from spanproof.calls.broken_calls import find_broken_calls
 from spanproof.calls.funnels import Funnels
 from spanproof.calls.postponed import find_postponed
 from spanproof.calls.prepared import Prepared, pair_prepared
@@ -129,11 +130,17 @@ class CallAttributes(QueryAttributes, SourceAttributes):
 
     @cached_property
     def failed(self) -> Mask:
-        """bool[n]: status ERROR, HTTP 500 or more, or a server's exception without a response."""
+        """bool[n]: status ERROR, HTTP 500 or more, or an exception without a response."""
         marked = self.table.numbers("spans", "status_code") == StatusCode.ERROR
         if marked.any():
             marked &= ~self.is_postponed
-        return np.asarray(marked | (self.http_status >= SERVER_ERROR) | find_crashed(self))
+        unmarked = find_crashed(self) | self.ends_in_exception
+        return np.asarray(marked | (self.http_status >= SERVER_ERROR) | unmarked)
+
+    @cached_property
+    def ends_in_exception(self) -> Mask:
+        """bool[n]: the calls and sends whose failure only an exception shows."""
+        return find_broken_calls(self, self._identity)
 
     @cached_property
     def lacks_response(self) -> Mask:

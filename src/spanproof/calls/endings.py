@@ -10,7 +10,6 @@ CLIENT GET /b         ━━━━━━✗               it *loses a race*, and
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 import numpy as np
@@ -18,7 +17,7 @@ import numpy as np
 from spanproof.arrays import Int32, Mask, is_among
 from spanproof.calls.errors import RPC_CANCELLED, RPC_DEADLINE, read_errors
 from spanproof.calls.keys import number_targets
-from spanproof.calls.reasons import is_timeout
+from spanproof.calls.reasons import GAVE_UP, is_timeout
 from spanproof.calls.requests import Requests
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.vocabulary.attributes import ERROR_TYPE
@@ -29,10 +28,6 @@ WAIT_MIN_NS: Final = 5 * MS  # a shorter call had no time left, or only mentions
 HTTP_TIMEOUTS: Final = (408, 499, 504)
 _ATTEMPT_MAX_NS: Final = 50 * MS  # for which a busy machine may hold up an expired attempt
 _BRIEFER: Final = 10  # times, by which such an attempt is shorter than the one that waited
-_GAVE_UP: Final = re.compile(
-    r"(?i)\b(?:operation|request|call|context|task|connection|signal)(?: was| is)? (?:abort|cancel)"
-    r"|(?:abort|cancel\w*)(?:error|exception)|^\W*\d*\W*(?:abort|cancel+)ed\b|hang up"
-)
 
 
 def read_endings(requests: Requests, rows: Int32) -> tuple[Mask, Mask]:
@@ -45,7 +40,7 @@ def read_endings(requests: Requests, rows: Int32) -> tuple[Mask, Mask]:
     is_late |= is_among(attributes.http_status[rows], HTTP_TIMEOUTS)
     is_late |= attributes.read_rpc_statuses(rows).matches(RPC_DEADLINE.__eq__)
     is_cancelled = attributes.read_rpc_statuses(rows).matches(RPC_CANCELLED.__eq__)
-    return is_late, is_cancelled | message.take(place).matches(_GAVE_UP.search)
+    return is_late, is_cancelled | message.take(place).matches(GAVE_UP.search)
 
 
 def find_expired(requests: Requests) -> Int32:

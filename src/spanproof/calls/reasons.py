@@ -7,6 +7,16 @@ from typing import Final
 
 TIMEOUT: Final = re.compile(r"(?i)time[ d-]{0,2}out|deadline")
 CANCELLED: Final = re.compile(r"(?i)(?<![a-z])cancel|(?-i:(?<=[a-z])Cancel)")
+GAVE_UP: Final = re.compile(
+    r"(?i)\b(?:operation|request|call|context|task|connection|signal)(?: was| is)? (?:abort|cancel)"
+    r"|(?:abort|cancel\w*)(?:error|exception)|^\W*\d*\W*(?:abort|cancel+)ed\b|hang up"
+)
+# Errors by which programs ask whether something exists, or leave a function early.
+EXPECTED: Final = re.compile(
+    r"(?i)not[ _]?found|DoesNotExist|already[ _]?exists|duplicate|unique|no ?(?:rows|result)"
+    r"|ENOENT|EEXIST|no ?such ?(?:key|file)|cache ?miss|redis: nil|\bEOF$|redirect|interrupt"
+    r"|Stop(?:Async)?Iteration|GeneratorExit|suspend|bail ?out|dynamic server usage"
+)
 _READ_MAX: Final = 1000  # characters of a message
 # Why a callee was not reached, in the words of the C library, Go, Node, Python, Java and gRPC.
 _REASONS: Final = {

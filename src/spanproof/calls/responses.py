@@ -47,10 +47,16 @@ def find_without_response(attributes: CallAttributes) -> Mask:
     found &= attributes.method.present | attributes.texts(_GRPC).only(found).matches("grpc".__eq__)
     found &= ~attributes.has(names.RPC_STATUS)
     # A WebSocket has had its response, and may end with an exception when its client leaves.
-    found &= ~attributes.has(_UPGRADE)
-    for key in _PROTOCOL:
-        found &= ~attributes.texts((key,)).only(found).matches(_WEBSOCKETS.__contains__)
+    found &= ~find_websockets(attributes, found)
     return found & ~attributes.has(names.UNFINISHED)  # the response may have been yet to come
+
+
+def find_websockets(attributes: CallAttributes, among: Mask) -> Mask:
+    """Return, by row, which of these spans ask for an upgrade, or name WebSocket's protocol."""
+    found = attributes.has(_UPGRADE) & among
+    for key in _PROTOCOL:
+        found |= attributes.texts((key,)).only(among).matches(_WEBSOCKETS.__contains__)
+    return found
 
 
 def find_crashed(attributes: CallAttributes) -> Mask:

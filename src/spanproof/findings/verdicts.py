@@ -191,7 +191,8 @@ class Code(NamedTuple):
     - `picture`: internal; what its card draws. "conflict" reads the evidence's `constraints` or
       `early_ns`, "orphans" its `parent_span_id` and `children`, and "lanes" its `gap_ns`.
     - `live`: internal; for a server, whether late spans can refute it ("refutable"), traces under
-      way can resolve it ("unsettled"), or a correct sender causes it ("expected").
+      way can resolve it ("unsettled"), or a correct sender causes it ("expected"). An "outage" is
+      refutable too, and only more requests like that of its last span show that it is over.
     - `absence`: internal; if it only says that a span is not there, what is counted, and what a
       window assumes of that.
     - `is_case_of_cause`: internal; whether it adds a case to the fault that explains it.
@@ -215,7 +216,7 @@ class Code(NamedTuple):
     harm: Harm | None = None
     flag: str = ""
     picture: Literal["spans", "lanes", "path", "conflict", "orphans"] = "spans"
-    live: Literal["", "refutable", "unsettled", "expected"] = ""
+    live: Literal["", "refutable", "outage", "unsettled", "expected"] = ""
     absence: tuple[str, str] | None = None
     is_case_of_cause: bool = False
     headings: tuple[str, ...] = ()

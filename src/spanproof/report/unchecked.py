@@ -38,6 +38,8 @@ def name_unread(report: Report) -> str:
     if unread := covered.get("unread_queries"):
         amount = plural(sum(unread.values()), "query") if all(unread.values()) else "most queries"
         return f"; not checked: {amount}"
+    if unseen := _count_unseen(report):
+        return f"; not checked: {_describe_unseen(unseen)}"
     return ""
 
 
@@ -46,12 +48,24 @@ def partly_checked(report: Report) -> tuple[list[str], str]:
     results = [r for r in report.checks if r.check in _OF_REQUESTS and r.covered]  # not if stopped
     # All see the same spans, and the last counts most about them.
     reasons = [*_list_unused_spans(report, results[-1].covered)] if results else []
+    if unseen := _count_unseen(report):
+        reasons.append(f"{_describe_unseen(unseen)} left no spans, so their faults do not show")
     checks = [r.check for r in results if reasons or r.covered.keys() & _UNCHECKED]
     if any("selected_traces" in result.covered for result in results):
         reasons.append("lost context and queues do not show in one trace")
     for result in results:
         reasons += _list_unchecked(result.covered)
     return checks, "; ".join(reasons)
+
+
+def _count_unseen(report: Report) -> Mapping[str, int]:
+    """By service: the requests that it served while its spans did not arrive."""
+    counts = (result.covered.get("unseen_requests") for result in report.checks)
+    return next(filter(None, counts), {})
+
+
+def _describe_unseen(unseen: Mapping[str, int]) -> str:
+    return f"{plural(sum(unseen.values()), 'request')} to {_name_commonest(unseen)}"
 
 
 def _is_of_application(report: Report) -> bool:
@@ -90,11 +104,15 @@ def _list_unchecked(covered: Mapping[str, Any]) -> Iterator[str]:
         n_queries, most = plural(sum(reasons.values()), "query"), _list_commonest(reasons)
         yield f"indexes were not checked for {n_queries}: {printable('; '.join(most), 600)}"
     if sent := covered.get("unprocessed_messages"):
-        queues = ", ".join(_list_commonest(sent)) + (", …" if len(sent) > _NAMED_MAX else "")
         yield (
             f"no span processes the {plural(sum(sent.values()), 'message')} to "
-            f"{printable(queues, 200)}, so the consumer has stopped or is not traced"
+            f"{_name_commonest(sent)}, so the consumer has stopped or is not traced"
         )
+
+
+def _name_commonest(counts: Mapping[str, int]) -> str:
+    more = ", …" if len(counts) > _NAMED_MAX else ""
+    return printable(", ".join(_list_commonest(counts)) + more, 200)
 
 
 def _list_commonest(counts: Mapping[str, int]) -> list[str]:

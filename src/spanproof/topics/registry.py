@@ -334,7 +334,7 @@ CHECKS: Final = {
 REVISIONS: Final = {
     "pattern.blocked_server": 3,  # 2: clients without spans. 3: Rust's busy time.
     "propagation.lost": 2,  # tasks that start after their request, or share their name with others
-    "propagation.leaked": 2,  # a parent that is still open
+    "propagation.leaked": 3,  # 2: a parent that is still open. 3: timers and consumers.
     # 2: waits that end when another request releases a slot. 3: a query of several spans holds it.
     "pattern.queue": 3,
     # 2: 10 fast calls instead of 30, queries at once, short IN lists. 3: inserts of a few rows.
@@ -348,7 +348,8 @@ REVISIONS: Final = {
     "pattern.duplicate_query": 3,  # 2: prepared statements. 3: those spellings.
     # Transactions without a BEGIN, and writes that an ORM delays.
     **dict.fromkeys(("pattern.call_in_transaction", "pattern.sent_before_commit"), 2),
-    "pattern.pool_timeout": 2,  # wrapped errors, failed waits, and holders without a BEGIN
+    # Wrapped errors, failed waits, exceptions without a status, and holders without a BEGIN.
+    "pattern.pool_timeout": 2,
     # Races that were taken for a worse one: in the same function, or through the same helper.
     # Also races through outside calls, jobs, keys and new pairs, and guards with right rows.
     "replay.harmless": 2,
@@ -360,7 +361,11 @@ REVISIONS: Final = {
     "pattern.backlog": 3,
     # 2: an error that nearly every request handles; an unreported timeout.
     # 3: requests without a response, work that their end cancels, consumers that only log.
-    "status.origin": 3,
+    # 4: calls that end with an exception, and have no status.
+    "status.origin": 4,
+    # Those calls too.
+    **dict.fromkeys(("pattern.retry_storm", "pattern.many_attempts"), 2),
+    **dict.fromkeys(("pattern.abandoned_work", "pattern.database_deadlock"), 2),
     # 2: a job that runs in each of several processes. 3: the conventions 1.45, and Nexus.
     "pattern.processed_twice": 3,
     "pattern.poison_message": 2,  # the conventions 1.45, and Nexus

@@ -12,10 +12,11 @@ class Habit(NamedTuple):
     A span that *schedules* awaits no answer from the SERVER span below it. A *backdated* span may
     start before its parent. A *long poll* waits by design, and is often cancelled. A *probe* is a
     health check, which is searched in paths too. A span that *connects* is no request, even if it
-    is a root. A *replayed* span may run again for one message by design.
+    is a root. A *replayed* span may run again for one message by design. A span that
+    *recurs* is a library's own timer, which keeps one trace whatever the application does.
     """
 
-    kind: Literal["schedules", "backdated", "long poll", "probe", "connects", "replayed"]
+    kind: Literal["schedules", "backdated", "long poll", "probe", "connects", "replayed", "recurs"]
     name: str
     meaning: str
     source: str
@@ -84,6 +85,12 @@ HABITS: Final = (
         "A Temporal worker runs a workflow's code again from its history",
         "recordings of Temporal 1.31",
     ),
+    Habit(
+        "recurs",
+        r"^moveStalledJobsToWait\b",
+        "A worker of BullMQ looks for stalled jobs every 30 s, below the span that started it",
+        "taskforcesh/bullmq, `Worker.startStalledCheckTimer`",
+    ),
 )
 
 
@@ -100,3 +107,4 @@ LONG_POLL: Final = _compile("long poll")
 PROBE: Final = _compile("probe")
 CONNECTS: Final = _compile("connects")
 REPLAYED: Final = _compile("replayed")
+RECURS: Final = _compile("recurs")

@@ -72,7 +72,8 @@ def tallies(world):
         if code != "status.origin"
         for name, tally in recording.run(apply_rule(load_rule(code), LOW)).found.items()
         if name not in {"first", "unchecked", "reused", "probed"}  # no cases, or the probe's
-        if name not in {"schedules", "stopped", "busy"}  # these worlds have none
+        if name not in {"schedules", "stopped", "busy", "timer"}  # these worlds have none
+        if code != "propagation.silent_service"  # nor do they last for long enough
         if (code, name) != ("convention.credentials", "statements")  # nor secrets in statements
         if name != "slot"  # test_slots.py compares it with simulated limits
     }

@@ -116,7 +116,7 @@ def collect_occurrences(
         )
         # A request without a replay says nothing about a race.
         if rows.span.size and fault.example.about.measure != "replay":
-            collected.affected[name] = affected
+            collected.affected[name] = _choose_exposed(fault.example, affected)
     return collected
 
 
@@ -128,7 +128,7 @@ def _is_group(finding: NamedFinding) -> bool:
 
 def _is_of_trace(finding: NamedFinding) -> bool:
     """For the checks of traces: whether checking its trace again replaces it."""
-    return not _is_group(finding) or finding.about.live == "refutable"
+    return not _is_group(finding) or finding.about.live in ("refutable", "outage")
 
 
 def _describe_cases(fault: Fault, rows: CaseRows, *, of_histories: bool) -> Affected:
@@ -142,6 +142,14 @@ def _describe_cases(fault: Fault, rows: CaseRows, *, of_histories: bool) -> Affe
         is_witness=of_histories or example.check == "skew",
         is_failure=example.harm is Harm.FAILURE,
     )
+
+
+def _choose_exposed(example: NamedFinding, affected: Affected) -> Affected:
+    """The callers of a silent service look clean in any window that has none of its spans."""
+    if example.about.live != "outage":
+        return affected
+    last = np.array(example.positions[-1:], np.int64)
+    return affected._replace(span=last, other=last, is_witness=True)
 
 
 def _describe_fault(fault: Fault, findings: list[NamedFinding], place: int) -> Summary:

@@ -93,6 +93,7 @@ def tally_abandoned(part: Recording) -> Tally:
         marked=(servers, callers),
         sizes=(completed, excess),
         cost_ns=excess,
+        revisions=1 + attributes.ends_in_exception[callers],
     )
 
 

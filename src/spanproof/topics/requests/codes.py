@@ -367,6 +367,19 @@ LATER_CODES: Final[dict[str, Code]] = {
         gist="aborted after {wait_ns}",
     ),
     **GROWTH_CODES,
+    "propagation.silent_service": Code(
+        Severity.NOTE,
+        "the spans of a service stop arriving",
+        "Its errors and its slow requests go unseen, in every backend and in these checks.",
+        "Read the log of its exporter, and check that it reaches its Collector or backend.",
+        symptom="the spans of {} stopped arriving",
+        harm=Harm.BROKEN_TRACE,
+        flag="no server span",
+        picture="lanes",
+        live="outage",
+        headings=("The spans of {service} stopped arriving",),
+        gist="calls from {caller} succeed without them",
+    ),
 }
 CODES: Final = _RELEASED | LATER_CODES
 

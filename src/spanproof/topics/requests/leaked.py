@@ -4,7 +4,8 @@
     └ INTERNAL GET /shelves          ━━━━━        a later request on the same connection
       └ INTERNAL GET /loans                ━━━━━
 
-The model makes each such request one of its own. This rule reports the leak.
+The model makes each such request one of its own. This rule reports the leak, and also one into a
+timer or a consumer (leaked_timers.py).
 """
 
 from __future__ import annotations
@@ -21,13 +22,15 @@ from spanproof.arrays import Int32
 from spanproof.calls.leaks import LATE_MS, find_late, group_mixed
 from spanproof.calls.operation import Operation
 from spanproof.calls.requests import Requests, find_tops
-from spanproof.findings import ROWS_MAX, Finding
-from spanproof.findings.durations import plural
+from spanproof.findings import ROWS_MAX, Finding, Harm
+from spanproof.findings.durations import plural, roughly
+from spanproof.findings.harm import Impact
 from spanproof.recording import Recording
-from spanproof.rules.searches import Rule
+from spanproof.rules.searches import Across, Rule
 from spanproof.rules.tallies import Example, Tally, Total, describe_with_template, tally
 from spanproof.table.grouping import Groups, rows_where
 from spanproof.topics.requests.codes import CODES
+from spanproof.topics.requests.leaked_timers import CLEAR_NS, RUNS, search_timers
 from spanproof.vocabulary.thresholds import Threshold, Thresholds
 
 REQUESTS: Final = Threshold("leaked-requests", 2, "requests that join the trace of another", 1)
@@ -64,6 +67,16 @@ _NEW_TRACE: Final = {
     "nodejs": "start each run as a new trace: startActiveSpan(name, { root: true }, …)",
     "go": "start each run as a new trace: tracer.Start(ctx, name, trace.WithNewRoot())",
     "tracing": "start each run as a new trace: info_span!(parent: None, …)",
+}
+_OUTSIDE: Final = {
+    "": "start the timer or consumer outside any span, or start each run as a new trace",
+    "python": "start the task in an empty context: "
+    "contextvars.Context().run(asyncio.create_task, work()), and likewise a thread or a timer",
+    "java": "start the timer or consumer inside try (Scope scope = Context.root().makeCurrent())",
+    "nodejs": "start the timer or consumer outside any span: context.with(ROOT_CONTEXT, () => …)",
+    "go": "give the goroutine context.Background(), and not the request's ctx",
+    "dotnet": "start the timer or consumer inside using (ExecutionContext.SuppressFlow())",
+    "tracing": _NEW_TRACE["tracing"],
 }
 
 
@@ -133,16 +146,55 @@ def _tally_groups(requests: Requests, groups: Groups, heads: Int32, sizes: Int32
 
 
 def list_leaks(tallies: Mapping[str, Tally], limits: Thresholds) -> Iterable[Finding]:
-    """For each service, the first kind of leak that fits."""
+    """For each service, the first kind of leak that fits. Each timer needs a fix of its own."""
     leaks: dict[tuple[str, ...], Finding] = {}
-    for how, found in tallies.items():
-        for service, total in found.items():
+    for how in ("ended", "clients", "chain", "open"):
+        for service, total in tallies[how].items():
             is_enough = how in ("clients", "chain") or total.n_spans >= limits[REQUESTS]
             if service not in leaks and is_enough:
                 early = tallies["open"].get(service) if how == "ended" else None
                 describe = partial(_describe, how, early.n_spans if early else 0)
                 leaks[service] = describe_with_template(describe, total)
+    chains = {(name[0], total.worst.facts["parent"]) for name, total in tallies["chain"].items()}
+    for name, total in tallies["timer"].items():
+        if (name[0], total.worst.facts["operation"]) not in chains:
+            leaks[name] = describe_with_template(_describe_timer, total)
     return leaks.values()
+
+
+def _choose_advice(by_language: Mapping[str, str], total: Total) -> str:
+    names = total.worst.facts.get("library", ""), total.language
+    return by_language[next((name for name in names if name and name in by_language), "")]
+
+
+def _describe_timer(total: Total) -> Finding:
+    facts, n = total.worst.facts, total.n_spans
+    runs = " · ".join(filter(None, (facts["service"], facts["operation"])))
+    parent = f"a span like {facts['parent']}" if total.n_cases > 1 else facts["parent"]
+    message = f"{n:,} runs of {runs} join the trace of {parent}, which had ended before they began"
+    details = [f"One trace has grown for {roughly(facts['lasts_ns'])}."]
+    advice = _choose_advice(_OUTSIDE, total)
+    if facts["is_requeued"]:
+        details.append("Each run queues the next one, and passes its context on.")
+        advice = "queue the next run outside any span, or start each run as a new trace"
+    is_short = facts["lasts_ns"] < CLEAR_NS
+    if is_short:
+        details.append("So far, it may also be a job that will end.")
+    finding = total._replace(requests=Counter()).finding(
+        CODES,
+        "propagation.leaked",
+        message,
+        {"how": "timer", "spans": n},
+        details=tuple(details),
+        advice=advice,
+        impact=Impact(Harm.MINOR if is_short else None),
+    )
+    return _mark_roles(finding)
+
+
+def _mark_roles(finding: Finding) -> Finding:
+    roles = "parent", *["in its trace"] * (len(finding.rows) - 1)
+    return replace(finding, culprit=1, roles=roles)
 
 
 def _describe(how: str, n_open: int, total: Total) -> Finding:
@@ -156,10 +208,9 @@ def _describe(how: str, n_open: int, total: Total) -> Finding:
         "chain": f"{n:,} runs of {parent} are each the child of the last, all in one trace",
         "open": f"{n:,} requests join the trace of {parent}, which belongs to another request",
     }[how]
-    by_language = _NEW_TRACE if how == "chain" else _RESTORE
-    library = facts.get("library", "")
-    known = (name for name in (library, total.language) if name and name in by_language)
-    advice = _UVICORN if library == "asgi" and how != "chain" else by_language[next(known, "")]
+    advice = _choose_advice(_NEW_TRACE if how == "chain" else _RESTORE, total)
+    if facts.get("library") == "asgi" and how != "chain":
+        advice = _UVICORN
     detail = f"Such a span was still open for {plural(n_open, 'more request')}."
     evidence = {"how": how, "spans": n}
     total = total._replace(requests=Counter())  # its cases are the parents, not those that join
@@ -171,13 +222,17 @@ def _describe(how: str, n_open: int, total: Total) -> Finding:
         details=(detail,) if n_open else (),
         advice=advice,
     )
-    return replace(
-        finding, culprit=1, roles=("parent", *["in its trace"] * (len(finding.rows) - 1))
-    )
+    return _mark_roles(finding)
 
 
 RULE: Final = Rule(
-    {"ended": tally_ended, "clients": tally_clients, "chain": tally_chains, "open": tally_open},
+    {
+        "ended": tally_ended,
+        "clients": tally_clients,
+        "chain": tally_chains,
+        "open": tally_open,
+        "timer": Across("context that leaks into timers", search_timers),
+    },
     list_leaks,
-    (REQUESTS, DELAY, CHAIN),
+    (REQUESTS, DELAY, CHAIN, RUNS),
 )

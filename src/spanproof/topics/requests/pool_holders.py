@@ -199,7 +199,8 @@ def _tally_victims(requests: Requests, rows: Int32, is_stated: Mask, *, is_silen
     keys = requests.service.codes[rows], name_requests(requests, rows).codes
     # The earliest is the example: when the last ones fail, the holders may be gone.
     earliness, cost = -requests.end[rows], requests.duration[rows]
-    entries, revisions = requests.entry[rows], np.where(is_stated, 1, 2)
+    is_older = is_stated & ~requests.attributes.ends_in_exception[rows]
+    entries, revisions = requests.entry[rows], np.where(is_older, 1, 2)
     return tally(
         requests, entries, keys, describe, sizes=(earliness,), cost_ns=cost, revisions=revisions
     )

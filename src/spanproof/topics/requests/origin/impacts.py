@@ -107,12 +107,13 @@ def _find_revision(origins: list[Origin], harm: Harm) -> int:
     """Return the first revision of this rule that finds this harm. Older baselines excuse it.
 
     Revision 2 adds the errors that nearly every request handles, and the calls without an answer.
-    Revision 3 adds the failures that only a sign shows.
+    Revision 3 adds the failures that only a sign shows, and 4 the calls that only end with an
+    exception.
     """
 
     def find_first(origin: Origin) -> int:
-        if origin.is_by_sign:
-            return 3
+        if origin.revision > 1:
+            return origin.revision
         return 2 if origin.worst.outcome is Outcome.CONSTANT or origin.is_unanswered else 1
 
     return min(find_first(origin) for origin in origins if origin.worst.harm is harm)

@@ -21,7 +21,7 @@ from spanproof.calls.costs import are_long_polls
 from spanproof.calls.database_errors import INTEGRITY, are_errors_of
 from spanproof.calls.errors import RPC_CANCELLED
 from spanproof.calls.leaks import are_leaked
-from spanproof.calls.reasons import CANCELLED, TIMEOUT, reason_of
+from spanproof.calls.reasons import CANCELLED, EXPECTED, TIMEOUT, reason_of
 from spanproof.calls.requests import Requests, find_tops
 from spanproof.calls.transactions import Act, find_control
 from spanproof.findings import Harm
@@ -41,12 +41,6 @@ _RPC_REFUSALS: Final = ("3", "5", "6")  # INVALID_ARGUMENT, NOT_FOUND and ALREAD
 _REFUSAL: Final = re.compile(
     r"\b(?:NOT_FOUND|INVALID_ARGUMENT|ALREADY_EXISTS)\b"
     r"|\bcode = (?:NotFound|InvalidArgument|AlreadyExists)\b"
-)
-# Errors by which programs ask whether something exists, or leave a function early.
-_EXPECTED: Final = re.compile(
-    r"(?i)not[ _]?found|DoesNotExist|already[ _]?exists|duplicate|unique|no ?(?:rows|result)"
-    r"|ENOENT|EEXIST|no ?such ?(?:key|file)|cache ?miss|redis: nil|\bEOF$|redirect|interrupt"
-    r"|Stop(?:Async)?Iteration|GeneratorExit|suspend|bail ?out|dynamic server usage"
 )
 _EXPECTED_STATUSES: Final = (404, 409, 410, 412, 416)
 _EXPECTED_OF_RPC: Final = ("5", "6")
@@ -155,7 +149,7 @@ def find_outcomes(
 
 def _are_expected(requests: Requests, rows: Int32, message: Texts) -> Mask:
     """Errors that are answers, such as "not found", or a challenge that another call then meets."""
-    attributes, is_expected = requests.attributes, message.matches(_EXPECTED.search)
+    attributes, is_expected = requests.attributes, message.matches(EXPECTED.search)
     for spans in (rows, requests.entry[rows]):
         is_expected |= is_among(attributes.http_status[spans], _EXPECTED_STATUSES)
         is_expected |= attributes.read_rpc_statuses(spans).matches(_EXPECTED_OF_RPC.__contains__)

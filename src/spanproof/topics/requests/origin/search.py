@@ -110,7 +110,7 @@ class Origin(NamedTuple):
     is_unanswered: bool = False  # the span of `failure` reports no error (unanswered.py)
     funnels: frozenset[tuple[str, int]] = frozenset()  # the lines that its stack trace may skip
     clues: Clues = Clues()  # of the worst span
-    is_by_sign: bool = False  # only signs show its worst harm (signs.py)
+    revision: int = 1  # the first of this rule that sees the errors with its worst harm
     after: frozenset[Failure] = frozenset()  # if all are expired calls: those that had waited
     outside: Outside = {}  # noqa: RUF012 - never changed
     phase: Outcome | None = None  # if all belong to a server's start, or to its end (phases.py)
@@ -129,7 +129,7 @@ class Origin(NamedTuple):
             stack_trace=min(self, other, key=lambda origin: origin.worst).stack_trace,
             crash=min(self, other, key=lambda origin: origin.worst).crash,
             clues=min(self, other, key=lambda origin: origin.worst).clues,
-            is_by_sign=min((one.worst.harm, one.is_by_sign) for one in (self, other))[1],
+            revision=min((one.worst.harm, one.revision) for one in (self, other))[1],
             after=self.after | other.after if self.after and other.after else frozenset(),
             outside=add_work(self.outside, other.outside),
             worst=min(self.worst, other.worst),
@@ -157,7 +157,7 @@ def add_origins(known: Origins, origins: Iterable[Origin]) -> Origins:
 
 
 def find_failures(requests: Requests) -> Mask:
-    """bool[n]: spans in error, and calls with HTTP 500 or more whose status is unset.
+    """bool[n]: spans in error, and requests and calls that fail although their status is unset.
 
     Not work that was cancelled because its caller gave up: the caller's error came first. Nor the
     span in which ASGI sends a failed request's response: it only repeats the request's status. Nor
@@ -167,7 +167,7 @@ def find_failures(requests: Requests) -> Mask:
     status, kind = table.numbers("spans", "status_code"), requests.kind
     remote = (kind == SpanKind.SERVER) | (kind == SpanKind.CLIENT)
     unmarked = remote & (status == StatusCode.UNSET) & requests.attributes.failed
-    failed: Mask = (status == StatusCode.ERROR) | unmarked
+    failed: Mask = (status == StatusCode.ERROR) | unmarked | requests.attributes.ends_in_exception
     if failed.any():
         failed &= ~requests.attributes.is_postponed
         failed &= ~(requests.under(failed) & requests.attributes.sends_status)
@@ -261,6 +261,7 @@ def list_origins(
     service = requests.service.codes[rows]
     alike = Groups.by(np.arange(rows.size), service, name.codes, errors.callee.codes, *kinds)
     outcomes = find_outcomes(requests, failed, signs, rows, errors.message)
+    revisions = _find_revisions(requests, rows, outcomes.sign)
     is_deadlock = are_errors_of(DEADLOCK, requests, rows)
     lacks_connection = np.isin(rows, find_pool_errors(requests).rows)
     is_first = outcomes.failed_root >= 0
@@ -355,10 +356,15 @@ def list_origins(
                 Sign(outcomes.sign[worst]),
                 remarks.at(worst) if remarks else "",
             ),
-            is_by_sign=bool(outcomes.sign[own[harm == harm.min()]].all()),
+            revision=int(revisions[own[harm == harm.min()]].min()),
             after=frozenset(map(describe_wait, waits.tolist() if waits.min() >= 0 else ())),
             outside=list_work(requests, rows[own], end[own]) if is_outside[own].all() else {},
         )
+
+
+def _find_revisions(requests: Requests, rows: Int32, sign: Signs) -> Integers:
+    """For these origins: the first revision of the rule that knows of their failure."""
+    return np.select([requests.attributes.ends_in_exception[rows], sign != Sign.NONE], [4, 3], 1)
 
 
 def _replace_texts(texts: Texts, chosen: Mask, others: Texts) -> Texts:
