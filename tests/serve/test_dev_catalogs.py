@@ -12,10 +12,11 @@ from pathlib import Path
 import psycopg
 import pymysql
 import pytest
+from msgspec.structs import replace
 from tests.support.dev_runs import DEV
 from tests.support.server import PATIENCE_S, clean_environment
 
-from spanproof.calls.catalog import Index, Key
+from spanproof.calls.catalog import BY_HASH, BY_LIST, BY_RANGE, Index, Key
 from spanproof.calls.query_blocks import Column, Condition
 from spanproof.serve.dev.catalogs import reading
 from spanproof.serve.dev.catalogs.logins import Login
@@ -86,6 +87,61 @@ def test_postgresql_is_read_and_a_migration_is_not_waited_for(postgres):
 
 
 @pytest.mark.thorough
+def test_partitions_with_the_same_indexes_are_one_group(postgres):
+    def read():
+        address = postgres.info.dbname, postgres.info.host, ""
+        [table] = reading.read_postgresql(address, Login("test")).tables
+        return table
+
+    postgres.execute("""CREATE TABLE t (a int, b text, c int) PARTITION BY RANGE (a, lower(b));
+        CREATE INDEX ON t (a)""")
+    assert read().indexes == (Index(("a",)),)
+    assert [(one.method, one.keys) for one in read().partitionings] == [
+        (BY_RANGE, ("a", "lower(b)"))
+    ]
+    # Its columns have other numbers than those of the table.
+    postgres.execute("""CREATE TABLE t1 (c int, b text, a int); CREATE INDEX ON t1 (c);
+        ALTER TABLE t ATTACH PARTITION t1 FOR VALUES FROM (1, '') TO (2, '')""")
+    before = read()
+    assert before.indexes == (Index(("a",)), Index(("c",)))
+    postgres.execute("""CREATE TABLE t2 PARTITION OF t FOR VALUES FROM (2, '') TO (3, '');
+        CREATE INDEX ON ONLY t (b)""")
+    assert {one.keys: bool(one.missing_in) for one in read().indexes} == {
+        ("a",): False,
+        ("c",): True,
+    }
+    postgres.execute("""CREATE INDEX ON t2 (c); DROP INDEX t_b_idx;
+        CREATE EXTENSION file_fdw; CREATE SERVER files FOREIGN DATA WRAPPER file_fdw;
+        CREATE FOREIGN TABLE t3 PARTITION OF t DEFAULT SERVER files OPTIONS (filename 'none')""")
+    assert read() == before
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("partitioning", "levels"),
+    [
+        ("RANGE COLUMNS (a, d) (PARTITION p VALUES LESS THAN (1, MAXVALUE))", [(BY_RANGE, "a d")]),
+        ("RANGE (to_seconds(d)) (PARTITION p VALUES LESS THAN (1))", [(BY_RANGE, "d")]),
+        ("RANGE (a DIV 10) (PARTITION p VALUES LESS THAN (1))", [(BY_HASH, "a")]),
+        ("LINEAR KEY (a, d)", [(BY_HASH, "a d")]),
+        ("KEY ()", []),
+        (
+            "LIST (year(d)) SUBPARTITION BY HASH (a) (PARTITION p VALUES IN (1))",
+            [(BY_HASH, "a"), (BY_LIST, "d")],
+        ),
+    ],
+)
+def test_the_partitions_of_mariadb_are_read_by_their_columns(mysql_socket, partitioning, levels):
+    name = f"c{uuid.uuid4().hex}"
+    with pymysql.connect(unix_socket=mysql_socket) as connection:
+        connection.query(f"CREATE DATABASE {name}")
+        columns = "a int, d date, PRIMARY KEY (a, d)"
+        connection.query(f"CREATE TABLE {name}.t ({columns}) PARTITION BY {partitioning}")
+    [table] = reading.read_mysql((name, mysql_socket, ""), Login("test")).tables
+    assert [(one.method, " ".join(one.keys)) for one in table.partitionings] == levels
+
+
+@pytest.mark.thorough
 def test_mariadb_is_read_and_takes_the_index_for_a_text(mysql_socket):
     with pymysql.connect(unix_socket=mysql_socket, sql_mode="ANSI_QUOTES") as connection:
         for statement in (
@@ -96,12 +152,13 @@ def test_mariadb_is_read_and_takes_the_index_for_a_text(mysql_socket):
         ):
             connection.query(statement)
         where = ("listed", mysql_socket, ""), Login("test")
-        table = compare(reading.read_mysql(*where), *UNIQUE)
+        unique = replace(UNIQUE[0], is_primary=True), replace(UNIQUE[1], lacks_primary=True)
+        table = compare(reading.read_mysql(*where), *unique)
         words, statement = advise_index("mariadb", table, FOLDED_BODY).split(": ")
         assert "without lower()" in words
         connection.query(statement)
         compare(
-            reading.read_mysql(*where), *UNIQUE, Index(("body",), details=(Key(lacks=("order",)),))
+            reading.read_mysql(*where), *unique, Index(("body",), details=(Key(lacks=("order",)),))
         )
 
 
@@ -177,7 +234,7 @@ from journal.models import Like, Note, ReaderOfTheWeeklyJournal as Reader
 def read(request):
     Like.objects.create(reader=Reader.objects.create(mail="a"))
     Reader.objects.filter(mail__iexact="a").count(), Reader.objects.filter(plan=2).count()
-    list(Reader.objects.order_by("-joined").values_list("mail", "joined")[:5])
+    list(Reader.objects.order_by("-joined", "id").values_list("mail", "joined")[:5])
     one = Reader.objects.annotate(a=Count("like"), b=Count("note")).get(id=1)
     assert (one.a, one.b) == (1, 0)
     # A joined row may come with a lazy object, such as `request.user`.

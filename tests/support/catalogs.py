@@ -1,6 +1,6 @@
 """Catalogs that are written by hand, so that no database has to run."""
 
-from spanproof.calls.catalog import Catalog, Index, Key, Table, encode_catalog
+from spanproof.calls.catalog import BY_HASH, Catalog, Index, Key, Table, encode_catalog
 from spanproof.topics.requests.growth import read_statement
 from spanproof.topics.requests.missing_index import find_unserved
 
@@ -14,6 +14,12 @@ def index(keys, **fields):
 
 HASH = index("slug", method="hash", details=(Key(lacks=("range", "order")),))
 BRIN = index("slug", method="brin", details=(Key(lacks=("order",)),))
+
+
+def partition(method, keys, **fields):
+    """Return one level of partitions, as the readers describe it."""
+    lacks = ("range", "order") if method == BY_HASH else ("order",)
+    return index(keys, method=method, details=(Key(lacks=lacks),) * len(keys.split()), **fields)
 
 
 def make_table(*indexes, name="post", **fields):

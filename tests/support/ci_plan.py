@@ -65,6 +65,7 @@ TESTED_ELSEWHERE = {
     r"report/diffs/|topics/requests/n_plus_one/": "probe/test_fixes.py",  # it applies the advice
     r"report/why/": "diagnosis",
     r"runtime/": "topics/threads",
+    r"serve/dev/catalogs/": "topics/requests/test_index_planners.py",
 }
 """Paths in src/spanproof, and the tests outside their own folder that drive them."""
 

@@ -3,8 +3,8 @@
 `dev` adds it as JSON to the span of the query (`serve/dev/catalogs/`). So each trace can be checked
 alone, and against the indexes of its own time.
 
-Version 1 has no `version`. Version 2 adds how each index and key is built, and the collations and
-long types of columns. It only adds fields, so the readers of version 1 can read it too.
+Version 1 has no `version`. Version 2 adds how each index and key is built, the collations and long
+types of columns, and partitions. It only adds fields, so the readers of version 1 can read it too.
 """
 
 from __future__ import annotations
@@ -21,6 +21,11 @@ VERSION: Final = 2
 
 Kind = Literal["", "few", "time", "long"]
 """Of a column: a boolean or enumeration; a timestamp; text of which MySQL indexes only a prefix."""
+
+BY_RANGE: Final = "range partitions"
+BY_LIST: Final = "list partitions"
+BY_HASH: Final = "hash partitions"
+PARTITIONINGS: Final = (BY_RANGE, BY_LIST, BY_HASH)
 
 _TIME_NAME: Final = r"(?i).*ed_(?:at|on|time)|created(?:at)?|(?:.*_)?timestamp"
 
@@ -43,6 +48,9 @@ class Index(Struct, frozen=True, omit_defaults=True):
 
     `method` is "" for a B-tree, "rowid" for SQLite's INTEGER PRIMARY KEY, and else the database's
     name for it, such as "hash". `details` has a `Key` for each key, unless all are plain.
+
+    A partition can have indexes of its own. Those with the same indexes are a group, and
+    `missing_in` has the numbers of the groups that lack this one.
     """
 
     keys: tuple[str, ...]
@@ -51,6 +59,9 @@ class Index(Struct, frozen=True, omit_defaults=True):
     method: str = ""
     details: tuple[Key, ...] = ()
     is_invisible: bool = False  # to MySQL's planner; MariaDB says "ignored"
+    is_primary: bool = False  # only in MySQL, where each other index ends with its keys
+    lacks_primary: bool = False  # MariaDB's planner does not see that end of a unique index
+    missing_in: tuple[int, ...] = ()
 
     def list_keys(self) -> list[tuple[str, Key]]:
         return [*zip(self.keys, chain(self.details, repeat(Key())), strict=False)]
@@ -75,6 +86,7 @@ class Table(Struct, frozen=True, omit_defaults=True):
 
     `collations` has those of columns that are not the default, as in `Key`. `long_types` has the
     type of each column in PostgreSQL whose values can be too long for a B-tree.
+    `partitionings` has the keys of each level of partitions, with a method of `PARTITIONINGS`.
     """
 
     name: str
@@ -86,6 +98,7 @@ class Table(Struct, frozen=True, omit_defaults=True):
     has_inserts: bool = False
     collations: dict[str, str] = {}
     long_types: dict[str, str] = {}
+    partitionings: tuple[Index, ...] = ()
 
     @property
     def has_timestamp(self) -> bool:

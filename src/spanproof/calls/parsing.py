@@ -13,7 +13,7 @@ import sqlglot
 from sqlglot import exp
 
 from spanproof.calls.catalog import Catalog, Table
-from spanproof.calls.query_blocks import ANY_COLLATION, Block, Column, Condition, Join
+from spanproof.calls.query_blocks import ANY_COLLATION, Block, Column, Condition, Join, LaterKey
 
 _Node: TypeAlias = Any  # its base class differs between releases of sqlglot
 _DIALECTS: Final = {"postgresql": "postgres", "mariadb": "mysql"}
@@ -111,6 +111,7 @@ class _Reader:
         self._is_sqlite = catalog.system == "sqlite"
         # SQLite finds the nulls at either end of any index.
         self._knows_nulls = catalog.version > 1 and catalog.system == "postgresql"
+        self._knows_mysql = catalog.version > 1 and catalog.system in ("mysql", "mariadb")
         shadowed = {cte.alias.lower() for cte in node.root().find_all(exp.CTE)}
         for source in _list_own(node, exp.Table | exp.Subquery):
             alias = source.alias_or_name.lower()
@@ -182,6 +183,8 @@ class _Reader:
         if self._knows_collations and (collated := self._read_collated(test)):
             return [collated]
         conditions = self._classify_test(test)
+        if self._knows_mysql and test.find(exp.Collate):  # it may still use the column's index
+            return [one._replace(test="other") for one in conditions]
         # A column of an outer block, or a subquery, may bring its own collation.
         n_columns = len(_list_own(test, exp.Column))
         if test.find(exp.Collate, exp.Select) or n_columns > len(conditions):
@@ -235,7 +238,27 @@ class _Reader:
     def _read_order(self) -> Condition | None:
         if not (order := self._node.args.get("order")):
             return None
-        ordered, selected = order.expressions[0], self._node.expressions
+        first = self._read_ordered(order.expressions[0])
+        if first and self._knows_mysql:
+            return self._add_later_keys(first, order.expressions)
+        return first
+
+    def _add_later_keys(self, first: Condition, keys: list[_Node]) -> Condition | None:
+        """MySQL sorts all rows unless an index has every key. Return None if none could."""
+        table, later = self._sources[first.column.source], dict[str, LaterKey]()
+        for ordered in keys[1:]:
+            key = self._read_ordered(ordered)
+            if not key or key.column.function or key.column.source != first.column.source:
+                return None
+            if table and table.columns.get(key.column.name) == "long":  # only a prefix fits
+                return None
+            is_opposite = bool(ordered.args.get("desc")) != bool(keys[0].args.get("desc"))
+            later.setdefault(key.column.name, LaterKey(key.column.name, is_opposite))
+        later.pop(first.column.name, None)
+        return first._replace(later=tuple(later.values()))
+
+    def _read_ordered(self, ordered: _Node) -> Condition | None:
+        selected = self._node.expressions
         first, collation = _unwrap(ordered.this) if self._knows_collations else (ordered.this, "")
         if first.is_int and 0 < first.to_py() <= len(selected):  # a position in the SELECT
             first = selected[first.to_py() - 1].unalias()
@@ -268,7 +291,7 @@ class _Reader:
         sources = {k: t for k, t in self._sources.items() if node.table.lower() in ("", k)}
         for alias, table in sources.items():
             if table and (name := table.find_column(node.name)):
-                return Column(alias, name, function)
+                return Column(alias, name, function, bool(function) and self._is_sqlite)
         for alias, table in sources.items():
             if table is None or node.table or self._node.parent is None:  # such as `rowid`
                 return Column(alias, node.name, function)

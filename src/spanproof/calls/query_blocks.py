@@ -14,16 +14,27 @@ ANY_COLLATION: Final = "*"
 
 
 class Column(NamedTuple):
-    """`source` is the alias of its table in the block. `function` is "upper", "lower" or ""."""
+    """`source` is the alias of its table in the block. `function` is "upper", "lower" or "".
+
+    `drops_collation`: the function's result has the default collation, as it has in SQLite.
+    """
 
     source: str
     name: str
     function: str = ""
+    drops_collation: bool = False
 
     @property
     def key(self) -> str:
         """As an index would have it."""
         return (f"{self.function}({self.name})" if self.function else self.name).lower()
+
+
+class LaterKey(NamedTuple):
+    """A column of an ORDER BY after the first. `is_opposite`: its direction is the other one."""
+
+    name: str
+    is_opposite: bool = False
 
 
 class Condition(NamedTuple):
@@ -35,12 +46,14 @@ class Condition(NamedTuple):
 
     collation  the name after COLLATE; "" for the column's own; ANY_COLLATION if it is not known
     nulls      "NULLS FIRST" or "DESC NULLS LAST", if a plain index cannot give that order
+    later      the rest of an ORDER BY, if the database takes only a whole order from an index
     """
 
     column: Column
     test: Literal["=", "in", "range", "flag", "not", "computed", "other", "order"]
     collation: str = ""
     nulls: str = ""
+    later: tuple[LaterKey, ...] = ()
 
 
 class Join(NamedTuple):

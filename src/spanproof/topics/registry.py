@@ -344,7 +344,9 @@ REVISIONS: Final = {
     "pattern.n_plus_one": 5,
     # 2: prepared statements, and a statement that is only often slow. 3: those spellings.
     "pattern.slow_query": 3,
-    "pattern.missing_index": 2,  # an index of another method, collation or order
+    # 2: an index of another method, collation or order. 3: MySQL's order by several columns, the
+    #    collation of `lower(column)`, and a join from a partition.
+    "pattern.missing_index": 3,
     "pattern.duplicate_query": 3,  # 2: prepared statements. 3: those spellings.
     # Transactions without a BEGIN, and writes that an ORM delays.
     **dict.fromkeys(("pattern.call_in_transaction", "pattern.sent_before_commit"), 2),

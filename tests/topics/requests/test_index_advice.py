@@ -6,18 +6,19 @@ test_missing_index.py runs such lines in real databases.
 import re
 
 import pytest
-from tests.support.catalogs import BRIN, COLUMNS, HASH, find_flaws, index, make_table
+from tests.support.catalogs import BRIN, COLUMNS, HASH, find_flaws, index, make_table, partition
 from tests.support.field_worlds import CLIENT, SERVER, host
 from tests.support.request_worlds import Script
 
 from spanproof import Harm
-from spanproof.calls.catalog import Catalog, Key, Model, encode_catalog
+from spanproof.calls.catalog import BY_HASH, Catalog, Key, Model, encode_catalog
 
 pytestmark = pytest.mark.every_case
 
 DJANGO, SQLALCHEMY = (Model(orm, "Post", "models.py", 7) for orm in ("django", "sqlalchemy"))
 TEXT = {"long_types": {"slug": "text"}}
 MYSQL_TEXT = {"system": "mysql", "columns": COLUMNS | {"slug": "long"}}
+TRIGRAMS = index("slug", method="gist", details=(Key(lacks=("=", "range", "order")),))
 NULLS_LAST = "ORDER BY slug DESC NULLS LAST LIMIT 5"
 
 
@@ -75,7 +76,8 @@ def test_a_join_of_columns_with_different_collations_gets_a_plain_index():
         ("WHERE title = ?", [], (), '("title")'),
         ("WHERE slug = ?", [], ("slug",), '("slug")'),
         ("WHERE slug = ?", [index("title slug")], (), '("slug")'),
-        ("WHERE slug = ?", [index("title slug", method="gist")], (), 'USING hash ("slug")'),
+        ("WHERE slug = ?", [TRIGRAMS], (), 'USING hash ("slug")'),
+        ("WHERE slug = ?", [index("slug", missing_in=(0,))], (), 'USING hash ("slug")'),
         ("WHERE slug = ?", [index("slug", predicate=("title",))], (), 'USING hash ("slug")'),
         ("WHERE slug > ?", [], (), '(substr("slug", 1, 600))'),
         ("ORDER BY slug LIMIT 5", [], (), '(substr("slug", 1, 600))'),
@@ -277,3 +279,53 @@ def test_of_several_queries_on_a_column_the_most_demanding_chooses_the_index(
     for clauses in (("WHERE slug = ?", demanding), (demanding, "WHERE slug = ?")):
         [finding] = find(make_table(**fields), *clauses)
         assert key in finding.evidence["sql"]
+
+
+@pytest.mark.parametrize(
+    ("order", "model", "line"),
+    [
+        ("made DESC, id DESC", None, "ix_post_made ON `post` (`made`)"),
+        ("made DESC, id", None, "ix_post_made_id_desc ON `post` (`made`, `id` DESC)"),
+        ("made, slug DESC", DJANGO, 'Index(fields=["made", "-slug"], name="post_made_slug_desc")'),
+        ("made, slug DESC", SQLALCHEMY, '("ix_post_made_slug_desc", Post.made, Post.slug.desc())'),
+    ],
+)
+def test_mysql_gets_all_columns_of_an_order_but_for_the_primary_key(order, model, line):
+    primary = index("id", is_unique=True, is_primary=True)
+    facts = examine(f"ORDER BY {order} LIMIT 5", primary, system="mysql", model=model)
+    assert line in facts["advice"]
+
+
+@pytest.mark.parametrize(
+    ("other", "has_remark"), [("title LIKE ?", True), ("title = ?", False), ("id = ?", False)]
+)
+def test_the_advice_for_an_or_says_if_another_branch_is_in_doubt(other, has_remark):
+    advice = examine(f"WHERE slug = ? OR {other}", index("title"))["advice"]
+    assert advice.endswith("an index for the rest of the OR too") == has_remark
+
+
+BY_SLUG = {"partitionings": (partition(BY_HASH, "slug"),)}
+
+
+@pytest.mark.parametrize(
+    ("existing", "fields", "has_remark"),
+    [("slug", BY_SLUG, True), ("slug title", BY_SLUG, False), ("slug", {}, False)],
+)
+def test_the_advice_warns_of_an_index_that_a_partition_would_keep(existing, fields, has_remark):
+    advice = examine(NULLS_LAST, index(existing), **fields)["advice"]
+    assert ("PostgreSQL would reuse the old one" in advice) == has_remark
+
+
+@pytest.mark.parametrize(
+    ("clause", "existing", "extent", "reason"),
+    [
+        ("slug = ?", index("made"), "whole partitions", None),
+        ("slug > ?", index("made"), "all", None),
+        ("title = ?", index("title", missing_in=(0,)), "whole partitions", "is missing on some"),
+        ("title = ?", index("title", predicate=("status",)), "all", "is partial"),
+    ],
+)
+def test_the_finding_says_how_much_is_read(clause, existing, extent, reason):
+    [finding] = find(make_table(existing, **BY_SLUG), f"WHERE {clause}")
+    assert f"reads {extent} of post" in finding.message
+    assert [reason in line for line in finding.details[1:]] == ([True] if reason else [])

@@ -1,12 +1,13 @@
 """Which column needs an index, for catalogs as any database may have them.
 
-The promises are on the page of `pattern.missing_index`. test_missing_index.py asks real planners.
+The promises are on the page of `pattern.missing_index`. test_index_planners.py and
+test_missing_index.py ask real planners.
 """
 
 import pytest
-from tests.support.catalogs import BRIN, HASH, find_flaws, index, make_table
+from tests.support.catalogs import BRIN, COLUMNS, HASH, find_flaws, index, make_table, partition
 
-from spanproof.calls.catalog import Index, Key, Model
+from spanproof.calls.catalog import BY_HASH, BY_LIST, BY_RANGE, Index, Key, Model
 
 pytestmark = pytest.mark.every_case
 
@@ -46,8 +47,10 @@ def test_an_index_serves_its_first_key_and_one_after_fixed_keys(clause, keys, ne
     assert where(clause, index(keys)) == needs
 
 
-@pytest.mark.parametrize(("method", "needs"), [("gin", ""), ("brin", ""), ("", "slug")])
-def test_in_gin_and_brin_any_column_serves(method, needs):
+@pytest.mark.parametrize(
+    ("method", "needs"), [("gin", ""), ("brin", ""), ("gist", ""), ("", "slug")]
+)
+def test_in_gin_gist_and_brin_any_column_serves(method, needs):
     assert where("slug = ?", index("title slug", method=method)) == needs
 
 
@@ -91,14 +94,21 @@ def test_a_hash_index_serves_no_like_but_any_other_index_may():
     [
         ("slug = ?", NOCASE, ""),
         ("slug = ?", index("slug"), "slug"),
-        ("lower(slug) = ?", index("lower(slug)"), ""),  # as in SQLite
-        ("lower(slug) = ?", index("lower(slug)", details=(Key("nocase"),)), ""),  # PostgreSQL
         ("lower(slug) = ?", index("lower(slug)", details=(Key("rtrim"),)), "lower(slug)"),
         ("slug IS NULL AND made > ?", index("slug made"), ""),
     ],
 )
 def test_a_condition_has_the_collation_of_its_column(clause, existing, needs):
     assert where(clause, existing, collations={"slug": "nocase"}) == needs
+
+
+@pytest.mark.parametrize(("system", "kept"), [("sqlite", ""), ("postgresql", "c")])
+@pytest.mark.parametrize("collation", ["", "c"])
+def test_lower_keeps_the_collation_of_its_column_only_in_postgresql(system, kept, collation):
+    existing = index("lower(slug)", details=(Key(collation),))
+    table = make_table(existing, collations={"slug": "c"})
+    flaws = find_flaws("SELECT * FROM post WHERE lower(slug) = ?", table, system=system)
+    assert [flaw.revision for flaw in flaws] == ([] if collation == kept else [3])
 
 
 def test_sqlite_s_rowid_serves_any_collation():
@@ -222,3 +232,97 @@ def test_the_index_of_a_join_may_have_the_collation_of_either_column():
 def test_what_needs_methods_or_collations_fails_no_older_baseline(clause, existing, revision):
     [flaw] = find_flaws(f"SELECT * FROM post {clause}", make_table(existing))
     assert flaw.revision == revision
+
+
+MONTHS, STATES = partition(BY_RANGE, "made"), partition(BY_LIST, "status")
+
+
+@pytest.mark.parametrize(
+    ("clause", "level", "needs"),
+    [
+        ("made > ?", MONTHS, ""),
+        ("made > ? AND slug = ?", MONTHS, ""),
+        ("made > ? OR made < ?", MONTHS, ""),
+        ("made > ? OR id = ?", MONTHS, "made"),
+        ("slug = ?", MONTHS, "slug"),
+        ("featured ORDER BY made LIMIT 5", MONTHS, "made"),
+        ("made > ?", partition(BY_RANGE, "slug made"), "made"),
+        ("made > ?", partition(BY_RANGE, "made", missing_in=(0,)), "made"),
+        ("slug = ?", partition(BY_LIST, "slug"), ""),
+        ("slug = ?", partition(BY_HASH, "slug"), "slug"),
+        ("status = ? AND made < ?", STATES, ""),
+        ("status = ? AND slug = ?", STATES, "slug"),
+    ],
+)
+def test_partitions_by_ranges_or_lists_serve_like_an_index(clause, level, needs):
+    assert where(clause, partitionings=(level,)) == needs
+
+
+@pytest.mark.parametrize(
+    ("clause", "other", "needs"),
+    [
+        ("slug = ?", index("title"), "slug"),
+        ("slug = ?", index("slug title", missing_in=(1, 2)), ""),
+        ("slug = ?", index("slug title", missing_in=(0, 1)), "slug"),
+        ("slug = ? AND title = ?", index("title", missing_in=(1,)), ""),
+        ("slug = ? AND status = ?", index("title"), ""),  # it may choose those that have one
+        ("slug = ? ORDER BY status LIMIT 5", index("title"), "slug"),
+    ],
+)
+def test_each_partition_that_is_read_needs_some_index(clause, other, needs):
+    assert where(clause, index("slug", missing_in=(0,)), other, partitionings=(STATES,)) == needs
+
+
+def test_a_join_from_a_partition_fails_no_older_baseline():
+    person = make_table(name="person", partitionings=(MONTHS,))
+    [flaw] = find_flaws(f"{JOINED} WHERE person.made > ?", make_table(), person)
+    assert (flaw.facts["column"], flaw.revision) == ("person_id", 3)
+
+
+PRIMARY = index("id", is_unique=True, is_primary=True)
+MADE_AGAINST_SLUG = index("made slug", details=(Key(order="DESC"), Key()))
+
+
+@pytest.mark.parametrize(
+    ("clause", "existing", "is_served"),
+    [
+        ("ORDER BY made, slug", index("made"), False),
+        ("ORDER BY made, made DESC", index("made"), True),
+        ("ORDER BY made DESC, slug DESC", index("made slug"), True),
+        ("ORDER BY made, slug DESC", index("made slug"), False),
+        ("ORDER BY made, slug DESC", MADE_AGAINST_SLUG, True),
+        ("ORDER BY made, slug", MADE_AGAINST_SLUG, False),
+        ("ORDER BY made, slug", index("made slug", details=(Key(), Key(lacks=("order",)))), False),
+        ("ORDER BY made DESC, id DESC", index("made"), True),
+        ("ORDER BY made DESC, id", index("made"), False),
+        ("ORDER BY made, id", index("made slug"), False),
+        ("ORDER BY made, id", index("made", is_unique=True, lacks_primary=True), False),
+        ("WHERE featured = ? ORDER BY made, featured, id", index("made"), True),
+        ("WHERE featured = ? ORDER BY made, id", index("made featured"), True),
+    ],
+)
+def test_mysql_takes_only_a_whole_order_from_an_index(clause, existing, is_served):
+    statement, table = f"SELECT * FROM post {clause} LIMIT 5", make_table(existing, PRIMARY)
+    flaws = find_flaws(statement, table, system="mysql")
+    assert [flaw.revision for flaw in flaws] == ([] if is_served else [3])
+    assert not find_flaws(statement, table, system="postgresql")
+
+
+@pytest.mark.parametrize(("later", "needs"), [("slug", ""), ("title", "made")])
+def test_without_a_marked_primary_key_any_unique_index_may_be_one(later, needs):
+    indexes = index("made"), index("slug", is_unique=True)
+    assert where(f"featured ORDER BY made, {later} LIMIT 5", *indexes, system="mysql") == needs
+
+
+@pytest.mark.parametrize("later", ["lower(post.slug)", "person.slug", "post.title", "rand()"])
+def test_an_order_that_no_index_of_mysql_can_give_is_left_out(later):
+    statement = f"{JOINED} ORDER BY post.made, {later} LIMIT 5"
+    columns = COLUMNS | {"title": "long"}
+    assert list_needs(statement, system="mysql", columns=columns) == ""
+    assert list_needs(statement, columns=columns) == "made"
+
+
+def test_mysql_may_use_an_index_in_spite_of_collate():
+    clause = "slug = ? COLLATE utf8mb4_bin AND title = ?"
+    assert where(clause, index("slug"), system="mariadb") == ""
+    assert where(clause, system="mariadb") == "title"

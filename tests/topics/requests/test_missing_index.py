@@ -45,6 +45,7 @@ def find(statement, catalog):
 def as_version_1(catalog):
     """As 34c29b81 wrote it."""
     new = {"version", "method", "details", "is_invisible", "collations", "long_types"}
+    new |= {"is_primary", "lacks_primary", "missing_in", "partitionings"}
     return json.dumps(
         json.loads(catalog, object_hook=lambda one: {k: one[k] for k in one.keys() - new})
     )
@@ -141,6 +142,7 @@ def test_a_catalog_without_a_version_gives_the_findings_of_its_release():
         assert not find("SELECT * FROM t WHERE a = ? COLLATE NOCASE", catalog)
         assert not find("SELECT * FROM t ORDER BY a COLLATE NOCASE LIMIT 1", catalog)
         assert not find("SELECT * FROM t ORDER BY made DESC NULLS LAST LIMIT 1", catalog)
+    assert not find("SELECT * FROM t ORDER BY made, a LIMIT 1", old.replace("sqlite", "mysql"))
 
 
 @pytest.mark.parametrize(

@@ -144,8 +144,10 @@ class _Database:
 
     def merge_schemas(self, table: Table) -> Table:
         """With the indexes of all tables of its name, since a session can set its `search_path`."""
-        indexes = (one for twin in self.tables[table.name.lower()].values() for one in twin.indexes)
-        return replace(table, indexes=tuple(dict.fromkeys(indexes)))
+        twins = self.tables[table.name.lower()].values()
+        indexes = dict.fromkeys(one for twin in twins for one in twin.indexes)
+        levels = dict.fromkeys(one for twin in twins for one in twin.partitionings)
+        return replace(table, indexes=tuple(indexes), partitionings=tuple(levels))
 
     def _is_at_rest(self, seconds: float) -> bool:
         """Tests may have an SQLite file each, and waiting for each would add up."""

@@ -53,6 +53,7 @@ def open_postgresql(address: Address, login: Login) -> Iterator[Ask]:
         connection.read_only = True
         connection.execute("SET LOCAL lock_timeout = 200")  # a migration may be running
         connection.execute(f"SET LOCAL statement_timeout = {1000 * _TIMEOUT_S}")
+        connection.execute("SET LOCAL jit = off")  # compiling one of the queries can take a second
         yield lambda query: connection.execute(query).fetchall()
         connection.rollback()
 

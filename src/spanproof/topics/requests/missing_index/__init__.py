@@ -9,9 +9,9 @@ for each table and column. It is minor if the table has only one of the two sign
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from spanproof.findings import Finding, Harm
 from spanproof.findings.frames import label_place
@@ -30,54 +30,83 @@ _MISMATCHES: Final = {
     "method": "is of a kind that cannot do this",
     "collation": "has another collation than this query",
     "nulls": "has its nulls at the other end",
+    "partial": "is partial, and this query does not test its condition",
+    "partitions": "is missing on some partitions",
+    "later keys": "lacks the later columns of this order, or their directions",
 }
 _PURPOSES: Final = {"filter": "find rows by", "join": "join rows by", "order": "sort it by"}
 
 
 def find_unserved(statement: Statement) -> Iterator[Flaw]:
-    from spanproof.topics.requests.missing_index.access import list_needs
-    from spanproof.topics.requests.missing_index.advice import advise_index, design_index, write_sql
-    from spanproof.topics.requests.missing_index.keys import forget_details
+    from spanproof.topics.requests.missing_index.access import is_pruned, list_needs
+    from spanproof.topics.requests.missing_index.advice import design_index, write_sql
+    from spanproof.topics.requests.missing_index.revisions import find_revision
 
     for block in statement.blocks:
         for need in list_needs(block):
-            (table, condition, purpose), column = need, need.column
+            table, condition, column = need.table, need.condition, need.column
             has_inserts, model = statement.has_inserts(table), table.model
             if n_signs := has_inserts + table.has_timestamp:
                 design = design_index(statement.system, table, condition)
                 facts = {
                     "table": table.name,
                     "column": column.key if column.function else column.name,
-                    "purpose": purpose,
+                    "purpose": need.purpose,
                     "has_inserts": has_inserts,
                     "has_timestamp": table.has_timestamp,
                     "model_at": f"{model.path}:{model.line}" if model and model.line else "",
                     "sql": write_sql(statement.system, table, design),
-                    "advice": advise_index(statement.system, table, condition),
+                    "advice": _advise(statement.system, need),
                 }
                 if mismatch := _explain_need(need):
                     facts["mismatch"] = mismatch
+                if is_pruned(block, column.source):
+                    facts["is_pruned"] = True
                 # Of several queries on one column, the advice is for the one that asks the most.
-                weight = 2 * n_signs + bool(design.nulls or design.is_too_long)
-                is_old = any(one.column == column for one in list_needs(forget_details(block)))
-                yield Flaw((table.name, column.key), weight, facts, revision=1 if is_old else 2)
+                weight = 2 * n_signs + bool(design.nulls or design.is_too_long or design.later)
+                yield Flaw((table.name, column.key), weight, facts, find_revision(block, column))
+
+
+def _advise(system: str, need: Need) -> str:
+    from spanproof.topics.requests.missing_index import advice
+
+    text = advice.advise_index(system, need.table, need.condition)
+    if need.purpose == "order":
+        text += advice.warn_of_adoption(need.table, need.condition)
+    if need.may_not_suffice:
+        text += "; that ends the scan only if the planner has an index for the rest of the OR too"
+    return text
 
 
 def _explain_need(need: Need) -> str:
     """Return why an index that begins with the column does not serve, or "" if there is none."""
     from spanproof.topics.requests.missing_index.keys import find_mismatch
 
-    table, first = need.table, (need.column.key,)
-    indexes = (index for index in table.indexes if index.keys[:1] == first)
-    reasons = (find_mismatch(table, one, one.list_keys()[0][1], need.condition) for one in indexes)
-    return next(filter(None, reasons), "")
+    table, condition = need.table, need.condition
+    for index in (one for one in table.indexes if one.keys[:1] == (need.column.key,)):
+        if mismatch := find_mismatch(table, index, index.list_keys()[0][1], condition):
+            return mismatch
+        if index.predicate:
+            return "partial"
+        if index.missing_in:
+            return "partitions"
+        if condition.later:
+            return "later keys"
+    return ""
+
+
+def _name_extent(facts: Mapping[str, Any]) -> str:
+    if "is_pruned" in facts or facts.get("mismatch") == "partitions":
+        return "whole partitions of"
+    return "all of"
 
 
 def _describe(total: Total) -> Finding:
     facts = total.worst.facts
     table, purpose = facts["table"], f"{_PURPOSES[facts['purpose']]} {facts['column']}"
     grows = facts["has_inserts"] and facts["has_timestamp"]
-    message = f"{name_place(total)} reads all of {table} to {purpose}"
+    reads = f"reads {_name_extent(facts)} {table}"
+    message = f"{name_place(total)} {reads} to {purpose}"
     doubt = "it has no timestamp column" if facts["has_inserts"] else "no user has added to it"
     details = [f"No index serves {facts['call']}"]
     if "mismatch" in facts:
@@ -92,7 +121,7 @@ def _describe(total: Total) -> Finding:
         details=tuple(details),
         advice=facts["advice"],
         impact=Impact(None if grows else Harm.MINOR),
-        frames=label_place(total.source, f"reads all of {table}")
+        frames=label_place(total.source, reads)
         + label_place(facts["model_at"], "the index belongs here"),
     )
     del finding.evidence["advice"]

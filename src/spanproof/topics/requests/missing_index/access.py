@@ -2,34 +2,41 @@
 
 It needs one table to start from: by an index for a condition, or by one for ORDER BY with LIMIT.
 From there it needs an index for each join. In doubt, an index is taken to serve.
-Source: PostgreSQL, "Multicolumn Indexes". The tests compare it with SQLite's planner.
+Source: PostgreSQL, "Multicolumn Indexes". The tests compare it with three databases' planners.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Final, NamedTuple
 
-from spanproof.calls.catalog import Index, Table
+from spanproof.calls.catalog import BY_HASH, Index, Table
 from spanproof.calls.query_blocks import ANY_COLLATION, Block, Column, Condition, Join
-from spanproof.topics.requests.missing_index.keys import find_mismatch
+from spanproof.topics.requests.missing_index.keys import find_mismatch, has_later_keys
+
+_ListPaths = Callable[[Table], list[Index]]  # the ways to some of its rows
 
 _OF_FEW_VALUES: Final = (
     r"(?i).*(?:status|state|type|kind|locale|visibility|type_id)|(?:is|has)_.*"
     r"|(?:.*_)?(?:role|scope|level|mode)"
 )
 _FIXING: Final = ("=", "in", "flag")
-_BY_ANY_KEY: Final = ("bloom", "brin", "gin")  # methods in which the order of the keys is no matter
+_UNUSUAL: Final = ("other", "computed")
+_BY_ANY_KEY: Final = ("bloom", "brin", "gin", "gist")  # methods that can begin with any key
 
 
 class Need(NamedTuple):
-    """`purpose` is "filter", "join" or "order"."""
+    """`purpose` is "filter", "join" or "order".
+
+    `may_not_suffice`: it is for a branch of an OR, and an index is only taken to serve another.
+    """
 
     table: Table
     condition: Condition
     purpose: str
+    may_not_suffice: bool = False
 
     @property
     def column(self) -> Column:
@@ -55,10 +62,8 @@ def list_needs(block: Block) -> list[Need]:
     if any(_narrows_somewhat(block, one) for one in equalities):
         return []  # as in a queue of jobs, which has an index on their status
     for branches in block.alternatives:
-        chosen = [_choose_filter(block, one) for one in branches if not _find_served(block, one)]
-        # Indexes can be combined only within one table, and only if each branch has one.
-        if all(chosen) and len({c.column.source for branch in branches for c in branch}) == 1:
-            return [need for [need] in chosen]
+        if (chosen := _choose_for_branches(block, branches)) is not None:
+            return chosen
 
     order = block.first_order
     if order and _find_served(block, [*block.conditions, order]):
@@ -66,6 +71,29 @@ def list_needs(block: Block) -> list[Need]:
     if (needs := _choose_filter(block, block.conditions)) or not order:
         return [_add_order(need, order) for need in needs]
     return [need._replace(purpose="order") for need in _choose_filter(block, [order])]
+
+
+def _choose_for_branches(block: Block, branches: list[list[Condition]]) -> list[Need] | None:
+    """Return a need for each branch of an OR that no index serves, or None if none would help."""
+    unserved = [one for one in branches if not _find_served(block, one, _list_indexes)]
+    chosen = [_choose_filter(block, one) for one in unserved]
+    # Indexes can be combined only within one table, and only if each branch has one.
+    if not all(chosen) or len({one.column.source for one in chain(*branches)}) != 1:
+        return None
+    usual = ([one for one in branch if one.test not in _UNUSUAL] for branch in branches)
+    n_sure = sum(bool(_find_served(block, one, _list_indexes)) for one in usual)
+    is_unsure = n_sure + len(unserved) < len(branches)
+    return [need._replace(may_not_suffice=is_unsure) for [need] in chosen]
+
+
+def is_pruned(block: Block, source: str) -> bool:
+    """Whether its conditions fix the keys by which a table is divided, so that it skips a part."""
+    table = block.sources[source]
+    own = [one for one in block.conditions if one.column.source == source]
+    return table is not None and any(
+        not level.missing_in and all(map(_is_fixed, _list_usable(table, level, own)))
+        for level in table.partitionings
+    )
 
 
 def _add_order(need: Need, order: Condition | None) -> Need:
@@ -78,8 +106,10 @@ def _add_order(need: Need, order: Condition | None) -> Need:
 def _find_starts(block: Block) -> set[str]:
     starts = _find_served(block, block.conditions)
     for branches in block.alternatives:
-        served = [_find_served(block, [*block.conditions, *branch]) for branch in branches]
-        starts = starts.union(*served) if all(served) else starts
+        # All branches must find their rows in the same way: by indexes, or by partitions.
+        for list_paths in (_list_indexes, _list_levels):
+            served = [_find_served(block, [*block.conditions, *b], list_paths) for b in branches]
+            starts = starts.union(*served) if all(served) else starts
     # A subquery is judged by itself, and may have few rows.
     leading = {*[*block.sources][:1], *(join.start.source for join in block.joins)}
     return starts | {source for source in leading if block.sources[source] is None}
@@ -98,42 +128,90 @@ def _is_selective(table: Table, condition: Condition) -> bool:
     return is_narrow and not _has_few_values(table, condition.column)
 
 
-def _find_served(block: Block, conditions: Sequence[Condition]) -> set[str]:
+def _list_indexes(table: Table) -> list[Index]:
+    return [index for index in table.indexes if not index.is_invisible]
+
+
+def _list_levels(table: Table) -> list[Index]:
+    """Partitions serve like an index, but not those by a hash: each grows with the table."""
+    return [level for level in table.partitionings if level.method != BY_HASH]
+
+
+def _list_paths(table: Table) -> list[Index]:
+    return _list_indexes(table) + _list_levels(table)
+
+
+def _find_served(
+    block: Block, conditions: Sequence[Condition], list_paths: _ListPaths = _list_paths
+) -> set[str]:
     """Return the sources in which an index finds the rows for these conditions."""
-    return {
-        source
-        for source in {one.column.source for one in conditions if one.test not in ("not", "flag")}
-        if _is_served(block.sources[source], [c for c in conditions if c.column.source == source])
-    }
+    sources = {one.column.source for one in conditions if one.test not in ("not", "flag")}
+    own = {source: [c for c in conditions if c.column.source == source] for source in sources}
+    return {one for one in sources if _is_served(block.sources[one], own[one], list_paths)}
 
 
-def _is_served(table: Table | None, conditions: Sequence[Condition]) -> bool:
+def _is_served(
+    table: Table | None, conditions: Sequence[Condition], list_paths: _ListPaths
+) -> bool:
     if table is None or any(one.column.name not in table.columns for one in conditions):
         return True
     tested = {one.column.name for one in conditions}
-    indexes = (one for one in table.indexes if tested.issuperset(one.predicate))
-    return any(_serves(table, index, conditions) for index in indexes if not index.is_invisible)
+    serving = [
+        index
+        for index in list_paths(table)
+        if tested.issuperset(index.predicate) and _serves(table, index, conditions)
+    ]
+    if not serving:
+        return False
+    # The values are not known, so they may choose just the partitions that have the index.
+    if any(_may_prune(level, conditions) for level in table.partitionings):
+        return True
+    return not set.intersection(*({*index.missing_in} for index in serving))
+
+
+def _may_prune(level: Index, conditions: Sequence[Condition]) -> bool:
+    tested = {one.column.name.lower() for one in conditions if one.test != "order"}
+    return not level.missing_in and any(_names(key, tested) for key in level.keys)
+
+
+def _names(key: str, columns: Iterable[str]) -> bool:
+    return any(re.search(rf"(?<!\w){re.escape(column)}(?!\w)", key) for column in columns)
+
+
+def _list_usable(
+    table: Table, index: Index, conditions: Sequence[Condition]
+) -> list[list[Condition]]:
+    """By key: the conditions for which it can be searched."""
+    fixed = {one.column.key for one in conditions if one.test in ("=", "flag")}
+    return [
+        [
+            one
+            for one in conditions
+            if one.column.key == name and not find_mismatch(table, index, key, one)
+            if not one.later or has_later_keys(table, index, nth, one.later, fixed)
+        ]
+        for nth, (name, key) in enumerate(index.list_keys())
+    ]
+
+
+def _is_fixed(usable: Sequence[Condition]) -> bool:
+    return any(one.test in _FIXING for one in usable)
 
 
 def _serves(table: Table, index: Index, conditions: Sequence[Condition]) -> bool:
-    # By key: the conditions for which it can be searched.
-    usable = [
-        [c for c in conditions if c.column.key == name and not find_mismatch(table, index, key, c)]
-        for name, key in index.list_keys()
-    ]
-    are_fixed = [any(one.test in _FIXING for one in own) for own in usable]
-    if index.is_unique and all(are_fixed):
+    usable = _list_usable(table, index, conditions)
+    if index.is_unique and all(map(_is_fixed, usable)):
         return True
-    unusual = {one.column.name.lower() for one in conditions if one.test in ("other", "computed")}
-    for name, own, is_fixed in zip(index.keys, usable, are_fixed, strict=True):
+    unusual = {one.column.name.lower() for one in conditions if one.test in _UNUSUAL}
+    for name, own in zip(index.keys, usable, strict=True):
         # A special index may serve another operator.
         if any(_is_selective(table, one) or one.test == "other" for one in own):
             return True
         # An index on (status, created) serves `created` if the query fixes the status.
-        if is_fixed:
+        if _is_fixed(own):
             continue
         # An index on an expression may serve any function.
-        if unusual.intersection(re.findall(r"\w+", name)) - {name}:
+        if not table.find_column(name) and _names(name, unusual):
             return True
         if index.method not in _BY_ANY_KEY:
             return False
@@ -151,7 +229,7 @@ def _narrows_somewhat(block: Block, condition: Condition) -> bool:
             and not index.predicate
             and not find_mismatch(table, index, index.list_keys()[0][1], condition)
         )
-        for index in table.indexes
+        for index in _list_paths(table)
     )
 
 

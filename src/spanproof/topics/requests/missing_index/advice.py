@@ -12,8 +12,8 @@ import zlib
 from typing import Final, NamedTuple
 
 from spanproof.calls.catalog import Model, Table, name_collation
-from spanproof.calls.query_blocks import ANY_COLLATION, Column, Condition
-from spanproof.topics.requests.missing_index.keys import find_mismatch
+from spanproof.calls.query_blocks import ANY_COLLATION, Column, Condition, LaterKey
+from spanproof.topics.requests.missing_index.keys import find_mismatch, has_later_keys
 
 _MYSQL: Final = ("mysql", "mariadb")
 _DJANGO_NAME_MAX: Final = 30
@@ -34,6 +34,7 @@ class Design(NamedTuple):
     is_hash           it stores only a hash, so it takes values of any length, but serves only `=`
     is_too_long       it must sort, but cannot hold every value of the column whole
     is_second         the column has an index that does not serve, and may have the usual name
+    later             the columns that follow it in the index
     """
 
     column: Column
@@ -42,6 +43,7 @@ class Design(NamedTuple):
     is_hash: bool = False
     is_too_long: bool = False
     is_second: bool = False
+    later: tuple[LaterKey, ...] = ()
 
 
 def design_index(system: str, table: Table, condition: Condition) -> Design:
@@ -51,6 +53,7 @@ def design_index(system: str, table: Table, condition: Condition) -> Design:
         collation = ""
     is_second = any(index.keys[:1] == (column.key,) for index in table.indexes)
     design = Design(column, collation, condition.nulls, is_second=is_second)
+    design = design._replace(later=_drop_primary_key(table, condition.later))
     if _needs_prefix(system, table, column):  # which serves all but an order
         return design._replace(is_too_long=condition.test == "order")
     if not _can_overflow(table, column):
@@ -60,9 +63,17 @@ def design_index(system: str, table: Table, condition: Condition) -> Design:
     return design._replace(is_too_long=True)
 
 
+def _drop_primary_key(table: Table, later: tuple[LaterKey, ...]) -> tuple[LaterKey, ...]:
+    """InnoDB adds it to each index by itself."""
+    primaries = (index.list_keys() for index in table.indexes if index.is_primary)
+    added = [(name, key.order == "DESC") for keys in primaries for name, key in keys]
+    return () if [(one.name.lower(), one.is_opposite) for one in later] == added else later
+
+
 def _can_overflow(table: Table, column: Column) -> bool:
     """Whether a B-tree of PostgreSQL could refuse a row that the table takes today."""
-    trees = (index for index in table.indexes if not index.method and not index.predicate)
+    whole = (index for index in table.indexes if not index.predicate and not index.missing_in)
+    trees = (index for index in whole if not index.method)
     is_in_tree = any({column.key, column.name.lower()} & {*index.keys} for index in trees)
     is_copy = column.name in table.foreign_keys  # of a value that is in the other table's B-tree
     return column.name in table.long_types and not is_in_tree and not is_copy
@@ -76,7 +87,9 @@ def advise_index(system: str, table: Table, condition: Condition) -> str:
         plain = condition._replace(column=column._replace(function=""))
         firsts = ((index, *one) for index in table.indexes for one in index.list_keys()[:1])
         if any(
-            name == plain.column.key and not find_mismatch(table, index, key, plain)
+            name == plain.column.key
+            and not find_mismatch(table, index, key, plain)
+            and has_later_keys(table, index, 0, plain.later, ())
             for index, name, key in firsts
         ):
             return advice
@@ -92,6 +105,21 @@ def advise_index(system: str, table: Table, condition: Condition) -> str:
     if column.name in table.foreign_keys and not design.is_second:
         return f"{advice} (only MySQL and MariaDB index a foreign key by themselves)"
     return advice
+
+
+def warn_of_adoption(table: Table, order: Condition) -> str:
+    """Return a remark if the new index may leave a partition as it is, or "".
+
+    PostgreSQL takes a partition's own index as a part of the new one, whatever its order.
+    """
+    trees = (one for one in table.indexes if one.keys == (order.column.key,) and not one.method)
+    orders = (key.order for index in trees for _name, key in index.list_keys())
+    if table.partitionings and any(bool(order.nulls) != ("NULLS" in one) for one in orders):
+        return (
+            f"; if a partition has its own index on {order.column.name}, first make the new one "
+            "on that partition too, since PostgreSQL would reuse the old one"
+        )
+    return ""
 
 
 def _advise_for_long_values(system: str, table: Table, design: Design, condition: Condition) -> str:
@@ -125,7 +153,9 @@ def write_sql(system: str, table: Table, design: Design) -> str:
     name = _name_index(f"ix_{table.name}", design, _NAME_MAX)
     target = ".".join(_quote(system, part) for part in (table.schema, table.name) if part)
     method = " USING hash" * design.is_hash
-    return f"CREATE INDEX {name} ON {target}{method} ({f'{key} {design.nulls}'.rstrip()})"
+    keys = [f"{key} {design.nulls}".rstrip()]
+    keys += (_quote(system, one) + (" DESC" if opposite else "") for one, opposite in design.later)
+    return f"CREATE INDEX {name} ON {target}{method} ({', '.join(keys)})"
 
 
 def _write_key(system: str, table: Table, design: Design) -> str:
@@ -150,9 +180,17 @@ def _needs_prefix(system: str, table: Table, column: Column) -> bool:
     return system in _MYSQL and table.columns[column.name] == "long"
 
 
+def _name_field(model: Model, column: str) -> str:
+    return dict(model.fields).get(column, column)
+
+
 def _advise_django(model: Model, table: Table, design: Design) -> str:
     column = design.column
-    key = field = json.dumps(dict(model.fields).get(column.name, column.name), ensure_ascii=False)
+    fields = [_name_field(model, column.name)]
+    fields += (
+        ("-" if opposite else "") + _name_field(model, one) for one, opposite in design.later
+    )
+    key = field = json.dumps(fields, ensure_ascii=False)[1:-1]
     if column.function:
         key = f"models.functions.{column.function.title()}({key})"
     if design.collation:
@@ -174,13 +212,15 @@ def _advise_django(model: Model, table: Table, design: Design) -> str:
 
 def _advise_sqlalchemy(model: Model, table: Table, design: Design) -> str:
     column = design.column
-    key = field = f"{model.name}.{dict(model.fields).get(column.name, column.name)}"
+    key = field = f"{model.name}.{_name_field(model, column.name)}"
     if column.function:
         key = f"func.{column.function}({key})"
     if design.collation:
         key += f".collate({json.dumps(design.collation, ensure_ascii=False)})"
     if design.nulls:
         key += ".desc().nulls_last()" if "LAST" in design.nulls else ".nulls_first()"
+    for name, is_opposite in design.later:
+        key += f", {model.name}.{_name_field(model, name)}{'.desc()' if is_opposite else ''}"
     if design.is_hash:
         key += ', postgresql_using="hash"'
     if key == field and not design.is_second:
@@ -194,6 +234,7 @@ def _name_index(prefix: str, design: Design, n_max: int) -> str:
     column = design.column
     traits = [design.collation, "nulls" * bool(design.nulls), "hash" * design.is_hash]
     traits += ["long" * design.is_too_long]
+    traits += (f"{name}_desc" if is_opposite else name for name, is_opposite in design.later)
     if design.is_second and not any(traits):
         traits = ["plain"]
     whole = "_".join(filter(None, (prefix, column.name, column.function, *traits))).lower()

@@ -6,12 +6,11 @@ Source: PostgreSQL, "Index Types", "Indexes and ORDER BY" and "Indexes and Colla
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import Final, Literal
 
-from msgspec.structs import replace
-
 from spanproof.calls.catalog import Index, Key, Table, name_collation
-from spanproof.calls.query_blocks import ANY_COLLATION, Block, Condition
+from spanproof.calls.query_blocks import ANY_COLLATION, Condition, LaterKey
 
 Mismatch = Literal["", "invisible", "method", "collation", "nulls"]
 
@@ -39,29 +38,32 @@ def _has_collation(table: Table, index: Index, key: Key, condition: Condition) -
         return True
     if condition.collation:
         return key.collation == name_collation(condition.collation)
-    # PostgreSQL's lower() passes the column's collation on, and SQLite's has the default.
-    is_reset = bool(condition.column.function) and not key.collation
-    return is_reset or key.collation == table.collations.get(condition.column.name, "")
+    column = condition.column
+    own = "" if column.drops_collation else table.collations.get(column.name, "")
+    return key.collation == own
 
 
-def forget_details(block: Block) -> Block:
-    """Return it as a catalog of version 1 shows it, which is all that the first revision saw."""
-
-    def forget_in_table(table: Table) -> Table:
-        indexes = tuple(Index(one.keys, one.is_unique, one.predicate) for one in table.indexes)
-        return replace(table, indexes=indexes, collations={})
-
-    def forget(conditions: list[Condition]) -> list[Condition]:
-        return [
-            Condition(one.column, one.test if one.collation in ("", ANY_COLLATION) else "computed")
-            for one in conditions
+def has_later_keys(
+    table: Table, index: Index, nth: int, later: Collection[LaterKey], fixed: Collection[str]
+) -> bool:
+    """Whether the keys after the `nth` give the rest of an order. `fixed` keys have one value."""
+    wanted = [(one.name.lower(), one.is_opposite) for one in later if one.name.lower() not in fixed]
+    (_name, first), *own = index.list_keys()[nth:]
+    for ending in (index, *_list_endings(table, index)):
+        keys = own + [one for one in ending.list_keys() if one[0] not in index.keys]
+        given = [
+            (name, key.order != first.order) if "order" not in key.lacks else None
+            for name, key in keys
+            if name not in fixed
         ]
+        if given[: len(wanted)] == wanted:
+            return True
+    return False
 
-    order = block.first_order
-    return block._replace(
-        sources={alias: table and forget_in_table(table) for alias, table in block.sources.items()},
-        conditions=forget(block.conditions),
-        alternatives=[[*map(forget, branches)] for branches in block.alternatives],
-        on_joined=forget(block.on_joined),
-        first_order=order._replace(nulls="") if order and not order.collation else None,
-    )
+
+def _list_endings(table: Table, index: Index) -> list[Index]:
+    """InnoDB ends an index with the primary key. If none is marked, any unique one may be that."""
+    if index.lacks_primary:
+        return []
+    primaries = [one for one in table.indexes if one.is_primary]
+    return primaries or [one for one in table.indexes if one.is_unique]
