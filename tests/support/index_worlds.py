@@ -186,7 +186,7 @@ def _draw_in_postgresql(draw, levels):
     for column in (column for column in columns if not (method and column == "paid")):
         suffixes = ["DESC", "NULLS FIRST", "DESC NULLS LAST", "NULLS LAST"]
         if column in TEXTS:
-            suffixes.append("text_pattern_ops")
+            suffixes += ["text_pattern_ops"] * 6
         key = _draw_key(draw, "postgresql", column, ("lower", "upper", "md5"))
         keys.append(key if method else key._replace(suffix=_maybe(draw, 0.5, suffixes)))
     leaves = list_leaves(levels) if levels and draw.random() < 0.6 else []

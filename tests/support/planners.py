@@ -194,9 +194,10 @@ class Mariadb:
     """It has no switch against scans, so its table has 2,000 rows."""
 
     system, marks = "mariadb", "``"
+    # No two columns with few values, nor one and a partition, may imply each other.
     _ROWS = """INSERT INTO t SELECT seq, seq, concat(lpad(seq, 4, '0'), 'v'),
         concat(lpad(seq, 4, '0'), 'v'), '2020-01-01' + INTERVAL seq DAY,
-        elt(1 + seq % 3, 'open', 'new', 'done'), seq % 2, if(seq % 5, NULL, '2020-01-01')
+        elt(1 + seq % 3, 'open', 'new', 'done'), seq % 7 < 3, if(seq % 5, NULL, '2020-01-01')
         FROM seq_1_to_2000"""
 
     def __init__(self, socket):

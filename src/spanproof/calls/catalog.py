@@ -36,11 +36,13 @@ class Key(Struct, frozen=True, omit_defaults=True):
     collation  its name in lower case, or "" for the database's default
     order      "", "DESC", "NULLS FIRST" or "DESC NULLS LAST"; NULLS only where it is unusual
     lacks      which of "=", "range" and "order" its method or its operator class cannot serve
+    columns    those in it, if it is an expression with a name that needs quotes
     """
 
     collation: str = ""
     order: str = ""
     lacks: tuple[str, ...] = ()
+    columns: tuple[str, ...] = ()
 
 
 class Index(Struct, frozen=True, omit_defaults=True):

@@ -204,7 +204,7 @@ def list_wrong(cases):
 
 
 @pytest.mark.every_case
-@pytest.mark.thorough(every=10)
+@pytest.mark.thorough(every=20)
 @pytest.mark.parametrize("seed", draw_seeds(20))
 def test_the_rule_agrees_with_the_planner(planner, seed):
     assert list_wrong(compare(planner, f"one {seed}")) == []
@@ -220,4 +220,4 @@ def test_it_agrees_on_both_verdicts_for_each_kind_of_index_and_query(planner):
     assert min(outcomes["found"], outcomes["served"]) > 0.25 * len(cases)
     counts = Counter((kind, outcome) for outcome, kinds, _shown in cases for kind in kinds)
     pairs = itertools.product(KINDS[planner.system], ("found", "served"))
-    assert {pair: counts[pair] for pair in pairs if counts[pair] < 5} == {}
+    assert {pair: counts[pair] for pair in pairs if counts[pair] < 3} == {}

@@ -122,6 +122,13 @@ def test_an_index_may_serve_if_the_collation_comes_from_elsewhere(statement):
     assert not find(statement, record_catalog(schema))
 
 
+def test_an_expression_may_serve_a_function_of_a_column_whose_name_needs_quotes():
+    catalog = record_catalog("""CREATE TABLE t ([e-mail], mail, a, made DATETIME);
+        CREATE INDEX i ON t (trim([e-mail]))""")
+    assert not find('SELECT * FROM t WHERE trim("e-mail") = ? AND a = ?', catalog)
+    assert find("SELECT * FROM t WHERE trim(mail) = ? AND a = ?", catalog)
+
+
 @pytest.mark.parametrize("kind", ["", "WITHOUT ROWID"])
 def test_a_primary_key_has_a_collation_too(kind):
     catalog = record_catalog(

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 from msgspec.structs import replace
 
 from spanproof.calls.catalog import PARTITIONINGS, Index, Key, Kind, Table
-from spanproof.serve.dev.catalogs.definitions import list_predicates, simplify_key
+from spanproof.serve.dev.catalogs.definitions import list_columns, list_predicates, simplify_key
 
 _KINDS: Final[dict[Kind, str]] = {
     "few": r"bool|enum|tinyint\(1\)|bit\(1\)",
@@ -112,9 +112,17 @@ def _merge_leaves(
     ]
 
 
+def _describe_key(key: KeyRow, columns: Collection[str]) -> Key:
+    """An expression is stored without quotes, so its words may not show its columns."""
+    named = () if key.expression in columns else list_columns(key.expression, columns)
+    if all(re.fullmatch(r"\w+", name) for name in named):
+        return key.details
+    return replace(key.details, columns=tuple(name.lower() for name in named))
+
+
 def _build_indexes(keys: Sequence[KeyRow], columns: Collection[str]) -> Iterator[Index]:
     """One for each way to meet its condition."""
-    first, details = keys[0], tuple(key.details for key in keys)
+    first, details = keys[0], tuple(_describe_key(key, columns) for key in keys)
     expressions = (key.expression for key in keys)
     names = tuple(one.lower() if one in columns else simplify_key(one) for one in expressions)
     for predicate in list_predicates(first.condition or "", columns):

@@ -8,11 +8,11 @@ Source: PostgreSQL, "Multicolumn Indexes". The tests compare it with three datab
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from itertools import chain
 from typing import Final, NamedTuple
 
-from spanproof.calls.catalog import BY_HASH, Index, Table
+from spanproof.calls.catalog import BY_HASH, Index, Key, Table
 from spanproof.calls.query_blocks import ANY_COLLATION, Block, Column, Condition, Join
 from spanproof.topics.requests.missing_index.keys import find_mismatch, has_later_keys
 
@@ -171,11 +171,12 @@ def _is_served(
 
 def _may_prune(level: Index, conditions: Sequence[Condition]) -> bool:
     tested = {one.column.name.lower() for one in conditions if one.test != "order"}
-    return not level.missing_in and any(_names(key, tested) for key in level.keys)
+    return not level.missing_in and any(tested & _list_names(*one) for one in level.list_keys())
 
 
-def _names(key: str, columns: Iterable[str]) -> bool:
-    return any(re.search(rf"(?<!\w){re.escape(column)}(?!\w)", key) for column in columns)
+def _list_names(name: str, key: Key) -> set[str]:
+    """Return what may be a column in this key."""
+    return {name, *(key.columns or re.findall(r"\w+", name))}
 
 
 def _list_usable(
@@ -203,7 +204,7 @@ def _serves(table: Table, index: Index, conditions: Sequence[Condition]) -> bool
     if index.is_unique and all(map(_is_fixed, usable)):
         return True
     unusual = {one.column.name.lower() for one in conditions if one.test in _UNUSUAL}
-    for name, own in zip(index.keys, usable, strict=True):
+    for (name, key), own in zip(index.list_keys(), usable, strict=True):
         # A special index may serve another operator.
         if any(_is_selective(table, one) or one.test == "other" for one in own):
             return True
@@ -211,7 +212,7 @@ def _serves(table: Table, index: Index, conditions: Sequence[Condition]) -> bool
         if _is_fixed(own):
             continue
         # An index on an expression may serve any function.
-        if not table.find_column(name) and _names(name, unusual):
+        if unusual & _list_names(name, key) - {name}:
             return True
         if index.method not in _BY_ANY_KEY:
             return False
