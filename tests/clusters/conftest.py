@@ -1,4 +1,9 @@
-"""The real builds of etcd, and the drawn runs, which several tests judge."""
+"""The real builds of etcd, and the drawn runs, which several tests judge.
+
+The tests need the right to create network namespaces, and etcd 3.6 in SPANPROOF_ETCD, which
+`go build` in the folder `etcd` makes, or a folder with etcd 3.4 in SPANPROOF_OLD_ETCD. `faults.py`
+has the faults with their true answers, and `judging.py` says when a cause counts as right.
+"""
 
 import os
 import shutil

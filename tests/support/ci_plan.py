@@ -94,7 +94,8 @@ STAGES = {
     "workflows": r"\.github/|action|\.ci/(run|arm|wine)",
     "site": r"docs/|[A-Z]+\.md$|tests/whole/test_site|\.ci/requirements",
     "wheel": rf"{_PACKAGING}|examples/pytest/|(src/spanproof|tests)/(kernels|runtime|testing)/",
-    "sdk": r"src/spanproof/runtime/recorder/|tests/runtime/test_recorder|\.ci/newest-sdk",
+    "sdk": r"src/spanproof/runtime/recorder/|tests/runtime/test_recorder|\.ci/newest-sdk"
+    r"|tests/whole/test_attribute_names",
     "demo": rf"{_PACKAGING}|examples/(shop|races|sections)/",
     "java": r"src/spanproof/(probe|serve/dev)/java/|tests/java/",
 }

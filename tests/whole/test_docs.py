@@ -148,7 +148,7 @@ def test_generated_pages_are_fresh() -> None:
             "accuracy-methods.md",
         ),
         "collector-balance.md",
-        *("upgrading.md", "changed-verdicts.md"),
+        *("upgrading.md", "changed-verdicts.md", "latest-verdicts.md"),
     }
 
 
