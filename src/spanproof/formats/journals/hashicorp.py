@@ -132,18 +132,15 @@ def add_transfers(entries: list[Entry]) -> None:
     """
     if not any(entry.shows(Shows.TIMEOUT, Shows.REACHED) for entry in entries):
         return  # the log may be filtered down to the changes of state
-    may_follow: dict[str, bool] = {}  # by node: it has earlier lines, and no timeout since
-    unprompted: dict[str, Entry] = {}
+    last: dict[str, str] = {}  # by node: its last state, "timeout", or "" for other lines
+    unprompted: dict[str, Entry] = {}  # by node: its last candidacy, if no timeout came before
     for entry in entries:
         node, what = entry.node, entry.state.what if entry.state else ""
-        if entry.shows(Shows.TIMEOUT):
-            may_follow[node] = False
-        elif what == "candidate":
-            is_prompted = may_follow.pop("", True) is False or not may_follow.get(node)
+        if what == "candidate":
+            may_have_timed_out = last.pop("", "") == "timeout"  # on a line of no known node
             unprompted.pop(node, None)
-            unprompted |= {} if is_prompted else {node: entry}
-            may_follow[node] = False
+            if last.get(node) in ("follower", "") and not may_have_timed_out:
+                unprompted[node] = entry
         elif what == "won" and (candidacy := unprompted.pop(node, None)):
             candidacy.phrases = (Phrase(Shows.TRANSFER), *candidacy.phrases)
-        elif node:
-            may_follow[node] = what == "follower" or may_follow.get(node, not what)
+        last[node] = "timeout" if entry.shows(Shows.TIMEOUT) else what or last.get(node, "")

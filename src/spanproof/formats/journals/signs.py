@@ -29,14 +29,15 @@ def list_signs(entries: Sequence[Entry], *, with_paths: bool) -> list[Sign]:
 
 def _map_names(entries: Sequence[Entry]) -> dict[str, str]:
     """hashicorp/raft names a peer by its id in some lines, and by its address in others."""
+    nodes = {entry.node for entry in entries}
     names = {entry.address: entry.node for entry in entries if is_specific(entry.address)}
     servers = (server for entry in entries if entry.state for server in entry.state.servers)
-    by_id = {one.id: names.get(one.address, one.address) for one in servers if one.id}
-    nodes = {entry.node for entry in entries}
-    # A node whose lines lack its address may have its id for a prefix or a file's name.
-    by_address = {address: name for name, address in by_id.items() if name in nodes}
-    by_address = {address: name for address, name in by_address.items() if address not in nodes}
-    return {name: node for name, node in by_id.items() if name not in nodes} | by_address | names
+    for server_id, address in {one.id: one.address for one in servers if one.id}.items():
+        if server_id in nodes:  # a node whose lines lack its address has its id for a name
+            names.setdefault(address, server_id)
+        else:
+            names.setdefault(server_id, names.get(address, address))
+    return names
 
 
 def _add_observed(entry: Entry, seen: Observation) -> Iterator[Phrase]:

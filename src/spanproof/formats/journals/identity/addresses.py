@@ -124,13 +124,13 @@ def _trace_addresses(lines: Sequence[_Line]) -> list[str]:
 
 def _find_sorted_follower(lines: Sequence[_Line], start: int) -> str:
     """`sort` puts the follower before its start, if both have one time. Return its address."""
-    before, own = lines[max(start - 2, 0) : start], lines[start].entry
-    if not before or any(
-        line.state.what == "started" for line in before[:-1] if line.entry.time_ns == own.time_ns
-    ):
-        return ""
-    entry, state = before[-1]
-    return state.address if state.what == "follower" and 0 < entry.time_ns == own.time_ns else ""
+    time_ns = lines[start].entry.time_ns
+    tied = [
+        line.state for line in lines[max(start - 2, 0) : start] if line.entry.time_ns == time_ns
+    ]
+    # A follower that comes after a start of the same time is that start's.
+    is_waiting = [state.what for state in tied] in (["follower"], ["follower", "follower"])
+    return tied[-1].address if time_ns and is_waiting else ""
 
 
 def _take_wins(wins: defaultdict[int, list[int]], asked: int | None) -> list[int]:

@@ -28,6 +28,7 @@ from spanproof.journal.signs import Shows
 from spanproof.vocabulary.consensus import Kind
 
 _FIRST_TERM: Final = 1  # of a cluster that etcd has bootstrapped or restored
+_OF_LEADERS: Final = (Kind.BECAME_LEADER, Kind.LEADER_TRUSTED)
 
 
 class _Claim(NamedTuple):
@@ -177,7 +178,8 @@ def _find_first_fresh(own: list[_Life], life: _Life, led_ns: int, past: _Past) -
         return 0  # its log begins only in the new run
     unknown = [at for at in later if own[at].may_be_fresh]
     in_time = [at for at in unknown if own[at].begin_ns <= led_ns]
-    return [*in_time[-1:], *unknown, len(own)][0]
+    # A start of hashicorp/raft shows no term: take the last before the election, or else the next.
+    return in_time[-1] if in_time else min(unknown, default=len(own))
 
 
 def _count_needed(life: _Life, lives: dict[str, list[_Life]]) -> int:
@@ -194,9 +196,7 @@ def _count_needed(life: _Life, lives: dict[str, list[_Life]]) -> int:
 
 def _count_voters(life: _Life) -> int:
     """Return the most that it lists until it has a leader, or 0."""
-    first = takewhile(
-        lambda e: e.kind not in (Kind.BECAME_LEADER, Kind.LEADER_TRUSTED), life.entries
-    )
+    first = takewhile(lambda entry: entry.kind not in _OF_LEADERS, life.entries)
     return max((len(entry.event.members) for entry in first if entry.event), default=0)
 
 

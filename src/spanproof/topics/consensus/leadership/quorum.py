@@ -91,9 +91,7 @@ def _is_down(timeline: Timeline, reign: Reign) -> bool:
     for sign in reversed(timeline.signs):
         if sign.node in (reign.node, reign.leader):
             return False
-        if (sign.shows, sign.peer) == (
-            Shows.UNREACHABLE,
-            reign.leader,
-        ) and "refused" in sign.detail:
+        is_about_it = sign.shows is Shows.UNREACHABLE and sign.peer == reign.leader
+        if is_about_it and "refused" in sign.detail:
             return True
     return False
