@@ -71,10 +71,11 @@ def test_typescript_has_its_own_lines_also_in_a_minified_bundle(node_probe, tool
 @pytest.mark.parametrize("bundler", ["--turbopack", "--webpack"])
 def test_next_has_lines_and_routes_and_follows_an_edit(node_probe, bundler, monkeypatch, tmp_path):
     monkeypatch.chdir(node_probe.project / "next")
-    port, page = find_port(), node_probe.project / "next/app/shelves/[shelf]/page.js"
+    page = node_probe.project / "next/app/shelves/[shelf]/page.js"
     flags = [] if node_probe.is_oldest and bundler == "--webpack" else [bundler]
     command = "--data", tmp_path / "data", "--", "next", "dev", "-H", "127.0.0.1", *flags
     with serve_registry() as registry:
+        port = find_port()  # only now, since the registry could get a port that is found before
         variables = OFFLINE | node_probe.variables | registry
         variables |= {"PORT": str(port), "PAY_URL": registry["npm_config_registry"]}
         if node_probe.is_oldest:  # as a package, so that it is not the application's code

@@ -26,6 +26,7 @@ EXAMPLE = re.compile(r"```text\n(.+?)\n```", re.DOTALL)
 OF_SPANS = {"causality", "structure", "skew"}
 # STD has no time-outs, stacks or exceptions.
 WITHOUT_EVENTS = {"deadlock.transient", "deadlock.standstill", "deadlock.dead_thread"}
+WITHOUT_EVENTS |= {"race.double_checked"}  # it needs values; test_double_checked.py runs programs
 
 
 class Span(NamedTuple):

@@ -164,7 +164,8 @@ class TestInASession:
         (tmp_path / "low.toml").write_text(f"[check.thresholds]\n{given}")
         options = {"names": str(tmp_path / "low.toml"), "only": "pattern,propagation,convention"}
         wanted = spanproof.check(tmp_path / "spans.pb", **options)
-        assert wanted.counts.keys() >= LATER_CODES.keys()
+        # These worlds are too short for a silence; test_silent_services.py has one in parts.
+        assert wanted.counts.keys() >= LATER_CODES.keys() - {"propagation.silent_service"}
         got = spanproof.check(tmp_path / "spans.pb", engine="spark", parts=2, **options)
         assert compare(as_data(wanted), as_data(got)) == []
 

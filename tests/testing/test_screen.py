@@ -26,7 +26,8 @@ WHY_SAFE = {
         blocked_server.held call_in_transaction.calls gap.between gap.first id_in_name.names
         instrumented_twice.spans lost.process new_connection.calls pool_timeout.transactions
         queue.inside queue.slot redirect.calls slow_query.queries
-        backlog.messages poison_message.messages processed_twice.messages""",
+        backlog.messages poison_message.messages processed_twice.messages
+        leaked.timer silent_service.calls""",
     "other services change only its advice": "n_plus_one.loops",
     "what other services change makes suspects": "origin.origins database_deadlock.victims",
     "no test with several processes is admitted": "lost.call processed_twice.schedules",
