@@ -122,7 +122,7 @@ async def use_channels_and_actors(tracer: Tracer) -> None:
 
 async def work_in_parallel(tracer: Tracer) -> None:
     tasks = [partial(asyncio.sleep, 0.01, number) for number in range(4)]
-    results = await ParallelPerformanceTracer(tracer).trace_parallel(tasks)
+    results = await ParallelPerformanceTracer(tracer).trace_parallel(tasks, baseline="measure")
     print("3.4.1 ParallelPerformanceTracer: results", results)
 
     aggregator, values = SimdMetricAggregator(tracer), [0.25] * 1000

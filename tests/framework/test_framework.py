@@ -324,7 +324,11 @@ async def square(n):
 def test_a_speed_up_is_measured_or_not_claimed(on, task, measured, recorder, tracer):
     parallel = ParallelPerformanceTracer(tracer, on=on)
     assert asyncio.run(parallel.trace_parallel([])) == []
-    assert asyncio.run(parallel.trace_parallel(map(task, range(3)))) == [0, 1, 4]
+    assert asyncio.run(parallel.trace_parallel(map(task, range(3)), baseline="measure")) == [
+        0,
+        1,
+        4,
+    ]
     assert said(recorder, "parallel_execution", "speedup") == [parallel.execution.speedup]
     assert (parallel.execution.speedup is not None) == measured
     verdict, codes = judged(recorder, "parallelism")
@@ -335,8 +339,20 @@ def test_a_pause_at_the_start_of_an_execution_makes_no_false_claim(recorder, tra
     # As if the thread lost a second after the tracer had read its own clock.
     monkeypatch.setattr("spanproof.runtime.parallel.ledger.time_ns", lambda: time.time_ns() + 10**9)
     parallel = ParallelPerformanceTracer(tracer, on="asyncio")
-    asyncio.run(parallel.trace_parallel(partial(square, n) for n in range(3)))
+    asyncio.run(parallel.trace_parallel([partial(square, n) for n in range(3)], baseline="measure"))
     assert "parallelism.claim" not in judged(recorder, "parallelism")[1]
+
+
+@pytest.mark.parametrize("on", ["asyncio", "threads"])
+def test_a_task_runs_once_unless_a_baseline_is_asked_for(on, tracer):
+    sent = []
+
+    async def send():
+        sent.append(1)
+
+    task = send if on == "asyncio" else partial(sent.append, 1)
+    asyncio.run(ParallelPerformanceTracer(tracer, on=on).trace_parallel([task] * 3))
+    assert len(sent) == 3
 
 
 def test_all_tasks_begin_at_once(tracer):

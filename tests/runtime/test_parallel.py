@@ -67,7 +67,9 @@ def some(on: str, n: int):
 @pytest.mark.parametrize("on", ["threads", "processes", "asyncio"])
 def test_results_come_in_order_and_every_task_has_a_span(on):
     told = Exported()
-    execution = execute(some(on, 5), on=on, workers=2, tracer=told.tracer, name="doubling")
+    execution = execute(
+        some(on, 5), on=on, workers=2, tracer=told.tracer, name="doubling", baseline="measure"
+    )
     assert execution.results == [0, 2, 4, 6, 8]
     assert execution.executor == (executor_of("threads") if on == "threads" else on)
     whole = told["parallel_execution"]
@@ -116,7 +118,7 @@ def test_a_task_knows_its_span_and_the_callers_baggage(on):
 def test_an_execution_belongs_to_the_span_that_asked_for_it():
     told = Exported()
     with told.tracer.start_as_current_span("request"):
-        execute([int], workers=1, tracer=told.tracer)
+        execute([int], workers=1, tracer=told.tracer, baseline="measure")
     assert told.below("request") == ["parallel_execution", "spanproof.sequential_execution"]
 
 
@@ -124,7 +126,7 @@ def test_what_is_recorded_passes_every_check():
     recorder = Recorder({"service.name": "tests"})
     tracer = recorder.get_tracer("tests")
     for on in ("threads", "asyncio"):
-        execute(some(on, 4), on=on, workers=2, tracer=tracer, merge=sum)
+        execute(some(on, 4), on=on, workers=2, tracer=tracer, merge=sum, baseline="measure")
     report = spanproof.check(recorder.table())
     assert report.verdict is spanproof.Verdict.HOLDS
     # Tasks that do nothing gain nothing, and a machine may be busy: that is no mistake of traces.
@@ -166,10 +168,10 @@ def test_never_more_run_at_once_than_there_are_workers():
 def test_tasks_run_twice_only_to_be_measured():
     calls = []
     task = partial(calls.append, 1)
-    measured = execute([task] * 3, workers=2)
+    measured = execute([task] * 3, workers=2, baseline="measure")
     assert len(calls) == 6
     assert measured.baseline.source == "measured"
-    once = execute([task] * 3, workers=2, baseline=None)
+    once = execute([task] * 3, workers=2)
     assert len(calls) == 9
     assert (once.speedup, once.efficiency) == (None, None)
     told = Exported()
@@ -186,7 +188,9 @@ def test_merging_is_a_part_of_both():
         merged.append(results)
         return sum(results)
 
-    execution = execute([partial(int, i) for i in range(4)], merge=merge, tracer=told.tracer)
+    execution = execute(
+        [partial(int, i) for i in range(4)], merge=merge, tracer=told.tracer, baseline="measure"
+    )
     assert execution.merged == 6
     assert merged == [[0, 1, 2, 3]] * 2
     for whole in ("parallel_execution", "spanproof.sequential_execution"):
@@ -200,7 +204,7 @@ def test_merging_is_a_part_of_both():
 def test_a_task_that_fails_stops_no_other(on):
     told = Exported()
     given = [tasks.fail, partial(tasks.double, 4), tasks.fail]
-    execution = execute(given, on=on, workers=2, tracer=told.tracer)
+    execution = execute(given, on=on, workers=2, tracer=told.tracer, baseline="measure")
     assert [task.outcome for task in execution.tasks] == ["failed", "ok", "failed"]
     assert execution.speedup is None  # who fails does less
     with pytest.raises(ExceptionGroup, match="2 of 3 tasks") as raised:

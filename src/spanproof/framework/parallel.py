@@ -24,7 +24,7 @@ class ParallelPerformanceTracer:
 
     `on` and `workers` are as for `spanproof.runtime.parallel.execute`, except that on asyncio all
     tasks start together unless `workers` is given. The attribute `execution` is the most recent
-    `Execution`, with its `speedup` and `efficiency`.
+    `Execution`, which has a `speedup` and an `efficiency` if it has a baseline.
     """
 
     def __init__(
@@ -34,13 +34,13 @@ class ParallelPerformanceTracer:
         self.execution: Execution | None = None
 
     async def trace_parallel(
-        self, tasks: Iterable[Task | Awaitable[Any]], *, baseline: Wanted = "measure"
+        self, tasks: Iterable[Task | Awaitable[Any]], *, baseline: Wanted = None
     ) -> list[Any]:
         """Run the tasks and return their results in order.
 
-        Functions **run twice**: the second time they run sequentially, to measure the speed-up.
-        With `baseline=None` they run once. A coroutine can run only once, so it has no speed-up
-        figure unless you pass a `Baseline`.
+        Each runs once. With `baseline="measure"`, functions run a second time, sequentially, to
+        measure the speed-up. A coroutine can run only once, so it has no speed-up figure unless
+        you pass a `Baseline`.
 
         Raises an ExceptionGroup if any task raises an exception.
         """

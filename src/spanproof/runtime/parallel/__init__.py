@@ -3,7 +3,8 @@
     from functools import partial
     from spanproof.runtime.parallel import execute
 
-    execution = execute([partial(resize, image) for image in images], on="processes", workers=4)
+    tasks = [partial(resize, image) for image in images]
+    execution = execute(tasks, on="processes", workers=4, baseline="measure")
     execution.results, execution.speedup, execution.efficiency
 
 `executing` has what a program calls, `work` the steps of one execution and `ledger` its spans;

@@ -1,4 +1,4 @@
-"""`execute`: tasks in parallel, then alone, and what that says of the speed-up.
+"""`execute`: tasks in parallel, on request also alone, and what that says of the speed-up.
 
 Decides the order: in parallel first, so that nothing is run twice that failed or took too long,
 and so that the second run, alone, has the warmer caches: a speed-up is not flattered. Refuses to
@@ -31,23 +31,21 @@ def execute(
     *,
     on: str = names.THREADS,
     workers: int | None = None,
-    baseline: Wanted = "measure",
+    baseline: Wanted = None,
     merge: Merge | None = None,
     timeout_s: float | None = None,
     name: str = "",
     tracer: Tracer | None = None,
 ) -> Execution:
-    """Run tasks in parallel, trace them, and measure the speed-up.
-
-    **By default, each task runs twice.** If all tasks succeed in parallel, they run again one after
-    another to measure the sequential time.
+    """Run each task once, in parallel, and trace them. With a baseline, report the speed-up.
 
     - `tasks`: functions that take no arguments.
     - `on`: "threads", "processes" (tasks are pickled), "asyncio" (tasks return awaitables), or
       "free-threads", which requires a Python without the global interpreter lock.
     - `workers`: how many tasks run concurrently. The default is the number of processors.
-    - `baseline`: with None, tasks run once and no speed-up is reported. A `Baseline` from an
-      earlier execution is used without measuring again, and the span records this.
+    - `baseline`: with "measure", tasks that all succeed **run a second time**, one after another,
+      to measure the sequential time. A `Baseline` from an earlier execution is used without
+      measuring again, and the span records this. With None, no speed-up is reported.
     - `merge`: a function that receives all results. It is the serial part of the work, and counts
       towards both the parallel and the sequential time.
     - `timeout_s`: unfinished tasks are abandoned after this many seconds. On threads, they continue
@@ -85,7 +83,7 @@ async def execute_async(
     tasks: Iterable[Task],
     *,
     workers: int | None = None,
-    baseline: Wanted = "measure",
+    baseline: Wanted = None,
     merge: Merge | None = None,
     timeout_s: float | None = None,
     name: str = "",
