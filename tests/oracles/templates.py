@@ -29,7 +29,7 @@ def _masked(text, style):
             kept = re.sub("[0-9]", "", quoted) if style.endswith("shape") else quoted
             return sign + gap + (kept if is_name else MASK)
         digits = len(re.findall("[0-9]", word))
-        if kind or re.fullmatch("[0-9a-fA-F]{16,}", word):
+        if kind or re.fullmatch("[0-9a-fA-F]{16,}|REDACTED[0-9]{8}", word):
             return MASK
         if style == "statement" and re.search(r"[a-z][0-9]_[0-9]\Z", text[: found.end()]):
             return word

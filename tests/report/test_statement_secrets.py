@@ -9,8 +9,9 @@ import string
 import pytest
 
 from spanproof.findings.credentials import hide_credentials, hide_value
-from spanproof.findings.secret_words import Secrecy, find_random, judge_column
+from spanproof.findings.secret_words import Secrecy, judge_column
 from spanproof.findings.statement_secrets import name_secret, unify_values
+from spanproof.probe.random_strings import find_random
 from spanproof.probe.statements import read_statement
 
 RANDOM = "q7Zt0XkP3vB9mW2cJ8nR5yL1dF6hG4sA"

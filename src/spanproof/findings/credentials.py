@@ -1,6 +1,7 @@
 """What looks like a credential in a span, and text with those hidden. Patterns take linear time.
 
-Those in database statements are found by statement_secrets.py.
+Those in database statements are found by statement_secrets.py, and the keys that only look random
+by probe/random_strings.py.
 
 Sources: OpenTelemetry's semantic conventions for `url.full`; RFC 6750, sections 2.1 and 2.3.
 """
@@ -11,8 +12,14 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
-from spanproof.findings.secret_words import find_random, judge_column
+from spanproof.findings.secret_words import judge_column
 from spanproof.findings.statement_secrets import binds_secret, find_secrets, is_value
+from spanproof.probe.random_strings import (
+    find_in_attribute,
+    find_in_text,
+    find_random,
+    is_searched_whole,
+)
 from spanproof.vocabulary.calls import PEER, RECORDED_VALUES, STATEMENT
 
 HIDDEN: Final = "REDACTED"  # as the semantic conventions write it
@@ -58,10 +65,10 @@ _SHAPES: Final = (
         ("token=", "key=", "secret=", "signature="),
         rf"(?i)(?<![^?&;#])(?P<name>{_KEY_NAMES})=(?P<value>{_CHARACTER}{{{_TOKEN_MIN},}}+)",
     ),
-    _Shape(("key=",), r"(?<![^?&])(?P<name>key)=(?P<value>AIza[\w-]{30,}+)"),  # Google's API keys
+    _Shape(("key=",), r"(?<![^?&])(?P<name>key)=(?P<value>AIza[\w-]{16,}+)"),  # Google's API keys
     _Shape(  # Telegram's; a label has masked the number
         ("/bot", "/{id}:"),
-        r"/(?:bot\d*+|(?:bot)?\{id\})(?::|%3A)(?P<value>[\w{}-]{25,}+)",
+        r"/(?:bot\d*+|(?:bot)?\{id\})(?::|%3A)(?P<value>[\w{}-]{25,}+|REDACTED\d{8})",
         "the bot's token",
     ),
 )
@@ -130,6 +137,12 @@ _MAY_HAVE: Final = re.compile(
     r"""[=@]|(?i:(?:bearer|basic|: token)\s|password ['"$]|identified by|--[a-z])"""
     r"""|/bot|AUTH |hooks\.slack|\{id\}:|: ?\[?['"]"""
 )
+# A label masks the words of a path that have digits, and a call's key drops the other digits.
+# Each row has a segment that may be the rest of a random string, and the length that gives it away.
+_OF_TEMPLATES: Final = (
+    (r"(?<=/)(?=[\w-]*+\{id\})(?>(?:[\w-]++|\{id\})*)", 8),
+    (r"(?<=/)[A-Za-z_-]{24,}+(?![\w.{])", 24),
+)
 _HOSTS: Final = (*PEER, "http.host")  # some instrumentations leave a URL's user in them
 _DEPTH_MAX: Final = 64
 
@@ -140,8 +153,11 @@ def is_secret_header(key: str) -> bool:
 
 
 def is_shown(value: str) -> bool:
-    """Whether a value is there, and not a mark for one that was left out."""
-    return not re.fullmatch(_NOT_SHOWN, value)
+    """Whether a value is there, and not a mark for one that was left out.
+
+    The mask that `dev` puts on a random string counts: the application's own spans have the value.
+    """
+    return bool(re.search(r"REDACTED\d{8}", value)) or not re.fullmatch(_NOT_SHOWN, value)
 
 
 def shows_header(value: str) -> bool:
@@ -158,7 +174,7 @@ def is_secret_key(key: str) -> bool:
 
 def may_be_secret(key: str) -> bool:
     """Whether `hide_value` may hide more than `hide_credentials` under this key."""
-    return key in _HOSTS or key in STATEMENT or is_parameter(key) or is_secret_key(key)
+    return key in _HOSTS or is_parameter(key) or is_secret_key(key) or is_searched_whole(key)
 
 
 def is_parameter(key: str) -> bool:
@@ -183,14 +199,23 @@ def hide_value(key: str, text: str, statement: str = "") -> str:
     is_short_token = len(text) < _TOKEN_MIN and not re.search(f"(?i){_LOGIN_NAMES}", key)
     if text and not is_short_token and is_secret_key(key):
         return HIDDEN
-    return hide_credentials(f"://{text}")[3:] if key in _HOSTS else hide_credentials(text)
+    if key in _HOSTS:
+        return hide_credentials(f"://{text}")[3:]
+    return _replace(text, [*find_in_attribute(key, text), *_find_spans(text, is_statement=False)])
 
 
 def hide_credentials(text: str) -> str:
     """Call it before a text is cut, since a part of a credential may not look like one."""
     if text.isalnum():  # most texts of a large trace are ids
         return text
-    return _replace(text, _find_spans(text, is_statement=False))
+    randoms = find_in_text(text, is_data=False)
+    return _replace(text, [*randoms, *_find_spans(text, is_statement=False)])
+
+
+def hide_in_message(text: str) -> str:
+    """For what an application wrote or was sent, in which any long random string may be a key."""
+    randoms = find_in_text(text, is_data=True)
+    return _replace(text, [*randoms, *_find_spans(text, is_statement=False)])
 
 
 def hide_in_data(value: Any, depth: int = 0) -> Any:
@@ -216,7 +241,16 @@ def _find_spans(text: str, *, is_statement: bool) -> list[tuple[int, int]]:
     return [
         *(match.span("value") for _name, match in matches),
         *((one.start, one.end) for one in secrets if not one.is_bound),
+        *(_find_in_templates(text) if "/" in text else ()),
     ]
+
+
+def _find_in_templates(text: str) -> Iterator[tuple[int, int]]:
+    for pattern, least in _OF_TEMPLATES:
+        for segment in re.finditer(pattern, text):
+            rest = segment[0].replace("{id}", "")
+            if not (rest.islower() or rest.isupper()) and any(find_random(rest, least)):
+                yield segment.span()
 
 
 def _replace(text: str, spans: list[tuple[int, int]]) -> str:

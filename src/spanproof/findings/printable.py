@@ -13,7 +13,7 @@ import unicodedata
 from collections.abc import Mapping
 from typing import Any, Final
 
-from spanproof.findings.credentials import hide_credentials
+from spanproof.findings.credentials import hide_credentials, hide_in_message
 from spanproof.findings.durations import count, duration, moment
 
 CHARACTERS_MAX: Final = 200  # of one name on a page; evidence keeps all of it
@@ -39,7 +39,7 @@ def printable(text: str, n_characters_max: int = CHARACTERS_MAX) -> str:
 
 def abridge(text: str, n_characters_max: int) -> str:
     """An error without credentials. If it is long, its middle goes: its cause often comes last."""
-    text, n_first = hide_credentials(text), n_characters_max // 2
+    text, n_first = hide_in_message(text), n_characters_max // 2
     if len(text) <= n_characters_max:
         return text
     return f"{text[:n_first]}…{text[n_first + 1 - n_characters_max :]}"

@@ -1,6 +1,7 @@
 """Finds the secrets in database statements, and in the messages that quote them. Linear time.
 
-A value is secret if its column is (statement_columns.py), or if it looks random (secret_words.py).
+A value is secret if its column is (statement_columns.py), or if it looks random
+(probe/random_strings.py).
 """
 
 from __future__ import annotations
@@ -10,16 +11,10 @@ from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from typing import Final, NamedTuple
 
-from spanproof.findings.secret_words import (
-    RANDOM_MIN,
-    Secrecy,
-    find_random,
-    is_secret_index,
-    is_secret_table,
-    judge_column,
-)
+from spanproof.findings.secret_words import Secrecy, is_secret_index, is_secret_table, judge_column
 from spanproof.findings.statement_columns import Column, Pair, Pairing
 from spanproof.findings.statement_syntax import Kind, Operand, Token, split_statement, walk
+from spanproof.probe.random_strings import RANDOM_MIN, find_between
 
 STEMS: Final = (
     *("pass", "pw", "pin", "otp", "cvv", "cvc", "token", "secret", "jwt", "credential", "auth"),
@@ -84,7 +79,6 @@ _MARK: Final = (  # for a value that was left out, or that the program's source 
 )
 _ANY_VALUE: Final = "'any0value'"
 _LITERAL: Final = r"'(?P<long>(?=[^'\d@]*+[\d@])[\w@][\w@$.:+/= -]{7,}+)'|'[^']*+'|\b\d++\b"
-_TRACE_ID: Final = r"""(?i)trace_?(?:parent|id)\W{1,6}(?:00-)?$"""
 _ESCAPE: Final = r"""\\(?:u00(?:22|27)|["'\\nrt])"""
 _UNESCAPED: Final = {"n": "\n", "r": " ", "t": " ", "u0022": '"', "u0027": "'"}
 _DEPTH_MAX: Final = 3  # of statements within strings
@@ -202,10 +196,7 @@ def _find_in_operands(text: str, operands: Sequence[Operand], depth: int) -> Ite
 
 
 def _find_random(text: str, start: int, end: int, least: int = RANDOM_MIN) -> Iterator[Secret]:
-    """But for the id of a trace, as in a comment of sqlcommenter."""
-    for first, last in find_random(text[start:end], least):
-        if not re.search(_TRACE_ID, text[max(start + first - 24, 0) : start + first]):
-            yield Secret(start + first, start + last)
+    return (Secret(*found) for found in find_between(text, start, end, least))
 
 
 def _may_be_value(text: str, before: Token, token: Token) -> bool:

@@ -1,7 +1,8 @@
 """Templates of statements, URLs and names: the text with its ids and literals masked.
 
-A word is a run of ASCII letters, digits and bytes above 127. An id is a UUID, or a word of 16 or
-more hex digits. Double quotes mostly enclose names. They enclose a value after `=` unless a dot
+A word is a run of ASCII letters, digits and bytes above 127. An id is a UUID, a word of 16 or more
+hex digits, or the probe's mask for a random string: REDACTED and eight digits.
+Double quotes mostly enclose names. They enclose a value after `=` unless a dot
 follows, and after `:` but for the first, which is the collection of a MongoDB command.
 A statement to show keeps the last digit of an alias such as Hibernate's `p1_0`.
 Oracle: tests/oracles/templates.py, in regular expressions.
@@ -15,6 +16,7 @@ MASK = 0x1A
 _QUOTE, _BACKSLASH, _SLASH, _COLON, _QUERY, _FRAGMENT = 39, 92, 47, 58, 63, 35
 _AT, _AND, _EQUALS, _HYPHEN, _DOUBLE_QUOTE, _SPACE, _DOT = 64, 38, 61, 45, 34, 32, 46
 _V, _E, _UNDERSCORE = 118, 69, 95
+_REDACTED = 0x5245444143544544  # its eight letters
 
 
 @inline
@@ -41,6 +43,14 @@ def is_uuid(data, at, end):
         if not (c == _HYPHEN if k in (8, 13, 18, 23) else is_hex(c)):
             return False
     return at + 36 == end or not in_word(byte(data, at + 36))
+
+
+@inline
+def is_redacted(data, at):
+    word = 0
+    for k in range(8):
+        word = word << 8 | byte(data, at + k) & 127
+    return word == _REDACTED
 
 
 @inline
@@ -133,6 +143,7 @@ def mask(data, at, end, style, written, n):
                 stop += 1
             size = stop - at
             masked = hexes == size >= 16 or digits == size >= (4 if style == NAME else 1)
+            masked = masked or (size == 16 and digits == 8 and is_redacted(data, at))
             masked = masked or (digits >= 3 and style in (STATEMENT, URL, URL_SHAPE))
             if masked and style == STATEMENT and size == 1:
                 masked = not ends_alias(data, first, at)

@@ -9,6 +9,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from . import spool
+from .masks import mask_attribute, mask_random
 from .spool import quote
 from .system import Held, read_clock
 
@@ -96,8 +97,9 @@ def write_log(
     spool.append(
         f'{{"resourceLogs":[{{{_encode_resource()},"scopeLogs":[{{"scope":{{"name":{quote(scope)}}},'
         f'"logRecords":[{{"timeUnixNano":"{read_clock()}","severityNumber":{severity[0]},'
-        f'"severityText":"{severity[1]}","body":{_encode_value(text)},"traceId":"{span.trace_id}",'
-        f'"spanId":"{span.span_id}","attributes":[{_encode_attributes(attributes)}]}}]}}]}}]}}\n'
+        f'"severityText":"{severity[1]}","body":{_encode_value("body", text)},'
+        f'"traceId":"{span.trace_id}","spanId":"{span.span_id}",'
+        f'"attributes":[{_encode_attributes(attributes)}]}}]}}]}}]}}\n'
     )
 
 
@@ -134,20 +136,25 @@ def _encode_span(span: Span) -> str:
         ids = (f'{{"traceId":"{to.trace_id:032x}","spanId":"{to.span_id:016x}"}}' for to in links)
         more += f',"links":[{",".join(ids)}]'
     if span.error is not None:
-        more += f',"status":{{"code":2,"message":{quote(span.error)}}}'
+        more += f',"status":{{"code":2,"message":{quote(mask_random(span.error))}}}'
     if span.events:
         events = (
-            f'{{"name":{quote(name)},"timeUnixNano":"{time}",'
+            f'{{"name":{quote(mask_random(name))},"timeUnixNano":"{time}",'
             f'"attributes":[{_encode_attributes(attributes)}]}}'
             for name, time, attributes in span.events
         )
         more += f',"events":[{",".join(events)}]'
     return (
         f'{{"traceId":"{span.trace_id}","spanId":"{span.span_id}","parentSpanId":'
-        f'"{span.parent_id}","name":{quote(span.name)},"kind":{span.kind},"startTimeUnixNano":'
-        f'"{span.start}","endTimeUnixNano":"{span.end}",'
+        f'"{span.parent_id}","name":{_encode_name(span.name)},"kind":{span.kind},'
+        f'"startTimeUnixNano":"{span.start}","endTimeUnixNano":"{span.end}",'
         f'"attributes":[{attributes}]{more}}}'
     )
+
+
+@lru_cache(256)
+def _encode_name(name: str) -> str:
+    return quote(mask_random(name, is_data=False))
 
 
 def merge_attributes(own: Mapping[str, Any], foreign: Mapping[str, Any]) -> dict[str, Any]:
@@ -188,13 +195,13 @@ def _encode_attributes(attributes: Mapping[str, Any]) -> str:
 
 
 def _encode_pair(key: str, value: object) -> str:
-    return f'{{"key":{quote(key)},"value":{_encode_value(value)}}}'
+    return f'{{"key":{quote(key)},"value":{_encode_value(key, value)}}}'
 
 
 _encode_common_pair: Final = lru_cache(1024, typed=True)(_encode_pair)
 
 
-def _encode_value(value: object) -> str:
+def _encode_value(key: str, value: object) -> str:
     if isinstance(value, bool):
         return '{"boolValue":true}' if value else '{"boolValue":false}'
     if isinstance(value, int) and -(2**63) <= value < 2**63:
@@ -202,7 +209,7 @@ def _encode_value(value: object) -> str:
     if isinstance(value, float) and abs(value) <= sys.float_info.max:
         return f'{{"doubleValue":{float(value)!r}}}'
     if isinstance(value, (list, tuple)):
-        return f'{{"arrayValue":{{"values":[{",".join(map(_encode_value, value))}]}}}}'
-    return (
-        f'{{"stringValue":{quote((value if isinstance(value, str) else str(value))[:_TEXT_MAX])}}}'
-    )
+        values = ",".join(_encode_value(key, one) for one in value)
+        return f'{{"arrayValue":{{"values":[{values}]}}}}'
+    text = mask_attribute(key, (value if isinstance(value, str) else str(value))[: 2 * _TEXT_MAX])
+    return f'{{"stringValue":{quote(text[:_TEXT_MAX])}}}'

@@ -11,12 +11,12 @@ from collections import Counter
 from collections.abc import Callable, Hashable
 from concurrent.futures import Executor, Future
 from copy import deepcopy
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final, TypeAlias
 
 from spanproof.errors import TraceError, locate
-from spanproof.formats.otlp.outline import Outline
+from spanproof.formats.otlp.outline import Outline, read_outline
 from spanproof.serve.batches import (
     Batch,
     read_json,
@@ -24,6 +24,7 @@ from spanproof.serve.batches import (
     repair_protobuf,
 )
 from spanproof.serve.limits import Limits, MemoryBudget, Reservation
+from spanproof.serve.masking import mask_request
 from spanproof.serve.replies import NDJSON, PROTOBUF, Reason, RefusalError, Success
 from spanproof.serve.unpacking import unpack
 
@@ -56,13 +57,18 @@ class Receiver:
     """The protocol that both doors share; any thread may call it.
 
     `notify` gets a line for the user at the first refusal or repair of each kind, and the first
-    time that each place in the code fails.
+    time that each place in the code fails. If it `masks_keys`, it stores no long random string.
     """
 
     def __init__(
-        self, append: Append, limits: Limits, notify: Callable[[str], None] | None = None
+        self,
+        append: Append,
+        limits: Limits,
+        notify: Callable[[str], None] | None = None,
+        *,
+        masks_keys: bool = False,
     ) -> None:
-        self.limits = limits
+        self.limits, self._masks_keys = limits, masks_keys
         self.memory = MemoryBudget(limits.max_memory_bytes)
         self._append = append
         self._notify = notify
@@ -112,21 +118,26 @@ class Receiver:
         compression: str = "identity",
         *,
         repairing: Executor | None = None,
+        is_masked: bool = False,
     ) -> Future[Reply]:
         """Validate a request and pass it to the store. The future never fails.
 
         `reservation` already covers `body`, and must be held until the future is done.
         Takes time in proportion to the unpacked body, but does not wait for the store. Protobuf
         that needs a repair, which is much slower, goes to the threads of `repairing` if given.
+        A request from a probe `is_masked` already.
         """
         reply: Future[Reply] = Future()
         reply.set_running_or_notify_cancel()
+
+        def store(batch: Batch) -> None:
+            self._store(_mask(batch) if self._masks_keys and not is_masked else batch, reply)
 
         def repair(data: bytes) -> None:
             reservation.grow(_REPAIR_COPIES * len(data))
             batch = repair_protobuf(signal, data)
             self.limits.check_size(len(batch.data), " when repaired")
-            self._store(batch, reply)
+            store(batch)
 
         def read() -> None:
             self.limits.check_size(len(body))
@@ -136,9 +147,10 @@ class Receiver:
                 data = unpack(body, compression, self.limits, reservation)
             if media_type != PROTOBUF:
                 reservation.grow(len(data))
-                self._store_json(signal, data, reply, lines=media_type == NDJSON)
+                if batch := self._read_json(signal, data, reply, lines=media_type == NDJSON):
+                    store(batch)
             elif batch := read_protobuf(signal, data):
-                self._store(batch, reply)
+                store(batch)
             elif repairing:
                 repairing.submit(self._attempt, partial(repair, data), reply)
             else:
@@ -167,14 +179,17 @@ class Receiver:
         except Exception as error:  # noqa: BLE001 - one request must not end the server
             reply.set_result(self.refuse(Reason.INTERNAL, self.report_failure(error)))
 
-    def _store_json(self, signal: str, body: bytes, reply: Future[Reply], *, lines: bool) -> None:
+    def _read_json(
+        self, signal: str, body: bytes, reply: Future[Reply], *, lines: bool
+    ) -> Batch | None:
+        """Return None if there is nothing to store. The reply is then set."""
         try:
             batch = read_json(signal, body, lines=lines)
         except RefusalError as error:  # to the sender, OTLP demands that unknown keys are no error
             reply.set_result(Success(0, self.refuse(error.reason, error.message).message))
-            return
+            return None
         self.limits.check_size(len(batch.data), " as protobuf")
-        self._store(batch, reply)
+        return batch
 
     def _store(self, batch: Batch, reply: Future[Reply]) -> None:
         signal, data, outline = batch.signal, batch.data, batch.outline
@@ -209,3 +224,9 @@ class Receiver:
         for kind, remark in batch.remarks.items():
             line = f"received odd {batch.signal}, and will only count more of this kind: {remark}"
             self._report_once((kind, batch.signal), line)
+
+
+def _mask(batch: Batch) -> Batch:
+    if (data := mask_request(batch.signal, batch.data)) == batch.data:
+        return batch
+    return replace(batch, data=data, outline=read_outline(batch.signal, data))

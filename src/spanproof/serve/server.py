@@ -83,9 +83,9 @@ class Server:
         self._stack.close()
 
     def receive(self, signal: str, body: bytes) -> None:
-        """Store OTLP/JSON as if it had been sent, and wait for that. A refusal is counted."""
+        """Store a probe's OTLP/JSON as if it had been sent, and wait. A refusal is counted."""
         with self._own.receiver.reserve() as reservation:
-            self._own.receiver.receive(signal, body, reservation, JSON).result()
+            self._own.receiver.receive(signal, body, reservation, JSON, is_masked=True).result()
 
     def stop_awaiting_tests(self) -> None:
         """Let the live checks catch up with a test suite that has ended."""

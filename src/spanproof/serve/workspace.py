@@ -62,6 +62,7 @@ class WorkspaceOptions:
     names: str | Literal[False] | None = None
     project: str = ""  # as in `Status`
     mutes: Path | None = None  # a folder in which they outlast the store
+    masks_keys: bool = False  # as in `Receiver`
 
 
 def _ignore(_news: object) -> None:
@@ -120,7 +121,9 @@ class Workspace:
             self._reader = StoreReader(directory, skips_hidden=True)
             self._index = SpanIndex(directory, self._reader)
             stack.enter_context(self._index.kept_current(self._notify))
-            self.receiver = Receiver(self._writer.append, options.limits, self._notify)
+            self.receiver = Receiver(
+                self._writer.append, options.limits, self._notify, masks_keys=options.masks_keys
+            )
             self.imports = ImportRoute(self.receiver, self._workers)
             self._stack = stack.pop_all()
         return self

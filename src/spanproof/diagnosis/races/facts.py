@@ -10,7 +10,7 @@ from itertools import groupby, zip_longest
 from typing import Final, NamedTuple
 
 from spanproof.diagnosis.races.kinds import LOADED, Cause, Kind
-from spanproof.findings.credentials import HIDDEN
+from spanproof.findings.credentials import HIDDEN, hide_in_message
 from spanproof.findings.printable import printable
 from spanproof.probe.races import model
 from spanproof.probe.races.comparing import list_differences
@@ -318,6 +318,8 @@ def _show(column: str, values: list[Value], null: str = "NULL") -> list[str]:
         is_harmless = re.fullmatch(rf"-?\d{{0,3}}|-?\d+\.\d+|true|false|{VARIES}", value)
         if re.search(SENSITIVE_NAME, column) and not is_harmless:
             return f"{HIDDEN} (value {distinct.index(value) + 1})" if len(distinct) > 1 else HIDDEN
-        return printable(value, len(value) + len(HIDDEN) * 8) or '""'
+        if (hidden := hide_in_message(value)) != value and len(distinct) > 1:
+            return f"{printable(hidden)} (value {distinct.index(value) + 1})"
+        return printable(hidden, len(hidden)) or '""'
 
     return list(map(show, values))

@@ -18,7 +18,7 @@ from typing import Any, Final
 from urllib.parse import parse_qsl, quote, urlencode
 
 from spanproof.diagnosis.races.facts import SENSITIVE_NAME
-from spanproof.findings.credentials import HIDDEN, hide_credentials
+from spanproof.findings.credentials import HIDDEN, hide_in_message, hide_value
 from spanproof.findings.printable import printable
 from spanproof.probe.masks import mask_own_query
 from spanproof.probe.races.serving.messages import ASGI, DJANGO_ASGI, Request, Visit
@@ -111,7 +111,8 @@ def _write_call(visit: Visit, *, is_django: bool) -> str:
     if request.is_delivery:  # its arguments may be secret
         return f'{_name_task(visit)}("{_TO_FILL_IN}")'
     query = f"?{mask_own_query(request.query)}" if request.query else ""
-    url = hide_credentials(quote(request.path, "/:@+,", errors="surrogateescape") + query)
+    path = quote(request.path, "/:@+,", errors="surrogateescape")
+    url = re.sub(rf"{HIDDEN}\d{{8}}", HIDDEN, hide_value("http.target", path + query))
     arguments = [_write_literal(url[:300]), *_write_body(visit, is_django=is_django)]
     is_starlette = visit.protocol == ASGI and not is_django  # its client follows redirects
     if is_starlette and 300 <= visit.status < 400:
@@ -171,16 +172,17 @@ def _read_part(part: Message) -> str:
 def _clean(value: Any, depth: int = 0) -> Any:
     """Return it without secrets, and with nothing long."""
     if isinstance(value, str):
-        return (
-            value if len(value) <= _TEXT_MAX and hide_credentials(value) == value else _TO_FILL_IN
-        )
+        is_plain = len(value) <= _TEXT_MAX and hide_in_message(value) == value
+        return value if is_plain else _TO_FILL_IN
     if isinstance(value, dict | list) and (depth == _DEPTH_MAX or len(value) > _ITEMS_MAX * 2):
         return _TO_FILL_IN
     if isinstance(value, list):
         return [_clean(item, depth + 1) for item in value[:_ITEMS_MAX]]
     if isinstance(value, dict):
         return {
-            key[:_TEXT_MAX]: HIDDEN if item and _is_secret(key) else _clean(item, depth + 1)
+            hide_in_message(key)[:_TEXT_MAX]: (
+                HIDDEN if item and _is_secret(key) else _clean(item, depth + 1)
+            )
             for key, item in value.items()
         }
     return value

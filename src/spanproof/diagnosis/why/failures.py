@@ -28,7 +28,7 @@ from spanproof.diagnosis.why.model import Kind
 from spanproof.diagnosis.why.scan import Cells, Hit, Level, scan, scan_operations
 from spanproof.diagnosis.why.scene import Scene
 from spanproof.diagnosis.why.statistics import find_quantiles, fisher_surprise
-from spanproof.findings.credentials import hide_credentials
+from spanproof.findings.credentials import hide_in_message
 from spanproof.findings.durations import plural, roughly
 from spanproof.table.grouping import mask_of, rows_where
 from spanproof.vocabulary.calls import GRPC_CODES
@@ -317,7 +317,7 @@ def _compare(split: Split, peers: Int32, marked: Mask) -> str:
 
 
 def _quote(scene: Scene, rows: Int32) -> str:
-    message = hide_credentials(read_message(scene, rows))
+    message = hide_in_message(read_message(scene, rows))
     message = message if len(message) <= _MESSAGE_MAX else message[: _MESSAGE_MAX - 1] + "…"
     return f" ({message})" if message else ""
 

@@ -10,7 +10,7 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.calls.errors import read_logged_messages
 from spanproof.diagnosis.why.scene import Scene
-from spanproof.findings.credentials import hide_credentials
+from spanproof.findings.credentials import hide_in_message
 from spanproof.table.grouping import number_keys
 from spanproof.table.hashes import hash_columns, id_words
 from spanproof.table.logs import Logs
@@ -45,7 +45,7 @@ class Messages(NamedTuple):
         line = self.texts.at(record).strip().partition("\n")[0]
         if not line:
             return "(a record without text)"
-        line = hide_credentials(line)
+        line = hide_in_message(line)
         return f'"{line if len(line) <= 160 else line[:159] + "…"}"'
 
 

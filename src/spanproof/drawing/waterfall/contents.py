@@ -13,7 +13,7 @@ import numpy as np
 from spanproof.arrays import Mask
 from spanproof.drawing.waterfall.model import Attributes, Contents, Event, Link
 from spanproof.errors import TraceError
-from spanproof.findings.credentials import hide_credentials, hide_value
+from spanproof.findings.credentials import hide_credentials, hide_in_message, hide_value
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.order.names import spelt
@@ -51,7 +51,7 @@ class SpanContents:
     def __call__(self, row: int) -> Contents:
         marked = bool(self._marked[row])
         self._limit = min(self._spent + SPAN_MAX, PAGE_MAX * (2 if marked else 1))
-        message = self._cell("spans", "status_message", row)
+        message = hide_in_message(self._cell("spans", "status_message", row))
         message = self._text(message) if self._has_room() else printable(message)
         scope = self._cell("spans", "scope", row)
         made_by = (printable(self._cell("scopes", column, scope)) for column in ("name", "version"))
@@ -99,7 +99,7 @@ class SpanContents:
 
     def _event(self, row: int) -> Event:
         return Event(
-            self._name(self._cell("events", "name", row)),
+            self._name(hide_in_message(self._cell("events", "name", row))),
             self._cell("events", "time_unix_nano", row),
             self._attributes("event_attributes", row),
         )

@@ -107,7 +107,7 @@ def describe_traces(
         resources=texts.add_attributes(table, "resource"),
         events=documents.Events(
             owner.tolist(),
-            texts.add_column(table, "events", "name"),
+            texts.add_messages(table, "events", "name"),
             axis.measure(owner, events.points.event),
             texts.add_attributes(table, "event"),
         ),
@@ -242,7 +242,7 @@ def _describe_spans(
         label=texts.add(labels.texts)[labels.code].tolist(),
         title=texts.add(map(shorten_statement, labels.texts))[labels.code].tolist(),
         status_code=table.numbers("spans", "status_code").tolist(),
-        status_message=texts.add_column(table, "spans", "status_message"),
+        status_message=texts.add_messages(table, "spans", "status_message"),
         trace_state=texts.add_column(table, "spans", "trace_state"),
         attributes=texts.add_attributes(table, "span"),
         id=texts.add_ids(table, "spans", "span_id"),

@@ -3,14 +3,21 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
 from functools import cache
-from typing import TypeVar
+from typing import Final, TypeVar
 
 import numpy as np
 import pyarrow as pa
 
 from spanproof.errors import TraceError
-from spanproof.findings.credentials import hide_credentials, hide_value, is_parameter, may_be_secret
+from spanproof.findings.credentials import (
+    hide_credentials,
+    hide_in_message,
+    hide_value,
+    is_parameter,
+    may_be_secret,
+)
 from spanproof.table import views
 from spanproof.table.batches import Batches, with_column
 from spanproof.table.schema import ATTRIBUTES
@@ -20,17 +27,30 @@ from spanproof.vocabulary.calls import STATEMENT
 from spanproof.vocabulary.otlp import ValueType
 
 B = TypeVar("B", bound=Batches)
+_MESSAGES: Final = {("spans", "status_message"), ("events", "name")}
 
 
 def hide_in_table(table: B) -> B:
     hidden = {}
     for name, batch in table.batches.items():
         hidden[name] = hide_in_attributes(batch) if batch.schema == ATTRIBUTES else batch
+        if name == "bodies":
+            hidden[name] = hide_in_bodies(batch)
         for field in batch.schema:
             if pa.types.is_dictionary(field.type):
-                column = _hide_in_texts(hidden[name].column(field.name))
+                hide = hide_in_message if (name, field.name) in _MESSAGES else hide_credentials
+                column = _hide_in_texts(hidden[name].column(field.name), hide)
                 hidden[name] = with_column(hidden[name], field.name, column)
     return table.replacing(**hidden)
+
+
+def hide_in_bodies(bodies: pa.RecordBatch) -> pa.RecordBatch:
+    """The body of a log record is hidden as an attribute of that name would be."""
+    codes = views.column(np.zeros(bodies.num_rows, np.int32))
+    keys = pa.DictionaryArray.from_arrays(codes, views.strings(["body"]))
+    place = ATTRIBUTES.get_field_index("key")
+    keyed = bodies.add_column(place, ATTRIBUTES.field(place), keys)
+    return hide_in_attributes(keyed).remove_column(place)
 
 
 def hide_in_attributes(batch: pa.RecordBatch) -> pa.RecordBatch:
@@ -84,10 +104,10 @@ def _hide_any_value(key: str, text: str | None, wire: bytes | None, statement: s
     return hidden if (hidden := hide_value(key, shown, statement)) != shown else ""
 
 
-def _hide_in_texts(column: pa.DictionaryArray) -> pa.DictionaryArray:
+def _hide_in_texts(column: pa.DictionaryArray, hide: Callable[[str], str]) -> pa.DictionaryArray:
     used = _read_texts(column).used()
     old = views.taken(column.dictionary, used).to_pylist()
-    if (new := [*map(hide_credentials, old)]) == old:
+    if (new := [*map(hide, old)]) == old:
         return column
     codes = _read_texts(column).codes
     indices = views.column(np.searchsorted(used, codes).astype(np.int32), codes >= 0)

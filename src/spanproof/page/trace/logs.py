@@ -27,7 +27,7 @@ def describe_logs(logs: Logs, texts: Texts) -> LogRecords:
     names = texts.add(["", *map(str.upper, LEVELS)])
     event_name = texts.add_column(logs, "logs", "event_name")
     body = np.array(event_name, np.int32)
-    body[logs.numbers("bodies", "parent_id")] = texts.add_values(logs.bodies)
+    body[logs.numbers("bodies", "parent_id")] = texts.add_bodies(logs)
     return LogRecords(
         trace_id=texts.add_ids(logs, "logs", "trace_id"),
         span_id=texts.add_ids(logs, "logs", "span_id"),

@@ -10,15 +10,16 @@ import numpy as np
 import pyarrow as pa
 
 from spanproof.arrays import Int32
-from spanproof.findings.credentials import hide_credentials
+from spanproof.findings.credentials import hide_credentials, hide_in_message
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.order.names import spelt
 from spanproof.page.documents.trace import Attributes, Scopes
-from spanproof.page.trace.hiding import hide_in_attributes, spell_nested
+from spanproof.page.trace.hiding import hide_in_attributes, hide_in_bodies, spell_nested
 from spanproof.table import Table, views
 from spanproof.table.batches import Batches, offsets
 from spanproof.table.identity import raw_ids
+from spanproof.table.logs import Logs
 
 CHARACTERS_MAX: Final = 12_000_000
 _LIMITS: Final = (20_000, 2000, 200, 64)  # of one text: the first with which all of them fit
@@ -37,6 +38,12 @@ class Texts:
 
     def add_column(self, table: Batches, batch: str, column: str) -> list[int]:
         return self._add_array(getattr(table, batch).column(column), str).tolist()
+
+    def add_messages(self, table: Batches, batch: str, column: str) -> list[int]:
+        return self._add_array(getattr(table, batch).column(column), hide_in_message).tolist()
+
+    def add_bodies(self, logs: Logs) -> Int32:
+        return self.add_values(hide_in_bodies(logs.bodies))
 
     def add_ids(self, table: Batches, batch: str, column: str) -> list[int]:
         numbers = self._add_array(getattr(table, batch).column(column), bytes.hex)

@@ -3,6 +3,7 @@
 const os = require("node:os");
 const path = require("node:path");
 const querystring = require("node:querystring");
+const { maskAttribute, maskRandom } = require("./masks.cjs");
 
 const { stringify } = JSON;
 const encoded = new Map(); // the last attribute of each key: the calls of a loop share most
@@ -20,12 +21,14 @@ function quote(text) {
   return quoted.includes("\\ud") ? stringify(text.replace(/\p{Surrogate}/gu, "\ufffd")) : quoted;
 }
 
-function encodeValue(value) {
-  if (Array.isArray(value)) return `{"arrayValue":{"values":[${value.map(encodeValue)}]}}`;
+function encodeValue(key, value) {
+  if (Array.isArray(value)) {
+    return `{"arrayValue":{"values":[${value.map((one) => encodeValue(key, one))}]}}`;
+  }
   if (typeof value === "boolean") return `{"boolValue":${value}}`;
   if (Number.isSafeInteger(value)) return `{"intValue":"${value}"}`;
   if (Number.isFinite(value)) return `{"doubleValue":${value}}`;
-  return `{"stringValue":${quote(String(value))}}`;
+  return `{"stringValue":${quote(maskAttribute(key, String(value)))}}`;
 }
 
 function encodeAttributes(attributes = {}) {
@@ -35,7 +38,7 @@ function encodeAttributes(attributes = {}) {
     if (value === undefined || value === null) continue;
     let last = encoded.get(key);
     if (last?.value !== value) {
-      last = { value, text: `{"key":${stringify(key)},"value":${encodeValue(value)}}` };
+      last = { value, text: `{"key":${stringify(key)},"value":${encodeValue(key, value)}}` };
       encoded.set(key, last);
     }
     text += text ? `,${last.text}` : last.text;
@@ -51,18 +54,18 @@ const RESOURCE = encodeAttributes({
 });
 
 function encodeEvent({ name, time, attributes }) {
-  return `{"name":${quote(name)},"timeUnixNano":"${time}",${encodeAttributes(attributes)}}`;
+  return `{"name":${quote(maskRandom(name))},"timeUnixNano":"${time}",${encodeAttributes(attributes)}}`;
 }
 
 /** The member `resourceSpans` of an export request with this span of spans.cjs. */
 function encode(span) {
   const parent = span.parentId ? `"parentSpanId":"${span.parentId}",` : "";
-  const message = span.error ? `,"message":${quote(span.error)}` : "";
+  const message = span.error ? `,"message":${quote(maskRandom(span.error))}` : "";
   return (
     `"resourceSpans":[{"resource":{${RESOURCE}},"scopeSpans":[{"scope":{"name":"${span.scope}"},` +
     `"spans":[{"traceId":"${span.traceId}","spanId":"${span.id}",${parent}` +
-    `"name":${quote(span.name)},"kind":${span.kind},"startTimeUnixNano":"${span.start}",` +
-    `"endTimeUnixNano":"${span.end}",${encodeAttributes(span.attributes)},` +
+    `"name":${quote(maskRandom(span.name, false))},"kind":${span.kind},` +
+    `"startTimeUnixNano":"${span.start}","endTimeUnixNano":"${span.end}",${encodeAttributes(span.attributes)},` +
     (span.events.length > 0 ? `"events":[${span.events.map(encodeEvent)}],` : "") +
     (span.links ? `"links":${stringify(span.links)},` : "") +
     `"status":{"code":${span.error === undefined ? 0 : 2}${message}}}]}]}]`

@@ -206,7 +206,7 @@ def describe_entries(logs: Logs, times: Int64, ids: Int64) -> list[LogEntry]:
     """An entry for each log record, safe to show."""
     texts = Texts()
     bodies = np.array(texts.add_column(logs, "logs", "event_name"), np.int32)
-    bodies[logs.numbers("bodies", "parent_id")] = texts.add_values(logs.bodies)
+    bodies[logs.numbers("bodies", "parent_id")] = texts.add_bodies(logs)
     severities = texts.add_column(logs, "logs", "severity_text")
     scopes = np.array(texts.add_column(logs, "scopes", "name"))[logs.numbers("logs", "scope")]
     edges, keys, values = astuple(texts.add_attributes(logs, "log"))

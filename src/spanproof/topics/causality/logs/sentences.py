@@ -9,6 +9,7 @@ import numpy as np
 
 from spanproof.arrays import Int64
 from spanproof.findings import Finding
+from spanproof.findings.credentials import hide_in_message
 from spanproof.findings.durations import duration, plural
 from spanproof.findings.harm import Harm, Impact
 from spanproof.order import Order
@@ -88,7 +89,7 @@ class LogFindings:
         if at < self._bodies.size and self._bodies[at] == row:
             text = self._logs.bodies["str"][at].as_py()
         told: dict[str, Any] = {"time_unix_nano": int(self._records.time_ns[row])}
-        return told | ({"body": text[:TEXT_MAX]} if text else {})
+        return told | ({"body": hide_in_message(text)[:TEXT_MAX]} if text else {})
 
     def _finding(
         self, code: str, message: str, spans: tuple[int, ...], evidence: dict[str, Any]

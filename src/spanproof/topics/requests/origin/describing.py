@@ -14,7 +14,7 @@ from spanproof.calls.reasons import is_address, is_cancellation, without_files
 from spanproof.calls.stack_traces import find_cause, without_stack_trace
 from spanproof.findings import Finding, Harm
 from spanproof.findings.cases import add_cases
-from spanproof.findings.credentials import hide_credentials
+from spanproof.findings.credentials import hide_in_message
 from spanproof.findings.durations import plural, time_of_day
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.printable import abridge
@@ -345,7 +345,7 @@ def _label_frames(assessment: Assessment) -> tuple[CodeFrame, ...]:
 def _summarise(origins: list[Origin]) -> str:
     """Return the first message; or why the callee was not reached, if that is clearer."""
     message = without_stack_trace(
-        hide_credentials(origins[0].failure.message or origins[0].clues.remark)
+        hide_in_message(origins[0].failure.message or origins[0].clues.remark)
     )
     reasons = [*dict.fromkeys(origin.failure.reason for origin in origins)]
     is_long = len(message) > _MESSAGE_MAX // 2
