@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import argparse
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
@@ -44,7 +44,7 @@ def parser() -> argparse.ArgumentParser:
         "From a Collector's configuration, log and own metrics, say where its data went.",
         _EPILOG,
     )
-    parser.set_defaults(losses=(), is_dev=False)
+    parser.set_defaults(losses=(), is_dev=False, is_cut_short=False)
     options.add_paths(parser)
     options.add_trace(parser)
     parser.add_argument(
@@ -68,7 +68,8 @@ def parser() -> argparse.ArgumentParser:
 def add_report_options(parser: argparse.ArgumentParser) -> None:
     """What `run` needs, for a command that provides the input itself.
 
-    That command sets `paths`, and `losses`: sentences about what did not reach the input.
+    That command sets `paths`, `is_cut_short` if its program has failed, and `losses`: sentences
+    about what did not reach the input.
     """
     parser.set_defaults(
         trace="", missing=None, monitor=None, sort=False, keep_going=False, max_bytes=None
@@ -206,11 +207,9 @@ def _check_traces(
 def _write_baseline(args: argparse.Namespace, output: Output) -> int:
     """The baseline lists every finding that is neither ignored nor a proved effect of another."""
     from spanproof.errors import UsageError
-    from spanproof.findings import Verdict
     from spanproof.findings.durations import plural
-    from spanproof.findings.printable import printable
     from spanproof.recording.output import refuse_inputs, written
-    from spanproof.report.known import baseline_of, refuse_other_file
+    from spanproof.report.known import baseline_of, refuse_other_file, refuse_partial
 
     if args.output != "-" or args.format or args.also:
         raise UsageError("--write-baseline writes no report", "run check again with --baseline")
@@ -218,22 +217,31 @@ def _write_baseline(args: argparse.Namespace, output: Output) -> int:
     refuse_other_file(args.write_baseline)
     args.baseline, args.all = False, True
     report = _checked(args, args.paths)
+    gaps = [*_list_gaps(args, report)]
+    if gaps:
+        refuse_partial(args.write_baseline, gaps[0])
     text, n = baseline_of(finding for finding in report.findings if finding.needs_baseline_entry)
     with written(args.write_baseline) as file:
         file.write(text.encode())
-    if n_partial := sum(bool(read.left_out) for read in report.inputs):
-        sys.stderr.write(
-            f"warning: {plural(n_partial, 'input')} could not be read whole; "
-            "the baseline lacks the findings of what was left out\n"
-        )
-    for result in report.checks:
-        if result.verdict is Verdict.UNKNOWN and report.registry.is_own(result.check):
-            reason = printable(result.reason, 1000)
-            sys.stderr.write(
-                f"warning: the baseline may lack findings of {result.check}: {reason}\n"
-            )
+    for gap in gaps:
+        sys.stderr.write(f"warning: {gap}, so the baseline may lack findings\n")
     output.inform(f"wrote {args.write_baseline}: {plural(n, 'known finding')}")
     return 0
+
+
+def _list_gaps(args: argparse.Namespace, report: Report) -> Iterator[str]:
+    """Yield each reason why the report may lack findings that a whole run has."""
+    from spanproof.findings import Verdict
+    from spanproof.findings.durations import plural
+    from spanproof.findings.printable import printable
+
+    if args.is_cut_short:
+        yield "the command failed"
+    if n_partial := sum(bool(read.left_out) for read in report.inputs):
+        yield f"{plural(n_partial, 'input')} could not be read whole"
+    for result in report.checks:
+        if result.verdict is Verdict.UNKNOWN and report.registry.is_own(result.check):
+            yield f"the check {result.check} is unknown ({printable(result.reason, 1000)})"
 
 
 def _checked(args: argparse.Namespace, paths: list[str], *, is_page: bool = False) -> Report:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import os
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -19,8 +19,9 @@ if TYPE_CHECKING:
 
 _LIBRARIES: Final = ("uvicorn", "httptools", "grpc")
 
-Receive = Callable[[Path, Path], tuple[int, Callable[[], int]]]
-"""Gets the store's directory and a temporary one. Returns the command's status, and the check."""
+Receive = Callable[[Path, Path, ExitStack], tuple[int, Callable[[], int]]]
+"""Gets the store's directory, a temporary one, and a stack that ends between the check and the
+removal of the latter. Returns the command's status, and the check."""
 
 
 def require_server(command: str) -> None:
@@ -38,10 +39,15 @@ def run_and_check(args: argparse.Namespace, receive: Receive) -> int:
     from spanproof.errors import SpanproofError
 
     _refuse_wrong_output(args)
-    with TemporaryDirectory(prefix="spanproof-", ignore_cleanup_errors=True) as temporary:
+    with (
+        TemporaryDirectory(prefix="spanproof-", ignore_cleanup_errors=True) as temporary,
+        ExitStack() as until_end,
+    ):
         directory = Path(args.data or Path(temporary, "telemetry"))
-        command_status, check = receive(directory, Path(temporary))
-        args.paths = [str(directory)]
+        command_status, check = receive(directory, Path(temporary), until_end)
+        from spanproof.serve.dev.programs import is_cut_short  # after the forks of `dev`
+
+        args.paths, args.is_cut_short = [str(directory)], is_cut_short(args.command, command_status)
         try:
             check_status = check()
         except SpanproofError as error:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import argparse
+import os
 import sys
+from pathlib import Path
 from typing import Final
 
 from spanproof.cli import options, usage
@@ -44,7 +46,7 @@ def parser() -> argparse.ArgumentParser:
         "out",
         type=options.input_path,
         metavar="OUT",
-        help="the file to write; - is standard output",
+        help="the file to write; - is standard output. After several inputs, it must be new",
     )
     last.required = False  # -o may name it instead
     options.add_output_file(
@@ -83,12 +85,16 @@ def parser() -> argparse.ArgumentParser:
 def run(args: argparse.Namespace) -> int:
     from spanproof.errors import UsageError
     from spanproof.findings.durations import plural
+    from spanproof.findings.printable import shell_line
     from spanproof.formats.source import is_remote
     from spanproof.recording.conversion import Choices, convert_files
 
     *paths, out = (name for name in (*args.paths, args.out, args.output) if name is not None)
     if args.out is None and args.output is None and len(args.paths) <= max(len(args.backends), 1):
         raise UsageError("there is no file to write", "write IN OUT, or IN -o OUT")
+    if args.output is None and len(paths) > 1 and _is_file(out):
+        hint = f"name a new file to write, or replace this one with -o {shell_line(out)}"
+        raise UsageError(f"{out} exists, and may be one more input", hint)
     choices = Choices(
         trace=args.trace,
         format=args.format,
@@ -109,3 +115,10 @@ def run(args: argparse.Namespace) -> int:
         counts = [plural(len(table), noun) for table, noun in sizes if len(table)]
         Output(quiet=args.quiet).inform(f"wrote {out}: {', '.join(counts) or 'nothing'}")
     return 3 if any(map(is_remote, paths)) and is_incomplete else 0
+
+
+def _is_file(name: str) -> bool:
+    """Standard output and devices are not replaced."""
+    from spanproof.guards.writing import is_replaceable
+
+    return name != "-" and os.path.isfile(name) and is_replaceable(Path(name))  # noqa: PTH113 - False for any OSError

@@ -83,17 +83,16 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.serve.dev.ownership import prepare_owner
 
     command_runs.require_server("dev")
-    with ExitStack() as until_end:
-        command = until_end.enter_context(prepare_owner())
-        return command_runs.run_and_check(args, partial(_receive, args, command, until_end))
+    with prepare_owner() as command:
+        return command_runs.run_and_check(args, partial(_receive, args, command))
 
 
 def _receive(
     args: argparse.Namespace,
     command: Owner,
-    until_end: ExitStack,
     directory: Path,
     temporary: Path,
+    until_end: ExitStack,
 ) -> tuple[int, Callable[[], int]]:
     from spanproof.serve.dev.ownership import Supervised
 
@@ -293,6 +292,7 @@ def _read_options(args: argparse.Namespace, directory: Path) -> ServerOptions:
         preferred_port=port,
         project=folder,
         mutes=None if args.data else _locate_mutes(),
+        masks_keys=True,
     )
 
 

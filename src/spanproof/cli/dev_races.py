@@ -7,6 +7,9 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from spanproof.cli.command_runs import format_warning
+from spanproof.cli.terminal import complain
+
 if TYPE_CHECKING:
     from spanproof.cli.dev_console import Console
     from spanproof.probe.races.model import NotReplayedError
@@ -46,8 +49,10 @@ class Racing:
         self._lines = ProgressLines(console.write, lists_requests=lists_requests)
         helpers = store, spool.find_last_edit, console.warn, self._lines.show, self._obstacles
         # The forks remove their copies while the report is made.
-        self._coordinator = until_end.enter_context(Coordinator(folder, *helpers))
-        return {"SPANPROOF_RACES": self._coordinator.address}
+        coordinator = Coordinator(folder, *helpers)
+        until_end.callback(_name_leftovers, coordinator)
+        self._coordinator = until_end.enter_context(coordinator)
+        return {"SPANPROOF_RACES": coordinator.address}
 
     def wait(self) -> None:
         if self._coordinator:
@@ -62,6 +67,11 @@ class Racing:
         self._obstacles.flush()
         if self._coordinator:
             self._coordinator.store_totals(Path.cwd().name, is_node=is_node)
+
+
+def _name_leftovers(coordinator: Coordinator) -> None:
+    for sentence in coordinator.shelf.list_copies():
+        complain(f"spanproof: {format_warning(sentence)}")
 
 
 def _find_obstacle() -> NotReplayedError | None:

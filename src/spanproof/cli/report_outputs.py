@@ -71,6 +71,7 @@ def read_outputs(args: argparse.Namespace, inputs: Sequence[str] = ()) -> list[O
     """That of -o, then those of --also. Raises UsageError before anything is read."""
     from spanproof.errors import UsageError
 
+    inputs = [*inputs, *filter(os.path.isfile, [args.baseline or ""])]
     outputs = [options.output(args, inputs)]
     for name, path in args.also:
         from spanproof.recording.output import refuse_inputs

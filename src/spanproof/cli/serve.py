@@ -110,6 +110,8 @@ def _serve(args: argparse.Namespace) -> int:
         with Server(chosen, announce, warn, announce_change) as server:
             if not args.quiet:
                 printer.print(sys.stdout, _describe_start(server))
+            if not chosen.retention.max_bytes:
+                warn("the store has no limit on its size, and can fill the disk; set --max-size")
             while not signals:
                 time.sleep(0.1)
             status = server.read_status()
@@ -201,11 +203,14 @@ def _describe_retention(retention: Retention) -> str:
     from spanproof.findings.durations import duration, plural
     from spanproof.scale.options import format_size
 
-    assert retention.max_bytes
-    assert retention.max_age
+    size = "any amount"
+    if retention.max_bytes:
+        size = f"up to {format_size(retention.max_bytes)}"
+    if not retention.max_age:
+        return f"keeps {size}, of any age"
     days, rest = divmod(retention.max_age, 86400)
     age = duration(round(retention.max_age * 1e9)) if rest else plural(int(days), "day")
-    return f"keeps up to {format_size(retention.max_bytes)}, for {age}"
+    return f"keeps {size}, for {age}"
 
 
 def _describe_end(status: Status, directory: Path) -> str:
@@ -221,7 +226,7 @@ def _describe_end(status: Status, directory: Path) -> str:
 
 
 def _receive_from_command(
-    args: argparse.Namespace, directory: Path, _temporary: Path
+    args: argparse.Namespace, directory: Path, _temporary: Path, _until_end: ExitStack
 ) -> tuple[int, Callable[[], int]]:
     from spanproof.cli.terminal import complain
     from spanproof.serve.command import run_command

@@ -29,8 +29,6 @@ WITHOUT_COMMAND: Final = (  # the options that only a lasting server has
     "max_size", "max_age", "quiet_time", "webhook", "no_check", "tls_cert", "tls_key",
     "tls_client_ca", "webhook_states",
 )  # fmt: skip
-_MAX_BYTES: Final = 4 * 10**9
-_MAX_AGE_S: Final = 7 * 86400
 _TOKEN_BYTES_MAX: Final = 4096
 _SECONDS: Final = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 
@@ -122,13 +120,15 @@ def _add_store(add: _Add, *, is_temporary: bool) -> None:
         "--max-size",
         type=_parse_size,
         metavar="SIZE",
-        help="delete the oldest telemetry beyond this size on disk (default: 4GB)",
+        help="delete the oldest telemetry beyond this size on disk; the store remembers it "
+        "(default for a new store: 4GB)",
     )
     add(
         "--max-age",
         type=_parse_age,
         metavar="AGE",
-        help="delete telemetry older than this, such as 90m, 12h or 30d (default: 7d)",
+        help="delete telemetry older than this, such as 90m, 12h or 30d; the store remembers it "
+        "(default for a new store: 7d)",
     )
     add(
         "--segment-size",
@@ -178,6 +178,7 @@ def _parse_age(text: str) -> float:
 
 def read_server_options(args: argparse.Namespace, directory: Path) -> ServerOptions:
     """For a command, ports are free ones and nothing is deleted or checked before its end."""
+    from spanproof.formats.store.limits import choose_limits
     from spanproof.formats.store.retention import Retention
     from spanproof.serve.access import parse_address
     from spanproof.serve.protocol import Limits
@@ -187,7 +188,7 @@ def read_server_options(args: argparse.Namespace, directory: Path) -> ServerOpti
         http, grpc, retention = "127.0.0.1:0", "127.0.0.1:0", Retention(None, None)
     else:
         http, grpc = "localhost:4318", "localhost:4317"
-        retention = Retention(args.max_size or _MAX_BYTES, args.max_age or _MAX_AGE_S)
+        retention = choose_limits(directory, Retention(args.max_size, args.max_age))
     judging = read_judge_options(args)  # with a command too, to refuse a mistake before it runs
     limits = Limits(max_request_bytes=args.max_request)
     return ServerOptions(

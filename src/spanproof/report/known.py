@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 
 from spanproof.errors import UsageError
 from spanproof.findings import Harm
+from spanproof.findings.credentials import hide_in_message
 from spanproof.findings.faults import NamedFinding, identify
 from spanproof.guards.reading import read_json
 from spanproof.report.fingerprints import RELEASED_CODES, RELEASED_REVISIONS, fingerprint, subject
@@ -177,10 +178,22 @@ def _read(path: Path) -> tuple[list[_Entry], frozenset[str], dict[str, int], boo
     raise UsageError(f"{path}: not a spanproof baseline", _WRITE)
 
 
+def refuse_partial(target: str, gap: str) -> None:
+    """Raises UsageError if a run with this gap would replace a baseline, and so drop entries."""
+    if _has_content(Path(target)):
+        hint = (
+            "run it again without that fault; or delete the file, to keep only this run's findings"
+        )
+        raise UsageError(f"{gap}, so the old baseline stays", hint)
+
+
+def _has_content(path: Path) -> bool:
+    return os.path.isfile(path) and bool(path.stat().st_size)  # noqa: PTH113 # False for any OSError
+
+
 def refuse_other_file(target: str) -> None:
     """Raises UsageError if writing a baseline there would replace something else."""
-    path = Path(target)
-    if not os.path.isfile(path) or not path.stat().st_size:  # noqa: PTH113 # False for any OSError
+    if not _has_content(path := Path(target)):
         return
     try:
         _read(path)
@@ -217,6 +230,12 @@ def baseline_of(findings: Iterable[NamedFinding]) -> tuple[str, int]:
     return write_baseline(entries), len(set(map(identify, findings)))
 
 
+def _hide_subject(text: str) -> str:
+    """It has `?` where a label has `{id}`, by which the rest of a key is recognised."""
+    label = text.replace("?", "{id}")
+    return hide_in_message(text if hide_in_message(label) == label else label)
+
+
 def write_baseline(entries: Sequence[BaselineEntry]) -> str:
     """Sorted, so that the text changes only with the entries."""
     from spanproof.drawing.json_text import written
@@ -224,6 +243,7 @@ def write_baseline(entries: Sequence[BaselineEntry]) -> str:
     serious = {(one.identity or one.fingerprint) for one in entries if not one.is_minor}
     listed = [
         dict(zip(BaselineEntry._fields, one[:-1], strict=False))
+        | {"subject": _hide_subject(one.subject), "names": hide_in_message(one.names)}
         | ({} if (one.identity or one.fingerprint) in serious else {"minor": True})
         for one in sorted({one._replace(is_minor=False) for one in entries})
     ]

@@ -14,7 +14,7 @@ from spanproof.findings.durations import plural
 from spanproof.findings.faults import NamedFinding, name_tests
 from spanproof.findings.printable import printable
 from spanproof.recording.output import written
-from spanproof.report.known import baseline_of, refuse_other_file
+from spanproof.report.known import baseline_of, refuse_other_file, refuse_partial
 from spanproof.testing.outcomes import TEST_FAILED, Outcome
 from spanproof.testing.plugin import NAME
 from spanproof.testing.policy import Policies
@@ -84,6 +84,8 @@ class Summary:
             raise UsageError("the tests did not run to their end")
         if not any(outcome["n_spans"] for outcome in self._outcomes.values()):
             raise UsageError("no test was checked")
+        if self._n_errors:
+            refuse_partial(self._target, f"{plural(self._n_errors, 'test')} failed")
         text, n = baseline_of(
             NamedFinding(
                 code=code,

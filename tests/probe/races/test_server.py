@@ -122,6 +122,41 @@ def test_the_next_run_removes_the_copy_and_the_role_of_a_killed_one(grant, admin
     running.close()
 
 
+@pytest.mark.parametrize("driver", ["psycopg", "asyncpg"])
+def test_the_password_of_the_role_works_and_is_not_logged(grant, admin, login, driver):
+    grant("CREATEROLE")
+    admin.execute(f"ALTER ROLE {login['user']} SET log_statement = 'all'")
+    rules = Path(admin.execute("SELECT current_setting('hba_file')::bytea").fetchone()[0].decode())
+    before = rules.read_text()
+    try:
+        rules.write_text(f"local all test,{login['user']} trust\nlocal all all scram-sha-256\n")
+        admin.execute("SELECT pg_reload_conf()")
+        parameters = {"host": login["host"], "user": login["user"]}
+        parameters["database" if driver == "asyncpg" else "dbname"] = login["dbname"]
+        with closing(Original(Store(POSTGRESQL, driver, parameters))) as original:
+            copy = original.create_copy(original.begin_snapshot(ask_nobody)())
+            copy.client.close()
+            original.drop_copy()
+    finally:
+        rules.write_text(before)
+        admin.execute("SELECT pg_reload_conf()")
+    log = Path(login["host"], "log").read_text()
+    assert f"CREATE ROLE {copy.login.user}" in log
+    assert copy.login.password not in log
+
+
+def test_a_copy_is_dropped_although_its_session_has_ended(grant, admin, login):
+    """The fixture `postgres` checks the databases and the roles."""
+    grant("CREATEROLE")
+    admin.execute(f"ALTER ROLE {login['user']} SET idle_session_timeout = '1h'")
+    with closing(Original(Store(POSTGRESQL, "psycopg", login))) as original:
+        with closing(original.create_copy(original.begin_snapshot(ask_nobody)()).client) as client:
+            assert client.fetch("SELECT current_setting('idle_session_timeout') v") == ["0"]
+        ending = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity"
+        admin.execute(f"{ending} WHERE application_name = '{original.copy_name}'")
+        original.drop_copy()
+
+
 @pytest.fixture
 def application(login):
     with psycopg.connect(**login) as connection:

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -13,6 +14,7 @@ import psycopg
 import pytest
 from tests.support.dev_runs import find_port, read_until
 from tests.support.paths import ROOT
+from tests.support.planted_keys import Keys
 from tests.support.race_sessions import CLUB, PROGRAMS, apply_fixes
 
 pytestmark = pytest.mark.thorough
@@ -147,6 +149,43 @@ def test_sigkill_leaves_no_copy_even_if_dropping_it_takes_long(dev, postgres):
                 with suppress(subprocess.TimeoutExpired):
                     session.process.communicate(timeout=6)
             assert "Traceback" not in session.process.communicate()[1]
+
+
+@pytest.mark.parametrize("can_log_in", [True, False])
+def test_a_copy_that_cannot_be_dropped_is_named(dev, postgres, can_log_in):
+    login = {"host": postgres["PGHOST"], "user": "test", "dbname": "postgres"}
+    with psycopg.connect(**login, autocommit=True) as admin:
+        admin.execute(f"ALTER ROLE {postgres['PGUSER']} CREATEROLE")
+        with dev(*CLUB, "--noreload", driver="psycopg") as session:
+            session.send("/vouchers/1/redeem")
+            read_until(session.process, "guard_passed_twice")
+            admin.execute(f"ALTER ROLE {postgres['PGUSER']} {'LOGIN' if can_log_in else 'NOLOGIN'}")
+            admin.execute(
+                "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity "
+                "WHERE application_name ~ '^spanproof'"
+            )
+            session.end()
+        remedies = re.findall(r"still on its PostgreSQL server .* or run (DROP .*)\)", session.err)
+        assert bool(remedies) != can_log_in, session.err
+        for statement in (one for remedy in remedies for one in remedy.split(";")):
+            admin.execute(statement)  # the fixture `postgres` checks that nothing is left
+
+
+def test_no_key_of_a_request_is_in_its_proof_or_its_test(dev):
+    keys = Keys(0)
+    options = ["--data", "kept", "--also", "html=report.html"]
+    with dev(*CLUB, options=options) as session:
+        session.send(f"/lockers?state={keys['query']}", name=keys["field"], code=keys["code"])
+        session.send("/members/1/name", name=keys["name"])
+        session.send("/members/1/password", password=keys["password"])
+        found = session.end()
+    test = found["lasting_damage", "POST /lockers"]["evidence"]["regression_test"]
+    assert 'client.post("/lockers?state=REDACTED", data={"name": "FILL IN"' in test
+    convert = sys.executable, "-m", "spanproof", "convert", "kept", "-", "--format", "otlp-jsonl"
+    ours = re.sub(r"(?m)^\[.*", "", session.err)  # without the log of Django's server
+    texts = session.out, ours, subprocess.check_output(convert, text=True)
+    files = (Path(f"report.{ending}").read_text() for ending in ("json", "html"))
+    assert keys.find_leaks("".join((*texts, *files))) == {}
 
 
 def test_a_later_request_that_changes_a_column_replaces_the_constraint_by_a_lock(dev):

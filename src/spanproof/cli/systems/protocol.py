@@ -162,9 +162,12 @@ def _replay(args: argparse.Namespace) -> Answer:
     from spanproof.experiments.trials import Run
     from spanproof.experiments.verdicts import judged
     from spanproof.findings.durations import plural
+    from spanproof.recording.output import refuse_inputs
     from spanproof.simulation.schedule_files import read
     from spanproof.simulation.schedules import Replay
 
+    for path in filter(None, (args.traces, args.picture)):
+        refuse_inputs(path, [args.replay])
     protocol = protocols.protocol_of(args.protocol)
     ignored: list[str] = []
     mutant = "" if args.mutant == "none" else args.mutant

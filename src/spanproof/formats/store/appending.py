@@ -59,7 +59,8 @@ class OpenLog:
         self._marker = os.urandom(frames.MARKER_BYTES)
         self._position = number * POSITIONS_PER_FILE
         self.size = 0  # of what is durable
-        self._file = (directory / name_log(number, self._marker)).open("xb", buffering=0)
+        path = directory / name_log(number, self._marker)
+        self._file = open(path, "xb", buffering=0, opener=disk.open_private)  # noqa: SIM115 - `close`
         try:
             disk.sync_directory(directory)
         except OSError:
@@ -109,7 +110,7 @@ def probe_disk(directory: Path) -> None:
     """Raise OSError unless a new file of some size can be made durable."""
     path = directory / PROBE
     try:
-        with path.open("wb") as file:
+        with open(path, "wb", opener=disk.open_private) as file:
             file.write(os.urandom(PROBE_BYTES))  # zeros take no room where files are compressed
             file.flush()
             disk.sync_file(file.fileno())

@@ -41,7 +41,7 @@ def set_aside(path: Path, damaged: range, notify: Callable[[str], None]) -> None
     directory, name = path.parent, f"{DAMAGED}/{path.name}-{damaged.start}"
     if (directory / name).exists():
         return
-    (directory / DAMAGED).mkdir(exist_ok=True)
+    (directory / DAMAGED).mkdir(disk.FOLDER_MODE, exist_ok=True)
     disk.sync_directory(directory)
     with path.open("rb") as source, disk.write_atomically(directory, name) as copy:
         source.seek(damaged.start)

@@ -2,6 +2,8 @@
 
     FORMAT                     the version, as a number
     LOCK                       locked by the process that writes
+    .gitignore                 keeps the store out of a repository
+    limits-BYTES-MILLISECONDS  its `Retention`; 0 is no limit
     NUMBER-MARKER.log          records as they came; only the highest number is appended to
     NUMBER-MARKER.segment      a sealed log
     evicted-END-SPANS-BYTES-UNTIL   the totals of `Evicted`

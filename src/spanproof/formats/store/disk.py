@@ -1,4 +1,4 @@
-"""Making files and their names durable.
+"""Making files private, and them and their names durable.
 
 A failed fsync may have dropped the data and marked it clean, so a second call proves nothing
 (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020). Callers give
@@ -20,6 +20,12 @@ from spanproof.formats.store.directory import PARTIAL
 from spanproof.formats.store.retention import DiskSpace
 
 _PIECES_MAX: Final = 1024  # IOV_MAX of Linux, macOS and the BSDs
+FILE_MODE, FOLDER_MODE = 0o600, 0o700  # telemetry often holds tokens and personal data
+
+
+def open_private(path: str | os.PathLike[str], flags: int) -> int:
+    """An `opener` for `open`, by which a new file is only its owner's."""
+    return os.open(path, flags, FILE_MODE)
 
 
 def write_all(descriptor: int, pieces: Sequence[bytes]) -> None:
@@ -67,7 +73,7 @@ def write_atomically(directory: Path, name: str) -> Iterator[BinaryIO]:
     """A file that appears under its name whole and durable, or not at all. One at a time."""
     partial, path = directory / PARTIAL, directory / name
     try:
-        with partial.open("wb") as file:
+        with open(partial, "wb", opener=open_private) as file:
             yield file
             file.flush()
             sync_file(file.fileno())
@@ -77,6 +83,16 @@ def write_atomically(directory: Path, name: str) -> Iterator[BinaryIO]:
             partial.unlink()
         raise
     sync_directory(path.parent)
+
+
+def replace_name(directory: Path, kind: str, name: str) -> None:
+    """Renaming needs no room. Among several names of a kind, readers take the furthest."""
+    if old := [path for path in directory.glob(f"{kind}-[0-9]*") if path.name != name]:
+        old.pop().replace(directory / name)
+    else:
+        (directory / name).touch(FILE_MODE)
+    for path in old:
+        path.unlink()
 
 
 def measure_space(directory: Path) -> DiskSpace:

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
+from spanproof.formats.store import disk
 from spanproof.formats.store.directory import LOG, Listing, list_names, name_written, parse_names
 from spanproof.formats.store.records import POSITIONS_PER_FILE
 
@@ -53,7 +54,7 @@ def _record(directory: Path, written: list[range], number: int) -> list[range]:
     try:
         (directory / name_written(old)).replace(directory / name_written(new))
     except FileNotFoundError:  # there is none, or it was evicted just now
-        (directory / name_written(new)).touch()
+        (directory / name_written(new)).touch(disk.FILE_MODE)
     return [*(one for one in written if one != old), new]
 
 

@@ -1,11 +1,13 @@
-"""Creating a store, and the lock that lets only one process write to it."""
+"""Creating a private store, and the lock that lets only one process write to it."""
 
 from __future__ import annotations
 
 import errno
 import os
+import re
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import BinaryIO, Final
 
@@ -32,6 +34,11 @@ _NAMES_IN_NEW_STORE: Final = {
     "catalog",
     "lost+found",
 }
+_OWN_NAME: Final = (
+    r"FORMAT|LOCK|damaged|findings|index|decisions\.\w+|[0-9]{10}-[0-9a-f]{16}\.(?:log|segment)"
+    r"|(?:deleted|evicted|hidden|limits|written)(?:-[0-9]+)+"
+)
+_IGNORE_ALL: Final = b"# Written by spanproof. Telemetry often holds tokens and personal data.\n*\n"
 _ATTEMPTS: Final = 10
 _PAUSE_SECONDS: Final = 0.03
 _held: Final[set[BinaryIO]] = set()
@@ -49,13 +56,14 @@ class StoreLock:
             _make_directory(directory)
             _require_usable(directory)
             self._path = directory.absolute() / LOCK
-            self._file = self._path.open("ab", buffering=0)
+            self._file = open(self._path, "ab", buffering=0, opener=disk.open_private)  # noqa: SIM115 - `release`
             _held.add(self._file)
             try:
                 _lock(self._file, directory)
                 if not is_store(directory):
                     with disk.write_atomically(directory, FORMAT) as file:
                         file.write(b"%d\n" % VERSION)
+                _make_private(directory)
             except BaseException:
                 self.release()
                 raise
@@ -80,9 +88,23 @@ class StoreLock:
 
 def _make_directory(directory: Path) -> None:
     missing = [path for path in (directory, *directory.parents) if not path.exists()]
-    directory.mkdir(0o700, parents=True, exist_ok=True)  # telemetry often holds personal data
+    directory.mkdir(disk.FOLDER_MODE, parents=True, exist_ok=True)
     for path in missing:
         disk.sync_directory(path.parent)
+
+
+def _make_private(directory: Path) -> None:
+    """Also a store of an earlier release. A full disk or another owner must not stop the start."""
+    with suppress(OSError):
+        if not os.path.lexists(directory / ".gitignore"):  # or else it may be the user's
+            with disk.write_atomically(directory, ".gitignore") as file:
+                file.write(_IGNORE_ALL)
+    for own in (
+        directory / name for name in list_names(directory) if re.fullmatch(_OWN_NAME, name)
+    ):
+        for path in (own, *own.glob("*")):
+            with suppress(OSError):
+                path.chmod(disk.FOLDER_MODE if path.is_dir() else disk.FILE_MODE)
 
 
 def _require_usable(directory: Path) -> None:

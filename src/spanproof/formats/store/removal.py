@@ -43,13 +43,13 @@ def add_up(files: StoreFiles, end: int, now: int) -> Evicted:
 
 def record_eviction(directory: Path, evicted: Evicted) -> None:
     """From now on, no reader sees the records before its end."""
-    _replace_name(directory, "evicted", evicted.name)
+    disk.replace_name(directory, "evicted", evicted.name)
 
 
 def record_hiding(directory: Path, files: StoreFiles, mark: Mark) -> None:
     """Hide the records before the mark."""
     hiding = Clearing(add_up(files, mark.end, mark.time), mark.time)
-    _replace_name(directory, HIDDEN, hiding.name_file(HIDDEN))
+    disk.replace_name(directory, HIDDEN, hiding.name_file(HIDDEN))
     disk.sync_directory(directory)
 
 
@@ -69,7 +69,7 @@ def record_deletion(directory: Path, files: StoreFiles, mark: Mark) -> None:
         deleted_spans=listing.deletion.deleted_spans + before.spans - listing.evicted.spans,
         deleted_bytes=listing.deletion.deleted_bytes + before.bytes - listing.evicted.bytes,
     )
-    _replace_name(directory, DELETED, deletion.name_file(DELETED))
+    disk.replace_name(directory, DELETED, deletion.name_file(DELETED))
     remove_hiding(directory)
 
 
@@ -114,13 +114,3 @@ def _list_folder(folder: Path) -> list[str]:
         return list_names(folder)
     except OSError:
         return []
-
-
-def _replace_name(directory: Path, kind: str, name: str) -> None:
-    """Renaming needs no room. Among several names of a kind, readers take the furthest."""
-    if old := [path for path in directory.glob(f"{kind}-[0-9]*") if path.name != name]:
-        old.pop().replace(directory / name)
-    else:
-        (directory / name).touch()
-    for path in old:
-        path.unlink()

@@ -17,6 +17,7 @@ from spanproof.formats.store.appending import Entry, OpenLog, make_entry, probe_
 from spanproof.formats.store.directory import Mark
 from spanproof.formats.store.disk import describe_error
 from spanproof.formats.store.housekeeping import Housekeeper
+from spanproof.formats.store.limits import record_limits
 from spanproof.formats.store.lock import StoreLock
 from spanproof.formats.store.records import POSITIONS_PER_FILE
 from spanproof.formats.store.recovery import recover
@@ -98,6 +99,10 @@ class StoreWriter:
         except OSError as error:
             self._lock.release()
             raise UsageError(f"cannot recover {directory}: {describe_error(error)}") from None
+        try:
+            record_limits(self._directory, retention)
+        except OSError as error:
+            self._notify(f"these limits last only for this run: {describe_error(error)}")
         self._resume()
         self._housekeeper.start()
         self._thread = threading.Thread(target=self._run, name="store-writer", daemon=True)

@@ -50,7 +50,8 @@ def replay(first: Function, second: Function) -> Race | None:
         while (message := ours.receive())[0] != "result":
             ours.send(read_uncommitted(heap, *message))
     except EOFError:
-        raise NotReplayedError("the process that runs the replay was killed") from None
+        hint = "if it has left a copy of a PostgreSQL database, the next replay removes that"
+        raise NotReplayedError("the process that runs the replay was killed", hint) from None
     finally:
         heap.clear()
         ours.close()

@@ -35,6 +35,10 @@ _MAGIC: Final = (b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe", b"MZ")  #
 _TESTING: Final = r"(?:.*:)?(?:test|nextest|verify|check|\w+Test)"
 _RUNNING: Final = r"(?:.*:)?(?:run|\w+Run)"
 _INTERRUPTED: Final = 128 + signal.SIGINT
+_STOPPED: Final = _INTERRUPTED, 128 + signal.SIGTERM, 0xC000013A  # the last is Ctrl-C on Windows
+_SUITE: Final = (
+    rf"{_TESTING}|test:.*|--test|(?:.*[/\\])?(?:pytest|unittest|tox|nox|jest|vitest|mocha)"
+)
 
 
 class Program(NamedTuple):
@@ -65,6 +69,12 @@ class Program(NamedTuple):
         # and Maven and Gradle can take the end of theirs for a failed build.
         is_launcher = self.language in ("Go", "Java") and not self.is_compiled
         return status == _INTERRUPTED or (status == 1 and is_launcher)
+
+
+def is_cut_short(words: Sequence[str], status: int) -> bool:
+    """Return whether a command has failed. Stopping a server is its usual end, unlike a suite's."""
+    is_suite = any(re.fullmatch(_SUITE, word) for word in words)
+    return status != 0 and (is_suite or status not in _STOPPED)
 
 
 def identify_program(words: Sequence[str], project: Path) -> Program:

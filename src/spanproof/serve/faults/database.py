@@ -60,8 +60,7 @@ class Database:
 
     def __init__(self, directory: Path, bytes_max: int | None = None) -> None:
         self._path, self._bytes_max = tables.locate_database(directory), bytes_max
-        self._path.parent.mkdir(exist_ok=True)
-        self._connection = sqlite3.connect(self._path)
+        self._connection = tables.connect_privately(self._path)
         self._execute = self._connection.execute
         try:
             self._prepare()

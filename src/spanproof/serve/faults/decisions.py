@@ -87,7 +87,7 @@ class Decisions:
             mute = decision if decision and decision.state == "muted" else None
             try:
                 if mute or fault in lasting.read().faults:
-                    folder.mkdir(0o700, parents=True, exist_ok=True)
+                    folder.mkdir(disk.FOLDER_MODE, parents=True, exist_ok=True)
                     lasting.record(fault, mute)
             except (UsageError, OSError) as error:
                 notify(f"this change of a mute lasts only until `dev` ends: {error}")
@@ -128,7 +128,7 @@ class Decisions:
 
     def _write(self, faults: dict[str, Decision]) -> None:
         partial = self._path.with_suffix(".partial")
-        with partial.open("wb") as file:
+        with open(partial, "wb", opener=disk.open_private) as file:
             file.write(msgspec.json.format(msgspec.json.encode(_File(VERSION, faults))))
             file.flush()
             disk.sync_file(file.fileno())

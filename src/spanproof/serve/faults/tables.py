@@ -20,6 +20,7 @@ from spanproof.findings import Harm, Severity
 from spanproof.findings.harm import Impact
 from spanproof.findings.standings import Standing, rank_kind, weigh_fault
 from spanproof.findings.verdicts import find_harm
+from spanproof.formats.store.disk import FILE_MODE, FOLDER_MODE
 from spanproof.page.documents.findings import Card
 from spanproof.serve.faults.cases import CASE
 from spanproof.serve.faults.findings import StoredFinding
@@ -143,6 +144,13 @@ class StoredFault(NamedTuple):
             cost_ns=min(round(summary.cost_ns), _COST_MAX),
             **find_state(summary, self.watch, decision)._asdict(),
         )
+
+
+def connect_privately(path: Path) -> sqlite3.Connection:
+    """SQLite gives a database's journals the mode of its file (os_unix.c, `findCreateFileMode`)."""
+    path.parent.mkdir(FOLDER_MODE, exist_ok=True)
+    path.touch(FILE_MODE)
+    return sqlite3.connect(path)
 
 
 def locate_database(directory: Path) -> Path:

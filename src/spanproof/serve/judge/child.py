@@ -91,11 +91,10 @@ def _wait_for_turn(directory: Path) -> sqlite3.Connection:
 
     An open transaction on an empty SQLite file is a lock that every system drops with its process.
     """
-    from spanproof.serve.faults.tables import locate_database
+    from spanproof.serve.faults.tables import connect_privately, locate_database
 
-    path = locate_database(directory).with_name("lock")
-    path.parent.mkdir(exist_ok=True)
-    lock = sqlite3.connect(path, isolation_level=None)
+    lock = connect_privately(locate_database(directory).with_name("lock"))
+    lock.isolation_level = None
     while True:
         try:
             lock.execute("BEGIN EXCLUSIVE")

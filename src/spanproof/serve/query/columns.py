@@ -17,6 +17,7 @@ import msgspec
 import numpy as np
 
 from spanproof.arrays import Int64, Integers
+from spanproof.formats.store.disk import open_private
 
 VERSION: Final = 2  # raise it if the columns change, or the label that a span gets
 MAGIC: Final = b"\x89SPANIDX"
@@ -177,7 +178,7 @@ def write_columns(path: Path, source: Source, members: Mapping[str, np.ndarray])
         checksum = zlib.crc32(view, checksum)
     partial = path.with_suffix(".partial")
     try:
-        with partial.open("wb") as file:
+        with open(partial, "wb", opener=open_private) as file:
             file.writelines([MAGIC, checksum.to_bytes(4, "little"), *views])
         partial.replace(path)
     finally:

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Final, TypeVar
 
 from spanproof.formats.store.directory import locate_index
-from spanproof.formats.store.disk import describe_error
+from spanproof.formats.store.disk import FOLDER_MODE, describe_error
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.records import POSITIONS_PER_FILE, Summary
 from spanproof.serve.query.building import ColumnsBuilder
@@ -183,7 +183,7 @@ class SpanIndex:
         if self._notify and source.number in self._files.refresh().files:
             path = locate_index(self._directory, source.stem)
             try:
-                path.parent.mkdir(exist_ok=True)
+                path.parent.mkdir(FOLDER_MODE, exist_ok=True)
                 write_columns(path, source, members)
                 self._has_reported = False
                 return self._test(source) or columns

@@ -84,7 +84,7 @@ class Copies:
         content: Any = None if self._snapshots is None else self._snapshots.find(store)
         identity: object = identify_store(store)
         if store.system == POSTGRESQL:
-            original = None if content else Original(store)
+            original = None if content else Original(store, shelf=self._shelf)
             identity = _identify_server(original.facts if original else content[0])
         if copy := self._copies.get(identity):
             return copy
@@ -111,7 +111,7 @@ class Copies:
         schema = snapshot._replace(version=version, rows=[], sequences=[])
         key = _identify_server(facts), facts["user"], facts["settings"], schema
         taken = self._take_offer(key, store, facts, snapshot)
-        original, empty = taken or (Original(store, facts), None)
+        original, empty = taken or (Original(store, facts, shelf=self._shelf), None)
         copy = None  # if its making fails, the database is dropped
         self._cleanup.callback(lambda: self._give_up(key, original, copy))
         copy = PostgresCopy(original, empty or original.create_copy(snapshot), snapshot)
@@ -121,7 +121,7 @@ class Copies:
         self, key: object, store: Store, facts: dict[str, Any], snapshot: Snapshot
     ) -> tuple[Original, EmptyCopy] | None:
         for offer, take in self._shelf.list_offers(key) if self._shelf else ():
-            original = Original(store, facts, offer)  # before its owner's session ends
+            original = Original(store, facts, offer, self._shelf)  # before its owner's session ends
             if take():
                 try:
                     return original, original.resume_copy(offer, snapshot)

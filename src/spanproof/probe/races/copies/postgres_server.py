@@ -9,7 +9,10 @@ needs the right CREATEDB for it, and CREATEROLE for the role.
 
 from __future__ import annotations
 
+import hashlib
+import hmac
 import os
+from base64 import b64encode
 from collections.abc import Callable
 from contextlib import closing, suppress
 from functools import partial
@@ -25,6 +28,7 @@ from .postgres_snapshot import SETTINGS, Snapshot, begin_reading
 from .shelf import Shelf
 
 _PREFIX: Final = "spanproof_race_"
+_SCRAM_ROUNDS: Final = 4096  # PostgreSQL's default
 # The owner of a copy keeps a session open under the copy's name, from before it creates the copy.
 _IS_ABANDONED: Final = f"""v ~ '^{_PREFIX}[0-9a-f]{{{{16}}}}$' AND {{}}
     AND v NOT IN (SELECT application_name FROM pg_stat_activity WHERE application_name <> '')"""
@@ -54,6 +58,9 @@ _SESSION_SETTINGS: Final = (
     "SET statement_timeout = '300s'",
     "SET lock_timeout = 0",
     "SET idle_in_transaction_session_timeout = 0",
+    # PostgreSQL 14 and 17 have added these two.
+    """SELECT set_config(name, '0', false) FROM pg_settings
+        WHERE name IN ('idle_session_timeout', 'transaction_timeout')""",
     "SET default_transaction_read_only = off",
     "SET jit = off",
     "SET plan_cache_mode = force_generic_plan",  # for the checks of foreign keys
@@ -97,25 +104,33 @@ class Original:
     With the `facts` of an earlier one, it stays out of the application's database if it can. That
     may be gone by now, and a test runner cannot drop it while a session is open.
     With an `offer`, it is for that copy, whose name its session has from the start.
+    The `shelf` has a note of each copy for as long as that exists.
     """
 
     def __init__(
-        self, store: Store, facts: dict[str, Any] | None = None, offer: Offer | None = None
+        self,
+        store: Store,
+        facts: dict[str, Any] | None = None,
+        offer: Offer | None = None,
+        shelf: Shelf | None = None,
     ) -> None:
-        _, self._driver, self._parameters = store
+        (_, self._driver, self._parameters), self._shelf = store, shelf
         self.copy_name = offer.name if offer else _PREFIX + make_id(8)  # and that of the role
         self._log_in = partial(connect, self._driver, self._parameters, self.copy_name)
-        self._is_inside = not facts  # the application's database
-        try:
-            self._client = self._log_in("postgres" if facts else "")
-        except ServerError:
-            if not facts:
-                raise
-            self._client, self._is_inside = self._log_in(), True
+        self._open_session(stays_outside=bool(facts))
         self.address = self._client.find_address()
         self.facts = facts or self._client.fetch(_ORIGINAL)[0]
         self.name: str = self.facts["datname"]
-        self._has_role = bool(offer and offer.has_role)
+        self._has_copy, self._has_role = bool(offer), bool(offer and offer.has_role)
+
+    def _open_session(self, *, stays_outside: bool) -> None:
+        self._is_inside = not stays_outside  # the application's database
+        try:
+            self._client = self._log_in("postgres" if stays_outside else "")
+        except ServerError:
+            if not stays_outside:
+                raise
+            self._client, self._is_inside = self._log_in(), True
 
     def close(self) -> None:
         self._client.close()
@@ -152,6 +167,9 @@ class Original:
         """Some definitions need a superuser, so the last attempts do without the temporary role."""
         self._prepare_session()
         self._drop_abandoned()
+        self._has_copy = True
+        if self._shelf:
+            self._shelf.note_copy(self.copy_name, "{} ({})".format(*self._describe_leftover()))
         readers: list[Callable[[], list[str]]] = [partial(self._dump_schema, snapshot)]
         if not snapshot.obstacle:
             readers.insert(0, lambda: snapshot.schema)
@@ -184,9 +202,33 @@ class Original:
         return EmptyCopy(client, offer.login, offer.schema)
 
     def drop_copy(self) -> None:
+        """Raise NotReplayedError if it stays."""
+        if not self._has_copy:
+            return
+        try:
+            self._drop_own()
+        except ServerError:  # a restart of the server or a timeout may have ended our session
+            try:
+                self._open_session(stays_outside=True)
+                self._drop_own()
+            except ServerError as error:
+                fact, remedy = self._describe_leftover()
+                raise NotReplayedError(f"{fact}: {error}", remedy) from None
+
+    def _drop_own(self) -> None:
         self._drop_database(self.copy_name, has_role=self._has_role)
         if self._has_role:
             self._client.execute(f"DROP ROLE IF EXISTS {self.copy_name}")
+        if self._shelf:
+            self._shelf.forget_copy(self.copy_name)
+
+    def _describe_leftover(self) -> tuple[str, str]:
+        """Return the fact, and what to do."""
+        name = self.copy_name
+        return (
+            f"a copy of the database {self.name} is still on its PostgreSQL server",
+            f"the next replay removes it; or run DROP DATABASE {name}; DROP ROLE IF EXISTS {name}",
+        )
 
     def _prepare_session(self) -> None:
         if not self._client.is_pooled():  # or the application would get these settings
@@ -198,6 +240,8 @@ class Original:
         for name in self._client.fetch(_ABANDONED_COPIES):
             with suppress(ServerError):
                 self._drop_database(name, has_role=name in roles)
+                if self._shelf:
+                    self._shelf.forget_copy(name)
         for name in roles:
             with suppress(ServerError):
                 self._client.execute(f"DROP ROLE {name}")
@@ -219,7 +263,7 @@ class Original:
         login = Login(self.copy_name, make_id(16))
         try:
             self._client.execute(
-                f"CREATE ROLE {login.user} LOGIN PASSWORD {quote(login.password)}",
+                f"CREATE ROLE {login.user} LOGIN PASSWORD {quote(_hash_password(login.password))}",
                 f"GRANT {login.user} TO CURRENT_USER",
             )
         except ServerError:  # an extension may have its own rules for roles
@@ -308,6 +352,19 @@ class Original:
 
         with closing(self._log_in()) as client:
             return repeat_while_locked(partial(dump, client))
+
+
+def _hash_password(password: str) -> str:
+    """Return what the server stores of it. The server may log that, since it allows no login.
+
+    Sources: RFC 5802, section 3; PostgreSQL, "pg_authid".
+    """
+    salt = os.urandom(16)
+    salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, _SCRAM_ROUNDS)
+    stored_key = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
+    server_key = hmac.digest(salted, b"Server Key", "sha256")
+    parts = (b64encode(one).decode() for one in (salt, stored_key, server_key))
+    return "SCRAM-SHA-256${}:{}${}:{}".format(_SCRAM_ROUNDS, *parts)
 
 
 def _list_settings(snapshot: Snapshot) -> list[str]:

@@ -3,7 +3,8 @@
 To make a database with 150 tables takes longer than to race a pair on it. So a supervisor that is
 done *offers* its copy in a file, and stays for a while. The next one takes it by removing that
 file, which only one can do. Otherwise the first removes the file itself, and drops the copy. So a
-copy always has one living owner.
+copy always has one living owner. Until it is dropped, each also has a file that ends in `.copy`,
+so that `dev` can name those that stay.
 
 `dev` locks the folder for as long as it has jobs to give. The lock ends even if `dev` is killed.
 """
@@ -19,6 +20,7 @@ from functools import partial
 from hashlib import sha256
 from typing import Any, Final, TypeVar
 
+from ..model import NotReplayedError
 from ..processes import read_file, read_seconds, wait_for_input, write_file
 
 _OFFER_SECONDS: Final = 60  # a user pauses between two clicks
@@ -76,7 +78,24 @@ class Shelf:
             wait_for_input([], _TICK_SECONDS)
         for path, drop in self._offers.items():
             if _remove(path):
-                drop()
+                with suppress(NotReplayedError):  # its note stays
+                    drop()
+
+    def note_copy(self, name: str, sentence: str) -> None:
+        with suppress(OSError):  # a full disk ends the replay at its next file
+            write_file(f"{self._folder}/{name}.copy", sentence.encode(errors="replace"))
+
+    def forget_copy(self, name: str) -> None:
+        _remove(f"{self._folder}/{name}.copy")
+
+    def list_copies(self) -> list[str]:
+        """Return the sentence of each that has not been dropped."""
+        sentences = []
+        for name in sorted(os.listdir(self._folder)):
+            with suppress(FileNotFoundError):
+                if name.endswith(".copy"):
+                    sentences.append(read_file(f"{self._folder}/{name}").decode())
+        return sentences
 
     def _is_open(self) -> bool:
         try:

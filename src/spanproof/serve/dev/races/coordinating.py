@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Final, NamedTuple, Self
 
 from spanproof.findings.replays import Record
+from spanproof.probe.races.copies.shelf import Shelf
 from spanproof.probe.races.model import NotReplayedError
 from spanproof.probe.races.obstacles import KINDS, OF_SQLITE
 from spanproof.probe.races.reasons import NOT_RECORDED
@@ -80,7 +81,7 @@ class Coordinator:
         obstacles: Obstacles,
     ) -> None:
         folder.mkdir(mode=0o700)
-        self.address = str(folder / "socket")
+        self.address, self.shelf = str(folder / "socket"), Shelf(str(folder))
         self._store, self._find_version, self._warn, self._show = store, find_version, warn, show
         reserve = (measure_free_memory() or 0) // 2
         self._planner = Planner(lambda: (measure_free_memory() or 0) >= reserve)
