@@ -300,7 +300,7 @@ def test_a_count_below_a_relation_is_annotated_in_its_prefetch(project):
 @only_django
 def test_each_return_that_begins_the_same_query_is_edited(project):
     finding = find(project, "twin_returns")
-    assert finding["help"].endswith("and to those that other branches return")
+    assert finding["help"].endswith("and to those that other branches return for Book itself")
     assert 'filter(year=0).select_related("author")' in finding["fix"]["diff"]
     assert "other branches" not in find(project, "one_of_two")["help"]
     assert "Tag.objects.all().select" not in find(project, "one_of_two")["fix"]["diff"]
@@ -312,10 +312,8 @@ def test_routes_share_the_finding_of_their_origin(project):
     assert (
         finding["evidence"]["fix"] == 'select_related("author__country").prefetch_related("tags")'
     )
-    assert finding["details"][1:3] == [
-        "The same fix serves GET /shared_too.",
-        "Other routes use that line, and would load more too: GET /shared_without_loop.",
-    ]
+    assert finding["details"][1] == "The same fix serves GET /shared_too."
+    assert finding["help"].endswith("and would load more too: GET /shared_without_loop")
 
 
 @only_django

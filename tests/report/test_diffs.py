@@ -9,6 +9,7 @@ from tests.support.marked_sources import JOIN, SUMMARY, assert_inserts, make_fix
 from spanproof.findings.fixes import LINE_MAX, Fix, Insertion, list_changes
 from spanproof.findings.spans import SourceLine
 from spanproof.report.diffs import add_diff
+from spanproof.report.diffs.sources import Sources
 
 pytestmark = pytest.mark.every_case
 
@@ -37,7 +38,7 @@ def test_a_fix_gets_a_diff_and_its_place_in_the_project(tmp_path):
 def test_advice_without_an_edit_gets_only_its_place(tmp_path):
     (file := tmp_path / "views.py").write_text(PLAIN)
     advice = Fix(SourceLine(str(file), 1), SUMMARY, 1)
-    assert add_diff(advice, tmp_path) == advice._replace(place=SourceLine("views.py", 1))
+    assert add_diff(advice, Sources(tmp_path)) == advice._replace(place=SourceLine("views.py", 1))
 
 
 @pytest.mark.parametrize(
@@ -105,7 +106,7 @@ def test_only_python_files_of_the_project_are_read(tmp_path):
     others += ["out.py", "env.py", "latin.py", "pipe.py", "no.py", "\0.py"]
 
     def has_diff(path):
-        return bool(add_diff(Fix(SourceLine(str(path), 1), "", 1, JOIN), project).diff)
+        return bool(add_diff(Fix(SourceLine(str(path), 1), "", 1, JOIN), Sources(project)).diff)
 
     for name in ("views.py", "link.py", *others):
         assert has_diff(name) == has_diff(project / name) == (name not in others), name

@@ -13,6 +13,7 @@ from spanproof.findings.frames import CodeFrame
 from spanproof.findings.spans import SourceLine
 from spanproof.recording import Recording
 from spanproof.report.diffs import add_diff
+from spanproof.report.diffs.sources import Sources
 from spanproof.report.project.excerpts import clean_line, read_frame
 from spanproof.report.run import follow_plan
 
@@ -93,7 +94,8 @@ def test_only_the_source_of_the_project_and_of_installed_applications_is_shown(
 @pytest.mark.parametrize("name", INSTALLED)
 def test_a_fix_in_an_installed_application_has_the_path_of_its_excerpt(project, name):
     place = SourceLine(str((project / name).resolve()), 1)
-    fix, frame = add_diff(Fix(place, "", 0), project), read_frame(CodeFrame(*place), project, 0)
+    fix = add_diff(Fix(place, "", 0), Sources(project))
+    frame = read_frame(CodeFrame(*place), project, 0)
     assert fix.place == frame.place
     assert (fix.place.path == name) != name.startswith("..")
 

@@ -5,6 +5,7 @@ import re
 from spanproof.findings.fixes import Call, Edit, Fix
 from spanproof.findings.spans import SourceLine
 from spanproof.report.diffs import add_diff
+from spanproof.report.diffs.sources import Sources
 
 JOIN = Edit("after", "all", (0, 0), (Call("select_related", ('"a"',)),))
 PREFETCH = JOIN._replace(calls=(Call("prefetch_related", ('"a__b"',)),))
@@ -17,7 +18,7 @@ def make_fix(folder, source, edit=JOIN, *, path="views.py", line=0):
     (file := folder / path).parent.mkdir(parents=True, exist_ok=True)
     file.write_bytes(source.encode())
     line = line or re.split(rf"\b{edit.name}\b", source)[0].count("\n") + 1
-    fix = add_diff(Fix(SourceLine(str(file), line), SUMMARY, 1, edit), folder)
+    fix = add_diff(Fix(SourceLine(str(file), line), SUMMARY, 1, edit), Sources(folder))
     assert file.read_bytes() == source.encode()
     return fix
 

@@ -8,7 +8,7 @@ identifier. A load that does not decode has no origin.
 from __future__ import annotations
 
 from functools import lru_cache
-from typing import Annotated, Literal, TypeVar
+from typing import Annotated, Final, Literal, TypeVar
 
 import msgspec
 from msgspec import Meta, Struct
@@ -17,6 +17,15 @@ T = TypeVar("T")
 _Name = Annotated[str, Meta(pattern=r"\A(?:[^\W\d]\w*)?\Z", max_length=200)]
 _Module = Annotated[str, Meta(pattern=r"\A[\w.]*\Z", max_length=500)]
 _Number = Annotated[int, Meta(ge=0, lt=10**9)]
+
+# These methods return a query. Slices, `limit` and `offset` do too, but are often in a pager.
+BUILDING: Final = {
+    "django": "alias|all|annotate|complex_filter|defer|distinct|exclude|extra|fetch_mode|filter"
+    "|get_queryset|only|order_by|prefetch_related|reverse|select_for_update|select_related|using",
+    "sqlalchemy": "__get__|distinct|execution_options|filter|filter_by|group_by|having|join"
+    "|join_from|options|order_by|outerjoin|query|select|select_from|where|with_entities"
+    "|with_for_update|with_only_columns|with_parent",
+}
 
 
 class Site(Struct, frozen=True, order=True):

@@ -9,6 +9,9 @@ from typing import Final, Literal, NamedTuple
 from spanproof.findings.spans import SourceLine
 
 LINE_MAX: Final = 1000  # characters of a line of a diff
+UNREAD_RESPONSES: Final = (  # a detail, which the source replaces with an answer
+    "Check the other routes' responses: without a response model, FastAPI sends what is loaded."
+)
 _FIX_AT: Final = "fix at "  # stored cards have it too
 
 
@@ -71,7 +74,8 @@ class Fix(NamedTuple):
     """`summary` follows the place in a sentence. `n_expected` queries remain in the request.
 
     If the source may be read, `report/diffs/` turns the `edit` into `insertions` and a unified
-    `diff`, and makes the place relative to the project.
+    `diff`, or else into the `condition` that other code sets, which ends the advice. It also makes
+    the place relative to the project.
     """
 
     place: SourceLine
@@ -80,6 +84,7 @@ class Fix(NamedTuple):
     edit: Edit | None = None
     insertions: tuple[Insertion, ...] = ()
     diff: str = ""
+    condition: str = ""
 
     def __str__(self) -> str:
         return f"{_FIX_AT}{self.place}, {self.summary}"

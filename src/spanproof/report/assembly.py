@@ -52,7 +52,7 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         for each in judgements
         for one in _list_rows(each, failing)
     )
-    named = tuple(_add_code(name(finding), finding, plan) for finding in findings)
+    named = tuple(map(_name_callers, _add_code([*map(name, findings)], plan), findings))
     report = Report(
         verdict=Verdict.of([result.verdict for result in results]),
         inputs=judged.inputs,
@@ -80,12 +80,16 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
     return report, drop_own_evidence(findings, plan.registry)
 
 
-def _add_code(named: NamedFinding, finding: Finding, plan: Plan) -> NamedFinding:
-    """With the lines of its code, or else with the places of its callers."""
-    if plan.project:
-        from spanproof.report.project.excerpts import add_code
+def _add_code(named: list[NamedFinding], plan: Plan) -> list[NamedFinding]:
+    if not (plan.project and named):
+        return named
+    from spanproof.report.project.excerpts import add_code
 
-        named = add_code(named, plan.project, plan.code_version)
+    return add_code(named, plan.project, plan.code_version)
+
+
+def _name_callers(named: NamedFinding, finding: Finding) -> NamedFinding:
+    """Their places stand in for the lines of its code."""
     if named.excerpts or not named.source:
         return named
     callers = hide_in_data(describe_callers(finding, named.frames))

@@ -1,18 +1,17 @@
-"""There is no diff that could clash with another call in the same function or view class."""
+"""There is no diff that could clash with another call on the same query."""
 
 import pytest
-from tests.support.marked_sources import JOIN, OPTION, PREFETCH, SUMMARY, make_fix
+from tests.support.marked_sources import JOIN, OPTION, PREFETCH, make_fix
 
 pytestmark = pytest.mark.every_case
 
 EDITS = {"join": JOIN, "prefetch": PREFETCH, "option": OPTION}  # of `a`, `a__b` and `Book.a`
-HAS_DIFF = True, SUMMARY
-CLASHES = False, f"{SUMMARY}; no diff, since a call nearby may not allow it"
+HAS_DIFF, CLASHES = (True, False), (False, True)
 
 
 def decide(folder, source, edit=JOIN):
     fix = make_fix(folder, source, edit)
-    return bool(fix.diff), fix.summary
+    return bool(fix.diff), "may raise an error with it" in fix.condition
 
 
 @pytest.mark.parametrize(
@@ -40,9 +39,6 @@ def decide(folder, source, edit=JOIN):
         ("q.options(contains_eager(Book.a))", "option"),
         ("q.options(joinedload(Book.b))", ""),
         ("q.options(selectinload(Book.a))", ""),
-        ("jsonable_encoder(book)", "option"),
-        ("vars(book)", "option"),
-        ("dumps(book)", ""),
     ],
 )
 def test_a_call_rules_out_only_the_edits_that_it_would_refuse(call, refused, tmp_path):
@@ -67,3 +63,31 @@ def test_a_call_rules_out_only_the_edits_that_it_would_refuse(call, refused, tmp
 )
 def test_only_a_call_that_the_query_can_reach_clashes(source, outcome, tmp_path):
     assert decide(tmp_path, source) == outcome
+
+
+@pytest.mark.parametrize(
+    ("other", "edit", "outcome"),
+    [
+        ("list_books().only('b')", JOIN, CLASHES),
+        ("list_books().filter(b=1)[:9].defer('b')", JOIN, CLASHES),
+        ("Tag.objects.union(list_books())", JOIN, CLASHES),
+        ("narrow(list_books())", JOIN, CLASHES),
+        ("narrow(Tag.objects.all())", JOIN, HAS_DIFF),
+        ("list_books().first().tags.only('b')", JOIN, HAS_DIFF),
+        ("list_books().prefetch_related(Prefetch('a', x))", PREFETCH, CLASHES),
+        ("list_books().filter(tag__in=tags.iterator())", PREFETCH, HAS_DIFF),
+        ("list_books().options(joinedload(Book.a))", OPTION, CLASHES),
+        ("list_books().options(joinedload(Book.b))", OPTION, HAS_DIFF),
+    ],
+)
+def test_a_call_in_another_file_clashes_if_it_gets_the_query(other, edit, outcome, tmp_path):
+    (tmp_path / "other.py").write_text(
+        f"from views import list_books\ndef narrow(q):\n return q.only('b')\ndef f():\n {other}\n"
+    )
+    assert decide(tmp_path, "def list_books():\n return Book.objects.all()\n", edit) == outcome
+
+
+@pytest.mark.parametrize(("call", "outcome"), [("only", CLASHES), ("order_by", HAS_DIFF)])
+def test_a_call_in_a_helpers_branch_clashes(call, outcome, tmp_path):
+    helper = f"def find(x):\n if x:\n  return Book.objects.{call}('b')\n return Book.objects\n"
+    assert decide(tmp_path, f"{helper}def view(x):\n q = find(x).all()\n") == outcome

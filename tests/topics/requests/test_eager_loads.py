@@ -199,7 +199,7 @@ def test_one_fix_serves_all_routes_and_predicts_for_the_worst_request():
 def test_other_routes_that_use_the_line_are_named(origin):
     looping = loop(load(AUTHOR, origin=origin), origin=origin)
     finding = find_loop(looping, [select(origin)])
-    assert "Other routes use that line, and would load more too: GET /2." in finding.details
+    assert finding.advice.endswith("; other routes use that line, and would load more too: GET /2")
     assert has_detail(finding, "FastAPI") == (origin is IN_SQLALCHEMY)
     alone = find_loop(looping, [select(make_origin(make_site(line=50)))])
     assert alone.details == ("author ×12 at views.py:20", "These queries take 12 ms.")
@@ -210,7 +210,8 @@ def test_other_routes_that_use_the_line_are_named(origin):
     [(TAGS, 120, True), (TAGS, 119, False), (AUTHOR, 120, False)],  # a key may be null
 )
 def test_a_loop_that_uses_a_tenth_of_the_rows_should_narrow_the_query(step, n_rows, is_warned):
-    assert has_detail(find_loop(loop(load(step, n_rows=n_rows))), "Narrow it first") == is_warned
+    advice = find_loop(loop(load(step, n_rows=n_rows))).advice
+    assert ("narrow the query first" in advice) == is_warned
 
 
 def update(table):

@@ -115,7 +115,7 @@ def test_a_method_that_lombok_writes_is_not_taken_for_a_view(tmp_path):
     for nth in range(12):
         spans.query(JDBC, "", 10 + nth, 10.5 + nth, root, "SELECT", **load())
     (found,) = spanproof.check(spans.data).findings
-    assert add_code(found, tmp_path).excerpts[0].label == "12 queries"
+    assert add_code([found], tmp_path, 0)[0].excerpts[0].label == "12 queries"
 
 
 @pytest.mark.parametrize(("n_loads", "is_named"), [(6, False), (7, True)])

@@ -6,36 +6,35 @@ The guard of `report/project/files.py` holds here too.
 from __future__ import annotations
 
 from difflib import unified_diff
-from pathlib import Path
 from typing import Final
 
 from spanproof.findings.credentials import hide_credentials
 from spanproof.findings.fixes import LINE_MAX, Fix, Insertion
-from spanproof.report.diffs.conflicts import has_conflict
+from spanproof.report.diffs.conflicts import find_conflict, write_condition
 from spanproof.report.diffs.edits import list_insertions
 from spanproof.report.diffs.modules import Module, parse, read_module, split_lines
+from spanproof.report.diffs.sources import Sources
 from spanproof.report.project.files import is_source, read_source
 from spanproof.report.source_lines import make_relative
 
 _CONTEXT: Final = 2  # lines
 
 
-def add_diff(fix: Fix, project: Path) -> Fix:
+def add_diff(fix: Fix, sources: Sources) -> Fix:
     """The fix stays without one if the source no longer has the call that the program made."""
-    if (place := make_relative(fix.place, project)) is None:
-        installed = read_source(project, fix.place.path)  # it gets no diff
+    if (place := make_relative(fix.place, sources.project)) is None:
+        installed = read_source(sources.project, fix.place.path)  # it gets no diff
         return fix._replace(place=fix.place._replace(path=installed.path)) if installed else fix
     fix = fix._replace(place=place)
     if fix.edit is None or not (place.path.endswith(".py") and is_source(place.path)):
         return fix
-    module = read_module(project, place.path)
-    if module and has_conflict(module, fix.edit, place.line):
-        return fix._replace(summary=f"{fix.summary}; no diff, since a call nearby may not allow it")
-    if module:
-        insertions = tuple(list_insertions(module, fix.edit, place.line))
-        if diff := _write_diff(module, insertions):
-            return fix._replace(insertions=insertions, diff=diff)
-    return fix
+    if (module := read_module(sources.project, place.path)) is None:
+        return fix
+    if conflict := find_conflict(sources, module, fix.edit, place.line):
+        return fix._replace(condition=write_condition(conflict))
+    insertions = tuple(list_insertions(module, fix.edit, place.line))
+    diff = _write_diff(module, insertions)
+    return fix._replace(insertions=insertions, diff=diff) if diff else fix
 
 
 def _write_diff(module: Module, insertions: tuple[Insertion, ...]) -> str:

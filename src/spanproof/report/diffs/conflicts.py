@@ -1,18 +1,34 @@
-"""Calls near an edit that would raise an error with it, perhaps in a branch that has not run.
+"""Code that an eager load would break or change, perhaps in a request that has not been seen.
 
 Django refuses to join a deferred key or one part of a union, to stream a prefetch without a chunk
 size, and a `Prefetch` of a relation that is prefetched already; after a join, it ignores that.
-SQLAlchemy refuses two loaders for one relationship.
+SQLAlchemy refuses two loaders for one relationship. Both refuse a relation that is not of what the
+query selects.
 """
 
 from __future__ import annotations
 
 import ast
 import re
-from typing import Final
+from collections.abc import Iterator
+from enum import Enum, auto
+from typing import Final, NamedTuple
 
 from spanproof.findings.fixes import Call, Edit
-from spanproof.report.diffs.modules import Module, get_last_line, name_node
+from spanproof.report.diffs.edits import find_call, find_query
+from spanproof.report.diffs.modules import (
+    FUNCTIONS,
+    Module,
+    find_module,
+    get_last_line,
+    get_parent,
+    name_node,
+)
+from spanproof.report.diffs.program import Program
+from spanproof.report.diffs.responses import is_sent_as_it_is, may_show_loads, takes_all_attributes
+from spanproof.report.diffs.sources import Sources, UnfollowedError
+from spanproof.report.diffs.users import follow_objects, follow_query
+from spanproof.report.diffs.ways import follow_back
 
 _WITHOUT_JOINS: Final = (
     "defer",
@@ -25,28 +41,126 @@ _WITHOUT_JOINS: Final = (
 _OTHER_LOADER: Final = r"contains_eager|(?:immediate|joined|lazy|no|raise|subquery)load"
 
 
-def has_conflict(module: Module, edit: Edit, line: int) -> bool:
-    """The query of a class or its `get_queryset` reaches all methods; any other, its function."""
-    kinds = ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef
+class Reason(Enum):
+    REFUSING_CALL = auto()
+    SEVERAL_STARTS = auto()
+    RAW_RESPONSE = auto()
+    ALL_ATTRIBUTES = auto()
+    UNFOLLOWED = auto()
+
+
+class Conflict(NamedTuple):
+    """Why there is no diff. The `nodes` show it."""
+
+    reason: Reason
+    nodes: tuple[ast.AST, ...] = ()
+
+
+_CONDITIONS: Final = {
+    Reason.REFUSING_CALL: "but not where the call at {} applies, which may raise an error with it",
+    Reason.SEVERAL_STARTS: (
+        "but only in the branch that selects these objects, since the query may begin at {}, and "
+        "another entity would raise an error"
+    ),
+    Reason.RAW_RESPONSE: (
+        "but only in the route that loops, or once the route at {} has a response model, since "
+        "that returns the objects as they are and would send the related rows too"
+    ),
+    Reason.ALL_ATTRIBUTES: (
+        "but only in the route that loops, since {} takes all that an object has loaded and would "
+        "get the related rows too"
+    ),
+    Reason.UNFOLLOWED: (
+        "but check first that all other code that builds or uses the query allows it, since that "
+        "could not be followed in the source"
+    ),
+}
+
+
+def find_conflict(sources: Sources, module: Module, edit: Edit, line: int) -> Conflict | None:
+    try:
+        return next(_list_conflicts(Program(sources), module, edit, line), None)
+    except (UnfollowedError, RecursionError):
+        return Conflict(Reason.UNFOLLOWED)
+
+
+def write_condition(conflict: Conflict) -> str:
+    """Return the clause that follows the advice."""
+    places = sorted({(find_module(one).path, vars(one)["lineno"]) for one in conflict.nodes})
+    return _CONDITIONS[conflict.reason].format(" or ".join(f"{a}:{b}" for a, b in places[:3]))
+
+
+def _list_conflicts(program: Program, module: Module, edit: Edit, line: int) -> Iterator[Conflict]:
+    """The cheapest are first."""
+    nearby = (one for one in _list_nearby(module, line) if not _is_other_query(one))
+    yield from _list_refusing(edit, nearby)
+    if edit.position not in ("after", "before") or not (node := find_call(module, edit, line)):
+        return
+    starts, earlier = follow_back(program, find_query(node, edit))
+    if len(starts) != 1:
+        yield Conflict(Reason.SEVERAL_STARTS, (*starts,)) if starts else Conflict(Reason.UNFOLLOWED)
+    yield from _list_refusing(edit, _list_unseen(earlier, node))
+    yield from _list_refusing(edit, _list_takers(follow_query(program, node)))
+    methods = {call.method for call in edit.calls}
+    if may_show_loads(program, methods):
+        above = re.findall(r"(\w+)(?:\)\.\w+load\(|__)", "".join(map(str, edit.calls)))
+        for value in follow_objects(program, node, {*above}):
+            if "options" in methods and is_sent_as_it_is(program, value):
+                yield Conflict(Reason.RAW_RESPONSE, (value,))
+            if takes_all_attributes(program, value):
+                yield Conflict(Reason.ALL_ATTRIBUTES, (value,))
+
+
+def _list_nearby(module: Module, line: int) -> Iterator[ast.Call]:
+    """A library passes the query of a class, or of its `get_queryset`, to all its methods."""
     scopes = [
         node
         for node in ast.walk(module.tree)
-        if isinstance(node, kinds)
+        if isinstance(node, (ast.ClassDef, *FUNCTIONS))
         and node.name != "get_queryset"
         and node.lineno <= line <= get_last_line(node)
     ]
-    others = (n for n in ast.walk(scopes[-1] if scopes else module.tree) if isinstance(n, ast.Call))
-    return any(_conflicts(call, other) for other in others for call in edit.calls)
+    return (n for n in ast.walk(scopes[-1] if scopes else module.tree) if isinstance(n, ast.Call))
 
 
-def _conflicts(call: Call, other: ast.Call) -> bool:
+def _is_other_query(call: ast.Call) -> bool:
+    """It begins at a model, so it is another query, or on a way to the edited one."""
+    is_harmless = name_node(call) in ("defer", "only", "iterator")
+    return is_harmless and bool(re.match(r"[A-Z]\w*\.", ast.unparse(call)))
+
+
+def _list_unseen(earlier: list[ast.Call], node: ast.expr) -> Iterator[ast.Call]:
+    """The probe has seen those in the edited expression itself."""
+    seen = {*ast.walk(node)}
+    return (one for call in earlier if call not in seen for one in _list_with_arguments(call))
+
+
+def _list_takers(values: list[ast.AST]) -> Iterator[ast.Call]:
+    """List the calls of their methods, and those that get them as an argument."""
+    for parent in map(get_parent, values):
+        call = get_parent(parent) if isinstance(parent, ast.Attribute) else parent
+        yield from _list_with_arguments(call) if isinstance(call, ast.Call) else ()
+
+
+def _list_with_arguments(call: ast.Call) -> list[ast.Call]:
+    """Only loaders matter among the arguments. Any other call there is on another query."""
+    inner = (one for value in call.args for one in ast.walk(value) if isinstance(one, ast.Call))
+    return [
+        call,
+        *(one for one in inner if re.fullmatch(f"{_OTHER_LOADER}|Prefetch", name_node(one))),
+    ]
+
+
+def _list_refusing(edit: Edit, others: Iterator[ast.Call]) -> Iterator[Conflict]:
+    for other in others:
+        if any(_refuses(other, call) for call in edit.calls):
+            yield Conflict(Reason.REFUSING_CALL, (other,))
+
+
+def _refuses(other: ast.Call, call: Call) -> bool:
     name = name_node(other)
-    if name in ("defer", "only", "iterator") and re.match(r"[A-Z]\w*\.", ast.unparse(other)):
-        return False  # it begins at a model, so it is another query, or one that the probe has seen
     if name in _WITHOUT_JOINS:
         return call.method == "select_related"
-    if name in ("jsonable_encoder", "vars"):  # these would give the loaded objects too
-        return call.method == "options"
     if not other.args:
         return call.method == "prefetch_related" and name == "iterator" and not other.keywords
     if call.method == "options":

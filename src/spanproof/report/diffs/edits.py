@@ -10,11 +10,18 @@ from typing import Final
 from spanproof.findings.fixes import Call, Edit, Insertion
 from spanproof.report.diffs.batches import list_batch_insertions
 from spanproof.report.diffs.imports import provide_names
-from spanproof.report.diffs.modules import Module, get_last_line, name_node
+from spanproof.report.diffs.modules import (
+    FUNCTIONS,
+    Module,
+    get_last_line,
+    get_parent,
+    list_around,
+    name_node,
+)
 
 _CALL_MAX: Final = 80  # characters in one line
-_FUNCTIONS: Final = (ast.FunctionDef, ast.AsyncFunctionDef)
 _EAGER: Final = ("fetch_mode", "options", "prefetch_related", "select_related")
+_SHORTCUT: Final = "a?get_(?:object|list)_or_404"  # of Django
 _NARROWING: Final = ("all", "distinct", "exclude", "filter", "order_by")  # in Django
 
 
@@ -24,7 +31,7 @@ def list_insertions(module: Module, edit: Edit, line: int) -> list[Insertion]:
         return list_batch_insertions(module, edit.batches, line)
     if edit.position in ("view", "admin"):
         return _add_method(module, edit, line)
-    node = _find_call(module, edit, line)
+    node = find_call(module, edit, line)
     if node is None or (provided := provide_names(module, edit.imports, line)) is None:
         return []
     spellings, imports = provided
@@ -44,14 +51,11 @@ def list_insertions(module: Module, edit: Edit, line: int) -> list[Insertion]:
 
 def _insert_setup(module: Module, node: ast.expr, code: str) -> list[Insertion] | None:
     """Above the statement with that node. Return None if that runs when its module is imported."""
-    parents = {child: one for one in ast.walk(module.tree) for child in ast.iter_child_nodes(one)}
-    around: list[ast.AST] = [node]  # from the inside out
-    while around[-1] in parents:
-        around.append(parents[around[-1]])
+    around = [*list_around(node)]
     for nth, (inner, outer) in enumerate(pairwise(around)):
         if not isinstance(inner, ast.stmt) or not _can_have_line_above(module, inner):
             continue
-        if not any(isinstance(one, _FUNCTIONS) for one in around[nth + 1 :]):
+        if not any(isinstance(one, FUNCTIONS) for one in around[nth + 1 :]):
             return None
         block = next(own for _name, own in ast.iter_fields(outer) if _holds(own, inner))
         if any(ast.unparse(one) == code for one in block[: block.index(inner)]):
@@ -73,32 +77,45 @@ def _can_have_line_above(module: Module, statement: ast.stmt) -> bool:
     return is_first and not is_continued and not re.match(r"\s*elif\b", module.lines[line - 1])
 
 
-def _find_call(module: Module, edit: Edit, line: int) -> ast.expr | None:
+def find_call(module: Module, edit: Edit, line: int) -> ast.expr | None:
     """It is an attribute if a property makes the query, as in `Book.query`."""
     name = "query" if edit.name == "__get__" else edit.name
-    nodes = [node for node in ast.walk(module.tree) if isinstance(node, ast.Call | ast.Attribute)]
-    called = {node.func for node in nodes if isinstance(node, ast.Call)}
+    names = [(one, get_parent(one)) for one in module.names.get(name, ())]
+    nodes = (parent if getattr(parent, "func", None) is one else one for one, parent in names)
     found = [
         node
         for node in nodes
-        if node not in called
-        and name_node(node) == name
+        if isinstance(node, ast.Call | ast.Attribute)
         and node.lineno <= line <= get_last_line(node)
         and edit.end in ((0, 0), (node.end_lineno, node.end_col_offset))
     ]
     if len(found) != 1:
         return None
     # Had the running program called an eager load next, that call would have been the place.
-    is_edited = any(getattr(n, "value", None) is found[0] and name_node(n) in _EAGER for n in nodes)
-    return None if is_edited else found[0]
+    after = get_parent(found[0])
+    return None if isinstance(after, ast.Attribute) and after.attr in _EAGER else found[0]
+
+
+def find_query(node: ast.expr, edit: Edit) -> ast.expr:
+    """Return the query that gets the calls of an edit at this node, or its model."""
+    if edit.position == "after" or not isinstance(node, ast.Call):
+        return node
+    is_given = re.fullmatch(_SHORTCUT, edit.name) or _is_of_session(node, edit)
+    return node.args[0] if is_given and node.args else getattr(node.func, "value", node)
+
+
+def _is_of_session(node: ast.Call, edit: Edit) -> bool:
+    """`session.get(Book, 1)` is no method of a query."""
+    is_getting = edit.calls[0].method == "options" and edit.name in ("get", "get_one")
+    return is_getting and len(node.args) == 2 and not node.keywords
 
 
 def _list_twins(module: Module, node: ast.expr) -> list[ast.expr]:
     """If its function returns that query, list the other returns that begin theirs in that way."""
-    for function in (one for one in ast.walk(module.tree) if isinstance(one, _FUNCTIONS)):
+    for function in (one for one in ast.walk(module.tree) if isinstance(one, FUNCTIONS)):
         inner = [*ast.walk(function)]
         results = [one.value for one in inner if isinstance(one, ast.Return) and one.value]
-        if node in results and not any(isinstance(one, _FUNCTIONS) for one in inner[1:]):
+        if node in results and not any(isinstance(one, FUNCTIONS) for one in inner[1:]):
             start = _find_start(node)
             others = (one for one in results if one is not node and isinstance(one, ast.Call))
             return [one for one in others if start and _find_start(one) == start]
@@ -172,16 +189,13 @@ def _prepend_calls(
     module: Module, node: ast.Call, edit: Edit, calls: list[Call]
 ) -> list[Insertion]:
     """Return the insertions that make these calls before the one that runs the query."""
-    if re.fullmatch("a?get_(?:object|list)_or_404", edit.name):
+    if re.fullmatch(_SHORTCUT, edit.name):
         return _extend_shortcut(module, node, edit, calls)
-    if calls[0].method == "options":
-        # `session.get(Book, 1)` and `db.paginate(statement)` are not methods of a query.
-        if edit.name in ("get", "get_one") and len(node.args) == 2 and not node.keywords:
-            return [
-                module.insert_after(node.args[1], f", options=[{', '.join(calls[0].arguments)}]")
-            ]
-        if len(node.args) != (edit.name in ("get", "get_or_404", "limit", "offset")):
-            return []
+    if _is_of_session(node, edit):
+        return [module.insert_after(node.args[1], f", options=[{', '.join(calls[0].arguments)}]")]
+    n_arguments = int(edit.name in ("get", "get_or_404", "limit", "offset"))
+    if calls[0].method == "options" and len(node.args) != n_arguments:
+        return []  # `db.paginate(statement)` is no method of a query
     query = getattr(node.func, "value", None)
     if not isinstance(query, ast.Name | ast.Attribute | ast.Call):  # it may need brackets
         return []

@@ -5,21 +5,29 @@ from __future__ import annotations
 import ast
 import re
 import warnings
+from collections.abc import Iterator
 from functools import lru_cache
 from pathlib import Path
 from typing import Final, NamedTuple, cast
 
 from spanproof.findings.fixes import Insertion
 
-_BYTES_MAX: Final = 2**21
+BYTES_MAX: Final = 2**21
+FUNCTIONS: Final = (ast.FunctionDef, ast.AsyncFunctionDef)
+
+Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
 class Module(NamedTuple):
-    """`path` is relative to the project, and the `lines` have their endings."""
+    """`path` is relative to the project, and the `lines` have their endings.
+
+    `names` has the nodes that bind or use each name, and each attribute.
+    """
 
     path: str
     lines: list[str]
     tree: ast.Module
+    names: dict[str, list[ast.AST]]
 
     def insert_after(self, node: ast.expr | ast.keyword, text: str) -> Insertion:
         line = get_last_line(node)
@@ -56,16 +64,58 @@ def name_node(node: ast.AST) -> str:
     return str(getattr(inner, "attr", None) or getattr(inner, "id", ""))
 
 
+def get_parent(node: ast.AST) -> ast.AST:
+    return cast("ast.AST", vars(node)["parent"])
+
+
+def list_around(node: ast.AST) -> Iterator[ast.AST]:
+    """List the node and all that contain it, from the inside out."""
+    while not isinstance(node, ast.Module):
+        yield node
+        node = get_parent(node)
+    yield node
+
+
+def find_module(node: ast.AST) -> Module:
+    *_inner, tree = list_around(node)
+    return cast("Module", vars(tree)["module"])
+
+
 def read_module(project: Path, path: str) -> Module | None:
-    """Return None unless it is UTF-8, and a program that this Python can parse."""
     try:
         with (project / path).open("rb") as file:
-            data = file.read(_BYTES_MAX)
-        text = data.decode()
+            return make_module(path, file.read(BYTES_MAX))
     except (OSError, ValueError):
         return None
-    tree = parse(text) if len(data) < _BYTES_MAX else None
-    return Module(path, split_lines(text), tree) if tree else None
+
+
+@lru_cache(512)
+def make_module(path: str, data: bytes) -> Module | None:
+    """Return None unless it is UTF-8, and a program that this Python can parse."""
+    try:
+        text = data.decode()
+    except ValueError:
+        return None
+    if len(data) >= BYTES_MAX or (tree := parse(text)) is None:
+        return None
+    module = vars(tree)["module"] = Module(path, split_lines(text), tree, {})
+    for parent in ast.walk(tree):
+        for node in ast.iter_child_nodes(parent):
+            vars(node)["parent"] = parent
+            if name := _name_binding_or_use(node):
+                module.names.setdefault(name, []).append(node)
+    return module
+
+
+def _name_binding_or_use(node: ast.AST) -> str:
+    match node:
+        case ast.Name(id=name) | ast.Attribute(attr=name) | ast.arg(arg=name):
+            return name
+        case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.ClassDef():
+            return node.name
+        case ast.alias():
+            return node.asname or node.name.partition(".")[0]
+    return ""
 
 
 def split_lines(text: str) -> list[str]:
@@ -73,7 +123,6 @@ def split_lines(text: str) -> list[str]:
     return re.findall(r"[^\r\n]*(?:\r\n?|\n)|[^\r\n]+", text)
 
 
-@lru_cache(8)
 def parse(text: str) -> ast.Module | None:
     try:
         with warnings.catch_warnings(action="ignore"):  # such as of an invalid escape

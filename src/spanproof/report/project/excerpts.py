@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -12,9 +12,11 @@ from typing import Final
 
 from spanproof.findings.credentials import HIDDEN
 from spanproof.findings.faults import NamedFinding
+from spanproof.findings.fixes import UNREAD_RESPONSES
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.printable import printable
 from spanproof.report.diffs import add_diff
+from spanproof.report.diffs.sources import Sources
 from spanproof.report.project.files import read_source
 from spanproof.report.project.layouts import lacks_folder
 from spanproof.report.source_lines import OwnFiles
@@ -36,8 +38,30 @@ _IN_DSN: Final = r"""(["`][\w.%-]++:)[^\s"`]+?(?=@(?:tcp\(|unix\(|/))"""
 _RANDOM: Final = r"(?<![A-Za-z\d])(?=(?:[A-Za-z]*+\d){3})(?=\d*+[A-Za-z])[A-Za-z\d]{20,}+"
 
 
-def add_code(finding: NamedFinding, project: Path, version: int = 0) -> NamedFinding:
-    """`version` is the time of the last edit that its code has, if that is known."""
+def add_code(findings: Iterable[NamedFinding], project: Path, version: int) -> list[NamedFinding]:
+    """`version` is the time of the last edit that their code has, or 0 if that is unknown."""
+    sources = Sources(project)
+    return [_add_diff(_add_lines(one, project, version), sources) for one in findings]
+
+
+def _add_diff(finding: NamedFinding, sources: Sources) -> NamedFinding:
+    """A condition is part of the advice, which every output shows."""
+    fix = finding.fix and add_diff(finding.fix, sources)
+    if not (fix and (fix.diff or fix.condition)):
+        return replace(finding, fix=fix)
+    advice = "; ".join(filter(None, (finding.advice, fix.condition)))
+    return replace(
+        finding,
+        fix=fix,
+        advice=advice,
+        details=tuple(one for one in finding.details if one != UNREAD_RESPONSES),
+        series=tuple(
+            replace(one, advice=advice) if fix.condition else one for one in finding.series
+        ),
+    )
+
+
+def _add_lines(finding: NamedFinding, project: Path, version: int) -> NamedFinding:
     is_late = finding.about.measure == "replay"  # its code may be older than that of its window
     ran_at = finding.time_ns if is_late else version or finding.time_ns
     frames = [*filter(None, (read_frame(one, project, ran_at) for one in _list_frames(finding)))]
@@ -53,7 +77,6 @@ def add_code(finding: NamedFinding, project: Path, version: int = 0) -> NamedFin
         message=shorten(finding.message),
         details=tuple(map(shorten, finding.details)),
         template=template and template._replace(text=shorten(template.text)),
-        fix=finding.fix and add_diff(finding.fix, project),
         excerpts=tuple(frame for frame in frames if frame in kept),
     )
 

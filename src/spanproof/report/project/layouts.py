@@ -108,7 +108,7 @@ def _declares(file: Path, package: str) -> bool:
 @lru_cache(16)
 def _find_layout(root: Path) -> _Layout:
     layout = _Layout([], [], [], [])
-    for folder, names in islice(_walk(root), _FOLDERS_MAX):
+    for folder, names in islice(walk_folders(root), _FOLDERS_MAX):
         if "go.mod" in names and (module := _search_head(folder / "go.mod", _GO_MODULE)):
             layout.go_modules.append((module, folder))
         if "Cargo.toml" in names:
@@ -134,7 +134,7 @@ def _is_jvm_root(folder: Path) -> bool:
     return folder.name in ("java", "kotlin") and folder.parent.parent.name == "src"
 
 
-def _walk(root: Path) -> Iterator[tuple[Path, set[str]]]:
+def walk_folders(root: Path) -> Iterator[tuple[Path, set[str]]]:
     """Yield each folder with its entries, level by level, without hidden folders and links."""
     folders = deque([root])
     while folders:

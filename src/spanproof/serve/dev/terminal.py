@@ -13,7 +13,7 @@ from typing import Final
 from spanproof.findings import Harm, Severity
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.faults import NamedFinding
-from spanproof.findings.fixes import parse_fix
+from spanproof.findings.fixes import list_changes, parse_fix
 from spanproof.findings.frames import parse_place
 from spanproof.findings.harm import Impact
 from spanproof.findings.spans import SourceLine
@@ -63,6 +63,7 @@ class Terminal:
         self._lock = threading.RLock()
         self.versions: set[int] = set()
         self._advice: dict[str, str] = {}  # that was printed, by fault
+        self._diffs: dict[str, list[str]] = {}  # likewise
         self._hints: set[str] = set()  # likewise
         self._recent: list[tuple[object, ...]] = []
         self._repeats: Counter[str] = Counter()  # not printed yet, by request
@@ -89,6 +90,8 @@ class Terminal:
                     self._show_card(fault, is_wanted=served.changes[fault] != "same")
                 elif fault not in self._advice:
                     self._show_card(fault, is_wanted=True, route=served.route)
+                elif not served.name:
+                    self._show_revision(fault)
 
     def show_finding(self, finding: StoredFinding) -> None:
         with self._lock:
@@ -144,16 +147,30 @@ class Terminal:
         if (card := self._find_card(fault)) and (
             not route or route.endswith(card.operation.rpartition("…")[2])
         ):
-            advice = re.sub(r":\d+", "", card.advice)  # an edit that only moves lines is no news
+            advice = _drop_lines(card.advice)
             if _is_of_tests(card) and not card.change:  # the report follows, and knows all tests
                 if fault not in self._advice:
                     self._write(islice(write_finding(restore_finding(card)), 1))
                 self._advice[fault] = advice
             elif is_wanted or self._advice.get(fault) != advice:
-                self._advice[fault] = advice
+                self._advice[fault], self._diffs[fault] = advice, [*list_changes(card.diff)]
                 self._write(
                     [*write_finding(restore_finding(card)), *self._list_hints(card), Line(0)]
                 )
+
+    def _show_revision(self, fault: str) -> None:
+        """A request of another route can rule out a printed diff, or add a condition to it."""
+        if fault not in self._diffs or (card := self._find_card(fault)) is None:
+            return
+        if card.diff and [*list_changes(card.diff)] != self._diffs[fault]:
+            self._show_card(fault, is_wanted=True)
+        elif self._advice[fault] != (advice := _drop_lines(card.advice)):
+            self._advice[fault], self._diffs[fault] = advice, [*list_changes(card.diff)]
+            head = ("new advice", "bold") if card.diff else ("diff withdrawn", "bold red")
+            self._write([
+                Line(0, head, f" at {_choose_place(card)}: {card.title}", hanging=2),
+                Line(2, ("help: ", "bold"), card.advice),
+            ])  # fmt: skip
 
     def _list_hints(self, card: Card) -> list[Line]:
         """What to do next about a race. Each is said once."""
@@ -161,6 +178,11 @@ class Terminal:
         hints = [hint for hint in hints if card.test and hint not in self._hints]
         self._hints.update(hints)
         return [Line(2, ("help: ", "bold"), hint) for hint in hints]
+
+
+def _drop_lines(advice: str) -> str:
+    """An edit that only moves lines is no news."""
+    return re.sub(r":\d+", "", advice)
 
 
 def _is_of_tests(card: Card) -> bool:

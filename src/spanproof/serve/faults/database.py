@@ -38,10 +38,14 @@ _UNDONE: Final = ", or else "  # after a decision's state, before that which und
 
 
 class News(NamedTuple):
-    """Worst first. A fault that was minor when it was new is new again once it is no longer."""
+    """Worst first. A fault that was minor when it was new is new again once it is no longer.
+
+    `revised` has the ids of those with other advice, which have a diff or had one.
+    """
 
     new: list[StoredFinding]
     changed: list[StoredFinding]
+    revised: list[str]
 
 
 class _Row(NamedTuple):
@@ -73,6 +77,7 @@ class Database:
         self._decisions, self._known = Decisions(directory), Known(frozenset(), {}, {})
         self._decided = Decided({})  # the last that could be read
         self._unwritten: set[str] = set()
+        self._revised: set[str] = set()
         self.identities = Identities(self._connection)
         self.occurrences = OccurrenceTable(self._connection)
 
@@ -206,7 +211,8 @@ class Database:
         self._add_up(window)
         with suppress(UsageError, OSError):  # the server reports that
             self._decided = self._decisions.read()
-        news = News([], [])
+        news = News([], [], sorted(filter(self.matters, self._revised)))
+        self._revised.clear()
         changed = (self._rows[name].fault for name in self._unwritten if name in self._rows)
         for fault in sorted(changed, key=lambda fault: fault.rank(self.overview)):
             self._announce(fault, self._decided.find(fault), news)
@@ -287,6 +293,9 @@ class Database:
                 )
             elif row.fault.summary.last.position < shown_from <= summary.last.position:
                 row = row._replace(announced=_NEW)
+            old, new = row.fault.summary.description, summary.description
+            if (old.diff or new.diff) and old.advice != new.advice:
+                self._revised.add(name)
             fault = row.fault._replace(summary=summary)
             self._change(row, fault._replace(is_ignored=self._is_ignored(fault)))
         self.occurrences.changed.clear()

@@ -265,6 +265,8 @@ class Judge:
                 self._send(Served("", "", 0, False, 0, 0, 0, "", "", faults, {fault: change}))
             follower.visits.clear()
             follower.replayed.clear()
+        if news.revised:
+            self._send(Served("", "", 0, False, 0, 0, 0, "", "", news.revised, {}))
         for finding in news.new:
             self._send(NewFinding(finding))
         for finding in news.changed:

@@ -46,7 +46,7 @@ class NewState(msgspec.Struct, frozen=True, tag=True):
 class Served(msgspec.Struct, frozen=True, tag=True):
     """A checked request under `dev`. It has the `faults`, and has decided the `changes`.
 
-    Without a name, it is a replay that has decided them.
+    Without a name, it is a replay that has decided them, or other requests have changed the advice.
     """
 
     name: str

@@ -10,7 +10,7 @@ from typing import Final
 
 from spanproof.findings import Finding
 from spanproof.findings.durations import roughly
-from spanproof.findings.fixes import Edit, Fix
+from spanproof.findings.fixes import UNREAD_RESPONSES, Edit, Fix
 from spanproof.findings.frames import CodeFrame, label_place
 from spanproof.findings.spans import SourceLine
 from spanproof.findings.templates import Sums, Template
@@ -85,6 +85,7 @@ def describe_origin(loop: Finding, usage: Usage, uses: frozenset[Use], unit: str
     advice = "; then ".join(dict.fromkeys([*steps, *(one.advice for one in rewrites.values())]))
     if "in_graphql" in loop.evidence:
         advice += OR_LOADER
+    advice = "; ".join((advice, *_list_conditions(case, sharing)))
     codes = [str(call)[1:] for call in eager.calls] or [one.code for one in rewrites.values()]
     facts = {"fix": ".".join(dict.fromkeys(codes))}
     message, remarks = (
@@ -241,7 +242,9 @@ def _advise_eager_load(usage: Usage, eager: EagerLoad) -> str:
             f"({shorten_path(helper.path)}:{helper.line}) may serve other models too"
         )
     elif position and (site.has_twin or site.is_one_exit):
-        advice = f"add {code} to that query, and to those that other branches return"
+        advice = (
+            f"add {code} to that query, and to those that other branches return for {model} itself"
+        )
     elif position:
         advice = f"add {code} to that query"
     else:
@@ -251,26 +254,27 @@ def _advise_eager_load(usage: Usage, eager: EagerLoad) -> str:
     return advice
 
 
-def _list_details(usage: Usage, routes: list[str], sharing: list[str]) -> Iterator[str]:
-    case = usage.worst
+def _list_conditions(case: Case, sharing: list[str]) -> Iterator[str]:
+    """They are part of the advice, so that no output has the diff without them."""
     firsts = {demand: n for demand, n in case.loads.items() if len(demand.path) == 1}
     # A key that is null loads nothing, so only a collection shows that a row was not used.
     is_sure = any(demand.path[0].kind == "many" for demand in firsts)
-    if is_sure and case.n_rows >= _UNUSED_MIN * (n_used := max(firsts.values())):
-        yield (
-            f"The query selects {case.n_rows:,} objects, but the loop reads the relations of only "
-            f"{n_used:,}. Narrow it first, or these are loaded for all."
-        )
+    if is_sure and case.n_rows >= _UNUSED_MIN * max(firsts.values()):
+        yield "narrow the query first, since the loop reads the relations of few of its objects"
+    if sharing:
+        yield f"other routes use that line, and would load more too: {join_route_names(sharing)}"
+
+
+def _list_details(usage: Usage, routes: list[str], sharing: list[str]) -> Iterator[str]:
+    case = usage.worst
     by_line: dict[str, list[str]] = {}
     for demand, n in case.loads.items():
         by_line.setdefault(shorten_path(demand.line), []).append(f"{_name_demand(demand)} ×{n:,}")
     yield "; ".join(", ".join(own) + f" at {line}" * bool(line) for line, own in by_line.items())
     if routes[1:]:
         yield f"The same fix serves {join_route_names(routes[1:])}."
-    if sharing:
-        yield f"Other routes use that line, and would load more too: {join_route_names(sharing)}."
     if sharing and case.origin.orm == "sqlalchemy":
-        yield "Check their responses: without a response model, FastAPI sends all that is loaded."
+        yield UNREAD_RESPONSES
 
 
 def _offer_fetch_mode(usage: Usage, fix: Fix) -> Iterator[str]:

@@ -12,7 +12,7 @@ from functools import lru_cache
 from itertools import takewhile
 from typing import Final, Literal, NamedTuple
 
-from spanproof.calls.origins import Origin, Site
+from spanproof.calls.origins import BUILDING, Origin, Site
 
 _CLASSES: Final = ("view", "admin", "form", "filter")
 _COMBINING: Final = (
@@ -20,15 +20,7 @@ _COMBINING: Final = (
     "intersection",
     "difference",
 )  # Django allows no eager load afterwards
-# These return a query. Slices, `limit` and `offset` do too, but are often in a pager.
-_BUILDING: Final = {
-    "django": "alias|all|annotate|complex_filter|defer|distinct|exclude|extra|fetch_mode|filter"
-    "|get_queryset|only|order_by|prefetch_related|reverse|select_for_update|select_related|using",
-    "sqlalchemy": "__get__|distinct|execution_options|filter|filter_by|group_by|having|join"
-    "|join_from|options|order_by|outerjoin|query|select|select_from|where|with_entities"
-    "|with_for_update|with_only_columns|with_parent",
-}
-# These run it, so the load goes before them. In Django, that suits the program's own methods too.
+# These run a query, so the load goes before them. In Django, a program's own methods do too.
 _RUNNING: Final = {
     "django": r"(?!_|a?(?:add|clear|delete|remove|set|\w*create)$)\w+",
     "sqlalchemy": "all|get_one|limit|offset|paginate|scalar|(?:first|get|one)(?:_or_none|_or_404)?",
@@ -94,19 +86,30 @@ def _choose_call(origin: Origin, sites: list[Site]) -> Place | None:
     builds = False
     for site in sites:
         if site.kind != "result":  # which is a query if that of the site before is
-            builds = site.kind == "call" and bool(re.fullmatch(_BUILDING[origin.orm], site.method))
-        runs = site.kind == "call" and re.fullmatch(_RUNNING[origin.orm], site.method)
+            builds = _calls(site, BUILDING[origin.orm])
+        runs = _calls(site, _RUNNING[origin.orm])
         is_near = best and (best.site.path, best.site.function) == (site.path, site.function)
-        if site.is_given or site.is_optional or not (builds or (runs and not is_near)):
+        if not (builds or (runs and not is_near)) or not _may_follow(site, best):
             continue
-        if best and site.is_installed > best.site.is_installed:
-            continue
-        # A method may be overridden for another model, but a function's caller knows what it gets.
-        is_called = best and "." not in best.site.function and best.site.function != "get_queryset"
-        is_called = is_called and best and (site.kind == "result" or best.site.is_only_query)
+        is_called = best and _knows_result(site, best.site)
         if site.is_for_model or is_near or is_called or site.function.startswith(classes):
             best = Place(site, "after" if builds else "before", _name_origin(origin, site))
     return best
+
+
+def _calls(site: Site, methods: str) -> bool:
+    return site.kind == "call" and bool(re.fullmatch(methods, site.method))
+
+
+def _may_follow(site: Site, best: Place | None) -> bool:
+    is_less_own = best is not None and site.is_installed > best.site.is_installed
+    return not (site.is_given or site.is_optional or is_less_own)
+
+
+def _knows_result(caller: Site, helper: Site) -> bool:
+    """A method may be overridden for another model, but a function's caller knows what it gets."""
+    is_function = "." not in helper.function and helper.function != "get_queryset"
+    return is_function and (caller.kind == "result" or helper.is_only_query)
 
 
 def _name_origin(origin: Origin, site: Site) -> str:
