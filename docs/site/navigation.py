@@ -101,6 +101,7 @@ GROUPS: Final = {
         "docs/reference/node-probe": "The probe for Node",
         "docs/reference/java-probe": "The probe for Java",
         "docs/reference/probe-attributes": "What the probes record",
+        "docs/reference/diffs": "When an N+1 has no diff",
         "docs/reference/replay": "Replays of races",
         "docs/reference/replay-dev": "Replays under dev",
         "docs/reference/record": "What record sees",

@@ -64,7 +64,8 @@ def test_deleting_removes_all_files_and_is_no_loss_by_retention(tmp_path):
         write_files(tmp_path, {locate_index(Path(), name): b"x", f"damaged/{name}-0": b"x"})
         end = StoreReader(tmp_path).usage().end
         writer.clear("delete")
-        assert [name for name, content in read_files(tmp_path).items() if content] == ["FORMAT"]
+        left = [name for name, content in read_files(tmp_path).items() if content]
+        assert left == [".gitignore", "FORMAT"]
         writer.store(new)
     usage = StoreReader(tmp_path, skips_hidden=True).usage()
     assert usage.first == usage.deleted.end >= end

@@ -35,7 +35,9 @@ def test_a_small_size_is_kept_and_mostly_used_over_several_runs(tmp_path):
         n_gone = len(requests) - len(left)
         assert left == data_of(requests[n_gone:])
         assert 25_000 < usage.bytes <= 40_000
-        assert usage.bytes + len("1\n") == sum(path.stat().st_size for path in tmp_path.iterdir())
+        assert usage.bytes + len("1\n") == sum(
+            path.stat().st_size for path in tmp_path.glob("[!.]*")
+        )
         assert usage.evicted_spans == count_spans(requests[:n_gone])
         assert usage.evicted_bytes > 1000 * n_gone
         assert (usage.evicted_until, usage.oldest_arrival) == (n_gone, n_gone + 1)

@@ -6,6 +6,7 @@ import ast
 import dataclasses
 import json
 import re
+from zlib import crc32
 
 import pytest
 from tests.support.field_worlds import CLIENT, SERVER, host
@@ -255,8 +256,11 @@ def test_a_code_that_is_newer_than_the_baseline_is_listed_but_fails_nothing(tmp_
 
 
 def test_a_baseline_without_codes_implies_those_of_its_release():
-    released = json.loads(shared("released/68f2152b.json").read_text())
-    assert set(released["codes"]) == RELEASED_CODES
+    """These are the codes of 68f2152b, so a new rule must not be added to them."""
+    assert (len(RELEASED_CODES), crc32(" ".join(sorted(RELEASED_CODES)).encode())) == (
+        125,
+        2768113376,
+    )
 
 
 @pytest.mark.parametrize(

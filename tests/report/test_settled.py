@@ -155,5 +155,6 @@ def test_a_baseline_of_input_that_was_left_out_says_so(capsys):
     assert "warning" not in capsys.readouterr().err
     Path("cut.json").write_text('{"resourceSpans":[{')
     line = "check old.json cut.json --keep-going --write-baseline known.json"
+    Path("known.json").unlink()
     assert cli.main(line.split()) == 0
     assert "warning: 1 input could not be read whole" in capsys.readouterr().err

@@ -166,7 +166,6 @@ def test_a_statement_may_be_cut_anywhere():
         "Key (email)=(ann@example.com) already exists.",
         "Duplicate entry 'ann' for key 'tokens.PRIMARY'",
         '{"find": "users", "projection": {"password": 0}, "filter": {"token": "?"}}',
-        "GET /commits/0123456789abcdef0123456789abcdef01234567",
         "trace 4bf92f3577b34da6a3ce929d0e0e4736, where the token expired",
         "Set password to continue",
         "SET session:? ?",

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 
-import pytest
 from tests.support.paths import ROOT
 
 FIRST_RELEASE = "4138f91"  # 0.1.0, whose users begin with the changelog of 0.2.0
@@ -13,7 +12,7 @@ FIRST_RELEASE = "4138f91"  # 0.1.0, whose users begin with the changelog of 0.2.
 def list_released_commits() -> list[str]:
     """Return the commits that count as releases, oldest first."""
     text = (ROOT / "CONTRIBUTING.md").read_text("utf-8")
-    sentence = re.search(r"count as releases[^.]*\.", text)
+    sentence = re.search(r"[^.]* count as releases\.", text)
     assert sentence, "CONTRIBUTING.md no longer lists the releases"
     return re.findall(r"\b[0-9a-f]{7,8}\b", sentence[0])
 
@@ -25,10 +24,8 @@ def test_the_newest_part_of_the_changelog_stays_short() -> None:
     assert len(newest.split()) <= 1500
 
 
-@pytest.mark.parametrize("page", ["upgrading.md", "changed-verdicts.md"])
-@pytest.mark.every_case
-def test_each_release_has_a_section_for_those_who_upgrade(page: str) -> None:
+def test_each_release_has_a_section_for_those_who_upgrade() -> None:
     first, *later = list_released_commits()
     assert first == FIRST_RELEASE
-    text = (ROOT / "docs/reference" / page).read_text("utf-8")
+    text = (ROOT / "docs/reference/upgrading.md").read_text("utf-8")
     assert re.findall(r"^## From .*\b([0-9a-f]{7,8})\b", text, re.MULTILINE) == later

@@ -137,7 +137,7 @@ def test_generated_pages_are_fresh() -> None:
     by_hand = {path.name for path in REFERENCE.resolve().iterdir() if path not in whole}
     assert by_hand == {
         *("formats.md", "configuration.md", "languages.md", "simulation.md", "probe.md"),
-        *("node-probe.md", "java-probe.md", "probe-attributes.md"),
+        *("node-probe.md", "java-probe.md", "probe-attributes.md", "diffs.md"),
         *("consensus-events.md", "limits.md", "record.md", "why.md"),
         *("requests.md", "server.md", "live-checks.md", "page.md", "backends.md"),
         *(

@@ -112,7 +112,7 @@ def _write_call(visit: Visit, *, is_django: bool) -> str:
         return f'{_name_task(visit)}("{_TO_FILL_IN}")'
     query = f"?{mask_own_query(request.query)}" if request.query else ""
     path = quote(request.path, "/:@+,", errors="surrogateescape")
-    url = re.sub(rf"{HIDDEN}\d{{8}}", HIDDEN, hide_value("http.target", path + query))
+    url = re.sub(rf"{HIDDEN}\d{{8}}", HIDDEN, hide_value("url.path", path + query))
     arguments = [_write_literal(url[:300]), *_write_body(visit, is_django=is_django)]
     is_starlette = visit.protocol == ASGI and not is_django  # its client follows redirects
     if is_starlette and 300 <= visit.status < 400:
