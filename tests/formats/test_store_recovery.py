@@ -110,7 +110,8 @@ def test_no_crash_loses_doubles_or_miscounts_a_request(tmp_path, monkeypatch):
         assert (last.data, reader.usage().damage, writer.lines) == (later.data, [], [])
         positions |= {record.data: record.position for record in records}
         assert all(last.position > positions[one.data] for one in requests[:n_acknowledged])
-        data_bytes = sum(map(len, read_files(crashed).values())) - len("1\n")
+        files = read_files(crashed)
+        data_bytes = sum(len(files[name]) for name in files.keys() - {".gitignore", "FORMAT"})
         assert data_bytes == reader.usage().bytes  # nothing is left over
     assert len(crashes.states) > 50
 

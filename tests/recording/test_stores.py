@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import random
 from collections import Counter
 
@@ -173,6 +174,13 @@ def test_a_store_without_one_of_its_segments_does_not_pass(tmp_path, engine):
 def test_a_store_without_its_version_is_not_read_as_a_folder_of_files(tmp_path):
     (make_store(tmp_path, [encode(make_spans((1, 1, 0)))]) / "FORMAT").unlink()
     with pytest.raises(TraceError, match="no readable file FORMAT"):
+        spanproof.check(tmp_path)
+
+
+def test_the_store_of_another_user_is_not_called_damaged(tmp_path, monkeypatch):
+    make_store(tmp_path, [encode(make_spans((1, 1, 0)))])
+    monkeypatch.setattr("os.access", lambda path, mode: mode != os.R_OK or path == tmp_path)
+    with pytest.raises(TraceError, match="only its owner can read this store"):
         spanproof.check(tmp_path)
 
 

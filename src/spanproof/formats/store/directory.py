@@ -146,6 +146,9 @@ def read_version(directory: Path) -> int | None:
 
 def require_readable(directory: Path) -> None:
     """Raise TraceError unless the directory is a store of a version that this release reads."""
+    if os.access(directory / FORMAT, os.F_OK) and not os.access(directory / FORMAT, os.R_OK):
+        hint = "run the command as that user, or let that user `convert` it to a file for you"
+        raise TraceError("only its owner can read this store", hint=hint, path=str(directory))
     version = read_version(directory)
     if version is None:
         found = f"not a store: it has no readable file {FORMAT} with a version"
