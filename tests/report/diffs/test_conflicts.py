@@ -91,3 +91,23 @@ def test_a_call_in_another_file_clashes_if_it_gets_the_query(other, edit, outcom
 def test_a_call_in_a_helpers_branch_clashes(call, outcome, tmp_path):
     helper = f"def find(x):\n if x:\n  return Book.objects.{call}('b')\n return Book.objects\n"
     assert decide(tmp_path, f"{helper}def view(x):\n q = find(x).all()\n") == outcome
+
+
+@pytest.mark.parametrize(
+    ("head", "settings", "outcome"),
+    [
+        ("class V(Narrow):", "", CLASHES),
+        ("class V:\n filter_backends = [Search, Narrower]", "", CLASHES),
+        ("class V:", "S = {'DEFAULT_FILTER_BACKENDS': ['other.Narrow']}", CLASHES),
+        ("class V:", "class W(V):\n def f(self):\n  self.get_queryset().only('b')", CLASHES),
+        ("class V:\n serializer_class = Narrow", "S = ['other.Narrow']", HAS_DIFF),
+        ("class V:", "class W(V):\n def f(self, tags):\n  tags.only('b')", HAS_DIFF),
+    ],
+)
+@pytest.mark.parametrize("query", ["queryset = q.all()", "def get_queryset(s):\n  return q.all()"])
+def test_a_library_hands_the_query_to_mixins_and_filters(head, settings, query, outcome, tmp_path):
+    (tmp_path / "other.py").write_text(
+        "class Narrow:\n def filter_queryset(self, request, queryset, view):\n"
+        f"  return queryset.only('b')\nclass Narrower(Narrow):\n pass\n{settings}\n"
+    )
+    assert decide(tmp_path, f"{head}\n {query}\n") == outcome

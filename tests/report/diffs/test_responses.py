@@ -38,6 +38,12 @@ def decide(folder, other, edit=OPTION, source=HELPER, path="routes.py"):
             "a = {}\n for one in list_books():\n  a.setdefault(one.id, []).append(one)\n return a",
             "a = {}\n for one in list_books():\n  a.setdefault(one.id, []).append(1)\n return a",
         ),
+        (
+            "x[1].append(list_books())\n return [v for k, v in x.items()]",
+            "x[1].append(list_books())\n return {k: len(v) for k, v in x.items()}",
+        ),
+        ("a = list_books()\n return db.get(Book, 1)", "a = list_books()\n return db.get(Tag, 1)"),
+        ("a = list_books()\n return find()", "a = list_books()\n return find().title"),
         ("x['a'] = list_books()\n return x", "y['a'] = list_books()\n return x"),
         ("x.own = list_books()\n return x.own", "x.own = list_books()\n return x.other"),
         ("return Page(own=list_books()).own", "return Page(own=list_books()).total"),
@@ -49,6 +55,7 @@ def decide(folder, other, edit=OPTION, source=HELPER, path="routes.py"):
 )
 def test_a_route_that_returns_the_objects_rules_out_the_diff(body, twin, tmp_path):
     helpers = "def wrap(rows):\n return {'a': rows}\ndef count(rows):\n return len(rows)\n"
+    helpers += "def find():\n return db.scalar(select(Book))\n"
     route = f"{HEAD}{helpers}@app.get('/a')\ndef route(x):\n "
     assert RAW in decide(tmp_path, route + body)
     assert not decide(tmp_path, route + twin)
@@ -83,6 +90,7 @@ def test_a_response_model_keeps_the_diff(form, options, annotation, is_raw, tmp_
         "@app.get('/a')\ndef route(rows=Depends(list_books)):\n return rows",
         "@app.get('/a')\ndef route(*, rows: Annotated[list, Depends(list_books)]):\n return rows",
         "A = Annotated[list, Depends(list_books)]\n@app.get('/a')\ndef route(a: A):\n return a",
+        "def f(r):\n r.state.a = list_books()\n@app.get('/a')\ndef route(q):\n return q.state.a",
         "import views\n@app.get('/a')\ndef route():\n return views.list_books()",
         "from views import list_books as own\n@app.get('/a')\ndef route():\n return own()",
         "class A:\n def get(s):\n  return list_books()\n@app.get('/a')\ndef f(a):\n return a.get()",
@@ -154,6 +162,12 @@ def test_in_django_only_a_prefetch_shows(tmp_path):
     assert WHOLE in decide(tmp_path, code.replace("TEST", "k != '_state'"), PREFETCH, source)
     assert not decide(tmp_path, code.replace("TEST", "k != '_state'"), JOIN, source)
     assert not decide(tmp_path, code.replace("TEST", "k[0] != '_'"), PREFETCH, source)
+
+
+def test_a_function_in_a_variable_may_do_anything_with_them(tmp_path):
+    decorator = f"{HEAD}def give(view):\n return lambda: view({{}})"
+    assert "could not be followed" in decide(tmp_path, decorator.format("list_books()"))
+    assert not decide(tmp_path, decorator.format("len(list_books())"))
 
 
 def test_a_test_is_no_request(tmp_path):

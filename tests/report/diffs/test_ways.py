@@ -162,3 +162,41 @@ def test_only_so_many_files_are_parsed(n_callers, is_followed, tmp_path):
         (tmp_path / f"m{n}.py").write_text("from views import find\nfind()\n")
     source = "def find():\n return Book.objects.all()"
     assert (not decide(tmp_path, source, JOIN)) == is_followed
+
+
+VIEWS = {
+    "self.model": "class V:\n model = Book\n def f(self):\n  self.model.objects.all()",
+    "inherited": "class V:\n model = Book\n def get_queryset(s):\n  super().get_queryset().all()",
+}
+
+
+@pytest.mark.parametrize("view", VIEWS)
+@pytest.mark.parametrize(
+    ("other", "has_diff"),
+    [
+        ("V.as_view(model=Tag)", False),
+        ("class W(V):\n model = Tag", False),
+        ("class W(V):\n pass\nviews.W.as_view(a=1, model=Tag)", False),
+        ("V.as_view(model=Book)", True),
+        ("V.as_view(title=Tag)", True),
+        ("U.as_view(model=Tag)", True),
+        ("class W(U):\n model = Tag", True),
+    ],
+)
+def test_a_url_or_a_subclass_may_give_a_view_another_model(view, other, has_diff, tmp_path):
+    (tmp_path / "urls.py").write_text(f"{other}\n")
+    assert (not decide(tmp_path, VIEWS[view], JOIN)) == has_diff
+    new_method = JOIN._replace(position="view", name="V")
+    assert (not decide(tmp_path, "class V:\n model = Book", new_method)) == has_diff
+
+
+@pytest.mark.parametrize("declaring", ["model = {}", "def __init__(self):\n  super().__init__({})"])
+def test_a_base_class_selects_the_model_of_the_subclass_that_calls_it(declaring, tmp_path):
+    base = "model = None" if "=" in declaring else "def __init__(self, one):\n  self.model = one"
+    source = (
+        f"class Base:\n {base}\n def find(self):\n  return select(self.model){{}}\n"
+        f"class Tags(Base):\n {declaring.format('Tag')}\n"
+        f"class Books(Base):\n {declaring.format('Book')}\n def f(self):\n  self.find(){{}}"
+    )
+    assert not decide(tmp_path, source.format("", ".all()"))
+    assert "may begin at" in decide(tmp_path, source.format(".all()", ""))

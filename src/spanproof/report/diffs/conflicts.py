@@ -15,6 +15,7 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from spanproof.findings.fixes import Call, Edit
+from spanproof.report.diffs.classes import list_handed, list_selections
 from spanproof.report.diffs.edits import find_call, find_query
 from spanproof.report.diffs.modules import (
     FUNCTIONS,
@@ -25,7 +26,12 @@ from spanproof.report.diffs.modules import (
     name_node,
 )
 from spanproof.report.diffs.program import Program
-from spanproof.report.diffs.responses import is_sent_as_it_is, may_show_loads, takes_all_attributes
+from spanproof.report.diffs.responses import (
+    is_sent_as_it_is,
+    list_same_objects,
+    may_show_loads,
+    takes_all_attributes,
+)
 from spanproof.report.diffs.sources import Sources, UnfollowedError
 from spanproof.report.diffs.users import follow_objects, follow_query
 from spanproof.report.diffs.ways import follow_back
@@ -92,26 +98,22 @@ def write_condition(conflict: Conflict) -> str:
 
 def _list_conflicts(program: Program, module: Module, edit: Edit, line: int) -> Iterator[Conflict]:
     """The cheapest are first."""
-    nearby = (one for one in _list_nearby(module, line) if not _is_other_query(one))
-    yield from _list_refusing(edit, nearby)
-    if edit.position not in ("after", "before") or not (node := find_call(module, edit, line)):
-        return
-    starts, earlier = follow_back(program, find_query(node, edit))
-    if len(starts) != 1:
-        yield Conflict(Reason.SEVERAL_STARTS, (*starts,)) if starts else Conflict(Reason.UNFOLLOWED)
-    yield from _list_refusing(edit, _list_unseen(earlier, node))
-    yield from _list_refusing(edit, _list_takers(follow_query(program, node)))
-    methods = {call.method for call in edit.calls}
-    if may_show_loads(program, methods):
-        above = re.findall(r"(\w+)(?:\)\.\w+load\(|__)", "".join(map(str, edit.calls)))
-        for value in follow_objects(program, node, {*above}):
-            if "options" in methods and is_sent_as_it_is(program, value):
-                yield Conflict(Reason.RAW_RESPONSE, (value,))
-            if takes_all_attributes(program, value):
-                yield Conflict(Reason.ALL_ATTRIBUTES, (value,))
+    scope = _find_reach(module, line)
+    nearby = (one for one in ast.walk(scope) if isinstance(one, ast.Call))
+    yield from _list_refusing(edit, (one for one in nearby if not _is_other_query(one)))
+    view = scope if isinstance(scope, ast.ClassDef) else None
+    if edit.position in ("view", "admin") and view:
+        yield from _check_ways(program, edit, list_selections(program, view), view)
+        values = follow_query(program, [], [*list_handed(program, view)])
+        yield from _list_refusing(edit, _list_takers(values))
+    elif edit.position in ("after", "before") and (node := find_call(module, edit, line)):
+        yield from _check_ways(program, edit, [find_query(node, edit)], node)
+        values = follow_query(program, [node], [*list_handed(program, view)] if view else [])
+        yield from _list_refusing(edit, _list_takers(values))
+        yield from _check_objects(program, edit, node)
 
 
-def _list_nearby(module: Module, line: int) -> Iterator[ast.Call]:
+def _find_reach(module: Module, line: int) -> ast.AST:
     """A library passes the query of a class, or of its `get_queryset`, to all its methods."""
     scopes = [
         node
@@ -120,19 +122,43 @@ def _list_nearby(module: Module, line: int) -> Iterator[ast.Call]:
         and node.name != "get_queryset"
         and node.lineno <= line <= get_last_line(node)
     ]
-    return (n for n in ast.walk(scopes[-1] if scopes else module.tree) if isinstance(n, ast.Call))
+    return scopes[-1] if scopes else module.tree
+
+
+def _check_ways(
+    program: Program, edit: Edit, queries: list[ast.AST], edited: ast.AST
+) -> Iterator[Conflict]:
+    """The probe has seen the calls in the `edited` code itself."""
+    starts, earlier = follow_back(program, queries)
+    if queries and not starts:
+        raise UnfollowedError
+    if starts[1:]:
+        yield Conflict(Reason.SEVERAL_STARTS, (*starts,))
+    seen = {*ast.walk(edited)}
+    unseen = (one for call in earlier if call not in seen for one in _list_with_arguments(call))
+    yield from _list_refusing(edit, unseen)
+
+
+def _check_objects(program: Program, edit: Edit, query: ast.expr) -> Iterator[Conflict]:
+    methods, code = {call.method for call in edit.calls}, "".join(map(str, edit.calls))
+    if not may_show_loads(program, methods):
+        return
+    above = {*re.findall(r"(\w+)(?:\)\.\w+load\(|__)", code)}  # relations with a load below them
+    values = follow_objects(program, query, above)
+    for model in re.findall(r"load\((\w+)\.", code)[:1]:
+        again = list_same_objects(program, values, model)
+        values += [value for one in again for value in follow_objects(program, one, above)]
+    for value in values:
+        if "options" in methods and is_sent_as_it_is(program, value):
+            yield Conflict(Reason.RAW_RESPONSE, (value,))
+        if takes_all_attributes(program, value):
+            yield Conflict(Reason.ALL_ATTRIBUTES, (value,))
 
 
 def _is_other_query(call: ast.Call) -> bool:
     """It begins at a model, so it is another query, or on a way to the edited one."""
     is_harmless = name_node(call) in ("defer", "only", "iterator")
     return is_harmless and bool(re.match(r"[A-Z]\w*\.", ast.unparse(call)))
-
-
-def _list_unseen(earlier: list[ast.Call], node: ast.expr) -> Iterator[ast.Call]:
-    """The probe has seen those in the edited expression itself."""
-    seen = {*ast.walk(node)}
-    return (one for call in earlier if call not in seen for one in _list_with_arguments(call))
 
 
 def _list_takers(values: list[ast.AST]) -> Iterator[ast.Call]:

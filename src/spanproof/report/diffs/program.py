@@ -38,12 +38,19 @@ class Program:
         self._parsed: set[str] = set()
         self.list_definitions = cache(self._list_definitions)
         self.list_references = cache(self._list_references)
-        self._list_relatives = cache(self._find_relatives)
+        self.list_relatives = cache(self._find_relatives)
 
     def mentions(self, pattern: str) -> bool:
         return bool(self._sources.search(pattern))
 
-    def _list_nodes(self, name: str, near: ast.AST, pattern: str = "") -> list[ast.AST]:
+    def list_words(self, pattern: str) -> list[str]:
+        """Return the words in all texts that match."""
+        texts = (self._sources.read(path).decode() for path in self._sources.search(pattern))
+        return re.findall(
+            r"\w+", " ".join(one for text in texts for one in re.findall(pattern, text))
+        )
+
+    def list_nodes(self, name: str, near: ast.AST, pattern: str = "") -> list[ast.AST]:
         """Return those of this name in the files that have the pattern, or else its definition."""
         paths = self._sources.search(pattern) if pattern else self._sources.list_defining(name)
         return [one for own in self._parse_with(near, paths) for one in own.names.get(name, ())]
@@ -63,7 +70,7 @@ class Program:
             return [one for one in members if one.name == callee.attr]
         if imported and not self._is_own(imported):
             return []
-        nodes = self._list_nodes(callee.attr, callee)
+        nodes = self.list_nodes(callee.attr, callee)
         methods = (one for one in nodes if isinstance(one, FUNCTIONS) and _is_method(one))
         return [one for one in methods if _fits(callee, one)]
 
@@ -71,13 +78,13 @@ class Program:
         """Return the names and attributes that may stand for it."""
         name = function.name
         if isinstance(owner := get_parent(function), ast.ClassDef):
-            family = (*self._list_relatives(owner, up=True), *self._list_relatives(owner, up=False))
+            family = (*self.list_relatives(owner, up=True), *self.list_relatives(owner, up=False))
             modules = {id(one): one for one in map(find_module, family)}.values()
             found = [one for module in modules for one in module.names.get(name, ())]
             # Most calls of `get` are a dictionary's or a router's, and begin with a text.
             ending = r"""\((?!\s*f?["'])""" if name == "get" else r"\b"
             call = rf"{name}(?<!self\.{name})(?<!super\(\)\.{name}){ending}"
-            found += self._list_nodes(name, function, rf"\.{call}")
+            found += self.list_nodes(name, function, rf"\.{call}")
         else:
             found = self._list_uses(name, function)
         return [
@@ -122,16 +129,16 @@ class Program:
         """Return the classes that may have this method of the value, if the source names one."""
         name, owner = name_node(value), find_class(value)
         if owner and name == "super":
-            return self._list_relatives(owner, up=True)[1:]
+            return self.list_relatives(owner, up=True)[1:]
         if owner and name in ("self", "cls"):
             is_own = any(getattr(one, "name", "") == method for one in owner.body)
-            above = [] if is_own else self._list_relatives(owner, up=True)
-            return [*dict.fromkeys([*self._list_relatives(owner, up=False), *above])]
-        named = self._list_classes(name, value)
-        return [one for own in named for one in self._list_relatives(own, up=True)] or None
+            above = [] if is_own else self.list_relatives(owner, up=True)
+            return [*dict.fromkeys([*self.list_relatives(owner, up=False), *above])]
+        named = self.list_classes(name, value)
+        return [one for own in named for one in self.list_relatives(own, up=True)] or None
 
-    def _list_classes(self, name: str, near: ast.AST) -> list[ast.ClassDef]:
-        found = self._list_nodes(name, near) if name[:1].isupper() else []
+    def list_classes(self, name: str, near: ast.AST) -> list[ast.ClassDef]:
+        found = self.list_nodes(name, near) if name[:1].isupper() else []
         return [one for one in found if isinstance(one, ast.ClassDef)]
 
     def _find_relatives(self, start: ast.ClassDef, *, up: bool) -> list[ast.ClassDef]:
@@ -139,11 +146,9 @@ class Program:
         found = [start]
         for one in found:
             if up:
-                nearest = [
-                    own for name in _name_bases(one) for own in self._list_classes(name, one)
-                ]
+                nearest = [own for name in _name_bases(one) for own in self.list_classes(name, one)]
             else:
-                uses = self._list_nodes(one.name, one)
+                uses = self.list_nodes(one.name, one)
                 owners = filter(None, map(find_class, uses))
                 nearest = [own for own in owners if one.name in _name_bases(own)]
             found += [own for own in dict.fromkeys(nearest) if own not in found]
@@ -165,9 +170,12 @@ class Program:
             yield module
 
 
-def list_reachable(start: T, list_next: Callable[[T], Iterable[T]]) -> Iterator[tuple[T, bool]]:
+def list_reachable(
+    starts: Iterable[T], list_next: Callable[[T], Iterable[T]]
+) -> Iterator[tuple[T, bool]]:
     """Yield each step once, and whether another follows it."""
-    steps, seen = [start], {start}
+    steps = [*dict.fromkeys(starts)]
+    seen = {*steps}
     for step in steps:
         following = dict.fromkeys(list_next(step))
         yield step, bool(following)
@@ -201,6 +209,13 @@ def pair_arguments(call: ast.Call, function: Function) -> Iterator[tuple[ast.exp
 
 def _is_method(function: Function) -> bool:
     return isinstance(get_parent(function), ast.ClassDef)
+
+
+def is_variable(callee: ast.expr) -> bool:
+    """Whether it may hold any function, as in `for step in steps: query = step(query)`."""
+    if isinstance(callee, ast.Name) and callee.id != "cls":
+        return any(isinstance(one, ast.Name | ast.arg) for one in list_bindings(callee))
+    return not isinstance(callee, ast.Attribute | ast.Name)
 
 
 def _name_bases(owner: ast.ClassDef) -> list[str]:

@@ -16,6 +16,7 @@ from spanproof.report.diffs.program import Program
 from spanproof.report.diffs.variables import find_scope
 
 _ROUTING: Final = "api_route|delete|get|patch|post|put|route"
+_SELECTING: Final = "get|get_one|get_or_404|query|select"
 _ENCODING: Final = r"dumps?|jsonify|\w*(?:JSON|Json)?Response"
 _TAKING_ALL: Final = r"__dict__|\bvars\b|\bjsonable_encoder\b"
 _HOOK: Final = (
@@ -52,11 +53,9 @@ def takes_all_attributes(program: Program, value: ast.AST) -> bool:
 
 def is_sent_as_it_is(program: Program, value: ast.AST) -> bool:
     """Whether it is the result of a route that has no response model."""
-    parent, function = get_parent(value), find_scope(value)
-    if isinstance(parent, ast.Return | ast.Yield) and isinstance(function, FUNCTIONS):
-        decorators = (one for one in function.decorator_list if isinstance(one, ast.Call))
-        routes = [one for one in decorators if re.fullmatch(_ROUTING, name_node(one))]
-        is_raw = any(not _has_model(one, function.returns) for one in routes)
+    parent = get_parent(value)
+    if isinstance(parent, ast.Return | ast.Yield):
+        is_raw = _is_raw_route(find_scope(value))
     else:
         call = get_parent(parent) if isinstance(parent, ast.keyword) else parent
         is_raw = (
@@ -65,6 +64,35 @@ def is_sent_as_it_is(program: Program, value: ast.AST) -> bool:
             and any(not _has_model(call, one.returns) for one in program.list_definitions(value))
         )
     return is_raw and (program.mentions("fastapi") or program.mentions(_HOOK))
+
+
+def list_same_objects(program: Program, values: list[ast.AST], model: str) -> list[ast.Call]:
+    """Return the other queries of the model in those routes without a model that hold the values.
+
+    A session has one object for each row, so they can give what the edited query has loaded.
+    """
+    routes = filter(_is_raw_route, dict.fromkeys(map(find_scope, values)))
+    calls = (one for route in routes for one in ast.walk(route) if isinstance(one, ast.Call))
+    return [one for one in calls if one not in values and _may_select(program, one, model)]
+
+
+def _may_select(program: Program, call: ast.Call, model: str) -> bool:
+    """Whether the call itself, or the project's function that it calls, has such a query."""
+    inner = (one for own in program.list_definitions(call.func) for one in ast.walk(own))
+    return any(_selects(one, model) for one in (call, *inner))
+
+
+def _selects(node: ast.AST, model: str) -> bool:
+    is_query = isinstance(node, ast.Call) and re.fullmatch(_SELECTING, name_node(node))
+    return bool(is_query) and model in map(name_node, getattr(node, "args", ()))
+
+
+def _is_raw_route(function: ast.AST) -> bool:
+    if not isinstance(function, FUNCTIONS):
+        return False
+    decorators = (one for one in function.decorator_list if isinstance(one, ast.Call))
+    routes = (one for one in decorators if re.fullmatch(_ROUTING, name_node(one)))
+    return any(not _has_model(one, function.returns) for one in routes)
 
 
 def _has_model(route: ast.Call, annotation: ast.expr | None) -> bool:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from spanproof.calls.origins import BUILDING
@@ -15,9 +15,11 @@ from spanproof.report.diffs.modules import FUNCTIONS, Function, find_module, get
 from spanproof.report.diffs.program import (
     Program,
     find_class,
+    is_variable,
     list_reachable,
     pair_arguments,
 )
+from spanproof.report.diffs.sources import UnfollowedError
 from spanproof.report.diffs.variables import (
     COMPREHENSIONS,
     find_scope,
@@ -43,6 +45,7 @@ _ENDING: Final = (
     r"|\w*(?:Form|Serializer|Table)|(?:File|HTML|Http|JSON|Json|Streaming(?:Http)?|Template)?Response"
 )
 _HOLDING: Final = ("data", "items", "object_list", "qs", "results", "rows")  # attributes of pagers
+_OF_REQUEST: Final = ("ctx", "g", "request", "state")
 _PASSING: Final = (
     ast.Await, ast.BinOp, ast.BoolOp, ast.Dict, ast.List, ast.Set, ast.Starred, ast.Tuple,
     *COMPREHENSIONS,
@@ -57,10 +60,14 @@ class _Step(NamedTuple):
 
 
 class _Follower:
-    def __init__(self, program: Program, relations: set[str]) -> None:
+    def __init__(
+        self, program: Program, relations: set[str], hooks: Iterable[ast.AST] = ()
+    ) -> None:
         self._program = program
         self._holding = {*_HOLDING, *relations}  # the attributes that may have the objects
-        self._givers: dict[ast.AST, list[_Step]] = {}  # calls, by their function
+        self._givers: dict[ast.AST, list[_Step]] = {
+            one: [] for one in hooks
+        }  # calls, by their function
         self._returning: set[ast.AST] = set()  # functions that return what they are given
 
     def list_later(self, step: _Step) -> Iterator[_Step]:
@@ -108,8 +115,13 @@ class _Follower:
         return [*map(_Step, self._program.list_references(function))]
 
     def _give_to_library(self, value: ast.AST, call: ast.Call) -> list[ast.AST]:
-        """Unless more is known of the function, its result may have the value."""
+        """Unless more is known of the function, its result may have the value.
+
+        Where a variable holds the function, as in a decorator, it may be any of the project's.
+        """
         name, receiver = name_node(call), getattr(call.func, "value", None)
+        if is_variable(call.func):
+            raise UnfollowedError
         if value is receiver:
             return [] if name != "all" and re.fullmatch(_ENDING, name) else [call]
         if receiver and re.fullmatch(_COLLECTING, name):
@@ -130,7 +142,7 @@ class _Follower:
             return self._change(target.value)
         if isinstance(target, ast.Attribute):
             self._holding.add(target.attr)
-            return [*_list_members(target.attr, target), *self._change(target.value)]
+            return [*self._list_shared(target), *self._change(target.value)]
         if not isinstance(target, ast.Name | ast.arg):
             return []
         found: list[ast.AST] = [*list_reads(target)]
@@ -139,6 +151,13 @@ class _Follower:
         elif isinstance(target, ast.Name) and isinstance(scope, ast.Module):
             found += self._program.list_imports(target)
         return found
+
+    def _list_shared(self, target: ast.Attribute) -> list[ast.AST]:
+        """Return where it is read. Any other function may read `g.rows` or `request.state.rows`."""
+        if (holder := name_node(target.value)) not in _OF_REQUEST:
+            return _list_members(target.attr, target)
+        found = self._program.list_nodes(target.attr, target, rf"{holder}\.{target.attr}\b")
+        return [one for one in found if name_node(getattr(one, "value", one)) == holder]
 
     def _change(self, holder: ast.expr) -> list[ast.AST]:
         """Return where a list, a dictionary or another object is read that is given the objects."""
@@ -150,19 +169,23 @@ class _Follower:
         return [one for binding in own for one in self._store(binding)]
 
 
-def follow_objects(program: Program, query: ast.expr, relations: set[str]) -> list[ast.AST]:
+def follow_objects(program: Program, query: ast.AST, relations: set[str]) -> list[ast.AST]:
     """Return the values that may have its objects, or those of these relations.
 
     Raises UnfollowedError, as does `follow_query`.
     """
-    steps = list_reachable(_Step(query), _Follower(program, relations).list_later)
+    steps = list_reachable([_Step(query)], _Follower(program, relations).list_later)
     return [*dict.fromkeys(one.node for one, _ in steps)]
 
 
-def follow_query(program: Program, query: ast.expr) -> list[ast.AST]:
-    """Return the values that may be this query, or one that is built from it."""
-    list_later = _Follower(program, set()).list_later
-    steps = list_reachable(_Step(query), lambda one: list_later(one) if _goes_on(one.node) else ())
+def follow_query(program: Program, queries: list[ast.AST], handed: list[ast.AST]) -> list[ast.AST]:
+    """Return the values that may be one of these queries, or be built from one.
+
+    Those that a library has `handed` to a function return only to that library.
+    """
+    list_later = _Follower(program, set(), map(find_scope, handed)).list_later
+    starts = (*map(_Step, queries), *(_Step(one, is_given=True) for one in handed))
+    steps = list_reachable(starts, lambda one: list_later(one) if _goes_on(one.node) else ())
     return [*dict.fromkeys(one.node for one, _ in steps)]
 
 

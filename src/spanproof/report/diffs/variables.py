@@ -9,7 +9,13 @@ import ast
 import sys
 from typing import Final, cast
 
-from spanproof.report.diffs.modules import FUNCTIONS, find_module, get_parent, list_around
+from spanproof.report.diffs.modules import (
+    FUNCTIONS,
+    find_module,
+    get_parent,
+    list_around,
+    name_node,
+)
 
 COMPREHENSIONS: Final = (ast.DictComp, ast.GeneratorExp, ast.ListComp, ast.SetComp)
 _SCOPES: Final = (*FUNCTIONS, *COMPREHENSIONS, ast.Lambda, ast.ClassDef, ast.Module)
@@ -80,6 +86,8 @@ def list_targets(value: ast.AST) -> list[ast.AST]:
             targets.append(parent)
         case ast.arguments():
             targets += (taker for taker, default in pair_defaults(parent) if default is value)
+    if name_node(value) in ("enumerate", "items") and isinstance(value, ast.Call):
+        targets = [getattr(one, "elts", [one])[-1] for one in targets]  # without the key
     for one in targets:
         targets += [one.value] if isinstance(one, ast.Starred) else getattr(one, "elts", ())
     return targets

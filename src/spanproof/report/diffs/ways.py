@@ -12,10 +12,12 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from spanproof.calls.origins import BUILDING
-from spanproof.report.diffs.modules import FUNCTIONS, Function, find_module, get_parent, name_node
+from spanproof.report.diffs.classes import SELF, list_selections, list_values
+from spanproof.report.diffs.modules import FUNCTIONS, Function, get_parent, name_node
 from spanproof.report.diffs.program import (
     Program,
     find_class,
+    is_variable,
     list_reachable,
     pair_arguments,
 )
@@ -33,7 +35,6 @@ _CHANGING: Final = (
 _MANAGERS: Final = r"\w*objects\w*|_(?:base|default)_manager|model|query"
 _RELATION: Final = r"related_name=.{0}\b|{0} = [\w.]*ManyToManyField"  # of Django
 _EMPTY: Final = (ast.Constant, ast.Dict, ast.List, ast.Tuple)  # where a way ends with no query
-_SELF: Final = ("cls", "self", "super")
 
 
 class _Step(NamedTuple):
@@ -50,9 +51,9 @@ class Ways(NamedTuple):
     calls: list[ast.Call]
 
 
-def follow_back(program: Program, query: ast.expr) -> Ways:
+def follow_back(program: Program, queries: list[ast.AST]) -> Ways:
     """`author.books` is taken to select what `Book.objects` does. Raises UnfollowedError."""
-    steps = dict(list_reachable(_Step(query), _Follower(program).list_earlier))
+    steps = dict(list_reachable(map(_Step, queries), _Follower(program).list_earlier))
     ends = (step.node for step, has_earlier in steps.items() if not has_earlier)
     starts = {_name_start(one): one for one in ends if not isinstance(one, _EMPTY)}
     calls = [step.node for step in steps if isinstance(step.node, ast.Call)]
@@ -79,15 +80,28 @@ class _Follower(NamedTuple):
             yield from self._list_arguments(node, calls)
         elif isinstance(node, ast.Call):
             yield from self._list_results(node, calls)
+        elif members := self._list_members(node, calls):
+            yield from members
         else:
             yield from (
                 _Step(one, calls) for one in self._list_properties(node) or _list_parts(node)
             )
 
+    def _list_members(self, node: ast.AST, calls: tuple[ast.Call, ...]) -> list[_Step]:
+        """Return the values of `self.name`. A base class may get one by `super().__init__`."""
+        if not (isinstance(node, ast.Attribute) and name_node(node.value) in SELF):
+            return []
+        if (owner := _find_self(node, calls)) is None:
+            return []
+        inner = (one for one in ast.walk(owner) if isinstance(one, ast.Call))
+        giving = tuple(one for one in inner if name_node(one) == "__init__")[:1]
+        values = list_values(self.program, owner, node.attr)
+        return [_Step(one, () if find_class(one) is owner else giving) for one in values]
+
     def _list_arguments(self, parameter: ast.arg, calls: tuple[ast.Call, ...]) -> Iterator[_Step]:
         """Without a call that has led here, any caller may have given it."""
         function = find_scope(parameter)
-        is_unknown = not calls and (self.is_probing or parameter.arg in _SELF)
+        is_unknown = not calls and (self.is_probing or parameter.arg in SELF)
         if is_unknown or not isinstance(function, FUNCTIONS):
             return
         callers = calls[-1:] or map(get_parent, self.program.list_references(function))
@@ -98,11 +112,15 @@ class _Follower(NamedTuple):
 
     def _list_results(self, call: ast.Call, calls: tuple[ast.Call, ...]) -> Iterator[_Step]:
         name, receiver = name_node(call), getattr(call.func, "value", None)
-        is_on_query = receiver and name_node(receiver) not in _SELF
+        is_on_query = receiver and name_node(receiver) not in SELF
         is_of_orm = is_on_query and re.fullmatch(f"{_CHANGING}|{_KEEPING}", name)
         if not is_of_orm and (returned := _list_returns(self.program.list_definitions(call.func))):
             outer = calls[: calls.index(call)] if call in calls else calls  # it may call itself
             yield from (_Step(one, (*outer, call)) for one in returned)
+        elif (
+            name == "get_queryset" and not is_on_query and (own := self._list_selected(call, calls))
+        ):
+            yield from own
         elif name == "super" and isinstance(function := find_scope(call), FUNCTIONS):
             yield from (_Step(one, calls) for one in function.args.args[:1])
         elif name in ("query", "select"):
@@ -114,18 +132,22 @@ class _Follower(NamedTuple):
         else:
             yield from self._list_inputs(call, calls)
 
+    def _list_selected(self, call: ast.Call, calls: tuple[ast.Call, ...]) -> list[_Step]:
+        view = _find_self(call, calls)
+        return [*map(_Step, list_selections(self.program, view))] if view else []
+
     def _list_inputs(self, call: ast.Call, calls: tuple[ast.Call, ...]) -> list[_Step]:
         """A library's function is taken to keep what its query selects."""
         values = getattr(call.func, "value", None), *call.args, *(k.value for k in call.keywords)
         inputs = [_Step(one, calls) for one in values if one]
         if self.is_probing:
             return inputs
-        if _is_variable(call.func):
+        if is_variable(call.func):
             raise UnfollowedError
         return [*filter(self._is_query, inputs)]
 
     def _is_query(self, value: _Step) -> bool:
-        steps = list_reachable(value, self._replace(is_probing=True).list_earlier)
+        steps = list_reachable([value], self._replace(is_probing=True).list_earlier)
         return any(re.fullmatch(f"{_BUILDING}|objects", name_node(one.node)) for one, _ in steps)
 
     def _list_properties(self, node: ast.AST) -> list[ast.AST]:
@@ -142,7 +164,7 @@ def _list_parts(node: ast.AST) -> list[ast.AST]:
         case ast.Name():
             return [one for binding in list_bindings(node) for one in list_assigned(binding)]
         case ast.Attribute():
-            return _list_members(node) or ([node.value] if _is_manager(node) else [])
+            return [node.value] if _is_manager(node) else []
         case ast.Await() | ast.NamedExpr() | ast.Starred() | ast.Subscript():
             return [node.value]
         case ast.IfExp():
@@ -156,16 +178,13 @@ def _list_parts(node: ast.AST) -> list[ast.AST]:
     return []
 
 
-def _list_members(node: ast.Attribute) -> list[ast.AST]:
-    """Return all that its class assigns to `self.name`."""
-    owner = find_class(node) if name_node(node.value) in _SELF else None
-    return [
-        value
-        for one in find_module(node).names[node.attr]
-        if owner and isinstance(getattr(one, "ctx", None), ast.Store) and find_class(one) is owner
-        if isinstance(one, ast.Attribute) or find_scope(one) is owner
-        for value in list_assigned(one)
-    ]
+def _find_self(node: ast.AST, calls: tuple[ast.Call, ...]) -> ast.ClassDef | None:
+    """Return the class of `self` there, which is a subclass if that has called the method."""
+    for call in reversed(calls):
+        if name_node(getattr(call.func, "value", call)) not in SELF:
+            break
+        node = call
+    return find_class(node)
 
 
 def _list_returns(functions: list[Function]) -> list[ast.AST]:
@@ -183,10 +202,3 @@ def _is_manager(node: ast.Attribute) -> bool:
 
 def _selects_one_class(call: ast.Call) -> bool:
     return len(call.args) == 1 and not name_node(getattr(call.args[0], "value", call))[:1].isupper()
-
-
-def _is_variable(callee: ast.expr) -> bool:
-    """Whether it may hold any function, as in `for step in steps: query = step(query)`."""
-    if isinstance(callee, ast.Name):
-        return any(isinstance(one, ast.Name | ast.arg) for one in list_bindings(callee))
-    return not isinstance(callee, ast.Attribute)
