@@ -46,6 +46,7 @@ _ENDING: Final = (
 )
 _HOLDING: Final = ("data", "items", "object_list", "qs", "results", "rows")  # attributes of pagers
 _OF_REQUEST: Final = ("ctx", "g", "request", "state")
+_SHOWING: Final = (ast.AsyncFor, ast.Dict, ast.For, ast.List, ast.Starred, ast.comprehension)
 _PASSING: Final = (
     ast.Await, ast.BinOp, ast.BoolOp, ast.Dict, ast.List, ast.Set, ast.Starred, ast.Tuple,
     *COMPREHENSIONS,
@@ -197,10 +198,17 @@ def _goes_on(query: ast.AST) -> bool:
                 f"{_RUNNING}|paginate", parent.attr
             )
         case ast.Call() if parent.func is not query:
-            return not re.fullmatch(f"{_RUNNING}|{_READING}", name_node(parent))
+            return not re.fullmatch(f"{_RUNNING}|{_READING}|{_COLLECTING}", name_node(parent))
         case ast.Subscript():
             return isinstance(parent.slice, ast.Slice)
-    return not isinstance(parent, ast.For | ast.AsyncFor | ast.comprehension | ast.Starred)
+        case ast.Assign():  # a query in another object is there to be shown
+            return all(
+                name_node(getattr(one, "value", one)) in ("self", name_node(one))
+                for one in parent.targets
+            )
+        case ast.keyword():
+            return not re.fullmatch(_READING, name_node(get_parent(parent)))
+    return not isinstance(parent, _SHOWING)
 
 
 def _passes(node: ast.AST, parent: ast.AST) -> bool:
