@@ -49,6 +49,7 @@ class Edit(NamedTuple):
     imports   the module and the name of each class and function that the calls need
     manager   if the query begins at that call: its model's manager, such as "Book.objects"
     setup     a statement that must run before the calls, each time and not during an import
+    targets   the models whose rows the calls load
     """
 
     position: Literal["after", "before", "view", "admin", "loop"]
@@ -59,6 +60,7 @@ class Edit(NamedTuple):
     manager: str = ""
     setup: str = ""
     batches: tuple[Batch, ...] = ()
+    targets: tuple[str, ...] = ()
 
 
 class Insertion(NamedTuple):

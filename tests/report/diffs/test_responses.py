@@ -128,6 +128,9 @@ def test_a_related_object_changes_only_if_the_edit_loads_below_it(tmp_path):
         ("map(vars, list_books())", True),
         ("map(lambda one: one.__dict__, list_books())", True),
         ("json.dumps(list_books(), default=lambda one: one.__dict__)", True),
+        ("map(as_dict, list_books())", True),
+        ("map(as_dict, other), map(str, list_books())", False),
+        ("Base().one(list_books()[0])", True),
         ("Out(**list_books()[0].__dict__)", True),
         ("list_books()[0].to_dict()", True),
         ("inspect(list_books()[0]).unloaded", True),
@@ -142,7 +145,9 @@ def test_a_related_object_changes_only_if_the_edit_loads_below_it(tmp_path):
 def test_code_that_takes_all_attributes_rules_it_out(code, takes_all, tmp_path):
     base = (
         "from views import list_books\nclass Base:\n def describe(self):\n  return self.id\n"
+        " def one(self, book):\n  return vars(book)\n"
         " def to_dict(self):\n  return dict(self.__dict__.items())\n"
+        "def as_dict(one):\n return vars(one)\n"
     )
     (tmp_path / "main.py").write_text("import fastapi\n")
     assert (WHOLE in decide(tmp_path, f"{base}def f():\n {code}")) == takes_all

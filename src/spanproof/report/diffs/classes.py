@@ -48,6 +48,12 @@ def list_handed(program: Program, view: ast.ClassDef) -> Iterator[ast.AST]:
                 yield from [node] if node.attr in ("get_queryset", "queryset") else []
 
 
+def list_single_objects(program: Program, view: ast.ClassDef) -> list[ast.AST]:
+    """Return where it or a subclass asks the library for one object of its query."""
+    inner = (one for owner in program.list_relatives(view, up=False) for one in ast.walk(owner))
+    return [one for one in inner if isinstance(one, ast.Call) and name_node(one) == "get_object"]
+
+
 def _list_helpers(program: Program, family: list[ast.ClassDef]) -> list[ast.ClassDef]:
     """Return the classes that its attributes or the settings name, with their bases."""
     near, names = family[0], set[str]()

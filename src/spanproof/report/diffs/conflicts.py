@@ -15,7 +15,7 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from spanproof.findings.fixes import Call, Edit
-from spanproof.report.diffs.classes import list_handed, list_selections
+from spanproof.report.diffs.classes import list_handed, list_selections, list_single_objects
 from spanproof.report.diffs.edits import find_call, find_query
 from spanproof.report.diffs.modules import (
     FUNCTIONS,
@@ -33,8 +33,9 @@ from spanproof.report.diffs.responses import (
     takes_all_attributes,
 )
 from spanproof.report.diffs.sources import Sources, UnfollowedError
-from spanproof.report.diffs.users import follow_objects, follow_query
+from spanproof.report.diffs.users import follow_objects, follow_query, follow_rows
 from spanproof.report.diffs.ways import follow_back
+from spanproof.report.diffs.writes import list_stale_writes
 
 _WITHOUT_JOINS: Final = (
     "defer",
@@ -52,6 +53,7 @@ class Reason(Enum):
     SEVERAL_STARTS = auto()
     RAW_RESPONSE = auto()
     ALL_ATTRIBUTES = auto()
+    STALE_ROWS = auto()
     UNFOLLOWED = auto()
 
 
@@ -75,6 +77,9 @@ _CONDITIONS: Final = {
     Reason.ALL_ATTRIBUTES: (
         "but only in the route that loops, since {} takes all that an object has loaded and would "
         "get the related rows too"
+    ),
+    Reason.STALE_ROWS: (
+        "but only for the request that loops, since the rows would go stale by the write at {}"
     ),
     Reason.UNFOLLOWED: (
         "but check first that all other code that builds or uses the query allows it, since that "
@@ -102,15 +107,21 @@ def _list_conflicts(program: Program, module: Module, edit: Edit, line: int) -> 
     nearby = (one for one in ast.walk(scope) if isinstance(one, ast.Call))
     yield from _list_refusing(edit, (one for one in nearby if not _is_other_query(one)))
     view = scope if isinstance(scope, ast.ClassDef) else None
+    own: list[ast.AST] = []
     if edit.position in ("view", "admin") and view:
         yield from _check_ways(program, edit, list_selections(program, view), view)
-        values = follow_query(program, [], [*list_handed(program, view)])
-        yield from _list_refusing(edit, _list_takers(values))
     elif edit.position in ("after", "before") and (node := find_call(module, edit, line)):
         yield from _check_ways(program, edit, [find_query(node, edit)], node)
-        values = follow_query(program, [node], [*list_handed(program, view)] if view else [])
-        yield from _list_refusing(edit, _list_takers(values))
-        yield from _check_objects(program, edit, node)
+        own.append(node)
+    else:
+        return
+    queries = follow_query(program, own, [*list_handed(program, view)] if view else [])
+    yield from _list_refusing(edit, _list_takers(queries))
+    for one in own:
+        yield from _check_objects(program, edit, one)
+    rows = follow_rows(program, [*own, *(list_single_objects(program, view) if view else ())])
+    for write in list_stale_writes(program, rows, edit.targets):
+        yield Conflict(Reason.STALE_ROWS, (write,))
 
 
 def _find_reach(module: Module, line: int) -> ast.AST:
@@ -139,7 +150,7 @@ def _check_ways(
     yield from _list_refusing(edit, unseen)
 
 
-def _check_objects(program: Program, edit: Edit, query: ast.expr) -> Iterator[Conflict]:
+def _check_objects(program: Program, edit: Edit, query: ast.AST) -> Iterator[Conflict]:
     methods, code = {call.method for call in edit.calls}, "".join(map(str, edit.calls))
     if not may_show_loads(program, methods):
         return

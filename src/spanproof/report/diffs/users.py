@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from spanproof.calls.origins import BUILDING
+from spanproof.report.diffs.classes import SELF
 from spanproof.report.diffs.modules import FUNCTIONS, Function, find_module, get_parent, name_node
 from spanproof.report.diffs.program import (
     Program,
@@ -93,10 +94,13 @@ class _Follower:
         yield from (_Step(one, step.is_given) for one in later)
 
     def _list_own_functions(self, call: ast.Call) -> list[Function]:
-        """A method with a name that the ORM or a collection has is taken to be theirs."""
+        """A method of an unknown object is the ORM's or a collection's, if it can be."""
         known = f"{_BUILDING}|{_RUNNING}|{_COLLECTING}|{_COUNTING}"
-        is_known = isinstance(call.func, ast.Attribute) and re.fullmatch(known, name_node(call))
-        return [] if is_known else self._program.list_definitions(call.func)
+        holder = name_node(call.func.value) if isinstance(call.func, ast.Attribute) else "self"
+        is_unknown = holder not in SELF and not holder[:1].isupper()
+        if is_unknown and re.fullmatch(known, name_node(call)):
+            return []
+        return self._program.list_definitions(call.func)
 
     def _enter(self, step: _Step, call: ast.Call, function: Function) -> Iterator[_Step]:
         self._givers.setdefault(function, []).append(result := _Step(call, step.is_given))
@@ -131,11 +135,16 @@ class _Follower:
             return []
         if name[:1].isupper():
             self._holding.update(k.arg for k in call.keywords if k.arg and k.value is value)
-        lambdas = (one for one in call.args if isinstance(one, ast.Lambda))  # as that of `map`
-        return [
-            call,
-            *(read for one in lambdas for own in one.args.args for read in list_reads(own)),
-        ]
+        given = (one for one in call.args if one is not value)  # such as the function of `map`
+        functions = (
+            own
+            for one in given
+            for own in (
+                [one] if isinstance(one, ast.Lambda) else self._program.list_definitions(one)
+            )
+        )
+        takers = (one for own in functions for one in own.args.args if one.arg not in SELF)
+        return [call, *(read for one in takers for read in list_reads(one))]
 
     def _store(self, target: ast.AST) -> list[ast.AST]:
         """Return where that which is assigned to the target may be read."""
@@ -188,6 +197,26 @@ def follow_query(program: Program, queries: list[ast.AST], handed: list[ast.AST]
     starts = (*map(_Step, queries), *(_Step(one, is_given=True) for one in handed))
     steps = list_reachable(starts, lambda one: list_later(one) if _goes_on(one.node) else ())
     return [*dict.fromkeys(one.node for one, _ in steps)]
+
+
+def follow_rows(program: Program, starts: list[ast.AST]) -> list[ast.AST]:
+    """Return the values that may be such a query or its objects, but not what is made of those."""
+    list_later = _Follower(program, set()).list_later
+    steps = list_reachable(
+        map(_Step, starts), lambda one: list_later(one) if _keeps(one.node) else ()
+    )
+    return [*dict.fromkeys(one.node for one, _ in steps)]
+
+
+def _keeps(value: ast.AST) -> bool:
+    match parent := get_parent(value):
+        case ast.Attribute():
+            return bool(re.fullmatch(f"{_BUILDING}|{_RUNNING}", parent.attr))
+        case ast.Call() if parent.func is not value:
+            return bool(
+                re.fullmatch(rf"{_RUNNING}|list|sorted|a?get_\w+_or_404", name_node(parent))
+            )
+    return isinstance(parent, ast.For | ast.comprehension | ast.Subscript) or _goes_on(value)
 
 
 def _goes_on(query: ast.AST) -> bool:

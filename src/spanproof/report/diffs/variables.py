@@ -99,6 +99,13 @@ def pair_defaults(own: ast.arguments) -> list[tuple[ast.arg, ast.expr]]:
     return [(taker, default) for taker, default in pairs if default]
 
 
+def can_follow(earlier: ast.AST, later: ast.AST) -> bool:
+    """Whether one call of their function may evaluate both in this order, outside any loop."""
+    end = vars(earlier)["end_lineno"], vars(earlier)["end_col_offset"]
+    is_before = end <= (vars(later)["lineno"], vars(later)["col_offset"])
+    return is_before and not _turns_off(earlier, [*list_around(later)])
+
+
 def find_scope(node: ast.AST) -> ast.AST:
     """An assignment expression binds its name outside a comprehension."""
     parent = get_parent(node)

@@ -176,7 +176,9 @@ def _make_edit(usage: Usage, eager: EagerLoad) -> Edit | None:
         return None
     name = site.function if position in ("view", "admin") else site.method
     manager = f"{origin.model}.{origin.manager}" if site == origin.sites[0] else ""
-    edit = Edit(position, name, site.end, eager.calls, eager.imports, manager)
+    paths = (demand.path for demand in usage.demands if demand.kind == "plain")
+    targets = tuple(sorted({step.target for path in paths for step in path if step.target}))
+    edit = Edit(position, name, site.end, eager.calls, eager.imports, manager, targets=targets)
     if not list_backrefs(usage):
         return edit
     if is_built_early(usage):
