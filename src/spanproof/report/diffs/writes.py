@@ -15,6 +15,7 @@ from spanproof.report.diffs.program import Program, list_reachable
 from spanproof.report.diffs.variables import can_follow, list_assigned, list_bindings
 
 _WRITING: Final = r"a?(?:\w+_)?(?:create|update)|a?(?:delete|save)|add(?:_all)?|insert"
+_EVERYWHERE: Final = ("get", "save")  # methods, whose name says nothing of their class
 _DEPTH_MAX: Final = 3  # of calls
 
 
@@ -38,7 +39,7 @@ def list_stale_writes(
 def _may_write(program: Program, start: ast.Call, models: tuple[str, ...]) -> bool:
     def list_inner(step: tuple[ast.Call, int]) -> Iterator[tuple[ast.Call, int]]:
         call, depth = step
-        is_ours = depth < _DEPTH_MAX and not isinstance(getattr(call.func, "value", None), ast.Call)
+        is_ours = depth < _DEPTH_MAX and getattr(call.func, "attr", "") not in _EVERYWHERE
         for function in program.list_definitions(call.func) if is_ours else ():
             yield from ((one, depth + 1) for one in ast.walk(function) if isinstance(one, ast.Call))
 
@@ -49,7 +50,8 @@ def _writes(call: ast.Call, models: tuple[str, ...]) -> bool:
     """Whether it is on a model or its form, as in `Review.objects.create()`, or gets one."""
     if not re.fullmatch(_WRITING, name_node(call)):
         return False
-    subjects = list_reachable([call.func, *call.args], _list_roots)
+    starts: list[ast.AST] = [call.func, *call.args]
+    subjects = list_reachable(starts, _list_roots)
     pattern = rf"(?:{'|'.join(models)})(?:\w*(?:Form|Serializer))?"
     return any(re.fullmatch(pattern, name_node(one)) for one, _ in subjects)
 
