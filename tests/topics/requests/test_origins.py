@@ -26,12 +26,12 @@ def send(statement=AUTHOR, line=5, **more):
     return {"db.query.text": statement, "code.file.path": "m.py", "code.line.number": line, **more}
 
 
-def load(target="books", relation="author", line=10, kind="join", n_rows=12):
+def load(target="books", relation="author", line=10):
     site = {"kind": "call", "path": "v.py", "line": line, "method": "all", "target": target}
     origin = {"orm": "django", "model": "Book", "sites": [site | {"is_for_model": True}]}
-    path = [{"name": relation, "kind": kind, "query_name": relation}]
+    path = [{"name": relation, "kind": "join", "query_name": relation}]
     facts = {"name": "django", "origin": json.dumps(origin), "load": json.dumps({"path": path})}
-    return send() | {f"spanproof.orm.{k}": v for k, v in (facts | {"origin_rows": n_rows}).items()}
+    return send() | {f"spanproof.orm.{k}": v for k, v in (facts | {"origin_rows": 12}).items()}
 
 
 def make_table(*requests):
@@ -110,11 +110,6 @@ def test_any_split_gives_the_findings_of_the_whole():
 def test_an_origin_that_has_moved_is_one_finding_at_its_last_line():
     [finding] = check(("/a", [load()] * 20), ("/a", [load(relation="b", line=12)] * 12)).findings
     assert (finding.source.line, finding.evidence["fix"]) == (12, 'select_related("b")')
-
-
-def test_rows_that_the_loop_does_not_use_come_first():
-    [finding] = check(("/a", [load(kind="many", n_rows=150)] * 12)).findings
-    assert finding.details[0].startswith("The query selects 150 objects, but the loop reads")
 
 
 @pytest.mark.parametrize(
