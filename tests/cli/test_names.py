@@ -122,7 +122,7 @@ def test_check_reads_what_convert_writes(name, folder):
     assert folder.run("spanproof convert race.std race.jsonl").status == 0
     (folder.path / "in").write_text(lines_of(renamed(records(folder.path / "race.jsonl"), name)))
     for form in FORMATS:
-        assert folder.run(f"spanproof convert in out --format {form}").status == 0
+        assert folder.run(f"spanproof convert in -o out --format {form}").status == 0
         answer = folder.run("spanproof check out --only race")
         assert (form, answer.status, answer.err) == (form, 1, "")
     assert len(execution_of((folder.path / "out").read_bytes()).threads) == 2

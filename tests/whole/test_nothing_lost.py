@@ -32,6 +32,7 @@ def folder(tmp_path):
     ("command", "kept"),
     [
         ("convert library.jsonl dev threads.jsonl", "threads.jsonl"),
+        ("convert library.jsonl threads.jsonl", "threads.jsonl"),
         ("check library.jsonl --baseline known.json -o known.json", "known.json"),
         ("check library.jsonl --baseline known.json --also json=known.json", "known.json"),
         ("run raft --replay raft.schedule.json -o raft.schedule.json", "raft.schedule.json"),
@@ -52,7 +53,10 @@ def test_a_command_refuses_to_replace(folder, command, kept):
     [
         "library.jsonl dev new.jsonl",
         "library.jsonl dev -o threads.jsonl",
-        "library.jsonl threads.jsonl",
+        "library.jsonl new.jsonl",
+        "library.jsonl -o threads.jsonl",
+        "library.jsonl raft.schedule.json",
+        "dev threads.jsonl",
         "library.jsonl dev - --format otlp-jsonl",
     ],
 )

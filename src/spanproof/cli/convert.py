@@ -46,7 +46,8 @@ def parser() -> argparse.ArgumentParser:
         "out",
         type=options.input_path,
         metavar="OUT",
-        help="the file to write; - is standard output. After several inputs, it must be new",
+        help="the file to write; - is standard output. After several inputs, or one with its "
+        "extension, it must be new",
     )
     last.required = False  # -o may name it instead
     options.add_output_file(
@@ -92,7 +93,7 @@ def run(args: argparse.Namespace) -> int:
     *paths, out = (name for name in (*args.paths, args.out, args.output) if name is not None)
     if args.out is None and args.output is None and len(args.paths) <= max(len(args.backends), 1):
         raise UsageError("there is no file to write", "write IN OUT, or IN -o OUT")
-    if args.output is None and len(paths) > 1 and _is_file(out):
+    if args.output is None and _may_be_input(out, paths):
         hint = f"name a new file to write, or replace this one with -o {shell_line(out)}"
         raise UsageError(f"{out} exists, and may be one more input", hint)
     choices = Choices(
@@ -115,6 +116,15 @@ def run(args: argparse.Namespace) -> int:
         counts = [plural(len(table), noun) for table, noun in sizes if len(table)]
         Output(quiet=args.quiet).inform(f"wrote {out}: {', '.join(counts) or 'nothing'}")
     return 3 if any(map(is_remote, paths)) and is_incomplete else 0
+
+
+def _may_be_input(last: str, others: list[str]) -> bool:
+    """Tell whether the shell may have listed the last argument for a pattern, such as `*.json`."""
+    if last in others or not _is_file(last):  # an output that is also an input has its own error
+        return False
+    if len(others) > 1:
+        return True
+    return _is_file(others[0]) and Path(others[0]).suffix == Path(last).suffix
 
 
 def _is_file(name: str) -> bool:
