@@ -64,6 +64,14 @@ def test_convert_writes_where_the_output_is_plain(folder, words):
     assert folder.run(f"spanproof convert {words}").status == 0
 
 
+@pytest.mark.parametrize(("name", "is_kept"), [("library.jsonl", True), ("other.jsonl", False)])
+def test_convert_keeps_only_a_namesake_in_another_folder(folder, name, is_kept):
+    (last := folder.path / "out" / name).parent.mkdir()
+    last.write_text("old")
+    status = folder.run(f"spanproof convert library.jsonl out/{name}").status
+    assert (status, last.read_text() == "old") == (2 * is_kept, is_kept)
+
+
 @pytest.mark.parametrize(
     ("command", "status", "expected"),
     [

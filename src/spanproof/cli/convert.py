@@ -46,8 +46,8 @@ def parser() -> argparse.ArgumentParser:
         "out",
         type=options.input_path,
         metavar="OUT",
-        help="the file to write; - is standard output. After several inputs, or one with its "
-        "extension, it must be new",
+        help="the file to write; - is standard output. If it could be one more input, "
+        "it must be new",
     )
     last.required = False  # -o may name it instead
     options.add_output_file(
@@ -124,7 +124,10 @@ def _may_be_input(last: str, others: list[str]) -> bool:
         return False
     if len(others) > 1:
         return True
-    return _is_file(others[0]) and Path(others[0]).suffix == Path(last).suffix
+    first, second = Path(others[0]), Path(last)
+    is_sibling = (first.parent, first.suffix) == (second.parent, second.suffix)  # days/*.json
+    is_namesake = first.name == second.name  # */traces.json
+    return _is_file(others[0]) and (is_sibling or is_namesake)
 
 
 def _is_file(name: str) -> bool:
