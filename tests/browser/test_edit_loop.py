@@ -5,8 +5,9 @@ import sys
 import pytest
 from playwright.sync_api import expect
 from tests.support.browser import settle
-from tests.support.dev_runs import find_port, get
+from tests.support.dev_runs import get
 from tests.support.helpdesk import running_helpdesk
+from tests.support.ports import reserve_port
 from tests.support.viewer import follow
 
 pytestmark = pytest.mark.thorough
@@ -32,7 +33,7 @@ STACKS = {
 
 @pytest.mark.parametrize("stack", STACKS)
 def test_three_loops_are_fixed_one_at_a_time(stack, page, tmp_path):
-    (words, ready, file, calls), port = STACKS[stack], find_port()
+    (words, ready, file, calls), port = STACKS[stack], reserve_port()
     command = [sys.executable, *words.format(port).split()]
     with running_helpdesk(tmp_path, command=command) as dev:
 

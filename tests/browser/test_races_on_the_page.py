@@ -7,8 +7,9 @@ from http.client import HTTPConnection
 
 import pytest
 from playwright.sync_api import expect
-from tests.support.dev_runs import find_port, get, read_until, running
+from tests.support.dev_runs import get, read_until, running
 from tests.support.paths import ROOT
+from tests.support.ports import reserve_port
 
 pytestmark = pytest.mark.thorough
 
@@ -28,7 +29,7 @@ def check_views(page, address):
 def test_kinds_have_their_own_names_and_replays_are_no_requests(page, tmp_path, monkeypatch):
     shutil.copy(ROOT / "tests/probe/races/programs/served_club.py", tmp_path)
     monkeypatch.chdir(tmp_path)
-    port = find_port()
+    port = reserve_port()
     command = sys.executable, "served_club.py", "runserver", "--noreload", str(port)
     words = "--races", "--also", "html=report.html", "--", *command
     with running(*words, DRIVER="sqlite", XDG_STATE_HOME=str(tmp_path)) as dev:

@@ -16,9 +16,10 @@ from tests.collector.backends import SERVERS, Backend
 from tests.collector.clients import CONNECTIONS, Clients
 from tests.collector.configurations import MOST_FINITE_ATTEMPTS
 from tests.collector.disks import small_disk
-from tests.collector.program import collector_in, reserved_port
+from tests.collector.program import collector_in
 from tests.collector.scenarios import Scenario
 from tests.collector.units import NOISE, WANTED
+from tests.support.ports import reserve_port
 
 N_AT_ONCE = 10
 _N_REQUESTS = 12 + os.cpu_count()  # `batch` takes one for each core before its callers wait
@@ -65,7 +66,7 @@ async def _play(scenario, program, folder):
             backend = Backend({kind for kind, exporter in scenario.faults if exporter == name})
             serve = SERVERS[name.partition("/")[0]]
             backends[name] = await stack.enter_async_context(serve(backend))
-        port = stack.enter_context(reserved_port())
+        port = reserve_port()
         collector, make_room = stack.enter_context(collector_in(folder, program)), None
         if "disk" in scenario.kinds:
             disk, make_room = stack.enter_context(small_disk(disk, collector))

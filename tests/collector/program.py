@@ -3,23 +3,14 @@
 import asyncio
 import re
 import resource
-import socket
 import subprocess
 from contextlib import contextmanager
 
 import aiohttp
 import yaml
 from tests.collector.waiting import until
+from tests.support.ports import reserve_port
 from tests.support.server import clean_environment
-
-
-@contextmanager
-def reserved_port():
-    """A port on which a Collector can listen, and which nobody else gets between two starts."""
-    with socket.socket() as holder:
-        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        holder.bind(("127.0.0.1", 0))
-        yield holder.getsockname()[1]
 
 
 class Collector:
@@ -94,9 +85,8 @@ class Collector:
 
 @contextmanager
 def collector_in(folder, program):
-    with reserved_port() as port:
-        collector = Collector(program, folder, port)
-        try:
-            yield collector
-        finally:
-            collector.kill()
+    collector = Collector(program, folder, reserve_port())
+    try:
+        yield collector
+    finally:
+        collector.kill()

@@ -8,8 +8,9 @@ from tests.collector import components, waiting
 from tests.collector.asking import ask
 from tests.collector.clients import CONNECTIONS, Clients
 from tests.collector.configurations import assemble, wire
-from tests.collector.program import collector_in, reserved_port
+from tests.collector.program import collector_in
 from tests.support.paths import ROOT
+from tests.support.ports import reserve_port
 from tests.support.server import running_server
 
 pytestmark = pytest.mark.thorough
@@ -38,7 +39,8 @@ def assert_holds(path, n_spans=N_SPANS):
 
 
 def write(otelcol, folder, exporters, logs=None):
-    with collector_in(folder, otelcol) as collector, reserved_port() as port:
+    port = reserve_port()
+    with collector_in(folder, otelcol) as collector:
         config = wire(assemble([], exporters), port, {}, folder)
         config["service"]["telemetry"] = {"logs": logs or {}}
         collector.configure(config)
@@ -59,12 +61,8 @@ def test_check_reads_the_debug_exporter(otelcol, tmp_path, encoding):
 
 
 def test_the_manuals_configuration_sends_to_serve(otelcol, tmp_path):
-    with (
-        running_server(tmp_path / "store") as server,
-        collector_in(tmp_path, otelcol) as collector,
-        reserved_port() as grpc_port,
-        reserved_port() as http_port,
-    ):
+    grpc_port, http_port = reserve_port(), reserve_port()
+    with running_server(tmp_path / "store") as server, collector_in(tmp_path, otelcol) as collector:
         collector.configure({"service": {}})  # only the address of its own counters
         variables = {"GRPC_PORT": grpc_port, "HTTP_PORT": http_port, "SPANPROOF_PORT": server.http}
         ports = {"grpc": grpc_port, "http": http_port}

@@ -14,7 +14,8 @@ from http.client import HTTPConnection, RemoteDisconnected
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.support.dev_runs import DEV, find_port
+from tests.support.dev_runs import DEV
+from tests.support.ports import reserve_port
 from tests.support.server import clean_environment
 
 PATIENCE_S = 600  # a JVM with the agent starts slowly on a busy machine
@@ -43,7 +44,7 @@ class Run(NamedTuple):
 
 
 def record(command, program, folder, variables):
-    port, starts_ns, answers = find_port(), {"start": 0}, {}
+    port, starts_ns, answers = reserve_port(), {"start": 0}, {}
     variables = {**EXPORT, **dict(program.variables), **variables, "PORT": str(port)}
     with _run_dev(command, program.folder, folder, variables) as process:
         _wait_for_port(process, port, folder)

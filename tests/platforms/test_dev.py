@@ -4,7 +4,6 @@ import json
 import re
 import shutil
 import socket
-import subprocess
 import sys
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
@@ -28,12 +27,9 @@ def get(port, path):
         return connection.getresponse().read().decode()
 
 
-def get_once_listening(dev, port, path):
-    while True:
-        with suppress(ConnectionRefusedError):
-            return get(port, path)
-        with suppress(subprocess.TimeoutExpired):
-            pytest.fail(f"status {dev.process.wait(0.1)}:\n{dev.output}")
+def get_once_listening(dev, path):
+    """Django names its port whenever it has started."""
+    return get(int(dev.wait_for(r"Starting .*server at http://127\.0\.0\.1:(\d+)")[1]), path)
 
 
 def save_with_crlf(path, text):
@@ -48,20 +44,17 @@ def test_an_n_plus_one_in_django_is_found_with_its_diff_and_fixed_by_that_edit(p
         save_with_crlf(project / name, (ROOT / "examples/dev" / name).read_text("utf-8"))
     source = (project / "manage.py").read_text("utf-8")
     [line] = [line.strip() for line in source.splitlines() if LAZY in line]
-    with socket.create_server(("127.0.0.1", 0)) as unused:
-        port = unused.getsockname()[1]
-    server = ("python", "manage.py", "runserver", f"127.0.0.1:{port}")
+    server = ("python", "manage.py", "runserver", "127.0.0.1:0")
 
     with running(*DEV, "--", *server) as dev:
-        assert "Book 20 by Author 20" in get_once_listening(dev, port, "/books")
+        assert "Book 20 by Author 20" in get_once_listening(dev, "/books")
         dev.wait_for(r"pattern\.n_plus_one: .*GET /books: 21 queries")
         dev.wait_for(r"--> templates[/\\]books\.html:3: 20 queries for Book\.author")
         assert dev.wait_for(r"^ +- (.*)")[1] == line
         assert dev.wait_for(r"^ +\+ (.*)")[1] == line.replace(LAZY, JOINED)
 
         save_with_crlf(project / "manage.py", source.replace(LAZY, JOINED))
-        dev.wait_for("Starting .*server at")
-        assert "Book 20 by Author 20" in get_once_listening(dev, port, "/books")
+        assert "Book 20 by Author 20" in get_once_listening(dev, "/books")
         dev.wait_for("fixed.*21 → 1 query")
 
         dev.press_ctrl_c()

@@ -7,10 +7,11 @@ import signal
 from collections import Counter
 
 import pytest
-from tests.support.dev_runs import find_port, get, read_until, running
+from tests.support.dev_runs import get, read_until, running
 from tests.support.node_packages import write_package
 from tests.support.node_runs import OFFLINE, needs_node, serve_registry
 from tests.support.paths import ROOT
+from tests.support.ports import reserve_port
 from tests.support.spools import CLIENT, INTERNAL, flatten, get_place
 
 from spanproof import cli
@@ -75,7 +76,7 @@ def test_next_has_lines_and_routes_and_follows_an_edit(node_probe, bundler, monk
     flags = [] if node_probe.is_oldest and bundler == "--webpack" else [bundler]
     command = "--data", tmp_path / "data", "--", "next", "dev", "-H", "127.0.0.1", *flags
     with serve_registry() as registry:
-        port = find_port()  # only now, since the registry could get a port that is found before
+        port = reserve_port()
         variables = OFFLINE | node_probe.variables | registry
         variables |= {"PORT": str(port), "PAY_URL": registry["npm_config_registry"]}
         if node_probe.is_oldest:  # as a package, so that it is not the application's code
@@ -113,7 +114,7 @@ def test_next_has_lines_and_routes_and_follows_an_edit(node_probe, bundler, monk
 def test_the_example_shows_its_loop_and_then_its_fix(node_probe, monkeypatch, tmp_path):
     node_probe.require_node_22()
     monkeypatch.chdir(shutil.copytree(ROOT / "examples/node", tmp_path / "books"))
-    port, server = find_port(), tmp_path / "books/server.mjs"
+    port, server = reserve_port(), tmp_path / "books/server.mjs"
     command = "--", "node", "--watch", server.name
     with running(*command, PORT=str(port), **node_probe.variables) as process:
         get(process, port, "/books")

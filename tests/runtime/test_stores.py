@@ -5,15 +5,14 @@ from __future__ import annotations
 import os
 import re
 import shutil
-import socket
 import subprocess
 import sys
-from contextlib import suppress
 from glob import glob
 from pathlib import Path
 
 import pytest
 from tests.support.paths import ROOT
+from tests.support.ports import reserve_two_ports
 
 from spanproof.errors import UsageError
 from spanproof.findings import Verdict
@@ -100,16 +99,6 @@ def test_what_a_store_does_not_have_is_said(options, message):
 # -- servers, where Debian's packages are installed
 
 
-def free_ports() -> str:
-    """The first of two that nobody uses, below those that the system hands to clients."""
-    for port in range(20_000 + os.getpid() % 5000 * 2, 32_000, 2):
-        with socket.socket() as one, socket.socket() as two, suppress(OSError):
-            one.bind(("127.0.0.1", port))
-            two.bind(("127.0.0.1", port + 1))
-            return str(port)
-    raise AssertionError("no port is free")
-
-
 def script(name: str, *arguments: str, timeout: float = 300) -> str:
     """What an example prints that starts a server, uses it and stops it."""
     done = subprocess.run(
@@ -117,7 +106,7 @@ def script(name: str, *arguments: str, timeout: float = 300) -> str:
         env={
             **os.environ,
             "SPANPROOF": str(Path(sys.executable).parent / "spanproof"),
-            "PORT": free_ports(),
+            "PORT": str(reserve_two_ports()),
         },
         capture_output=True,
         text=True,

@@ -15,8 +15,9 @@ from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
-from tests.support.dev_runs import DEV, find_port, get, read_until, running
+from tests.support.dev_runs import DEV, get, read_until, running
 from tests.support.paths import ROOT
+from tests.support.ports import reserve_port
 from tests.support.server import PATIENCE_S, clean_environment, running_server
 
 import spanproof
@@ -65,7 +66,7 @@ def visit_and_interrupt(words, port, **variables):
 )
 def test_a_recipe_leads_to_the_line_and_its_fix(stack, address, line, fix, tmp_path):
     shutil.copytree(ROOT / "examples/dev", tmp_path, dirs_exist_ok=True)
-    port = find_port()
+    port = reserve_port()
     live, findings, report = visit_and_interrupt([*read_recipe(stack), address.format(port)], port)
     for text in (live, report):
         assert "pattern.n_plus_one: GET /books: 21 queries, of which 20 load a relation" in text
@@ -76,7 +77,7 @@ def test_a_recipe_leads_to_the_line_and_its_fix(stack, address, line, fix, tmp_p
 
 def test_only_dev_shows_the_source_of_its_stored_findings(tmp_path):
     shutil.copytree(ROOT / "examples/dev", tmp_path, dirs_exist_ok=True)
-    words = ["--data", "kept", *read_recipe("Flask"), f"--port={(port := find_port())}"]
+    words = ["--data", "kept", *read_recipe("Flask"), f"--port={(port := reserve_port())}"]
     assert "render_template" in json.dumps(visit_and_interrupt(words, port)[1])
     with running_server(tmp_path / "kept") as server:
         texts = [
@@ -95,7 +96,7 @@ def test_the_tutorial_finds_fixes_and_confirms(tmp_path):
     source, statuses = Path("manage.py").read_text("utf-8"), []
     for text in (source, source.replace(old, new)):
         Path("manage.py").write_text(text, "utf-8")
-        with running(*words, f"127.0.0.1:{(port := find_port())}") as process:
+        with running(*words, f"127.0.0.1:{(port := reserve_port())}") as process:
             assert "Book 20 by Author 20" in get(process, port, "/books")
             os.killpg(process.pid, signal.SIGINT)
             statuses.append((process.communicate()[0].count("N+1"), process.returncode))
@@ -109,7 +110,7 @@ def test_the_recipe_for_express_leads_to_the_line(postgres_folder, tmp_path):
     shutil.copy(NODE / "start.cjs", tmp_path)
     (tmp_path / "node_modules").symlink_to(NODE / "node_modules")
     (tmp_path / "package.json").write_text('{"scripts": {"start": "node start.cjs"}}')
-    port = find_port()
+    port = reserve_port()
     variables = {"DATABASE_FOLDER": postgres_folder, "npm_config_update_notifier": "false"}
     live, _, report = visit_and_interrupt(read_recipe("Express"), port, PORT=str(port), **variables)
     for text in (live, report):

@@ -8,7 +8,8 @@ import sys
 from pathlib import Path
 
 import pytest
-from tests.support.dev_runs import find_port, get, read_until, running
+from tests.support.dev_runs import get, read_until, running
+from tests.support.ports import reserve_port
 
 from spanproof import cli
 from spanproof.cli import check
@@ -41,7 +42,7 @@ def application(environ, start):
 @pytest.mark.parametrize("ending", ["Ctrl-C", "a killed worker"])
 def test_a_request_that_never_ends_is_checked_and_named(ending, n_queries, status, capfd):
     Path("shop.py").write_text(SLOW)
-    port = find_port()
+    port = reserve_port()
     server = sys.executable, "-m", "gunicorn", "--no-control-socket", f"--bind=127.0.0.1:{port}"
     with running("--fail-on", "bug", "--data", "data", "--", *server, "shop") as process:
         get(process, port, "/")

@@ -3,7 +3,6 @@
 import importlib.util
 import os
 import shutil
-import socket
 import subprocess
 import sysconfig
 from collections import Counter
@@ -25,6 +24,7 @@ from tests.support.doors import (
     spans_of,
     wait_until,
 )
+from tests.support.ports import reserve_port
 
 from spanproof.serve.access import Access
 from spanproof.serve.replies import PROTOBUF, Reason
@@ -132,8 +132,7 @@ def test_rotel_forwards_every_signal(doors, protocol):
     folder, version = sysconfig.get_config_vars("LIBDIR", "py_version_short")
     if not Path(folder, f"libpython{version}.so.1.0").exists():
         pytest.skip(f"rotel needs libpython{version}.so.1.0, which this Python comes without")
-    with socket.create_server((HOME, 0)) as one, socket.create_server((HOME, 0)) as other:
-        http, grpc = one.getsockname()[1], other.getsockname()[1]
+    http, grpc = reserve_port(), reserve_port()
     command = [
         Path(package.origin).with_name("rotel-agent"),
         "start",

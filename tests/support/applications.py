@@ -5,7 +5,6 @@ import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import time
@@ -14,6 +13,7 @@ from urllib.error import URLError
 from urllib.request import ProxyHandler, build_opener
 
 from tests.support.paths import ROOT
+from tests.support.ports import reserve_port
 from tests.support.server import PATIENCE_S, clean_environment
 
 SHOP = """import sys, pathlib
@@ -40,8 +40,7 @@ def running_django(folder, *, is_fixed=False):
     shutil.copytree(ROOT / "examples/dev", folder, dirs_exist_ok=True)
     if is_fixed:
         _write_fix(folder)
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        address = f"127.0.0.1:{listener.getsockname()[1]}"
+    address = f"127.0.0.1:{reserve_port()}"
     command = [sys.executable, "-m", "spanproof", "dev", "--", sys.executable, "manage.py"]
     with subprocess.Popen(
         [*command, "runserver", address],

@@ -9,13 +9,12 @@ import io
 import json
 import os
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
 import threading
 import time
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import replace
 from importlib.util import find_spec
 from pathlib import Path
@@ -25,6 +24,7 @@ import urllib3
 from tests.support import jaeger, stand_ins
 from tests.support.otlp_spans import get_service, read_attributes, read_times, to_request
 from tests.support.paths import ROOT
+from tests.support.ports import reserve_port
 from tests.support.server import running_server
 from tests.support.web import serving
 
@@ -75,9 +75,7 @@ def running_jaeger(spans):
 
     if not shutil.which(jaeger.PROGRAM):
         pytest.skip(f"needs Jaeger: {jaeger.ADVICE} to the PATH")
-    with ExitStack() as stack:
-        held = [stack.enter_context(socket.create_server((jaeger.HOST, 0))) for _ in range(6)]
-        ports = dict(zip(jaeger.TCP_FLAGS, (each.getsockname()[1] for each in held), strict=True))
+    ports = {name: reserve_port() for name in jaeger.TCP_FLAGS}
     command = [*jaeger.build_command(ports, len(spans)), "--query.max-clock-skew-adjustment=9h"]
     pipes = {"stderr": subprocess.PIPE, "text": True}
     with subprocess.Popen(command, env=jaeger.ENVIRONMENT, **pipes) as process:

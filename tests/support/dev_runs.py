@@ -3,7 +3,6 @@
 import os
 import re
 import signal
-import socket
 import subprocess
 import sys
 from contextlib import contextmanager, suppress
@@ -57,8 +56,3 @@ def get(process, port, path):
                 pytest.fail(f"status {process.wait(0.05)}: {process.stderr.read()}")
         finally:
             connection.close()
-
-
-def find_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]

@@ -9,7 +9,7 @@ from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import urlsplit
 
-from tests.support.dev_runs import find_port
+from tests.support.ports import reserve_port
 
 RECEIPT = "chKqzWvxJrtBnmPldGhs"  # no digit gives it away
 TOKEN = "sk_4f9a1c77e2b05d38"  # what the application sends
@@ -85,7 +85,7 @@ def providing(folder):
     variables = {
         "PLAIN": f"http://127.0.0.1:{plain.server_port}",
         "SECURE": f"https://localhost:{secure.server_port}",
-        "CLOSED": f"http://127.0.0.1:{find_port()}",
+        "CLOSED": f"http://127.0.0.1:{reserve_port()}",
         "CERTIFICATE": str(certificate),
         "TOKEN": TOKEN,
         "AWS_EC2_METADATA_DISABLED": "true",

@@ -10,8 +10,9 @@ import sys
 from hashlib import sha256
 
 import pytest
-from tests.support.dev_runs import DEV, find_port
+from tests.support.dev_runs import DEV
 from tests.support.paths import ROOT
+from tests.support.ports import reserve_port
 from tests.support.server import PATIENCE_S, clean_environment, running_server
 from tests.support.transcript import Folder
 
@@ -167,7 +168,7 @@ def test_the_certificate_of_a_turing_machine_is_accepted():
 
 
 def test_a_node_has_what_it_acknowledged(folder):
-    port = str(find_port())
+    port = str(reserve_port())
     words = "node", "raft", "--id", "1", "--peers", port, "--data", "node"
     command = [sys.executable, "-m", "spanproof", *words]
     with subprocess.Popen(command, cwd=folder.path, stderr=subprocess.PIPE, text=True) as node:

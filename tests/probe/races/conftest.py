@@ -7,8 +7,9 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
-from tests.support.dev_runs import find_port, get, running
+from tests.support.dev_runs import get, running
 from tests.support.paths import ROOT
+from tests.support.ports import reserve_port
 from tests.support.race_sessions import PROGRAMS, Session
 
 collect_ignore_glob = ["*"] if sys.platform != "linux" else ["programs/*"]
@@ -66,7 +67,7 @@ def dev(tmp_path, monkeypatch, request):
         variables |= {"XDG_STATE_HOME": str(tmp_path), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
         variables |= {"PYTEST_CURRENT_TEST": ""}
         variables |= {} if "sqlite" in driver else request.getfixturevalue("postgres")
-        port = find_port()
+        port = reserve_port()
         words = "--races", "--also", "json=report.json", *options, "--", *command
         with running(*words, *[str(port)] * is_server, is_busy=is_busy, **variables) as process:
             if is_server:

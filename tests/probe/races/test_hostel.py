@@ -5,7 +5,7 @@ import shutil
 import sys
 
 import pytest
-from tests.support.dev_runs import find_port
+from tests.support.ports import reserve_port
 
 pytestmark = pytest.mark.thorough
 
@@ -71,7 +71,7 @@ def test_the_advice_ends_each_race(dev):
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="it needs redis-server")
 def test_the_same_in_redis(dev):
     command = "sh", "-c", WITH_REDIS, "sh", sys.executable, "served_hostel.py"
-    with dev(*command, driver="psycopg", REDIS=str(find_port())) as session:
+    with dev(*command, driver="psycopg", REDIS=str(reserve_port())) as session:
         assert use_cache(session) == [403, *[200] * 6]
         found = session.end()
     guards = {("guard_passed_twice", route) for route in ("POST /code/use", "POST /lockers")}

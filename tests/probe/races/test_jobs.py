@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 import redis
-from tests.support.dev_runs import find_port
+from tests.support.ports import reserve_port
 from tests.support.race_sessions import PROGRAMS
 
 pytestmark = pytest.mark.thorough
@@ -22,7 +22,7 @@ STATUSES = {"ship": 202, "ship_new": 201, "ship_locked": 202, "count": 202, "ann
 def broker():
     if not shutil.which("redis-server"):
         pytest.skip("it needs redis-server")
-    port = find_port()
+    port = reserve_port()
     command = "redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
         try:

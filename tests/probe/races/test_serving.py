@@ -12,9 +12,10 @@ from pathlib import Path
 
 import psycopg
 import pytest
-from tests.support.dev_runs import find_port, read_until
+from tests.support.dev_runs import read_until
 from tests.support.paths import ROOT
 from tests.support.planted_keys import Keys
+from tests.support.ports import reserve_port
 from tests.support.race_sessions import CLUB, PROGRAMS, apply_fixes
 
 pytestmark = pytest.mark.thorough
@@ -114,7 +115,7 @@ def test_replays_outlive_the_application_and_its_redis(dev):
     script = f"""redis-server --bind 127.0.0.1 --port $REDIS --save '' >/dev/null &
         until redis-cli -p $REDIS ping; do :; done >/dev/null 2>&1
         exec {" ".join(CLUB)} --noreload $0"""
-    with dev("sh", "-c", script, REDIS=str(find_port())) as session:
+    with dev("sh", "-c", script, REDIS=str(reserve_port())) as session:
         assert [session.send(path) for path in ("/discounts/open", "/discounts")] == [200, 200]
         found = session.end()
     assert [*found] == [("wrong_rows", "POST /discounts")]
