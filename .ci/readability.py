@@ -186,7 +186,7 @@ def find_offences() -> list[Offence]:
 
 
 def list_complaints(found: list[Offence], listed: list[str], earlier: list[str]) -> Iterator[str]:
-    """`earlier` is the list as it was when CI last passed, or empty if that is not known."""
+    """`earlier` is the list as it was first committed, or empty if that is not known."""
     allowed = Counter(listed)
     for offence in found:
         if allowed[offence.entry]:
@@ -207,9 +207,9 @@ def _count_places(entries: Iterable[str]) -> Counter[str]:
 
 def _read_earlier_list() -> list[str]:
     try:
-        commit = Path(".ci/passed").read_text("utf-8").strip()
+        commit = _run("git", "log", "-1", "--format=%H", "--diff-filter=A", "--", str(LIST)).strip()
         return _run("git", "show", f"{commit}:{LIST.as_posix()}").splitlines()
-    except (OSError, subprocess.CalledProcessError):  # as in a shallow clone
+    except (OSError, subprocess.CalledProcessError):  # as in an archive of the source
         return []
 
 

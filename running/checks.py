@@ -84,7 +84,8 @@ def _check_style() -> None:
         print(error.output.rstrip())
         raise StepError(1) from None
     require(PYTHON, ".ci/readability.py")
-    print("ruff, the import contract and the rules on dense code: no issues found")
+    require(PYTHON, ".ci/prose.py", env=_with_source())
+    print("ruff, the import contract, and the rules on dense code and prose: no issues found")
 
 
 def _check_page() -> None:

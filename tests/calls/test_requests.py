@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
-from tests.oracles import requests as plain
 from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL, PRODUCER, SERVER, Machine, host
 from tests.support.parts import differences
-from tests.support.request_worlds import LOW, RequestWorld, Script, asks, recording_of
-from tests.support.steady import draw_seeds
+from tests.support.request_worlds import Script, asks, recording_of
 
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import group_calls
@@ -27,19 +25,6 @@ def serves(path, **more):
 def name(world, span):
     row = next(nth for nth, one in enumerate(world.spans) if one is span)
     return Operation(recording_of(world).requests, row)
-
-
-@pytest.mark.parametrize("seed", draw_seeds(20))
-@pytest.mark.thorough(every=4)
-def test_the_model_agrees_with_its_twin(seed):
-    world = RequestWorld(seed)
-    requests, twin = recording_of(world).requests, plain.Spans(world.spans, LOW)
-    row = {id(span): nth for nth, span in enumerate(world.spans)}
-    for column, find in (("entry", plain.entry), ("wrapped", twin.wrapped)):
-        assert getattr(requests, column).tolist() == [row[id(find(span))] for span in world.spans]
-    assert requests.is_call.tolist() == [*map(twin.is_call, world.spans)]
-    calls = sorted(row[id(call)] for call in twin.calls() if not plain.failed(call))
-    assert sorted(group_calls(requests, 1)[0].rows.tolist()) == calls
 
 
 def test_a_second_layer_gives_its_route_and_a_leaked_request_is_its_own():

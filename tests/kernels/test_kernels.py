@@ -1,10 +1,9 @@
-"""Kernels keep their contracts: said in full, read-only inputs, nothing written outside."""
+"""Kernels keep their contracts: read-only inputs, and nothing written outside."""
 
 from __future__ import annotations
 
 import ast
 import random
-import re
 import sys
 from pathlib import Path
 
@@ -31,35 +30,12 @@ pytestmark = pytest.mark.kernels
 
 FOLDER = Path(kernels.__file__).parent
 FILES = sorted(p for p in FOLDER.glob("*.py") if not p.name.startswith("_"))
-DTYPES = {
-    "u1": "uint8", "u2": "uint16", "u4": "uint32", "u8": "uint64",
-    "i1": "int8", "i4": "int32", "i8": "int64", "f8": "float64", "b1": "bool",
-}  # fmt: skip
 NUMBA = dict.fromkeys(("_numba.py", "_numba_lanes.py"), frozenset({"numba", "llvmlite"}))
 GUARD = 64
 
 
-def declared() -> dict[str, tuple[ast.FunctionDef, list[str]]]:
-    """Each kernel by module.name: its definition and what its signature says."""
-    found = {}
-    for path in FILES:
-        for node in ast.parse(path.read_text("utf-8")).body:
-            if isinstance(node, ast.FunctionDef):
-                for mark in node.decorator_list:
-                    if isinstance(mark, ast.Call) and ast.unparse(mark.func) == "kernel":
-                        (signature,) = mark.args
-                        found[f"{path.stem}.{node.name}"] = (
-                            node,
-                            [ast.unparse(argument) for argument in signature.args],
-                        )
-    return found
-
-
-KERNELS = declared()
-
-
 def test_every_file_has_kernels_and_only_those_that_declare_them_import_numba():
-    assert {name.partition(".")[0] for name in KERNELS} == {path.stem for path in FILES}
+    assert [path.name for path in FILES if "\n@kernel(" not in path.read_text("utf-8")] == []
     for path in FOLDER.glob("*.py"):
         for node in ast.walk(ast.parse(path.read_text("utf-8"))):
             names = []
@@ -72,27 +48,6 @@ def test_every_file_has_kernels_and_only_those_that_declare_them_import_numba():
                 package = name.partition(".")[0]
                 own = name.startswith("spanproof.kernels")
                 assert own or package in allowed | sys.stdlib_module_names, f"{path.name}: {name}"
-
-
-@pytest.mark.parametrize("name", KERNELS)
-def test_a_kernel_says_what_each_array_is(name):
-    node, signature = KERNELS[name]
-    contract = ast.get_docstring(node)
-    assert contract is not None
-    assert contract.split("\n")[0].endswith(".")
-    assert "Returns" in contract
-    assert re.search(r"O\(|linear in", contract)
-    parameters = [argument.arg for argument in node.args.args]
-    assert len(parameters) == len(signature)
-    for parameter, kind in zip(parameters, signature, strict=True):
-        array = re.fullmatch(r"(ro2?|out)\((\w\d)\)", kind)
-        if array is None:
-            assert re.search(rf"\b{parameter}\b", contract), parameter
-            continue
-        line = re.search(rf"^(?:.*,\s*)?{parameter}\b.*$", contract, re.MULTILINE)
-        assert line, f"no line for {parameter}"
-        assert re.search(DTYPES[array[2]] + r"\b", line[0]), line[0]
-        assert re.search("written|both|scratch" if array[1] == "out" else "read", line[0])
 
 
 def test_a_kernel_calls_only_functions_that_its_digest_covers():

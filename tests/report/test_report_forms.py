@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 import json
-import re
 import subprocess
 import sys
 from xml.etree import ElementTree as ET
@@ -19,7 +18,7 @@ from spanproof.report import json_report, junit, sarif
 from spanproof.report.model import SCHEMA
 from spanproof.report.pages import page
 from spanproof.report.schema import schema
-from spanproof.topics.registry import BUILT_IN, CODES
+from spanproof.topics.registry import CODES
 
 
 def _strict(text: str) -> dict:
@@ -268,28 +267,6 @@ def test_junit_is_xml_whatever_the_names_hold() -> None:
 
 
 # -- pages
-
-HEADINGS = ["What it means", "Why it matters", "Before and after", "False alarms to know of",
-            "What to do"]  # fmt: skip
-ROWS = ["Severity", "Confidence", "Check", "Soundness", "Source"]
-
-
-@pytest.mark.parametrize("code", CODES)
-def test_every_page_is_built_alike(code: str) -> None:
-    text = page(code)
-    title, _, sentence = text.split("\n")[:3]
-    assert title == f"# {code}"
-    assert sentence.endswith((".", ":")) or "," in sentence
-    assert [line[3:] for line in text.split("\n") if line.startswith("## ")] == HEADINGS
-    rows = dict(
-        line.strip("| ").split(" | ", 1)
-        for line in text.split("\n")
-        if line.startswith("| ") and line != "| | |"
-    )
-    assert list(rows) == ROWS
-    assert re.match(r"\w+", rows["Severity"])[0] == CODES[code].severity.label
-    assert re.match(r"`\w+`", rows["Check"])[0] == f"`{BUILT_IN.check_of(code).name}`"
-    assert max(map(len, text.replace("| ", "\n").split("\n"))) < 400
 
 
 @pytest.mark.parametrize("code", ["", "nonsense", "../model", "causality"])

@@ -11,11 +11,10 @@ from typing import NamedTuple
 import pytest
 from tests.oracles import skew
 from tests.support import notation
-from tests.support.finding_pages import IN_WORDS
+from tests.support.finding_pages import list_codes_with
 
 from spanproof.formats.std.reader import execution_of
 from spanproof.report.pages import page
-from spanproof.topics.registry import CODES
 from spanproof.topics.threads.deadlock import judge as deadlock
 from spanproof.topics.threads.race import judge as race
 
@@ -23,10 +22,6 @@ from spanproof.topics.threads.race import judge as race
 TOGETHER = {"causality.reversed_edge", "skew.impossible", "skew.contradiction", "skew.explained"}
 SPAN = re.compile(r"(\w+)@(\w+) (\d+)-(\d+)(?: <(\w+))?((?: ~\w+)*)(?: \|((?:[a-z]+\d+)+))?")
 EXAMPLE = re.compile(r"```text\n(.+?)\n```", re.DOTALL)
-OF_SPANS = {"causality", "structure", "skew"}
-# STD has no time-outs, stacks or exceptions.
-WITHOUT_EVENTS = {"deadlock.transient", "deadlock.standstill", "deadlock.dead_thread"}
-WITHOUT_EVENTS |= {"race.double_checked"}  # it needs values; test_double_checked.py runs programs
 
 
 class Span(NamedTuple):
@@ -104,9 +99,7 @@ def closure(edges: set[tuple[str, str]]) -> set[tuple[str, str]]:
     return edges
 
 
-@pytest.mark.parametrize(
-    "code", [c for c in CODES if c.partition(".")[0] in OF_SPANS and c not in IN_WORDS]
-)
+@pytest.mark.parametrize("code", list_codes_with("Spans", "causality", "structure", "skew"))
 def test_the_example_offends_and_is_mended(code: str) -> None:
     offending, mended = EXAMPLE.findall(page(code))
     found = faults(parse(offending)) | of_clocks(offending)
@@ -115,9 +108,7 @@ def test_the_example_offends_and_is_mended(code: str) -> None:
     assert faults(parse(mended)) | of_clocks(mended) == set()
 
 
-@pytest.mark.parametrize(
-    "code", [c for c in CODES if c.startswith(("race.", "deadlock.")) and c not in WITHOUT_EVENTS]
-)
+@pytest.mark.parametrize("code", list_codes_with("Events", "race", "deadlock"))
 def test_the_events_offend_and_are_mended(code: str) -> None:
     """STD events, in one line; `exact` where the code needs it."""
     check = code.partition(".")[0]
@@ -130,12 +121,3 @@ def test_the_events_offend_and_are_mended(code: str) -> None:
     )
     assert code in offending.counts
     assert not mended.counts
-
-
-@pytest.mark.parametrize("code", CODES)
-def test_a_page_defines_its_terms_and_only_the_notation_that_it_uses(code: str) -> None:
-    text = page(code)
-    examples = "\n".join(EXAMPLE.findall(text))
-    assert text.count("A *sound* check") == 1
-    assert ("Events are written as" in text) == bool(re.search(r"\|(acq|w)\(", examples))
-    assert ("Spans are written as" in text) == bool(SPAN.search(examples))

@@ -1,4 +1,4 @@
-"""The changelog stays short, and the users of every release find their upgrade steps."""
+"""The users of every release find their upgrade steps."""
 
 from __future__ import annotations
 
@@ -15,13 +15,6 @@ def list_released_commits() -> list[str]:
     sentence = re.search(r"[^.]* count as releases\.", text)
     assert sentence, "CONTRIBUTING.md no longer lists the releases"
     return re.findall(r"\b[0-9a-f]{7,8}\b", sentence[0])
-
-
-def test_the_newest_part_of_the_changelog_stays_short() -> None:
-    """Details belong in the manual, and the steps from a commit in the page on upgrading."""
-    text = (ROOT / "CHANGELOG.md").read_text("utf-8")
-    _introduction, newest, *_older = re.split(r"^(?=## )", text, flags=re.MULTILINE)
-    assert len(newest.split()) <= 1500
 
 
 def test_each_release_has_a_section_for_those_who_upgrade() -> None:

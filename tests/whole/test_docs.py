@@ -1,4 +1,4 @@
-"""The documentation: pages that run, links that lead somewhere, nothing left out or stale."""
+"""The documentation: pages that run, and nothing left out or stale. `.ci/prose.py` checks form."""
 
 from __future__ import annotations
 
@@ -28,9 +28,7 @@ PAGES = sorted(
         ROOT / "examples/shop/README.md",
     ]
 )
-GENERATED = "<!-- Written by docs/generate.py"
 CODE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
 SLOW_PAGES = (  # their commands start clusters, or run machines and experiments
     *("docs/store-tests.md", "docs/simulate.md", "docs/scaling.md"),
     *("docs/machines.md", "docs/cap-flp.md"),
@@ -85,44 +83,6 @@ def test_check_is_the_function_whatever_was_imported_before() -> None:
         patch.setattr(spanproof, "check", len)
         assert spanproof.check is len
     assert spanproof.check is import_module("spanproof.report.run").check
-
-
-# -- links
-
-
-def anchors(path: Path) -> set[str]:
-    """The headings' anchors, as GitHub makes them."""
-    text = re.sub(r"^```.*?^```$", "", path.read_text("utf-8"), flags=re.MULTILINE | re.DOTALL)
-    titles = re.findall(r"^#+ (.+)$", text, re.MULTILINE)
-    return {
-        re.sub(r"[^\w\- ]", "", re.sub(r"[`*]", "", title).lower()).replace(" ", "-")
-        for title in titles
-    }
-
-
-@pytest.mark.parametrize("path", PAGES, ids=name_of)
-@pytest.mark.every_case
-def test_links_lead_somewhere(path: Path) -> None:
-    text = re.sub(r"^```.*?^```$", "", path.read_text("utf-8"), flags=re.MULTILINE | re.DOTALL)
-    for link in LINK.findall(text):
-        if link.startswith(("http://", "https://")):
-            continue
-        file, _hash, anchor = link.partition("#")
-        target = (path.parent / file).resolve() if file else path
-        assert target.is_relative_to(ROOT.resolve()), link
-        assert target.exists(), link
-        if anchor:
-            assert anchor in anchors(target), link
-
-
-def test_every_page_is_in_the_index_or_the_readme() -> None:
-    linked = set()
-    lists = (REFERENCE / "findings.md", REFERENCE / "python.md")
-    for index in (ROOT / "docs/README.md", ROOT / "README.md", *lists):
-        for link in LINK.findall(index.read_text("utf-8")):
-            linked.add((index.parent / link.partition("#")[0]).resolve())
-    missing = {name_of(path) for path in PAGES if path.resolve() not in linked}
-    assert missing == {"README.md"}
 
 
 # -- the generated reference
@@ -211,66 +171,6 @@ def test_every_note_that_a_reader_writes_is_documented() -> None:
     assert {note for note in notes if f"| `{note}` |" not in documented("tables.md")} == set()
 
 
-# -- prose
-
-
-@pytest.mark.parametrize("path", with_blocks("console", "sh", "python", "pycon", "py"))
-def test_examples_read_no_test_data(path: Path) -> None:
-    """Readers look in examples/; the files in tests/data may change with the tests."""
-    code = (body for _language, body in CODE.findall(path.read_text("utf-8")))
-    assert [line for body in code for line in body.splitlines() if "tests/data" in line] == []
-
-
-def test_every_page_that_the_source_mentions_exists() -> None:
-    files = [ROOT / "pyproject.toml", ROOT / "run"]
-    for folder in ("src", "building", "running", "benchmarks", "examples"):
-        found = (ROOT / folder).rglob("*")
-        files += (
-            path
-            for path in found
-            if path.suffix in {".py", ".md", ".j2", ".js", ".c", ".toml", ".yaml", ".sh"}
-            if "node_modules" not in path.parts
-        )
-    mentioned = {
-        (page, name_of(path))
-        for path in files
-        for page in re.findall(r"(?<![\w/-])docs/[\w./-]+\.md", path.read_text("utf-8"))
-    }
-    assert len(mentioned) > 20
-    assert sorted(pair for pair in mentioned if not (ROOT / pair[0]).is_file()) == []
-
-
-@pytest.mark.parametrize(
-    "path",
-    [
-        pytest.param(path, id=name_of(path))
-        for path in PAGES
-        if path.name != "CHANGELOG.md" and not path.read_text("utf-8").startswith(GENERATED)
-    ],
-)
-def test_a_written_page_stays_short(path: Path) -> None:
-    """A page that is too long loses a topic, or moves its limits to the reference."""
-    is_reference = path.parent == REFERENCE or name_of(path) == "docs/decisions.md"
-    words_max = 1100 if name_of(path) == "README.md" else 3000 if is_reference else 1800
-    assert len(path.read_text("utf-8").split()) <= words_max
-
-
-def test_every_page_is_in_the_navigation() -> None:
-    navigation = import_script("site/navigation")
-    groups = (*navigation.GROUPS.values(), navigation.PYTHON_PAGES, [navigation.INDEX])
-    listed = [f"{page}.md" for group in groups for page in group]
-    pages = {name_of(path) for path in PAGES if not name_of(path).startswith(navigation.FINDINGS)}
-    assert sorted(listed) == sorted({*pages, "tests/data/README.md"})
-
-
-@pytest.mark.parametrize("folder", ["reference", "findings"])
-def test_generated_tables_have_headers(folder: str) -> None:
-    for path in (ROOT / "docs" / folder).iterdir():
-        if (text := path.read_text("utf-8")).startswith(GENERATED):
-            for header in re.findall(r"^\|(.*)\|\n\| ?---", text, re.MULTILINE):
-                assert all(cell.strip() for cell in header.split("|")), name_of(path)
-
-
 def test_the_speed_page_refuses_a_size_that_was_not_measured() -> None:
     speed = import_script("speed")
     stored = ("1,000 spans", "0.40 s; baseline 0.21 s", "2.22 (1.52 to 2.62) × bare Python")
@@ -283,20 +183,7 @@ def test_the_speed_page_refuses_a_size_that_was_not_measured() -> None:
         speed._cells(row._replace(task="Check 10,000 spans"), *stored)
 
 
-@pytest.mark.parametrize("path", PAGES, ids=name_of)
-def test_a_page_has_one_title(path: Path) -> None:
-    """A second one would be an entry of its own in the site's navigation."""
-    text = CODE.sub("", path.read_text("utf-8"))
-    assert len(re.findall(r"^# |^=+$", text, re.MULTILINE)) == 1
-
-
 def test_the_readme_names_both_commands() -> None:
     text = (ROOT / "README.md").read_text("utf-8")
     assert "\n./run demo " in text
     assert "\n./run test " in text
-
-
-@pytest.mark.parametrize("path", PAGES, ids=name_of)
-def test_pages_name_no_machine(path: Path) -> None:
-    text = path.read_text("utf-8")
-    assert not re.search(r"/(work|root|home|tmp)/|localhost|\bpypi\.org\b", text)

@@ -65,7 +65,6 @@ def test_only_older_places_are_allowed_and_their_list_only_shrinks(tmp_path):
     run("git", "init")
     run("git", "add", ".")
     run("git", "-c", "user.name=a", "-c", "user.email=a@example.org", "commit", "-m", "Begin")
-    (tmp_path / ".ci/passed").write_text(run("git", "rev-parse", "HEAD").stdout)
 
     source.write_text(f"# Lines move, and words change.\n{old.replace('old', 'new')}")
     assert not lint()

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 from hypothesis import example, given, settings
 from tests.oracles import order as oracle
-from tests.support.finding_pages import IN_WORDS
+from tests.support.finding_pages import list_codes_with
 from tests.support.notation import Sketch, parse, span_id, table_of
 from tests.support.paths import OURS
 from tests.support.shared import data_file
@@ -321,8 +321,7 @@ def test_limits_hold_for_every_code_and_never_for_counts():
         for i in range(4)
     )
     whole = counts(trace)
-    of_spans = {code for code in SEVERITIES if code.partition(".")[0] in OF_SPANS}
-    assert set(whole) == of_spans - {"structure.invalid_id", *IN_WORDS}
+    assert {*whole, "structure.invalid_id"} == {*list_codes_with("Spans", *OF_SPANS)}
     for limit in (0, 1, 3):
         for judgement in judged(trace, limit).values():
             assert judgement.counts == {c: n for c, n in whole.items() if c in judgement.counts}

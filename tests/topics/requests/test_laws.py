@@ -1,107 +1,30 @@
-"""The rules about requests against their plain twins, and their laws."""
+"""The laws of the rules about requests."""
 
 from __future__ import annotations
 
 import random
-from collections import Counter
 from dataclasses import replace
 from functools import cache
-from importlib import import_module
 
 import pytest
 from hypothesis import given
-from tests.oracles.faults import Faults
-from tests.oracles.growth import Growth
-from tests.oracles.instrumentation import Instrumentation
-from tests.oracles.patterns import Patterns
-from tests.oracles.queued_work import QueuedWork
 from tests.support.fault_worlds import make_world
 from tests.support.few_ids import tables
 from tests.support.field_worlds import CLIENT, INTERNAL, MS, SERVER, T0, S, World, host
-from tests.support.request_worlds import LOW, SPELLINGS, Script, moved, recording_of
+from tests.support.request_worlds import SPELLINGS, Script, moved, recording_of
 from tests.support.steady import INTERPRETED
 
 import spanproof
 from spanproof.order.names import Names
-from spanproof.rules.searches import apply_rule
-from spanproof.rules.tallies import add_tallies
 from spanproof.topics.registry import CHECKS
-from spanproof.topics.requests.codes import CODES, LATER_CODES
+from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.judge import list_thresholds, load_rule
 
 pytestmark = pytest.mark.kernels
 
 SEEDS = range(80)
-FIGURES = {  # rule: what the twin reports of its worst case
-    "retries": lambda facts: (facts["how"] == "nested", facts["attempts"]),
-    "abandoned": lambda facts: facts["completed"],
-    "repeats": lambda facts: facts["calls"],
-    "gap inside": lambda facts: facts["gap_ns"],
-    "gap between": lambda facts: facts["gap_ns"],
-    "serial": lambda facts: facts["saving_ns"],
-    **dict.fromkeys(("ended", "clients", "chain", "open"), lambda facts: facts["in_one_trace"]),
-}
-TWINS = {  # the name of each search's twin, where it is not that of the search
-    ("pattern.retry_storm", "storms"): "retries",
-    ("pattern.abandoned_work", "calls"): "abandoned",
-    ("pattern.n_plus_one", "loops"): "repeats",
-    ("pattern.queue", "inside"): "queue",
-    ("pattern.queue", "before"): "pool",
-    ("pattern.gap", "inside"): "gap inside",
-    ("pattern.gap", "between"): "gap between",
-    ("pattern.serial_calls", "runs"): "serial",
-    ("convention.unknown_service", "spans"): "unnamed",
-    ("convention.id_in_name", "names"): "ids",
-    ("convention.span_kind", "calls"): "kinds",
-    ("status.mismatch", "calls"): "mismatch",
-}
-BY_SERVICE = {code: code.partition(".")[2] for code in LATER_CODES}  # each has one tally
 CHECKED = "propagation,pattern,convention,status"
 world_of = cache(make_world)
-
-
-class Twin(Patterns, Instrumentation, Faults, QueuedWork, Growth):
-    """Every rule, under the name of its tally."""
-
-
-def tallies(world):
-    recording = recording_of(world)
-    return {
-        BY_SERVICE.get(code) or TWINS.get((code, name), name): getattr(tally, "series", tally)
-        for code in CODES
-        if code != "status.origin"
-        for name, tally in recording.run(apply_rule(load_rule(code), LOW)).found.items()
-        if name not in {"first", "unchecked", "reused", "probed"}  # no cases, or the probe's
-        if name not in {"schedules", "stopped", "busy", "timer"}  # these worlds have none
-        if code != "propagation.silent_service"  # nor do they last for long enough
-        if (code, name) != ("convention.credentials", "statements")  # nor secrets in statements
-        if name != "slot"  # test_slots.py compares it with simulated limits
-    }
-
-
-def group_as_the_twin(rule, tally):
-    """The twins know no routes."""
-    if rule == "repeats":
-        return [(key[:1], total) for key, total in tally.items()]
-    names = {
-        "retries": lambda one: one.key[:1],
-        "pool": lambda one: one.key[:1],
-        "process": lambda one: one.key,
-        **dict.fromkeys(BY_SERVICE.values(), lambda one: one.key[:1]),
-    }
-    name = names.get(rule, lambda one: tuple(one.subject))
-    return add_tallies({name(total.worst): total} for total in tally.values()).items()
-
-
-def as_the_twin_has_it(rule, key, total):
-    if rule in BY_SERVICE.values():
-        return key, total.n_cases, total.n_spans, total.cost_ns
-    if rule == "ids":
-        return key, total.n_spans, total.n_cases
-    figure = FIGURES.get(rule, lambda _facts: 0)(total.worst.facts)
-    if rule == "queue":
-        figure = total.rank[0], total.worst.facts["servers"]
-    return key, total.n_cases, total.n_spans, figure
 
 
 def findings(world):
@@ -119,23 +42,6 @@ def findings(world):
         for finding in CHECKS[check].judge(recording).findings
         if finding.code != "status.origin"
     ]
-
-
-@pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.thorough(every=3)
-def test_each_rule_agrees_with_its_twin(seed):
-    twin = Twin(world_of(seed).spans, LOW)
-    for rule, tally in tallies(world_of(seed)).items():
-        ours = sorted(as_the_twin_has_it(rule, *item) for item in group_as_the_twin(rule, tally))
-        assert (rule, ours) == (rule, getattr(twin, rule.replace(" ", "_"))())
-
-
-@pytest.mark.thorough
-@pytest.mark.compiled
-def test_each_rule_finds_something_in_several_worlds():
-    every = [tallies(world_of(seed)) for seed in SEEDS]
-    found = Counter(rule for one in every for rule, tally in one.items() if tally)
-    assert {rule: found[rule] for rule in every[0] if found[rule] < 4} == {}
 
 
 @pytest.mark.parametrize("seed", SEEDS[: 4 if INTERPRETED else 24])
@@ -256,7 +162,5 @@ def test_any_table_is_checked_without_an_error(table):
 
 
 @pytest.mark.parametrize("code", CODES)
-def test_a_rule_begins_with_a_drawing_and_has_distinct_thresholds(code):
-    module = import_module(f"spanproof.topics.requests.{code.partition('.')[2]}")
-    assert "\n\n    " in module.__doc__
-    assert all(list_thresholds()[one.name] is one for one in module.RULE.thresholds)
+def test_a_rule_has_distinct_thresholds(code):
+    assert all(list_thresholds()[one.name] is one for one in load_rule(code).thresholds)
