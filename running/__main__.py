@@ -19,8 +19,6 @@ def run(*words: str) -> None:
             checks.run_tests(*arguments)
         case ["lint", *_]:
             checks.lint()
-        case ["quick", *packages]:
-            checks.quick(*packages)
         case ["docs", *options]:
             docs(*options)
         case ["install", *extras]:

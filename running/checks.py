@@ -1,29 +1,17 @@
-"""`./run test`, `./run lint` and `./run quick`."""
+"""`./run test` and `./run lint`."""
 
 import os
 import shutil
-import signal
-import subprocess
-import sys
 from pathlib import Path
-from typing import Final
 
-from running import usage
 from running.environment import PYTHON, install_libraries, make_venv, prepare
-from running.steps import StepError, call, read, require, started
-from running.system import IS_WINDOWS, RUN, VENV, become, in_venv, say
-
-PYTEST: Final = (PYTHON, "-m", "pytest", "-n", "auto", "--dist", "worksteal")
-QUICKLY: Final = (
-    *("-q", "--maxfail", "5", "--max-worker-restart", "0"),
-    # An endless loop fails too, with its traceback, even inside a kernel.
-    *("-o", "faulthandler_timeout=30", "-o", "faulthandler_exit_on_timeout=true"),
-)
+from running.steps import StepError, read, require
+from running.system import IS_WINDOWS, become, in_venv, say
 
 
 def run_tests(*arguments: str) -> None:
     prepare("serve", "shop", "test")
-    become(*PYTEST, *arguments)
+    become(PYTHON, "-m", "pytest", "-n", "auto", "--dist", "worksteal", *arguments)
 
 
 def lint() -> None:
@@ -36,42 +24,6 @@ def lint() -> None:
     else:
         say("without npm, the page's scripts and styles are not checked")
     become(in_venv("mypy"))
-
-
-def quick(*packages: str) -> None:
-    if packages[:1] in (("-h",), ("--help",)):
-        usage.show(sys.stdout)
-        return
-    selecting = (sys.executable, "-m", "tests.support.selection", *packages)
-    tests = read(*selecting, env=_with_source()).strip().splitlines()
-    prepare("serve", "shop", "test", "lint")
-    _check_style()
-    if Path("node_modules").is_dir():
-        _check_page()
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    types = VENV / ".types"
-    with (
-        types.open("wb") as file,
-        started(in_venv("mypy"), stdout=file, stderr=subprocess.STDOUT) as mypy,  # beside the tests
-    ):
-        try:
-            statuses = [_test_selected(tests), mypy.wait()]
-        finally:
-            mypy.terminate()
-    print(f"mypy: {types.read_text(errors='replace').rstrip()}", flush=True)
-    if any(statuses):
-        say("quick failed")
-        raise StepError(1)
-
-
-def _test_selected(tests: list[str]) -> int:
-    if not tests:
-        print(f"run: no tests were run; name packages, or use {RUN} test", flush=True)
-        return 0
-    selected = VENV / ".selected"
-    selected.write_text("\n".join(tests) + "\n")
-    print("run: testing", *dict.fromkeys(test.partition(":")[0] for test in tests))
-    return call(*PYTEST, *QUICKLY, f"@{selected}")
 
 
 def _check_style() -> None:

@@ -9,10 +9,9 @@ usage: ./run demo [FAULT,…]        record the shop with three common faults (o
        ./run demo race             pay for a booking once, and prove that a double click charges twice
        ./run demo theory           make and check a trace for each section of docs/theory.md
        ./run demo --live [FAULT,…] run the shop against `spanproof serve`
-       ./run quick [PACKAGE…]      lint, and test what differs from the last commit (or these)
-       ./run test [FOLDER…]        a few cases of every test, or all of these; options of pytest
-       ./run test --thorough […]   all cases, and the slow tests too
-       ./run lint                  ruff, the import contract, dense code and mypy; with npm, Biome and tsc
+       ./run test [FOLDER…]        run the unit tests, or those in these folders; takes options of pytest
+       ./run test --kind KIND […]  run other tests: integration, extended or all
+       ./run lint                  ruff, imports, dense code, prose and mypy; with npm, Biome and tsc
        ./run docs [--serve [PORT]] build the manual into build/site, and serve it on 127.0.0.1
        ./run install [EXTRA…]      only make .venv; extras: serve, shop, test, lint, docs, peers, spark
        ./run build                 only compile the kernels, and put spanproof alone into .venv

@@ -1,4 +1,4 @@
-"""Options and markers of the test suite; `--rewrite` renews transcripts and pages that run."""
+"""Options of the test suite; `--rewrite` renews transcripts and pages that run."""
 
 from __future__ import annotations
 
@@ -9,12 +9,13 @@ from collections.abc import Generator
 from typing import Any
 
 import pytest
-from tests.support import skipping, steady, tiers
+from tests.support import properties, skipping, steady
 from tests.support.databases import mysql_socket, postgres_folder, redis_socket  # noqa: F401
 from tests.support.kernel_calls import EveryKernel
 from tests.support.transcript import Rewriting
 
 _KEY = pytest.StashKey[Rewriting]()
+pytest_plugins = ["tests.support.kinds"]
 collect_ignore = ["platforms"]  # for an installed wheel, on other systems
 
 
@@ -24,29 +25,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="write the answers into transcripts and pages; fails if that changed any",
     )
-    parser.addoption("--random", action="store_true", help="draw new seeds and examples")
-    parser.addoption(
-        "--thorough", action="store_true", help="all cases and examples, slow ones too"
-    )
-    parser.addoption(
-        "--thorough-in",
-        action="append",
-        default=[],
-        metavar="PATH",
-        help="the same, only for this folder or file",
-    )
-    parser.addoption(
-        "--slice",
-        type=int,
-        choices=range(tiers.N_SLICES),
-        metavar="NUMBER",
-        help=f"the same, only for this one of {tiers.N_SLICES} slices of all cases",
-    )
-    parser.addoption(
-        "--sample-kernels",
-        action="store_true",
-        help="for interpreted kernels: every slow test too, but fewer examples and cases",
-    )
+    parser.addoption("--random", action="store_true", help="many examples, from a new seed")
     parser.addoption("--every-kernel", action="store_true", help="fail unless each one is called")
 
 
@@ -59,7 +38,7 @@ def pytest_configure(config: pytest.Config) -> None:
         signal.signal(signal.SIGHUP, lambda _number, _frame: None)
     patch = pytest.MonkeyPatch()
     config.add_cleanup(patch.undo)
-    steady.examples(patch, random=config.getoption("--random"))
+    properties.configure(patch, is_random=config.getoption("--random"))
     patch.setattr("asyncio.events.new_event_loop", steady.PatientLoop)
     patch.setenv("SPANPROOF_PROGRESS", "off")  # else a slow machine would say more than a fast one
     patch.setenv("OPENBLAS_NUM_THREADS", "1")  # idle threads spin in each process that tests start
@@ -88,15 +67,6 @@ def pytest_make_collect_report(
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     if hasattr(config, "workerinput"):
         items.sort(key=lambda item: str(item.path))  # workers must agree on the order
-    tiers.assign_tiers(config, items)
-
-
-@pytest.hookimpl(wrapper=True, tryfirst=True)
-def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(tiers, "running", item.stash[tiers.TIER])
-        steady.reduce_examples(patch, item)
-        return (yield)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -137,10 +107,9 @@ def pytest_terminal_summary(
     terminalreporter: pytest.TerminalReporter, config: pytest.Config
 ) -> None:
     skipping.report_skipped(terminalreporter)
-    for line in tiers.describe_left_out(config):
-        terminalreporter.line(line)
     if config.getoption("--random"):
-        terminalreporter.line(f"To repeat these seeds, set {steady.SEED}={os.environ[steady.SEED]}")
+        seed = os.environ[properties.SEED]
+        terminalreporter.line(f"To repeat these examples, set {properties.SEED}={seed}")
     done = config.stash[_KEY]
     if done.asked:
         terminalreporter.section("rewritten")

@@ -10,7 +10,6 @@ from tests.support.helpdesk import running_helpdesk
 from tests.support.ports import reserve_port
 from tests.support.viewer import follow
 
-pytestmark = pytest.mark.thorough
 STACKS = {
     "Django": (
         "manage.py runserver 127.0.0.1:{}",

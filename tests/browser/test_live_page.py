@@ -26,7 +26,6 @@ from tests.support.viewer import (
 import spanproof
 from spanproof.findings.durations import roughly, ticks
 
-pytestmark = pytest.mark.thorough
 DROP = """([name, text]) => {
   const dataTransfer = new DataTransfer();
   dataTransfer.items.add(new File([text], name));

@@ -9,7 +9,6 @@ from tests.support.browser import settle
 from tests.support.server import running_server
 from tests.support.viewer import T0, follow, search, span, write_lines
 
-pytestmark = pytest.mark.thorough
 REQUESTS = "[aria-label=requests] .virtual [role=row]"
 
 

@@ -5,13 +5,10 @@ import shutil
 import sys
 from http.client import HTTPConnection
 
-import pytest
 from playwright.sync_api import expect
 from tests.support.dev_runs import get, read_until, running
 from tests.support.paths import ROOT
 from tests.support.ports import reserve_port
-
-pytestmark = pytest.mark.thorough
 
 
 def check_views(page, address):

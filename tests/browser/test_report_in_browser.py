@@ -2,7 +2,6 @@
 
 from contextlib import closing
 
-import pytest
 from playwright.sync_api import expect
 from tests.support.browser import open_page, settle
 from tests.support.paths import ROOT
@@ -22,7 +21,6 @@ from tests.support.viewer import (
 
 import spanproof
 
-pytestmark = pytest.mark.thorough
 SHOP = ROOT / "examples/shop/recorded"
 TRACE = "#/trace?id=1"
 REQUEST = [  # the clock of cart is a second behind

@@ -19,7 +19,6 @@ from spanproof.recording import Recording
 from spanproof.serve.query import language, terms
 from spanproof.vocabulary.calls import GRPC_CODES
 
-pytestmark = pytest.mark.thorough
 SHOP = ROOT / "examples/shop/recorded/demo.jsonl.gz"
 DAY_MS = 86_400_000
 QUANTILES = ("p50_ns", "p99_ns")

@@ -13,7 +13,6 @@ from tests.support.paths import ROOT
 from tests.support.server import running_server
 from tests.support.viewer import FAILED, audit, follow, log, search, span, write_lines
 
-pytestmark = pytest.mark.thorough
 DEMO = ROOT / "examples/shop/recorded/demo.jsonl.gz"
 COUNT_CLICKS = """addEventListener("pointerdown", () => {
   sessionStorage.clicks = Number(sessionStorage.clicks ?? 0) + 1;

@@ -53,7 +53,6 @@ def test_a_kernel_is_built_once_and_runs_in_every_variant(tiny):
     assert "built library, baseline" in python(tiny, *VERSION, kernels="baseline").stdout
 
 
-@pytest.mark.thorough
 def test_a_kernel_that_allocates_fails_the_build(tiny):
     change(tiny / KERNELS / "tiny.py", "a // b", "np.ones(a, np.int64)[b]")
     done = python(tiny, "-m", "building")
@@ -62,7 +61,6 @@ def test_a_kernel_that_allocates_fails_the_build(tiny):
     assert not (tiny / KERNELS / _library.PATH.name).exists()
 
 
-@pytest.mark.thorough
 def test_sums_and_extremes_use_vector_instructions_of_the_width_that_is_reported():
     code = (
         "from building import generating as g, translating as t; t.prepare()\n"
@@ -98,7 +96,6 @@ def index(data, at, value, n, narrow, wide):
 """
 
 
-@pytest.mark.thorough
 def test_indices_and_conversions_mean_the_same_in_every_engine(tiny):
     """`trimming` replaces Numba's code for these."""
     (tiny / KERNELS / "tiny.py").write_text(INDEXING, "utf-8")
@@ -114,7 +111,6 @@ def test_indices_and_conversions_mean_the_same_in_every_engine(tiny):
         assert done.stdout == "200 [255, 12, 0] [0.0, -1.0, 0.0, 600.0]\n", how
 
 
-@pytest.mark.thorough
 def test_another_checkout_compiles_only_what_changed_or_was_damaged(tiny, tmp_path_factory):
     (tiny / KERNELS / "other.py").write_text(TINY, "utf-8")
     assert "compiled 2 of 2" in python(tiny, "-m", "building").stderr
@@ -198,7 +194,6 @@ def test_the_compiler_in_cc_chooses_the_processor(monkeypatch, tmp_path, target,
 
 
 @only_linux
-@pytest.mark.thorough
 def test_each_processor_has_its_own_objects_in_the_cache(tiny, monkeypatch):
     code = (  # prints e_machine of the ELF header, in place of linking
         "from building import library, linking; from pathlib import Path\n"

@@ -3,11 +3,10 @@
 import random
 
 import pytest
+from tests.support.properties import draw_seeds
 
 from spanproof.calls.funnels import Sending, find_funnels, find_place
 from spanproof.calls.stack_traces import Frame
-
-pytestmark = pytest.mark.every_case
 
 
 def send(names, target, statement=""):
@@ -67,7 +66,7 @@ def test_a_stack_of_funnels_alone_keeps_its_first_line():
     assert name_places(*known, send("query find", "shelf")) == ["a", "b", "query"]
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", draw_seeds(20))
 def test_the_order_of_the_calls_does_not_matter(seed):
     chance = random.Random(seed)
     sendings = [

@@ -10,8 +10,8 @@ import numpy as np
 import pyarrow as pa
 import pytest
 from tests.oracles import rare_words as plain
+from tests.support.properties import draw_seeds
 from tests.support.span_worlds import Span, traced
-from tests.support.steady import draw_seeds
 
 from spanproof.calls.label_words import shorten
 from spanproof.calls.rare_words import FEW, FIRST_MAX, Words

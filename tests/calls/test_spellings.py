@@ -11,7 +11,6 @@ from spanproof.calls.paths import critical_paths
 from spanproof.report.groups import first_line
 from spanproof.report.unchecked import partly_checked
 
-pytestmark = pytest.mark.every_case
 BOOKS = "SELECT title FROM books WHERE author_id = $1"
 SOURCE = {"jdbc.datasource.name": "shop"}
 

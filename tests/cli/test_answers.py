@@ -74,7 +74,6 @@ def test_short_and_older_names():
 
 
 @pytest.mark.parametrize("command", ANSWERING)
-@pytest.mark.thorough(every=6)
 def test_every_format_is_the_same_in_a_file_and_quiet_drops_only_messages(command, folder):
     parser, statuses = PARSERS[command], set()
     for form in parser.get_default("formats"):

@@ -106,6 +106,5 @@ def complete(request, tmp_path_factory):
         ("check --max-bytes my", set()),
     ],
 )
-@pytest.mark.thorough(every=6)
 def test_the_shell_completes(complete, line, expected):
     assert complete(line) == expected

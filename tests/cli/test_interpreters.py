@@ -62,7 +62,6 @@ def test_an_interpreter_without_spanproof_is_never_replaced_silently(tmp_path, m
 
 
 @pytest.mark.parametrize("command", ["python3 -O app.py", "-q bin/python -Om app"])
-@pytest.mark.thorough
 def test_the_named_interpreter_runs_the_program(command, tmp_path):
     write_program(tmp_path / "bin/python", f'#!/bin/sh\nOTHER=yes exec "{OURS}" "$@"\n')
     (tmp_path / "app.py").write_text(
@@ -76,7 +75,6 @@ def test_the_named_interpreter_runs_the_program(command, tmp_path):
 
 
 @pytest.mark.parametrize(("words", "arguments"), [("-m app a -- -b", "a -- -b"), ("-mapp a", "a")])
-@pytest.mark.thorough
 def test_a_module_gets_all_its_arguments(words, arguments, tmp_path):
     (tmp_path / "app.py").write_text("import sys\nprint(*sys.argv[1:])")
     assert Folder(tmp_path).run(f"spanproof record {words}").out == f"{arguments}\n"
@@ -109,7 +107,6 @@ def test_a_shim_gives_way_to_the_entry_point(tmp_path, monkeypatch, capsys):
     assert subprocess.check_output([*python, *program]).startswith(b"pytest ")
 
 
-@pytest.mark.thorough
 def test_a_command_runs_as_under_python(tmp_path):
     code = "import sys; print(sys.argv, sys.path[:1], sorted(globals())); 1 / 0"
     plain = subprocess.run([OURS, "-c", code, "a"], capture_output=True, text=True, check=False)

@@ -52,7 +52,6 @@ def test_endless_input_is_refused_by_its_size(argument, folder, monkeypatch):
 
 
 @pytest.mark.parametrize("argument", READ, ids=str)
-@pytest.mark.thorough(every=4)
 def test_deep_input_is_refused_and_its_name_is_harmless(argument, folder):
     name = ESCAPES + name_for(argument)
     for text in DEEP:
@@ -63,7 +62,6 @@ def test_deep_input_is_refused_and_its_name_is_harmless(argument, folder):
 
 
 @pytest.mark.parametrize("argument", WRITTEN, ids=str)
-@pytest.mark.thorough(every=4)
 def test_a_failed_write_leaves_the_old_file_and_says_so(argument, folder):
     if argument.ending == "directory":
         path, old = folder.path, ""
@@ -127,7 +125,6 @@ def python(folder: Path, *arguments: str, **options) -> subprocess.CompletedProc
 
 
 @pytest.mark.parametrize(("program", "bytes_max"), [("def f(:", 2**20), ("print('ran')", 0)])
-@pytest.mark.thorough
 def test_record_keeps_the_old_file_unless_the_program_starts(program, bytes_max, tmp_path):
     (tmp_path / "a.py").write_text(program)
     (old := tmp_path / "a.spans.jsonl").write_text("old")
@@ -169,7 +166,6 @@ PRESS = "os.kill(os.getpid(), signal.SIGINT)"
         ("SCRIPT record sitecustomize.py", "opentelemetry", PRESS),
     ],
 )
-@pytest.mark.thorough(every=4)
 def test_ctrl_c_while_modules_load_gives_one_line(start, module, press, tmp_path):
     (tmp_path / "sitecustomize.py").write_text(PRESSING.format(module=module, press=press))
     script = str(Path(sys.executable).with_name("spanproof"))

@@ -116,7 +116,6 @@ def test_a_printed_command_can_be_pasted(line, folder):
 
 
 @pytest.mark.parametrize("name", NAMES, ids=lambda name: ascii(name[:12]))
-@pytest.mark.thorough(every=4)
 def test_check_reads_what_convert_writes(name, folder):
     (folder.path / "race.std").write_text(RACE)
     assert folder.run("spanproof convert race.std race.jsonl").status == 0
@@ -141,7 +140,6 @@ def test_small_files_keep_their_format_and_signal(name, form, folder):
 
 
 @pytest.mark.parametrize("name", NAMES, ids=lambda name: ascii(name[:12]))
-@pytest.mark.thorough(every=4)
 def test_consistency_reads_what_history_writes(name, folder):
     calls = ((0, "write", name), (1, "write", "new"), (0, "read", name))
     events = [

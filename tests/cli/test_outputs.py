@@ -97,7 +97,6 @@ def test_an_open_file_is_written_on_with(tmp_path, out):
 @pytest.mark.parametrize(
     ("closed", "path", "status"), [(0, "-", 2), (0, SKEW, 0), (1, SKEW, 2), (2, SKEW, 0)]
 )
-@pytest.mark.thorough(every=2)
 def test_a_stream_that_was_closed_is_no_verdict(closed, path, status):
     done = spanproof(["check", path], preexec_fn=lambda: os.close(closed), stderr=subprocess.PIPE)
     assert done.returncode == status
@@ -109,7 +108,6 @@ def spanproof(arguments: list[str], **options: object) -> subprocess.CompletedPr
 
 
 @pytest.mark.parametrize("command", [["check"], ["show"], ["info"]])
-@pytest.mark.thorough(every=3)
 def test_a_closed_pipe_is_no_verdict(command):
     reading, writing = os.pipe()
     os.close(reading)  # before the command starts, however quick it is

@@ -30,7 +30,6 @@ def started(*arguments, to=subprocess.PIPE, progress="", prelude=HASTY):
     )
 
 
-@pytest.mark.thorough
 def test_a_log_gets_lines_and_the_answer_is_the_same():
     quiet = started("check", "-", progress="off").communicate(TRACE)
     assert quiet[1] == b""
@@ -75,7 +74,6 @@ def test_a_name_stays_text(tmp_path):
 
 
 @pytest.mark.parametrize("given", [TRACE, b"{broken"], ids=["answer", "error"])
-@pytest.mark.thorough(every=2)
 def test_on_a_terminal_nothing_is_left_of_the_line(given):
     ours, theirs = pty.openpty()
     said = b""

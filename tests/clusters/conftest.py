@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from tests.clusters import faults
 from tests.clusters.members import Build
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 N_RUNS = 30
 _AT_ONCE = 3  # the runs mostly wait

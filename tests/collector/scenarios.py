@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from tests.collector import configurations
 from tests.collector.configurations import LARGE, PATIENT, QUEUES, SMALL, STORED, exporter
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 BACKEND_FAULTS = ("outage", "rejection", "partial", "late")
 LATE_TIMEOUT = "2s"

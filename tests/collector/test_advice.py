@@ -5,8 +5,6 @@ import re
 import pytest
 from tests.collector import following, judging, playing, scenarios, trials
 
-pytestmark = pytest.mark.thorough
-
 _DUPLICATING = {"resent", "deadline"}  # the other causes are those of a loss
 
 

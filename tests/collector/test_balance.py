@@ -2,10 +2,7 @@
 
 from collections import Counter
 
-import pytest
 from tests.collector.asking import ask
-
-pytestmark = pytest.mark.thorough
 
 
 def count_claims(run):

@@ -12,8 +12,6 @@ from tests.collector.units import NOISE, WANTED
 
 from spanproof.topics.processes.collector.catalogue import TYPES
 
-pytestmark = pytest.mark.every_case
-
 
 def allows(folder, scenario, name, answer, n_copies):
     """Whether one unit can get that answer, and that many copies at each backend."""

@@ -120,7 +120,6 @@ def test_a_changed_mix_blames_no_service():
     assert "GET /export" in report.headline
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     "faults",
     [

@@ -10,8 +10,7 @@ import numpy as np
 import pytest
 from tests.support.contended_shop import Shop, compare
 from tests.support.field_worlds import CLIENT, MS, SERVER, T0, S, World, host
-from tests.support.steady import draw_seeds
-from tests.support.tiers import thin_out
+from tests.support.properties import draw_seeds
 
 import spanproof
 from spanproof.diagnosis.why.overlaps import Stretches, Waits
@@ -95,7 +94,7 @@ def test_victims_follow_their_holder():
 
 
 def test_each_mechanism_has_its_own_advice():
-    cases = [*thin_out(CASES), "lost index", "lock without spans"]
+    cases = [*CASES, "lost index", "lock without spans"]
     advice = {case: answer(case).suspects[0].advice for case in cases}
     assert len(set(advice.values())) == len(advice)
     assert "orders may lack an index" in advice["lost index"]

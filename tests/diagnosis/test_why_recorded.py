@@ -8,8 +8,8 @@ import re
 import pytest
 from benchmarks.incident_scores import blames_in_quiet, score_incident, score_real
 from tests.support.paths import ROOT
+from tests.support.properties import draw_seeds
 from tests.support.shared import rows_in, shared
-from tests.support.tiers import thin_out
 
 import spanproof
 
@@ -46,20 +46,19 @@ def test_a_fault_of_the_shop_s_telemetry_is_no_incident(fault):
     assert report.exit_status == 0, report
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", draw_seeds(2))
 def test_simulated_systems(seed):
     assert score_incident(seed).place
     assert not blames_in_quiet(seed)
 
 
-@pytest.mark.thorough
 def test_incidents_of_a_system_of_real_parts():
     assert score_real() == {"faults": 15, "service": 15, "mechanism": 15, "quiet": 15, "alarms": 0}
 
 
 def test_recorded_incidents():
     folder, n_missed, n_alarms = shared("incidents"), 0, 0
-    for case in thin_out(rows_in(folder / "cases.csv")):
+    for case in rows_in(folder / "cases.csv"):
         before, during = (folder / case["case"] / name for name in ("before", "during"))
         report = spanproof.why(before=before, during=during, names=False)
         n_alarms += case["fault"] == "none" and report.changed

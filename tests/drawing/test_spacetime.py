@@ -8,12 +8,13 @@ from itertools import pairwise
 from xml.etree import ElementTree as ET
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import spacetime as oracle
 from tests.support import samples
 from tests.support.few_ids import tables
 from tests.support.notation import parse, table_of
+from tests.support.properties import examples
 from tests.support.shared import data_file
 from tests.support.traces import EARLY_CONSUMERS
 
@@ -153,7 +154,7 @@ def test_folds_hide_nothing_and_are_the_definition(points):
 # -- whatever the table says
 
 
-@settings(max_examples=25)
+@examples(25)
 @given(tables(), st.sampled_from([320, 700, 1200]), st.sampled_from([None, "time", "logical"]))
 def test_any_table_is_drawn_whole(table, width, way):
     if not len(table):
@@ -193,7 +194,7 @@ def covered(diagram: SpaceTime, width: int) -> list[tuple[str, str]]:
 
 
 @given(tables(max_size=5), st.integers(320, 1300))
-@settings(max_examples=25)
+@examples(25)
 def test_no_name_covers_another(table, width):
     if len(table):
         assert covered(spanproof.draw(table).diagram, width) == []

@@ -10,8 +10,8 @@ import numpy as np
 import pytest
 from tests.oracles.execution import earliest_first, must_precede
 from tests.support.executions import events, lines, read, recorded_spans, same
+from tests.support.properties import draw_seeds
 from tests.support.std_worlds import Run
-from tests.support.tiers import thin_out
 
 from spanproof.errors import TraceError
 from spanproof.formats.std import reader as std
@@ -38,11 +38,10 @@ def release(*told: Any, **more: Any) -> Any:
 # -- the order
 
 
-@pytest.mark.thorough
 def test_time_decides_what_counts_leave_open() -> None:
     """Each thread's clock is off by itself: the order is the one that the definition gives."""
     n_moved = 0
-    for seed in range(60):
+    for seed in (seeds := draw_seeds(60)):
         chance = random.Random(seed)
         original = std.execution_of(Run(seed).text(40))
         off = np.array([chance.randrange(1, 30) for _ in original.threads])
@@ -61,7 +60,7 @@ def test_time_decides_what_counts_leave_open() -> None:
         back = read(spans_of(replace(original, time_ns=time_ns)))
         assert [event[:4] for event in events(back)] == [run[i][:4] for i in order], seed
         n_moved += order != sorted(order)
-    assert n_moved > 30
+    assert n_moved > len(seeds) / 2
 
 
 def test_the_kernel_gives_the_least_order_by_definition() -> None:
@@ -92,7 +91,7 @@ def test_the_kernel_gives_the_least_order_by_definition() -> None:
 
 def test_the_order_of_rows_decides_nothing() -> None:
     """Spans come in batches, each with its resource again, in whatever order they ended."""
-    for seed in thin_out(range(20)):
+    for seed in draw_seeds(20):
         chance = np.random.default_rng(seed)
         table = spans_of(std.execution_of(Run(seed).text(40)))
         batch = chance.integers(0, 5, len(table))

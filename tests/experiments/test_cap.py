@@ -28,7 +28,6 @@ def run(name, n=5, seed=0):
 
 @pytest.mark.parametrize(("n", "seed"), [(3, 1), (4, 2), (5, 3)])
 @pytest.mark.parametrize("name", ["raft", "quorum"])
-@pytest.mark.thorough(every=3)
 def test_a_cp_store_is_silent_on_the_minority_side_and_linearizable(name, n, seed):
     found = run(name, n, seed)
     for window in WINDOWS:
@@ -86,7 +85,6 @@ def test_staleness_and_loss_by_hand():
     ]
 
 
-@pytest.mark.thorough
 def test_the_sdk_keeps_its_spans_during_a_partition_too(monkeypatch):
     pytest.importorskip("opentelemetry.exporter.otlp.proto.http")
     monkeypatch.setenv("OTEL_SDK_DISABLED", "true")  # the environment has no say

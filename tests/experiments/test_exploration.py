@@ -39,7 +39,6 @@ def explore(of, nodes=3, mutant="", **bounds):
         (REGISTERS["ABD"], 2, "", 544),
     ],
 )
-@pytest.mark.thorough(every=2)
 def test_stateright_s_counts(of, nodes, symmetry, n_states):
     found = explore(of, nodes, symmetry=symmetry)
     assert (found.n_states, verdict_of(found)) == (n_states, Verdict.HOLDS)
@@ -76,7 +75,6 @@ def test_exact_symmetry_counts_each_orbit_once():
         ("causal-broadcast", "own-entry-not-awaited", {}, 3),
     ],
 )
-@pytest.mark.thorough(every=3)
 def test_a_counterexample_is_a_run_that_the_judges_reject(name, mutant, bounds, n_steps):
     found = explore(protocol(name), mutant=mutant, **bounds)
     replay = replayed(found)

@@ -36,10 +36,9 @@ def proof(name, n=3, window=1):
     [
         *((name, 2) for name in (*REAL, *NAIVE)),
         ("chandra-toueg", 3),
-        *(pytest.param(name, 3, marks=pytest.mark.long) for name in ("paxos", "ben-or")),
+        *(pytest.param(name, 3, marks=pytest.mark.extended) for name in ("paxos", "ben-or")),
     ],
 )
-@pytest.mark.thorough
 def test_valences_are_those_of_a_plain_search(name, n):
     expected = {NAMES[tuple(sorted(v))]: k for v, k in plain.valences(of(name), n, 1).items()}
     assert {v: k for v, k in report.valences(proof(name, n)).items() if k} == expected
@@ -50,10 +49,9 @@ def test_valences_are_those_of_a_plain_search(name, n):
     [
         ("paxos", 2),
         *((name, 3) for name in REAL[1:]),
-        pytest.param("paxos", 3, marks=pytest.mark.long),
+        pytest.param("paxos", 3, marks=pytest.mark.extended),
     ],
 )
-@pytest.mark.thorough(every=3)
 def test_a_wider_window_changes_no_valence(name, n):
     narrow, wide = proof(name, n).graph, proof(name, n, 2).graph
     starts = [
@@ -80,7 +78,6 @@ def test_a_wider_window_changes_no_valence(name, n):
 
 
 @pytest.mark.parametrize("name", REAL)
-@pytest.mark.thorough(every=3)
 def test_real_runs_decide_only_what_the_valence_allows(name):
     """After a walk in the graph the nodes go on with every message, and no window."""
     graph, chance, seen = proof(name).graph, random.Random(1), set()

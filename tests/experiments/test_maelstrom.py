@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 from tests.support.paths import ROOT
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 from tests.support.transcript import Folder
 
 from spanproof.cli import maelstrom
@@ -41,7 +41,6 @@ def test_the_command_lists_the_ten_workloads():
 
 
 @pytest.mark.parametrize("workload", WORKLOADS)
-@pytest.mark.thorough(every=3)
 def test_a_right_node_passes(tmp_path, workload):
     status, said = hosted(tmp_path, workload, NODE)
     assert (status, said["verdict"]) == (0, "holds"), said
@@ -49,7 +48,6 @@ def test_a_right_node_passes(tmp_path, workload):
 
 
 @pytest.mark.parametrize("workload", [name for name in WORKLOADS if name != "echo"])
-@pytest.mark.thorough(every=3)
 def test_nodes_that_share_nothing_fail_and_the_history_says_so_again(
     tmp_path, monkeypatch, workload
 ):
@@ -68,7 +66,6 @@ def spanproof_main(words):
 FAULTS = "--time-limit 2 --nemesis-interval 0.4 --rate 200 --recovery 1 --format json --nemesis"
 
 
-@pytest.mark.thorough
 def test_our_raft_is_linearizable_under_every_fault(tmp_path):
     _status, said = hosted(
         tmp_path, "lin-kv", f"{OURS} raft --maelstrom", f"{FAULTS} partition,kill,pause"
@@ -78,14 +75,12 @@ def test_our_raft_is_linearizable_under_every_fault(tmp_path):
     assert said["faults"].keys() == {"partition", "kill", "pause"}
 
 
-@pytest.mark.thorough
 def test_a_raft_that_reads_locally_fails_when_a_node_is_cut_off(tmp_path):
     node = f"{OURS} raft --maelstrom --mutant local-reads"
     status, said = hosted(tmp_path, "lin-kv", node, f"{FAULTS} partition --rate 600 --timeout 0.2")
     assert (status, said["reason"]) == (1, "not linearizable")
 
 
-@pytest.mark.thorough
 def test_our_crdt_loses_nothing_when_it_is_killed(tmp_path):
     options = f"{FAULTS} kill,partition --time-limit 1 --latency 2 --latency-dist exponential"
     status, said = hosted(tmp_path, "pn-counter", f"{OURS} crdt --maelstrom", options)

@@ -7,7 +7,6 @@ import shutil
 
 import pytest
 from tests.support.paths import ROOT
-from tests.support.tiers import thin_out
 
 from spanproof.cli import main
 
@@ -69,11 +68,10 @@ def test_each_seed_of_a_sweep_has_a_command_that_fails(run):
     lines = run("run paxos --mutant own-value --seeds 0..5 --format json")[1].splitlines()
     failures = [each for each in map(json.loads, lines) if each["violated"]]
     assert len(failures) > 1
-    for each in thin_out(failures):
+    for each in failures:
         assert set(each["violated"]) & set(violated(run, each["replay"]))
 
 
-@pytest.mark.thorough
 def test_the_certificate_of_flp_is_accepted(run):
     (command,) = commands(run("run flp --protocol paxos --n 2 --runs 1")[1])
     assert run(f"{command} --steps 1000")[1].startswith("accepted: no node decides")

@@ -16,8 +16,7 @@ import pyarrow.parquet as pq
 import pytest
 from tests.support.otel_rows import AWKWARD, ROOT, ROWS
 from tests.support.printed_spans import TEXTS, in_full, read
-from tests.support.steady import draw_seeds
-from tests.support.tiers import thin_out
+from tests.support.properties import count_examples, draw_seeds
 
 from spanproof.errors import LimitError, NotATraceError, TraceError
 from spanproof.formats.clickhouse import blocks
@@ -294,11 +293,10 @@ def test_a_text_that_parquet_repeats_is_measured_before_it_is_unpacked(name):
         read_bytes("t", many, How(max_bytes=200_000))
 
 
-@pytest.mark.thorough(every=4)
 @pytest.mark.parametrize("name", READ)
 def test_no_damage_is_a_traceback(name):
     dice, text = random.Random(name), FILES[name]
-    for _ in thin_out(range(25)):
+    for _ in range(count_examples(25)):
         at = dice.randrange(len(text))
         put = dice.choice([b"", b"\n", b"\xff", b"[", b"}", b"'", b'"', b"\\", b"1e999", b"null,"])
         end = at + (len(put) if "Parquet" in name else dice.randrange(9))

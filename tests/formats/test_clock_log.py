@@ -14,10 +14,10 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 from tests.support.clock_logs import LOGS, MADE, known_of, path_of, regex_of
-from tests.support.steady import INTERPRETED
+from tests.support.properties import examples
 
 import spanproof
 from spanproof import cli
@@ -31,7 +31,7 @@ from spanproof.formats.recognition import recognise
 from spanproof.runtime import VectorClock
 from spanproof.table import Table
 
-EXAMPLES = 5 if INTERPRETED else 40
+EXAMPLES = 40
 
 
 def text_of(name: str) -> str:
@@ -308,7 +308,6 @@ def test_a_logs_own_expression_is_not_run(tmp_path):
 
 @pytest.mark.compiled
 @pytest.mark.parametrize("name", LOGS)
-@pytest.mark.thorough(every=4)
 def test_line_ends_of_windows_change_nothing(name, tmp_path):
     text = text_of(name).replace("\r\n", "\n")
     for regex in (None, regex_of(name)):
@@ -363,7 +362,7 @@ TOLD = st.text(st.characters(exclude_categories=["C", "Z"]) | st.just(" "), max_
 
 
 @given(st.lists(st.tuples(HOSTS, st.integers(1, 2**63 - 1), TOLD), min_size=1, max_size=12))
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @example([("a", 1, "=== x ==="), ("a", 2, "")])
 def test_any_log_in_shivizs_default_shape_is_read_whole(events):
     events = [e for e in events if not re.match(r"=== ?.*===$", e[2])]
@@ -530,7 +529,7 @@ def test_every_shape_of_a_date_is_shown_by_its_example():
 
 
 @given(st.datetimes(min_value=__import__("datetime").datetime(1970, 1, 2)))
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 def test_iso_dates_are_what_the_standard_library_says(moment):
     from datetime import UTC, datetime, timedelta
 

@@ -24,7 +24,7 @@ from tests.support.printed_spans import (
     read,
     resource_spans,
 )
-from tests.support.tiers import thin_out
+from tests.support.properties import count_examples
 
 import spanproof
 from spanproof.errors import TraceError
@@ -175,7 +175,6 @@ def passes_in_silence(text: str, whole: dict, n_skipped: float) -> bool:
     return report.verdict is spanproof.Verdict.HOLDS and not report.counts
 
 
-@pytest.mark.thorough(every=4)
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("name", LOGS)
 def test_damage_never_turns_failed_into_a_silent_pass(name, fault):
@@ -185,7 +184,7 @@ def test_damage_never_turns_failed_into_a_silent_pass(name, fault):
     assert not names_damage(reading)
     whole = in_full(reading.table)
     cases = [(n, broken) for n, line in enumerate(every) for broken in damaged(line, rng)]
-    for n, broken in thin_out(rng.sample(cases, min(len(cases), N_CASES))):
+    for n, broken in rng.sample(cases, min(len(cases), count_examples(N_CASES))):
         is_a_scrap = every[n].count('":') > 8 and broken.count('":') < 3
         n_skipped = reading.notes["other_lines"] if is_a_scrap else math.inf
         text = "\n".join([*every[:n], broken, *every[n + 1 :]])

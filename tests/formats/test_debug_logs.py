@@ -9,8 +9,6 @@ from tests.support.printed_spans import DEBUG, GIST, gist, read
 
 from spanproof.errors import NotATraceError, TraceError
 
-pytestmark = pytest.mark.every_case
-
 WHOLE = DEBUG[DEBUG.index("ResourceSpans") : DEBUG.rindex("\t{")]
 HEADING = WHOLE[: WHOLE.index("Span #0\n    Trace")]
 ROOT = WHOLE[: WHOLE.index("Span #1")] + "    Status message : first\nsecond\n"

@@ -6,7 +6,7 @@ import random
 
 import pytest
 from tests.support.printed_spans import in_full, read
-from tests.support.tiers import thin_out
+from tests.support.properties import count_examples
 
 from spanproof.errors import TraceError
 from spanproof.vocabulary.otlp import SpanKind, StatusCode
@@ -131,7 +131,7 @@ def test_a_broken_activity_is_left_out_only_on_request(broken, found):
 
 def test_no_damage_is_a_traceback():
     dice = random.Random(1)
-    for _ in thin_out(range(150)):
+    for _ in range(count_examples(150)):
         at, put = dice.randrange(len(NEW)), dice.choice(["", "\n", "9" * 30, "-", " ", "٣"])
         try:
             outcome = read(NEW[:at] + put + NEW[at + dice.randrange(9) :]).path

@@ -8,7 +8,7 @@ import re
 
 import pytest
 from tests.support.printed_spans import in_full, read
-from tests.support.tiers import thin_out
+from tests.support.properties import count_examples
 
 from spanproof.errors import NotATraceError, TraceError
 from spanproof.vocabulary.dialects import Dialect
@@ -248,7 +248,7 @@ def damaged(value, dice):
 @pytest.mark.parametrize("value", [DOWNLOAD, LANGFUSE["page"], PANEL, GRAFANA["api"]])
 def test_no_damage_is_a_traceback(value):
     dice = random.Random(1)
-    for _ in thin_out(range(100)):
+    for _ in range(count_examples(100)):
         try:
             outcome = read(json.dumps(damaged(value, dice)), keep_going=dice.random() < 0.5).path
         except TraceError as error:

@@ -13,11 +13,12 @@ import numpy as np
 import pyarrow as pa
 import pytest
 from google.protobuf import json_format
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.proto.trace.v1.trace_pb2 import Span, TracesData
 from tests.oracles.tables import table_of
 from tests.support.paths import OURS
+from tests.support.properties import examples
 from tests.support.shared import shared
 from tests.support.strategies import UNKNOWN, parts, traces_data
 
@@ -53,7 +54,7 @@ def coverage(name: str) -> bytes:
     return (DATA / "synthetic" / "coverage" / name).read_bytes()
 
 
-@settings(max_examples=40)
+@examples(40)
 @given(st.lists(traces_data(), max_size=3))
 def test_the_twins_table_is_written_as_its_messages(messages):
     table = table_of(*messages)
@@ -69,7 +70,7 @@ def test_the_twins_table_is_written_as_its_messages(messages):
     assert written == asked
 
 
-@settings(max_examples=40)
+@examples(40)
 @given(traces_data(unknown=True))
 def test_what_is_decoded_is_encoded_equal_with_unknown_fields(message):
     assert content(encode(read(content(message)))) == content(message)
@@ -387,7 +388,7 @@ def plain_nan(message: TracesData) -> TracesData:
     return message
 
 
-@settings(max_examples=40)
+@examples(40)
 @given(st.lists(traces_data(), max_size=2))
 def test_json_is_what_the_official_classes_print_and_parse(messages):
     table = table_of(*messages)

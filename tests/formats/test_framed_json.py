@@ -19,8 +19,6 @@ from spanproof.formats import framed_json, sampling, source
 from spanproof.formats.how import How
 from spanproof.formats.readers import read_bytes, read_file
 
-pytestmark = pytest.mark.every_case
-
 FIRST, SECOND = (json.dumps(request).encode() for request in REQUESTS)
 LOGS = b'{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"x"}}]}]}]}'
 METRICS = b'{"resourceMetrics":[{"scopeMetrics":[{"metrics":[{"gauge":{"dataPoints":[{}]}}]}]}]}'

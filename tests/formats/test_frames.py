@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 from tests.oracles.request_signals import signal_of
 from tests.support import fuzz_otlp_protobuf as fuzz
+from tests.support.properties import count_examples
 from tests.support.steady import INTERPRETED
-from tests.support.tiers import thin_out
 
 from spanproof.errors import TraceError
 from spanproof.formats import source
@@ -88,7 +88,7 @@ def is_readable(message):
 def test_a_file_read_by_windows_is_the_file_read_whole(tmp_path, streamed, framing, keep_going):
     chance, path, how = random.Random(2), tmp_path / "stream", How(keep_going=keep_going)
     small = [m for own in MESSAGES.values() for m in own if len(m) < 3000 and is_readable(m)]
-    for case in range(len(thin_out(range(4 if INTERPRETED else 40)))):  # each kind in turn
+    for case in range(len(range(count_examples(40)))):  # each kind in turn
         messages = [FIRST, *chance.choices(small, k=chance.randrange(1, 12))]
         if case % 4 == 1:
             messages.insert(chance.randrange(1, len(messages)), fuzz.mutated(chance, small))

@@ -12,12 +12,12 @@ from typing import Any
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import notation as plain
 from tests.support.paths import OURS
+from tests.support.properties import examples
 from tests.support.shared import data_file, rows_in
-from tests.support.tiers import thin_out
 
 from spanproof.errors import LimitError, NotATraceError, TraceError, UsageError
 from spanproof.formats.histories import read_histories
@@ -411,7 +411,7 @@ def spelled(value: Any, chance: random.Random) -> str:
     st.lists(st.recursive(scalars, lambda v: st.lists(v, max_size=4), max_leaves=12)),
     st.randoms(use_true_random=False),
 )
-@settings(max_examples=150)
+@examples(150)
 def test_edn_is_read_as_a_plain_reader_does(values, chance):
     text = " ".join(spelled(value, chance) for value in values)
     tokens = edn(np.frombuffer(text.encode(), np.uint8))
@@ -594,9 +594,8 @@ def again(history: History | Transactions, form: str) -> History | Transactions:
 
 @pytest.mark.parametrize("form", ["ndjson", "edn", "json"])
 @pytest.mark.parametrize("folder", ["objects", "levels", "transactions"])
-@pytest.mark.thorough(every=3)
 def test_what_is_written_is_read_again(folder, form):
-    for file in thin_out(sorted((FOLDER / folder).glob("*.jsonl*"))):
+    for file in sorted((FOLDER / folder).glob("*.jsonl*")):
         for name, history in read_histories(str(file))[:: 1 if form == "ndjson" else 5]:
             found = again(history, form)
             renamed = form != "ndjson"

@@ -10,11 +10,12 @@ from datetime import UTC, datetime, timedelta, timezone
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.proto.trace.v1.trace_pb2 import Span, TracesData
 from tests.oracles.otlp_facts import dialect_of, facts, spans_of
 from tests.oracles.otlp_plain import attributes, from_otlp_json, only_span, plain, traces_of
+from tests.support.properties import examples
 from tests.support.shared import data_file, shared_cases
 from tests.support.traces import others_facts, our_facts
 
@@ -391,7 +392,7 @@ def test_ids(spelt, n_bytes, raw, dialect):
 
 
 @given(st.lists(st.text("0aAfF-gé ", min_size=1, max_size=18), min_size=2, max_size=8))
-@settings(max_examples=150)
+@examples(150)
 def test_different_ids_stay_different(spelt):
     """Two texts share their bytes only as one number in hex."""
     by_raw: dict[bytes, set[str]] = {}
@@ -407,7 +408,7 @@ offsets = st.integers(-1439, 1439).map(lambda m: timezone(timedelta(minutes=m)))
 
 
 @given(instants, offsets, st.integers(0, 999))
-@settings(max_examples=100)
+@examples(100)
 def test_rfc_3339_against_datetime(instant, offset, ns):
     local = instant.replace(tzinfo=UTC).astimezone(offset)
     head, tail = local.isoformat(timespec="microseconds")[:26], local.isoformat()[-6:]
@@ -619,7 +620,7 @@ spans = st.fixed_dictionaries(
 
 
 @given(st.lists(spans, max_size=5), st.dictionaries(texts, texts, max_size=3))
-@settings(max_examples=150)
+@examples(150)
 def test_nothing_is_lost_between_document_and_messages(documents, services):
     processes = {key: {"serviceName": name} for key, name in services.items()}
     wire = to_wire(trace_of(*documents, processes=processes))
@@ -666,7 +667,7 @@ anything = st.recursive(
     anything,
     st.integers(0, 2**32),
 )
-@settings(max_examples=300)
+@examples(300)
 def test_any_value_anywhere_is_read_or_refused(name, value, seed):
     """A value of a whole document, drawn at random, becomes another."""
     document = json.loads(stored(name))
@@ -688,7 +689,7 @@ def test_any_value_anywhere_is_read_or_refused(name, value, seed):
 
 
 @given(st.sampled_from(BOTH_FORMS), st.data())
-@settings(max_examples=200)
+@examples(200)
 def test_mutated_bytes_are_read_or_refused(name, data):
     text = bytearray(stored(name))
     for _ in range(data.draw(st.integers(1, 4))):

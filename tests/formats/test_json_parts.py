@@ -57,7 +57,7 @@ def test_mutated_messages(monkeypatch, chunk_bytes):
     compare_mutated(chunk_bytes, 100)
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_many_mutated_messages():
     compare_mutated(3, 20_000)
 

@@ -20,8 +20,6 @@ from spanproof.formats.unknown_keys import report_misspelt
 from spanproof.scale import switching
 from spanproof.sources.backend import Page
 
-pytestmark = pytest.mark.every_case
-
 
 def sent(error):
     return pickle.loads(pickle.dumps(shift_lines(error, 5).within("spans.json")))

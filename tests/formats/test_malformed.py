@@ -164,7 +164,6 @@ except OSError:
 
 
 @pytest.mark.parametrize("kind", ["gzip", "zstd", "zstd in a stream"])
-@pytest.mark.thorough
 def test_a_bomb_is_refused_within_bounds(kind, tmp_path):
     path = tmp_path / "bomb"
     if kind == "zstd in a stream":

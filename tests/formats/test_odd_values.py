@@ -34,7 +34,7 @@ from spanproof.formats.readers import Reading
 NAMES = list(samples())
 CUT = [name for name in NAMES if name.startswith(("otlp", "jaeger", "zipkin", "click", "parquet"))]
 CUT = [name for name in CUT if not name.endswith((" log", " logs", "buf metrics", " hits"))]
-N_CASES = 4  # for each reader, beside the two of invalid text; `-m long` tries all
+N_CASES = 4  # for each reader, beside the two of invalid text; the extended test tries all
 Case = tuple[Path, Any]
 
 
@@ -130,7 +130,6 @@ def check_pieces(name: str, path: Path, odd: Any, folder) -> None:
         assert cut == whole
 
 
-@pytest.mark.thorough(every=4)
 @pytest.mark.parametrize("name", NAMES)
 def test_one_odd_value_costs_at_most_its_span_and_is_reported(name):
     texts = [(find_path(name, "step 0"), NOT_UTF8), (find_path(name, "step 1"), HALF_PAIR)]
@@ -138,7 +137,6 @@ def test_one_odd_value_costs_at_most_its_span_and_is_reported(name):
         check_case(name, path, odd)
 
 
-@pytest.mark.thorough(every=4)
 @pytest.mark.parametrize("name", CUT)
 def test_pieces_lose_and_report_as_much(name, tmp_path):
     check_pieces(name, find_path(name, "step 1"), NOT_UTF8, tmp_path)
@@ -151,7 +149,7 @@ def test_a_bare_nan_costs_no_span_in_pieces_either(name, tmp_path):
     check_pieces(name, find_path(name, was), float("nan"), tmp_path)
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize("name", NAMES)
 def test_every_odd_value_in_every_place(name):
     for path, odd in list_cases(name):

@@ -15,11 +15,12 @@ from pathlib import Path
 import numpy as np
 import pytest
 from google.protobuf.unknown_fields import UnknownFieldSet
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 from opentelemetry.proto.trace.v1.trace_pb2 import Span, Status, TracesData
 from tests.oracles.json_otlp import RefusedError, read
 from tests.support.paths import OURS
+from tests.support.properties import examples
 from tests.support.shared import data_file
 from tests.support.strategies import parts, traces_data
 
@@ -392,7 +393,7 @@ def with_plain_nans(message: TracesData) -> TracesData:
     return plain
 
 
-@settings(max_examples=150)
+@examples(150)
 @given(traces_data(), st.integers(0, 2**32))
 def test_a_message_spelt_in_any_dialect_is_read_back(message: TracesData, seed: int) -> None:
     text = Speller(seed).document(message).encode()
@@ -407,7 +408,7 @@ def test_a_message_spelt_in_any_dialect_is_read_back(message: TracesData, seed: 
     assert spellings_of(wire) == expected.spellings
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(traces_data(), st.integers(0, 2**32))
 def test_values_of_attributes_are_in_canonical_bytes(message: TracesData, seed: int) -> None:
     text = Speller(seed).document(message).encode()
@@ -543,7 +544,7 @@ def check_doubles(written: list[str]) -> None:
     ]
 
 
-@settings(max_examples=100)
+@examples(100)
 @given(st.lists(decimals(), min_size=30, max_size=60))
 @example(HARD)
 def test_doubles_are_rounded_as_python_rounds_them(written: list[str]) -> None:
@@ -558,7 +559,7 @@ def test_every_power_of_ten_and_two_is_rounded_right() -> None:
     check_doubles([half_way(2.0**e * 1.5) for e in range(54, 1023, 7)])
 
 
-@settings(max_examples=200)
+@examples(200)
 @given(
     st.sampled_from(["attr", "time", "count", "kind", "flags"]),
     st.one_of(
@@ -594,7 +595,7 @@ def test_whole_numbers_are_exact_or_refused(where: str, number: str, quoted: boo
 # --- ids, bytes, strings ----------------------------------------------------------------
 
 
-@settings(max_examples=200)
+@examples(200)
 @given(
     st.text("0123456789abcdefABCDEF-=+/_zé", max_size=26)
     | st.binary(min_size=8, max_size=8).map(lambda b: base64.b64encode(b).decode())
@@ -613,7 +614,7 @@ def test_ids_and_bytes_of_any_text(text: str) -> None:
     agree(attribute_with(f'"bytesValue":{written}'))
 
 
-@settings(max_examples=200)
+@examples(200)
 @given(st.binary(max_size=40) | st.text(max_size=20).map(str.encode))
 @example(b"\xed\xa0\x80")
 @example(b"\xc0\x80")
@@ -658,7 +659,7 @@ def broken(draw) -> bytes:
     return text[: draw(st.sampled_from([len(text)] * 4 + [draw(st.integers(0, len(text)))]))]
 
 
-@settings(max_examples=400)
+@examples(400)
 @given(broken())
 def test_broken_text_is_refused_exactly_where_the_definition_refuses_it(text: bytes) -> None:
     if not text.strip(b" \t\r\n"):
@@ -668,7 +669,7 @@ def test_broken_text_is_refused_exactly_where_the_definition_refuses_it(text: by
     message_of(wire)
 
 
-@settings(max_examples=150)
+@examples(150)
 @given(st.lists(broken(), min_size=1, max_size=4))
 def test_lines_are_judged_each_by_itself(texts: list[bytes]) -> None:
     texts = [text.replace(b"\n", b" ") for text in texts]

@@ -8,13 +8,13 @@ import re
 import numpy as np
 import pyarrow as pa
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from tests.oracles.tables import table_of
 from tests.support import fuzz_otlp_protobuf as fuzz
 from tests.support.paths import OURS
-from tests.support.steady import INTERPRETED
+from tests.support.properties import examples
 from tests.support.strategies import UNKNOWN, traces_data
 from tests.support.traces import EARLY_CONSUMERS
 
@@ -32,8 +32,8 @@ from spanproof.vocabulary.otlp import DIALECT_FIELD, Message, ValueType
 pytestmark = pytest.mark.kernels
 
 DATA = OURS / "otel"
-CASES = 150 if INTERPRETED else 2000
-EXAMPLES = 10 if INTERPRETED else 40
+CASES = 2000
+EXAMPLES = 40
 MESSAGES = fuzz.corpus(random.Random(11), 20)
 
 
@@ -87,13 +87,13 @@ OUTSIDE_IN = [Message.TRACES, Message.RESOURCE_SPANS, Message.SCOPE_SPANS, Messa
 # -- content
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(st.lists(traces_data(), max_size=3))
 def test_every_field_of_random_messages_stands_in_its_column(messages):
     assert same(read(*(m.SerializeToString() for m in messages)), *messages)
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(traces_data(unknown=True), st.sampled_from([1, 7, 60, 300]))
 def test_stretches_change_nothing(message, n_bytes):
     data = message.SerializeToString()
@@ -103,7 +103,7 @@ def test_stretches_change_nothing(message, n_bytes):
         assert fuzz.settled(read(data, data)).equals(fuzz.settled(whole))
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(traces_data(unknown=True), st.randoms(use_true_random=False))
 def test_fields_stand_in_any_order_and_messages_in_parts(message, chance):
     """Whatever is shuffled or given twice, the official classes read the same from it."""
@@ -404,7 +404,7 @@ def test_only_so_many_breaks_are_listed(monkeypatch):
     assert [error.found for error in wire.left_out[3:]] == ["further broken parts: 2"]
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(st.integers(0, 2**32))
 def test_reading_on_gives_a_whole_table_and_says_what_is_left_out(seed):
     chance = random.Random(seed)
@@ -421,7 +421,7 @@ def test_reading_on_gives_a_whole_table_and_says_what_is_left_out(seed):
 # -- streams of messages
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(st.lists(traces_data(unknown=True), min_size=1, max_size=3), st.booleans())
 def test_delimited_streams_are_their_messages(messages, big_endian):
     parts = [m.SerializeToString() for m in messages]
@@ -441,7 +441,6 @@ def test_a_column_may_not_hold_more_text_than_arrow_can(monkeypatch):
 # -- chance
 
 
-@pytest.mark.thorough
 def test_mutated_messages_are_judged_as_the_official_parser_does():
     told: list[str] = []
     counts = fuzz.run(20260731, CASES, told.append)

@@ -64,8 +64,8 @@ def compare(signal: str, data: bytes, chance: random.Random) -> Outline | None:
 @pytest.mark.parametrize(
     "n_cases",
     [
-        pytest.param(60 if INTERPRETED else 600, marks=pytest.mark.thorough),
-        pytest.param(30_000, marks=pytest.mark.long),
+        60 if INTERPRETED else 600,
+        pytest.param(30_000, marks=pytest.mark.extended),
     ],
 )
 def test_mutated_requests_are_outlined_as_by_the_official_classes_and_decode(signal, n_cases):

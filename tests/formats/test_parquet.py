@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from tests.oracles.tables import table_of
 from tests.support.paths import OURS
+from tests.support.properties import count_examples, examples
 from tests.support.strategies import traces_data
-from tests.support.tiers import thin_out
 
 from spanproof.errors import LimitError, TraceError
 from spanproof.formats.otlp.protobuf_reader import decode
@@ -66,7 +66,7 @@ def write_first_layout(table: Table, path: Path, n_rows: int | None = None) -> N
 
 
 @settings(
-    deadline=None, max_examples=50, suppress_health_check=[HealthCheck.function_scoped_fixture]
+    max_examples=count_examples(50), suppress_health_check=[HealthCheck.function_scoped_fixture]
 )
 @given(messages=st.lists(traces_data(), max_size=2))
 def test_what_is_written_is_read_back(path, messages):
@@ -208,7 +208,6 @@ def test_any_row_group_is_read_alone(path, monkeypatch, layout):
             assert records(pieces) == records([table.keep(chosen)])
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize("stored", sorted(OURS.glob("released/*.parquet")), ids=lambda p: p.stem)
 def test_stored_files_of_several_signals_are_read_by_row_group(stored):
     with stored.open("rb") as file:
@@ -305,7 +304,7 @@ def test_a_footer_that_was_copied_to_other_rows_is_not_believed(path, tmp_path):
     assert back.resources.num_rows == 2
 
 
-@settings(deadline=None, max_examples=20)
+@examples(20)
 @given(messages=st.lists(traces_data(), max_size=2))
 def test_rows_alone_give_the_records_back(messages):
     table = table_of(*messages)
@@ -456,7 +455,7 @@ def test_damage_is_told_or_does_not_matter(path):
     write_parquet(table, path)
     whole = path.read_bytes()
     chance = random.Random(3)
-    told, tries = 0, thin_out(range(300))
+    told, tries = 0, range(count_examples(300))
     for _ in tries:
         damaged = bytearray(whole)
         at = int(chance.random() * len(damaged))

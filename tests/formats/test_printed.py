@@ -19,7 +19,7 @@ from tests.support.printed_spans import (
     lines,
     read,
 )
-from tests.support.tiers import thin_out
+from tests.support.properties import count_examples
 
 import spanproof
 from spanproof.errors import NotATraceError, TraceError
@@ -246,7 +246,7 @@ def test_prose_beside_traces_is_passed_over(tmp_path):
 
 def test_no_damage_is_a_traceback():
     dice = random.Random(2)
-    for text in thin_out(20 * [text.encode() for text in TEXTS.values()]):
+    for text in count_examples(20) * [text.encode() for text in TEXTS.values()]:
         at = dice.randrange(len(text))
         put = dice.choice([b"", b"\n", b"\xff", b"[", b"}", b"'", b"1e999", b"null,"])
         damaged = text[:at] + put + text[at + dice.randrange(9) :]

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 from tests.support.paths import OURS
+from tests.support.properties import examples
 from tests.support.shared import data_file
-from tests.support.steady import INTERPRETED
 from tests.support.strategies import traces_data
 
 from spanproof.errors import TraceError
@@ -23,7 +23,7 @@ from spanproof.formats.readers import read_file
 from spanproof.formats.recognition import recognise
 
 DATA = OURS / "otel"
-EXAMPLES = 10 if INTERPRETED else 60
+EXAMPLES = 60
 
 
 def of(data: bytes) -> str:
@@ -104,7 +104,7 @@ def test_json_is_told_by_its_keys_wherever_they_stand():
     assert of(b"{") == of(b"[]") == of(b'{"other": 1}') == "otlp-json"  # whose reader refuses it
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(st.binary(max_size=60) | st.text(max_size=30).map(str.encode))
 @example(b'{"a\\')
 @example(b"[" * 5000)
@@ -132,7 +132,7 @@ def trouble(path: Path, *, keep_going: bool) -> TraceError | None:
 filled = traces_data().map(lambda m: m.SerializeToString()).filter(lambda m: len(m) > 2)
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(st.lists(filled, min_size=1, max_size=3))
 def test_framings_are_told_apart(messages):
     """Whatever the messages: one alone, varint lengths before them, big-endian ones."""
@@ -153,7 +153,6 @@ def sized(size: int) -> bytes:
 
 @pytest.mark.parametrize("size", [*range(32, 130), 16255, 32639, 32895])
 @pytest.mark.parametrize("n_messages", [1, 2, 3])
-@pytest.mark.thorough(every=4)
 def test_no_length_makes_a_message_look_like_something_else(size, n_messages):
     """123 is "{", 91 is "[", 10 a new line; 0xFF 0xFE begins UTF-16."""
     message = sized(size)

@@ -12,7 +12,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from google.protobuf import json_format
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.proto.logs.v1.logs_pb2 import LogsData
 from opentelemetry.proto.metrics.v1.metrics_pb2 import MetricsData
@@ -20,11 +20,10 @@ from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from tests.oracles import signals as oracle
 from tests.support import fuzz_otlp_protobuf as fuzz
 from tests.support.paths import ROOT
+from tests.support.properties import count_examples, examples
 from tests.support.shared import data_file
 from tests.support.signal_tables import EXAMPLES, read, wire_of
-from tests.support.steady import INTERPRETED
 from tests.support.strategies import parts
-from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof.errors import LimitError, TraceError
@@ -98,7 +97,7 @@ def test_every_field_of_the_official_messages_is_known(official, fields):
 # -- columns
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(st.integers(0, 2**32), st.integers(0, 2**32))
 def test_every_field_stands_in_its_column(one, two):
     for signal, rows_of in (("metrics", oracle.metric_rows), ("logs", oracle.log_rows)):
@@ -137,7 +136,7 @@ def trips(signal: str, table: Batches) -> dict[str, Batches]:
     }
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(st.sampled_from(sorted(CLASSES)), st.integers(0, 2**32))
 def test_random_messages_survive_every_format(signal, seed):
     message = made(signal, seed)
@@ -234,7 +233,7 @@ def test_requests_of_several_files_run_on(tmp_path):
 def test_broken_messages_are_read_as_the_official_parser_reads_them(signal):
     chance = random.Random(7)
     messages = fuzz.corpus(chance, 20, signal)
-    for case in thin_out(range(5 if INTERPRETED else 150)):
+    for case in range(count_examples(150)):
         data = fuzz.mutated(chance, messages)
         stretch = fuzz.STRETCHES[case % len(fuzz.STRETCHES)]
         assert fuzz.disagreement(data, stretch, signal)[1] == "", data.hex()
@@ -324,7 +323,7 @@ def test_other_names_of_the_same(tmp_path):
 # -- series
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(st.integers(0, 2**32))
 def test_points_are_of_one_series_where_everything_that_names_it_is_equal(seed):
     message = made("metrics", seed)

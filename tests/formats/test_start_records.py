@@ -10,12 +10,13 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.proto.logs.v1.logs_pb2 import LogRecord, LogsData
 from opentelemetry.proto.trace.v1.trace_pb2 import Span, TracesData
 from opentelemetry.trace import Link, SpanKind, StatusCode
 from tests.support.paths import OURS
+from tests.support.properties import examples
 
 import spanproof
 from spanproof.errors import TraceError
@@ -203,7 +204,7 @@ def hanging() -> bytes:
     return logs.data[logs.starts[-1] : logs.ends[-1]].tobytes()
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(st.data())
 def test_broken_records_are_errors_or_spans(data: st.DataObject) -> None:
     wire = bytearray(hanging())

@@ -8,9 +8,9 @@ import numpy as np
 import pyarrow as pa
 import pytest
 from tests.oracles import std as plain
+from tests.support.properties import draw_seeds
 from tests.support.race_traces import trace
 from tests.support.shared import shared
-from tests.support.steady import draw_seeds
 
 from spanproof.errors import TraceError
 from spanproof.execution import Execution, Op

@@ -12,9 +12,9 @@ import numpy as np
 import pytest
 from tests.support.executions import events, same
 from tests.support.paths import OURS
+from tests.support.properties import draw_seeds
 from tests.support.shared import shared, shared_cases
 from tests.support.std_worlds import Run
-from tests.support.tiers import thin_out
 
 from spanproof.errors import TraceError
 from spanproof.execution import Execution, Op
@@ -64,7 +64,6 @@ every_run = pytest.mark.parametrize(
 
 
 @every_run
-@pytest.mark.thorough(every=4)
 def test_a_recorded_run_is_the_same_from_its_spans(path: Path, tmp_path: Path) -> None:
     told = std.execution_of(text_of(path))
     table = spans_of(told)
@@ -77,7 +76,6 @@ def test_a_recorded_run_is_the_same_from_its_spans(path: Path, tmp_path: Path) -
 @pytest.mark.parametrize(
     "judge", [race.judge_execution, deadlock.judge_execution], ids=["race", "deadlock"]
 )
-@pytest.mark.thorough(every=4)
 def test_a_run_judged_from_its_spans_has_the_same_findings(
     path: Path, judge: Callable[..., Judgement]
 ) -> None:
@@ -108,21 +106,20 @@ def _ops(text: str) -> set[int]:
 
 @pytest.mark.parametrize("path", SMALL, ids=lambda path: path.parent.name)
 def test_small_runs_are_the_same_from_their_spans(path: Path) -> None:
-    for line in thin_out(text_of(path).splitlines()[::5]):
+    for line in text_of(path).splitlines()[::5]:
         told = std.execution_of("\n".join(json.loads(line)["trace"]))
         same(execution_of(identify(spans_of(told))), told)
 
 
-@pytest.mark.thorough
 def test_random_runs_are_the_same_from_their_spans() -> None:
     n_events = 0
-    for seed in range(80):
+    for seed in (seeds := draw_seeds(80)):
         told = std.execution_of(Run(seed).text(60))
         back = execution_of(identify(spans_of(told)))
         assert events(back) == events(told), seed
         assert not back.lossy
         n_events += len(told)
-    assert n_events > 1500
+    assert n_events > 15 * len(seeds)
 
 
 def test_signals_and_what_was_given_up_are_told_too() -> None:

@@ -103,7 +103,6 @@ def test_no_part_of_a_secret_is_taken_for_the_bucket(login):
     assert (f"{uri}", uri.login) == ("s3://bucket/a@b", login)
 
 
-@pytest.mark.thorough
 @pytest.mark.usefixtures("endpoint")
 class TestServer:
     @pytest.mark.parametrize(

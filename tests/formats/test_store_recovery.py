@@ -19,7 +19,6 @@ from tests.support.stores import (
     read_files,
     write_files,
 )
-from tests.support.tiers import thin_out
 
 from spanproof.errors import TraceError
 from spanproof.formats.store.reader import StoreReader
@@ -80,7 +79,6 @@ class Crashes:
         return names
 
 
-@pytest.mark.thorough
 @pytest.mark.skipif(os.name != "posix", reason="needs POSIX")
 def test_no_crash_loses_doubles_or_miscounts_a_request(tmp_path, monkeypatch):
     draw, store = random.Random(1), tmp_path / "store"
@@ -182,7 +180,7 @@ def test_damage_anywhere_in_a_segment_is_reported_and_costs_at_most_one_record(t
     requests = make_requests(3)
     segment = make_segment(tmp_path, requests)
     trace_ids = [one for request in requests for one in request.trace_ids]
-    for offset in thin_out(range(0, segment.stat().st_size, 7)):
+    for offset in range(0, segment.stat().st_size, 7):
         flip(segment, offset)
         reader = StoreReader(tmp_path)
         for records in (reader.records(), reader.find(trace_ids)):

@@ -6,11 +6,12 @@ import json
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from tests.oracles.otlp_facts import dialect_of, facts, spans_of
 from tests.oracles.otlp_plain import attributes, only_span, traces_of
+from tests.support.properties import examples
 from tests.support.shared import data_file, shared_cases
 from tests.support.traces import EARLY_CONSUMERS, LATE_CLOCK, others_facts, our_facts
 
@@ -322,7 +323,7 @@ documents = st.fixed_dictionaries(
 
 
 @given(st.lists(documents, max_size=5))
-@settings(max_examples=150)
+@examples(150)
 def test_nothing_is_lost_between_document_and_messages(spans):
     wire = wire_of(*spans)
     found = sorted(
@@ -357,7 +358,7 @@ anything = st.recursive(
 
 
 @given(documents, st.data())
-@settings(max_examples=200)
+@examples(200)
 def test_any_value_anywhere_is_read_or_refused(span, data):
     key = data.draw(st.sampled_from(sorted(span)))
     span = {**span, key: data.draw(anything)}
@@ -376,7 +377,7 @@ def test_any_value_anywhere_is_read_or_refused(span, data):
 
 
 @given(st.sampled_from([LATE_CLOCK, EARLY_CONSUMERS]), st.data())
-@settings(max_examples=200)
+@examples(200)
 def test_mutated_bytes_are_read_or_refused(path, data):
     text = bytearray(path.read_bytes())
     for _ in range(data.draw(st.integers(1, 4))):

@@ -7,7 +7,6 @@ from tests.support.summary_spans import (
     election,
     written,
 )
-from tests.support.tiers import thin_out
 
 import spanproof
 
@@ -34,9 +33,8 @@ def damaged(spans):
 
 
 @pytest.mark.parametrize("code", FAILING)
-@pytest.mark.thorough(every=3)
 def test_damage_never_turns_a_failure_into_a_pass(code):
-    for spans in thin_out(damaged(FAILING[code])):
+    for spans in damaged(FAILING[code]):
         assert verdicts(written(spans)).get(code) != "holds", spans
 
 

@@ -8,6 +8,7 @@ import random
 import threading
 
 import pytest
+from tests.support.properties import draw_seeds
 
 import spanproof
 from spanproof import LimitError, TraceError, UsageError, runtime
@@ -71,7 +72,7 @@ def test_a_clock_whose_result_is_used_stays_as_it_was_released():
     assert pickle.loads(pickle.dumps(later)) == later
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", draw_seeds(5))
 def test_clocks_that_change_agree_with_immutable_ones(seed):
     draw = random.Random(seed)
     changing = {node: VectorClock() for node in NODES}
@@ -176,7 +177,6 @@ def test_a_tracker_keeps_its_released_usage(recorder, tracer):
 # -- PiCalculusContext
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(("is_awaited", "is_named"), [(True, True), (True, False), (False, True)])
 def test_a_send_can_be_followed_by_its_receive(recorder, tracer, is_awaited, is_named):
     async def main():
@@ -334,7 +334,6 @@ class OnlyOnes(TuringMachineTracer):
         }[symbol]
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("tape", "head", "limit", "result", "steps"),
     [

@@ -7,7 +7,7 @@ import re
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from tests.support.tiers import thin_out
+from tests.support.properties import count_examples
 from tests.support.transcript import Folder
 
 from spanproof import UsageError
@@ -29,7 +29,7 @@ def impatient(monkeypatch):
 
 def test_matches_are_those_of_re():
     draw, n_matches = random.Random(30), 0
-    for _ in (tries := thin_out(range(1500))):
+    for _ in (tries := range(count_examples(1500))):
         expression = "".join(draw.choices(PIECES, k=draw.randint(1, 5)))
         flags = draw.choice([0, re.MULTILINE, re.IGNORECASE, re.VERBOSE, re.DOTALL | re.ASCII])
         try:

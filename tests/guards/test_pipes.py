@@ -11,8 +11,6 @@ import pytest
 
 from spanproof.guards.pipes import open_input, peek
 
-pytestmark = pytest.mark.every_case
-
 
 class Terminal(io.BytesIO):
     """After the end of its input, it would wait for more."""

@@ -15,8 +15,6 @@ from spanproof.guards.repeats import repeat_possessively
 from spanproof.mcp import tags
 from spanproof.topics.processes.cspm import tokens
 
-pytestmark = pytest.mark.every_case
-
 
 @pytest.mark.parametrize("body", ["ab?c", "a++|bc", "(?!ab).", "(a)|b|c"])
 @pytest.mark.parametrize("rest", ["", "a", "c$"])

@@ -9,8 +9,6 @@ import pytest
 from spanproof.guards import stopwatch
 from spanproof.guards.stopwatch import SLOWDOWN_MAX, Share, Stopwatch, count_own_time
 
-pytestmark = pytest.mark.every_case
-
 
 class Machine:
     """Its time passes only by sleeping. The thread "a" waits for a processor for `queued` of it."""

@@ -10,10 +10,11 @@ from typing import Any
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry import trace
 from tests.support.paths import ROOT
+from tests.support.properties import examples
 from tests.support.span_worlds import NOW, REGISTER, Span, reads, traced, write
 from tests.support.strategies import traces_data
 
@@ -94,7 +95,6 @@ def _observes(op: Operation) -> bool:
 
 
 @pytest.mark.parametrize("path", sorted(FILES), ids=lambda path: f"{path.parent.name}-{path.name}")
-@pytest.mark.thorough(every=4)
 def test_a_history_written_as_spans_comes_back(path: Path) -> None:
     """All histories of a file in one trace, each under its id."""
     plain = read_histories(str(path))
@@ -568,7 +568,7 @@ FIELDS = [f"span:{name}" for name in ("name", "kind", "status", "message", "trac
 EXAMPLES = int(os.environ.get("EXAMPLES", "25"))
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(traces_data(), st.data())
 def test_whatever_a_trace_holds_becomes_a_history_or_nothing(trace: Any, data: Any) -> None:
     """Attributes, names and texts of the trace itself stand at every place of the mapping."""

@@ -8,7 +8,6 @@ import pytest
 from tests.java.runs import Run, read_place, read_statement
 from tests.java.shops import Shop, require
 
-pytestmark = pytest.mark.every_case
 OFF = "otel.instrumentation.spanproof.enabled=false"
 
 

@@ -5,8 +5,6 @@ from tests.java.runs import Run
 from tests.java.shops import Shop, require
 from tests.languages.programs import LOOP, TIMED
 
-pytestmark = pytest.mark.every_case
-
 
 @pytest.fixture(scope="module", params=["maven", "gradle"])
 def tool(request):

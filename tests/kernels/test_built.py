@@ -75,7 +75,6 @@ def installed(tmp_path):
     return copy_package(tmp_path)
 
 
-@pytest.mark.thorough
 def test_in_a_checkout_a_changed_kernel_is_compiled_and_the_others_are_not(installed):
     (installed / "building").symlink_to(ROOT / "building")
     change(installed / KERNELS / "attributes.py", "count = 0", "count = 7")
@@ -99,7 +98,6 @@ def test_in_a_checkout_a_changed_kernel_is_compiled_and_the_others_are_not(insta
         (lambda at: (at / _library.PATH.name).write_text("of another machine"), "cannot load"),
     ],
 )
-@pytest.mark.thorough(every=2)
 def test_a_damaged_installation_says_so_and_compiles_nothing(installed, damage, said):
     damage(installed / KERNELS)
     done = python(installed, *CHECK)
@@ -114,7 +112,6 @@ def test_a_changed_step_outdates_the_modules_that_use_steps_and_no_others(instal
     assert "has changed" in python(installed, "-c", "import spanproof.kernels.execution").stderr
 
 
-@pytest.mark.thorough
 def test_numba_s_cache_notices_a_changed_step(installed):
     (installed / KERNELS / "tiny.py").write_text(
         "from spanproof.kernels._jit import i8, kernel\n"
@@ -134,7 +131,6 @@ def test_an_unknown_engine_is_refused():
     assert "library, baseline, numba, python" in done.stderr
 
 
-@pytest.mark.thorough
 def test_sums_have_the_same_bits_from_every_engine():
     code = (
         "import numpy as np; from spanproof.metrics import aggregate\n"

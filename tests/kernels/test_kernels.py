@@ -10,7 +10,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from tests.support import fuzz_otlp_protobuf as fuzz
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 from spanproof import kernels
 from spanproof.formats.otlp.layout import layout

@@ -7,7 +7,6 @@ from tests.languages.programs import LIBRARY_WORDS, PROGRAMS, TIMED
 
 import spanproof
 
-pytestmark = pytest.mark.every_case
 CASES = [(name, case) for name, program in PROGRAMS.items() for case in program.cases]
 
 

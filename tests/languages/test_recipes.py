@@ -10,7 +10,6 @@ from tests.support.paths import ROOT
 
 import spanproof
 
-pytestmark = pytest.mark.every_case
 SERVER = 2
 MANUAL = ROOT / "docs/get-traces.md"
 

@@ -135,7 +135,6 @@ def test_the_pages_of_a_wide_trace_have_every_span_and_the_failed_one_first(fold
     assert {int(span_id, 16) for span_id in found} == set(range(1, 401))
 
 
-@pytest.mark.thorough("wide", "deep")
 @pytest.mark.parametrize("shape", ["wide", "deep", "alike"])
 def test_a_trace_of_fifty_thousand_spans_stays_within_the_bound(shape, folder, tools):
     def make(n):

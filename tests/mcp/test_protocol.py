@@ -55,7 +55,6 @@ def shake_hands(process, revision):
     tell(process, "notifications/initialized")
 
 
-@pytest.mark.thorough("2025-03-26", "2025-06-18")
 @pytest.mark.parametrize("revision", ["2024-11-05", "2025-03-26", "2025-06-18", "2025-11-25"])
 def test_an_older_revision_gets_answers_and_nothing_else(revision, tmp_path):
     (tmp_path / "a.jsonl").write_bytes(encode(make_request(1, 20)))

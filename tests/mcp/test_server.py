@@ -34,7 +34,6 @@ def wait_until_checked(tools, **arguments):
     return "\n".join(texts)
 
 
-@pytest.mark.thorough
 def test_the_sdk_s_client_finds_fixes_and_confirms_an_n_plus_one_under_dev(tmp_path):
     with connected(tmp_path, "--server", "dev") as (_client, _await, tools):
         assert f"`spanproof dev -- COMMAND` in {tmp_path}" in tools.fail("check")
@@ -95,7 +94,6 @@ def drop_ids(text):
         {"logs": True, "query": "failed level>=warn", "whole": True},
     ],
 )
-@pytest.mark.thorough
 def test_a_search_of_files_agrees_with_that_of_the_server(arguments, shop):
     tools, paths = shop
     theirs = tools.ask("search", **arguments)
@@ -115,7 +113,6 @@ def test_a_trace_and_the_findings_of_files_agree_with_those_of_the_server(shop):
     assert "no request in the window after" in tools.fail("compare", at="2026-12-26T18:08Z")
 
 
-@pytest.mark.thorough
 def test_wait_reports_each_request_and_change_once_and_across_restarts(tmp_path):
     with running_server(tmp_path / "store", *QUICK) as server:
         address = ("--http", f"127.0.0.1:{server.http}")
@@ -138,7 +135,6 @@ def test_wait_reports_each_request_and_change_once_and_across_restarts(tmp_path)
         assert server.get_json("/api/status")["started"][:19] in tools.fail("compare")
 
 
-@pytest.mark.thorough
 def test_wait_confirms_a_fix_that_needed_a_restart_of_dev(tmp_path):
     with connected(tmp_path, "--server", "dev") as (_client, _await, tools):
         with running_django(tmp_path) as (_port, open_books):
@@ -186,7 +182,6 @@ def test_only_the_given_server_is_asked_and_its_words_are_data(tmp_path):
         assert "not understood" in open_tools(tmp_path, other.url).fail("check")
 
 
-@pytest.mark.thorough
 def test_the_dev_of_another_project_gives_no_answer(tmp_path):
     def choose_port(folder):
         folder.mkdir()
@@ -204,7 +199,6 @@ def test_the_dev_of_another_project_gives_no_answer(tmp_path):
             assert "is not the `dev` of this project" in tools.fail(tool, **arguments)
 
 
-@pytest.mark.thorough
 def test_it_ends_quietly_when_its_client_stops_reading(tmp_path):
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     with subprocess.Popen([sys.executable, "-m", "spanproof", "mcp", tmp_path], **pipes) as process:

@@ -7,8 +7,6 @@ import pytest
 
 from spanproof.mcp.answers import CLOSING, OPENING, Answer
 
-pytestmark = pytest.mark.every_case
-
 
 def quote(line):
     answer = Answer()

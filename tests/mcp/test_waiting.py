@@ -87,7 +87,6 @@ def card():
     return outline_card(fault)
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("later", "persists"),
     [
@@ -103,7 +102,6 @@ def test_a_finding_persists_only_if_new_requests_show_it_as_it_was(card, later, 
     assert update.persists is persists
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("checking", "state", "has_title"),
     [(CHECKING, "open", False), (CHECKING, "muted", True), (None, "open", True)],

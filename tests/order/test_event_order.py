@@ -8,7 +8,7 @@ from itertools import product
 import networkx as nx
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.sdk.trace import ReadableSpan, TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
@@ -16,8 +16,8 @@ from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanE
 from tests.oracles import event_order as oracle
 from tests.support.clock_logs import LOGS, known_of, path_of, regex_of
 from tests.support.notation import Sketch, parse, table_of
+from tests.support.properties import examples
 from tests.support.sketches import sketches
-from tests.support.steady import INTERPRETED
 
 import spanproof
 from spanproof.errors import LimitError, UsageError
@@ -30,11 +30,11 @@ from spanproof.runtime import CausalConsistencyTracker
 
 pytestmark = pytest.mark.kernels
 
-EXAMPLES = 10 if INTERPRETED else 100
+EXAMPLES = 100
 KINDS = ("within", "parent_start", "sync_end", "internal_end", "link_start", "link_end")
 USUAL_KINDS = ("within", "parent_start", "sync_end", "link_start", "link_end")
 BY_NAME = {relation.name.lower(): relation for relation in Relation}
-few = settings(max_examples=EXAMPLES)
+few = examples(EXAMPLES)
 
 
 def defined(spans: list[Sketch], kinds: tuple[str, ...]) -> set[tuple[int, int]]:

@@ -8,13 +8,13 @@ import networkx as nx
 import numpy as np
 import pyarrow as pa
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 from tests.oracles import order as oracle
 from tests.support.notation import Sketch, parse, table_of
 from tests.support.paths import OURS
+from tests.support.properties import examples
 from tests.support.sketches import sketches
-from tests.support.steady import INTERPRETED
 
 from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.wire import Wire, block, key_value
@@ -30,7 +30,7 @@ from spanproof.table import Table
 pytestmark = pytest.mark.kernels
 
 GRAPHS = OURS / "otel" / "synthetic" / "graphs"
-EXAMPLES = 15 if INTERPRETED else 120
+EXAMPLES = 120
 RELATIONS = {
     "causal": CAUSAL,
     "every": EVERY,
@@ -59,7 +59,7 @@ def ordered(order: Order, relations: frozenset[Relation]) -> set[tuple[int, int]
 # -- against the definitions
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches())
 def test_edges_are_those_of_the_definition(spans):
     order = build(table_of(spans))
@@ -78,7 +78,7 @@ def test_edges_are_those_of_the_definition(spans):
     assert shared == oracle.unsure_links(spans)
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches(), st.sampled_from(sorted(RELATIONS)))
 def test_happens_before_is_the_closure(spans, name):
     order, n = build(table_of(spans)), len(spans)
@@ -90,7 +90,7 @@ def test_happens_before_is_the_closure(spans, name):
             assert order.concurrent(a, b, RELATIONS[name]) == apart
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches(), st.sampled_from(sorted(RELATIONS)))
 def test_a_path_is_made_of_edges_and_is_a_shortest_one(spans, name):
     order, n = build(table_of(spans)), len(spans)
@@ -116,7 +116,7 @@ def test_a_path_is_made_of_edges_and_is_a_shortest_one(spans, name):
                     assert (step.cause, step.effect) in edges[step.relation]
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches())
 def test_cycles_are_one_for_each_knot_and_minimal(spans):
     order = build(table_of(spans))
@@ -137,7 +137,7 @@ def test_cycles_are_one_for_each_knot_and_minimal(spans):
             assert nx.is_directed_acyclic_graph(graph.subgraph(set(rows) - {row}))
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches(n_max=14))
 @example(parse("a@x 2-3; b@x 5-6; c@x 1-7; d@x 9-9"))  # c ends last and starts first
 def test_precedence_is_the_interval_order_and_its_reduction(spans):
@@ -161,7 +161,7 @@ def test_precedence_is_the_interval_order_and_its_reduction(spans):
     }
 
 
-@settings(max_examples=2 * EXAMPLES)
+@examples(2 * EXAMPLES)
 @given(sketches(), st.booleans())
 def test_reversed_pairs_are_those_of_the_closure(spans, modern):
     """In a file of modern times a start of 0 is none, and takes no part."""
@@ -181,7 +181,7 @@ def test_reversed_pairs_are_those_of_the_closure(spans, modern):
     assert reversed_pairs(order) == (wanted, True)
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches(), st.integers(0, 40))
 def test_a_spent_budget_gives_a_lower_bound(spans, budget):
     order = build(table_of(spans))
@@ -199,7 +199,7 @@ def with_starts(table: Table, start: np.ndarray) -> Table:
 # -- laws
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches(unique=True), st.randoms(use_true_random=False))
 def test_permuted_spans_are_ordered_alike(spans, chance):
     mixed = list(spans)
@@ -221,7 +221,7 @@ def knots(order: Order, place: list[int]) -> set[frozenset[int]]:
     return {frozenset(group) for group in groups.values()}
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches(), sketches(unique=True))
 def test_unrelated_spans_change_nothing(spans, others):
     apart = [
@@ -242,7 +242,7 @@ def test_unrelated_spans_change_nothing(spans, others):
     assert len(both.cycles) == len(alone.cycles) + len(far.cycles)
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches(), st.sampled_from([1, 10**9, MODERN_NS]))
 def test_a_shifted_epoch_changes_nothing(spans, shift):
     spans = [s._replace(start=s.start + 1, end=s.end and s.end + 1) for s in spans]
@@ -252,7 +252,7 @@ def test_a_shifted_epoch_changes_nothing(spans, shift):
     assert reversed_pairs(here) == reversed_pairs(there)
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches(unique=True))
 def test_a_link_more_never_takes_order_away(spans):
     """Weaker data, weaker order: without the last span's links fewer pairs are ordered."""
@@ -374,7 +374,7 @@ def test_thousands_of_links_are_counted_as_bit_sets_count_them():
 # -- reading order and clocks
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches())
 def test_reading_order_puts_parents_before_their_children(spans):
     order = build(table_of(spans))

@@ -11,16 +11,16 @@ from fractions import Fraction
 import numpy as np
 import pyarrow as pa
 import pytest
-from hypothesis import assume, given, settings
+from hypothesis import assume, given
 from hypothesis import strategies as st
 from tests.oracles import skew as oracle
 from tests.support import skew_worlds as worlds
 from tests.support.notation import Sketch, table_of
 from tests.support.paths import OURS
+from tests.support.properties import draw_seeds, examples
 from tests.support.shared import data_file
 from tests.support.sketches import systems
 from tests.support.skew_worlds import MILLISECOND, MODERN_NS, SECOND, Clock, world
-from tests.support.steady import INTERPRETED, draw_seeds
 
 from spanproof.errors import TraceError, UsageError
 from spanproof.findings import Verdict
@@ -53,7 +53,7 @@ OTEL = OURS / "otel"
 SKEW = OTEL / "synthetic" / "skew"
 TRUTH = list(csv.DictReader((SKEW / "truth.csv").read_text("utf-8").splitlines()))
 OFFSETS = list(csv.DictReader((SKEW / "offsets.csv").read_text("utf-8").splitlines()))
-EXAMPLES = 15 if INTERPRETED else 150
+EXAMPLES = 150
 FACE = {"resolution": False}
 
 
@@ -81,7 +81,6 @@ def files(names: list[str]) -> list[object]:
 
 
 @pytest.mark.parametrize("file", files([row["file"] for row in TRUTH]))
-@pytest.mark.thorough(every=2)
 def test_every_verdict_of_truth_csv(file):
     (row,) = [row for row in TRUTH if row["file"] == file]
     given, ref = table(f"synthetic/skew/{row['file']}"), row["reference_host"]
@@ -294,7 +293,7 @@ def across(rules: list[oracle.Rule]) -> list[oracle.Rule]:
     return [rule for rule in rules if rule.a != rule.b]
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(systems(), st.booleans(), st.sampled_from([0, MODERN_NS]))
 def test_constant_offsets_are_those_of_the_definition(spans, trusting, shift):
     if shift:  # among modern times 0 is none
@@ -350,7 +349,7 @@ def check_intervals(found: Skew, hosts: list[str], spans: list[Sketch], *, trust
         assert offset[found.reference] == 0
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(systems())
 def test_each_violation_is_told_once_with_its_interval(spans):
     given = table_of(spans)
@@ -384,7 +383,7 @@ def test_each_violation_is_told_once_with_its_interval(spans):
             assert violation.interval is None
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(systems(), st.sampled_from([2**40, 2**59 - 1, 2**62]))
 def test_times_too_far_apart_to_add_up_are_added_up(spans, far):
     """One host's clock is decades or centuries off: sums leave int64, verdicts stay."""
@@ -431,7 +430,7 @@ def test_the_points_that_take_part_are_the_timed_ones():
 # -- laws
 
 
-@settings(max_examples=EXAMPLES // 2)
+@examples(EXAMPLES // 2)
 @given(systems(), st.randoms(use_true_random=False), st.integers(1, 10**12))
 def test_order_of_rows_and_epoch_change_nothing(spans, chance, shift):
     spans = [s._replace(start=s.start + 1, end=s.end and s.end + 1) for s in spans]
@@ -451,7 +450,7 @@ def test_order_of_rows_and_epoch_change_nothing(spans, chance, shift):
     assert shape[0] == shape[1]
 
 
-@settings(max_examples=EXAMPLES // 2)
+@examples(EXAMPLES // 2)
 @given(systems(), systems())
 def test_unrelated_spans_change_nothing(spans, others):
     apart = [
@@ -473,7 +472,7 @@ def test_unrelated_spans_change_nothing(spans, others):
     assert {c.constraints for c in alone.cycles} <= {c.constraints for c in both.cycles}
 
 
-@settings(max_examples=EXAMPLES // 2)
+@examples(EXAMPLES // 2)
 @given(systems(), st.integers(-5000, 5000))
 def test_a_clock_set_off_moves_its_interval_and_nothing_else(spans, by):
     spans = [s._replace(start=s.start + 6000, end=s.end and s.end + 6000) for s in spans]
@@ -495,7 +494,7 @@ def test_a_clock_set_off_moves_its_interval_and_nothing_else(spans, by):
             assert b.offset_ns == tuple(x if x is None else x + shift for x in a.offset_ns)
 
 
-@settings(max_examples=EXAMPLES // 2)
+@examples(EXAMPLES // 2)
 @given(systems())
 def test_more_is_feasible_with_less(spans):
     """Definite edges are some of all edges; resolution and drift only loosen; one clock in
@@ -515,7 +514,7 @@ def test_more_is_feasible_with_less(spans):
         assert found.feasible_all or not joined.feasible_all
 
 
-@settings(max_examples=EXAMPLES // 2)
+@examples(EXAMPLES // 2)
 @given(systems())
 def test_a_cycle_alone_still_contradicts_and_less_of_it_does_not(spans):
     given = table_of(spans)
@@ -556,7 +555,7 @@ def affine_systems(draw) -> Affine:
     )
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(affine_systems())
 def test_drift_is_decided_and_proved_in_rational_numbers(system):
     found = fit(system)
@@ -601,7 +600,7 @@ def test_constraints_that_do_not_add_up_refute_nothing():
     assert system.refuted([0], [1]) is None
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(st.lists(st.tuples(st.integers(0, 12), st.integers(-9, 9)), min_size=1, max_size=12))
 def test_the_hull_leaves_out_what_others_imply(points):
     points = sorted(dict(sorted(points, reverse=True)).items())
@@ -617,7 +616,7 @@ def test_the_hull_leaves_out_what_others_imply(points):
             assert i in left_out
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(st.randoms(use_true_random=False))
 def test_weights_are_balanced_by_adding_only(chance):
     d = chance.randint(2, 6)
@@ -680,20 +679,18 @@ def never_impossible(seed: int) -> None:
             assert most is None or true <= most + coarse
 
 
-@pytest.mark.parametrize("seed", draw_seeds(8 if INTERPRETED else 60))
-@pytest.mark.thorough(every=4)
+@pytest.mark.parametrize("seed", draw_seeds(60))
 def test_no_steady_clocks_are_called_impossible(seed):
     never_impossible(seed)
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("seed", draw_seeds(1000)[60:])
-def test_no_steady_clocks_are_called_impossible_in_a_thousand_worlds(seed):
-    never_impossible(seed)
+@pytest.mark.extended
+def test_no_steady_clocks_are_called_impossible_in_a_thousand_worlds():
+    for seed in draw_seeds(1000):
+        never_impossible(seed)
 
 
-@pytest.mark.parametrize("seed", draw_seeds(4 if INTERPRETED else 40))
-@pytest.mark.thorough(every=4)
+@pytest.mark.parametrize("seed", draw_seeds(40))
 def test_an_impossible_parent_is_found(seed):
     """A span of a call is given a child on its own host that begins 30 ms before it."""
     made, _given = clean_and_steady(seed)
@@ -710,8 +707,7 @@ def test_an_impossible_parent_is_found(seed):
     assert (row, len(made.spans)) in rows
 
 
-@pytest.mark.parametrize("seed", draw_seeds(4 if INTERPRETED else 40))
-@pytest.mark.thorough(every=4)
+@pytest.mark.parametrize("seed", draw_seeds(40))
 def test_an_impossible_call_is_found_across_hosts(seed):
     """Hosts call each other both ways, which bounds their offset by definite edges alone; a
     SERVER span that begins 10 s before its CLIENT fits no offset and no drift."""
@@ -731,8 +727,7 @@ def test_an_impossible_call_is_found_across_hosts(seed):
     check_proofs(table_of(made.spans), found)
 
 
-@pytest.mark.parametrize("seed", draw_seeds(4 if INTERPRETED else 40))
-@pytest.mark.thorough(every=4)
+@pytest.mark.parametrize("seed", draw_seeds(40))
 def test_one_step_of_one_clock_is_named(seed):
     chance = random.Random(seed)
     n = chance.randint(2, 5)
@@ -945,7 +940,7 @@ def attributes_of(given: Table, key: str) -> list[object]:
     return given.attribute("spans", key)
 
 
-@settings(max_examples=EXAMPLES // 2)
+@examples(EXAMPLES // 2)
 @given(systems())
 def test_a_corrected_table_has_no_violation_left(spans):
     spans = [s._replace(start=s.start + 90_000, end=s.end and s.end + 90_000) for s in spans]

@@ -10,8 +10,8 @@ import pytest
 from tests.oracles import skew as oracle
 from tests.support import skew_worlds as worlds
 from tests.support.notation import table_of
+from tests.support.properties import draw_seeds
 from tests.support.skew_worlds import MILLISECOND, SECOND, Clock, World, world
-from tests.support.steady import INTERPRETED, draw_seeds
 
 from spanproof.order.skew import Model, Skew, solve
 from spanproof.order.skew.affine import Affine
@@ -19,7 +19,7 @@ from spanproof.order.skew.drift import fit
 
 pytestmark = pytest.mark.kernels
 
-SEEDS = 10 if INTERPRETED else 100
+SEEDS = 100
 
 
 def drifting(seed: int) -> tuple[World, Skew]:
@@ -52,19 +52,17 @@ def check_truth(seed: int) -> None:
 
 
 @pytest.mark.parametrize("seed", draw_seeds(SEEDS))
-@pytest.mark.thorough(every=4)
 def test_the_true_clocks_lie_in_every_interval(seed):
     check_truth(seed)
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("seed", draw_seeds(2000)[100:])
-def test_the_true_clocks_lie_in_every_interval_of_thousands(seed):
-    check_truth(seed)
+@pytest.mark.extended
+def test_the_true_clocks_lie_in_every_interval_of_thousands():
+    for seed in draw_seeds(2000):
+        check_truth(seed)
 
 
 @pytest.mark.parametrize("seed", draw_seeds(SEEDS // 5))
-@pytest.mark.thorough(every=4)
 def test_intervals_are_those_of_all_corners(seed):
     """Of two clocks, far apart and fast: the extremes of a quotient of linear functions lie in
     corners of what the constraints allow."""

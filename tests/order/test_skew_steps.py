@@ -5,19 +5,19 @@ from __future__ import annotations
 import random
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import order as oracle
 from tests.support import skew_worlds as worlds
 from tests.support.notation import table_of
+from tests.support.properties import draw_seeds, examples
 from tests.support.skew_worlds import MILLISECOND, SECOND, stepped, world
-from tests.support.steady import INTERPRETED, draw_seeds
 
 from spanproof.order.skew import Step, solve
 from spanproof.order.skew.steps import in_order
 from spanproof.table.identity import identify
 
-SEEDS = 10 if INTERPRETED else 120
+SEEDS = 120
 
 
 def any_clock(made: worlds.Stepped, seed: int) -> str:
@@ -46,7 +46,6 @@ def check_told(seed: int) -> Step | None:
 
 
 @pytest.mark.parametrize("seed", draw_seeds(SEEDS))
-@pytest.mark.thorough(every=4)
 def test_what_is_told_of_a_step_is_true(seed):
     check_told(seed)
 
@@ -60,10 +59,10 @@ def test_a_rival_clock_also_gets_the_step_that_needs_no_late_server():
     assert check_told(138_933_463)
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("seed", draw_seeds(4000)[120:])
-def test_what_is_told_of_thousands_of_steps_is_true(seed):
-    check_told(seed)
+@pytest.mark.extended
+def test_what_is_told_of_thousands_of_steps_is_true():
+    for seed in draw_seeds(4000):
+        check_told(seed)
 
 
 @pytest.mark.parametrize("seed", draw_seeds(SEEDS // 4))
@@ -139,7 +138,7 @@ def test_no_single_step_explains_what_takes_two(spans):
     assert told(spans) is None
 
 
-@settings(max_examples=15 if INTERPRETED else 150)
+@examples(150)
 @given(st.randoms(use_true_random=False))
 def test_causes_and_effects_are_in_order_as_the_closure_has_it(chance):
     n = chance.randint(2, 7)

@@ -7,11 +7,11 @@ from itertools import permutations, product
 
 import networkx as nx
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import event_order as oracle
 from tests.support.notation import Sketch, parse, table_of
-from tests.support.steady import INTERPRETED
+from tests.support.properties import examples
 
 import spanproof
 from spanproof.order.event_order import build_events
@@ -20,7 +20,7 @@ from spanproof.table.identity import identify
 
 pytestmark = pytest.mark.kernels
 
-EXAMPLES = 10 if INTERPRETED else 150
+EXAMPLES = 150
 
 
 def found(spans: list[Sketch] | str) -> tuple[Stale, ...]:
@@ -119,7 +119,7 @@ def clocked(draw: st.DrawFn) -> list[Sketch]:
     return spans
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(clocked())
 def test_every_disagreement_is_found_and_no_other(spans):
     number = {point: i for i, point in enumerate(oracle.points(spans))}
@@ -156,7 +156,7 @@ def test_every_disagreement_is_found_and_no_other(spans):
         assert stale.how is How.MISSED or (stale.missed, stale.event) in of_node
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(clocked())
 def test_clocks_order_as_whole_vectors_do(spans):
     """Where clocks are those of a run: counted anew here, as Fidge and Mattern have it."""
@@ -186,7 +186,7 @@ def test_events_that_share_a_count_are_ordered_by_whole_vectors():
     assert [s.node for s in found(parse("a@x 0-9 |x1; b@x 2-3 <a |x1"))] == ["x"]
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(st.randoms(use_true_random=False), st.integers(1, 25))
 def test_nodes_that_start_anew_are_ordered_by_whole_vectors(chance, n_events):
     """All that they order is ordered. Beyond it only what a forgotten count still tells: that

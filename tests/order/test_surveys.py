@@ -9,7 +9,7 @@ from functools import reduce
 import numpy as np
 import pytest
 from tests.support.field_worlds import INTERNAL, MS, SERVER, T0, US, Machine, S, World
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 from spanproof.order.clocks import clocks_of
 from spanproof.order.devices import on_devices

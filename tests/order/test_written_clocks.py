@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import json
 
-from hypothesis import given, settings
+from hypothesis import given
 from tests.support.notation import table_of
+from tests.support.properties import examples
 from tests.support.sketches import sketches
-from tests.support.steady import INTERPRETED
 
 from spanproof.order.event_order import build_events
 from spanproof.order.relations import Relation
 from spanproof.order.written_clocks import with_vector_clocks
 
-EXAMPLES = 10 if INTERPRETED else 80
+EXAMPLES = 80
 
 
 def test_a_call_counts_the_caller():
@@ -27,7 +27,7 @@ def test_a_call_counts_the_caller():
     assert with_vector_clocks(build_events(written)).equals(written)
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches(n_max=6))
 def test_one_count_tells_what_came_first(spans):
     order = build_events(table_of(spans))

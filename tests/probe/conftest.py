@@ -9,7 +9,7 @@ def probe(tmp_path):
     return PythonSpool(tmp_path / "spool")
 
 
-@pytest.fixture(params=RELEASES)
+@pytest.fixture(params=[pytest.param("oldest", marks=pytest.mark.extended), "newest"])
 def node_probe(request, tmp_path, postgres_folder):
     """The programs for Node, with a database of their own. The oldest run on the Node at hand."""
     if not (RELEASES[request.param] / "node_modules").is_dir():

@@ -7,8 +7,6 @@ import pytest
 from tests.support.fixes import Project
 from tests.support.spools import PROGRAMS
 
-pytestmark = pytest.mark.thorough
-
 # By route without a diff: words of its advice, its queries afterwards, and old and new code.
 REWRITES = {
     "by_text": (

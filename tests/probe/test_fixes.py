@@ -14,8 +14,6 @@ import pytest
 from tests.support.fixes import Project
 from tests.support.spools import PROGRAMS, list_pythons
 
-pytestmark = pytest.mark.thorough
-
 # By route: words of its advice, its queries afterwards if the finding predicts none, and pairs of
 # old and new code for its marked line. FIX is the finding's own code, whose … the last pair fills.
 DJANGO = {

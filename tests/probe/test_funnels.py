@@ -16,7 +16,6 @@ from spanproof.recording import Recording
 from spanproof.report.known import baseline_of
 from spanproof.report.run import follow_plan
 
-pytestmark = pytest.mark.every_case
 needs_node = pytest.mark.skipif(not shutil.which("node"), reason="needs Node")
 
 STORE = """

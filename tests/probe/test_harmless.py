@@ -180,7 +180,6 @@ def report():
 """
 
 
-@pytest.mark.thorough
 @every_python
 def test_each_function_that_a_test_calls_is_a_trace(probe, python, tmp_path):
     write(tmp_path, "shop.py", SHOP)
@@ -282,7 +281,6 @@ def test_a_job_keeps_its_calls_beside_another_tracer(probe, start, tmp_path):
     assert list(calls.values()) == [3, 2, 2]
 
 
-@pytest.mark.thorough
 def test_the_official_launcher_does_not_hide_the_probe(probe, tmp_path):
     launcher = Path(sys.executable).with_name("opentelemetry-instrument")
     off = {f"OTEL_{signal}_EXPORTER": "none" for signal in ("TRACES", "METRICS", "LOGS")}
@@ -310,7 +308,6 @@ with TestClient(app) as client:
 """
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("python", list_pythons("newest"))
 def test_the_start_of_a_server_is_no_job(probe, python, tmp_path):
     write(tmp_path, "main.py", STARTING)

@@ -51,7 +51,6 @@ def test_flask_and_sqlalchemy(probe, python):
     assert [call["name"] for call in probe.read_calls("/pool")] == ["BEGIN", "SELECT", "ROLLBACK"]
 
 
-@pytest.mark.thorough
 @with_oldest
 def test_fastapi(probe, python):
     spans = probe.follow("with_fastapi.py", python=python)
@@ -73,7 +72,6 @@ def test_sqlite(probe, python):
     assert one == again != two
 
 
-@pytest.mark.thorough
 @with_oldest
 def test_postgres(probe, python, postgres_folder):
     spans = probe.follow("with_postgres.py", postgres_folder, python=python)
@@ -87,7 +85,6 @@ def test_postgres(probe, python, postgres_folder):
     assert rows["SELECT x FROM t WHERE x = %s"] == "1"
 
 
-@pytest.mark.thorough
 @with_oldest
 def test_mysql(probe, python, mysql_socket):
     spans = probe.follow("with_mysql.py", mysql_socket, python=python)
@@ -98,7 +95,6 @@ def test_mysql(probe, python, mysql_socket):
     assert last == {("shop", mysql_socket)}
 
 
-@pytest.mark.thorough
 @with_oldest
 def test_redis_and_celery(probe, python, redis_socket):
     spans = probe.follow("with_redis.py", redis_socket, python=python)
@@ -117,7 +113,6 @@ def test_redis_and_celery(probe, python, redis_socket):
     assert [push["parentSpanId"] for push in pushes] == [task["spanId"] for task in tasks]
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("python", "httpx"),
     [
@@ -139,7 +134,6 @@ def test_http_clients(probe, python, httpx):
         assert request["endTimeUnixNano"] < call["endTimeUnixNano"]
 
 
-@pytest.mark.thorough
 def test_an_own_sdk_keeps_its_spans_and_gets_no_second_ones(probe):
     """The probe is told that port 9 is that of `dev`, so nothing is sent there."""
     spans = probe.follow("with_sdk.py", "http://127.0.0.1:9/v1/traces")
@@ -158,7 +152,6 @@ def test_an_own_sdk_keeps_its_spans_and_gets_no_second_ones(probe):
     assert probe.run(PROGRAMS / "with_sdk.py")[1] == f"{sorted(names.values())}\n"
 
 
-@pytest.mark.thorough
 def test_the_function_that_runs_between_calls_or_blocks_the_loop_is_named(probe):
     spans = probe.follow("with_waits.py")
     routes = {span["spanId"]: span["name"] for span in spans}

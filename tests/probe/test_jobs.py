@@ -9,7 +9,6 @@ from tests.support.pythons import SECONDS_MAX
 from tests.support.server import clean_environment
 from tests.support.spools import CLIENT, CONSUMER, PRODUCER, PROGRAMS, WATCHED, list_pythons
 
-pytestmark = pytest.mark.thorough
 LOCKED, OLDEST, NEWEST = list_pythons("oldest", "newest")
 with_each_library = pytest.mark.parametrize("library", ["rq", "dramatiq", "apscheduler"])
 with_both_releases = pytest.mark.parametrize("python", [OLDEST, NEWEST])

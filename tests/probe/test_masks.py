@@ -12,9 +12,9 @@ from tests.support.dev_runs import DEV
 from tests.support.field_worlds import CLIENT, SERVER, host
 from tests.support.paths import ROOT
 from tests.support.planted_keys import Keys
+from tests.support.properties import draw_seeds
 from tests.support.request_worlds import Script
 from tests.support.server import PATIENCE_S, clean_environment
-from tests.support.steady import draw_seeds
 from tests.support.transcript import Folder
 
 import spanproof
@@ -114,14 +114,13 @@ def test_masked_spans_give_the_same_findings_and_identities(tmp_path):
     assert {"pattern.n_plus_one", "convention.credentials"} <= {code for code, _ in found[0]}
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     "command",
     [
         (sys.executable, "with_keys.py", "probe"),
-        pytest.param((sys.executable, "with_keys.py", "sdk"), marks=pytest.mark.thorough),
-        pytest.param((sys.executable, "with_keys.py", "otlp"), marks=pytest.mark.thorough),
-        pytest.param(("node", "with_keys.cjs"), marks=[needs_node, pytest.mark.thorough]),
+        (sys.executable, "with_keys.py", "sdk"),
+        (sys.executable, "with_keys.py", "otlp"),
+        pytest.param(("node", "with_keys.cjs"), marks=needs_node),
     ],
 )
 @pytest.mark.parametrize("seed", draw_seeds(1))

@@ -45,7 +45,6 @@ def shop(postgres_folder, redis_socket, tmp_path_factory):
 # -- calls and their lines
 
 
-@pytest.mark.thorough
 class TestShop:
     def test_each_call_is_one_span_with_its_line(self, shop):
         marks = {
@@ -93,7 +92,6 @@ class TestShop:
         assert {s.get("parentSpanId") for s in spans} <= {None, *(s["spanId"] for s in spans)}
 
 
-@pytest.mark.thorough
 def test_an_es_module_and_its_worker_are_traced(spool, postgres_folder):
     assert spool.run("script.mjs", DATABASE_FOLDER=postgres_folder) == (0, "", "")
     place = spool.find_mark("script.mjs", "script")
@@ -180,7 +178,6 @@ def test_a_graphql_request_is_named_after_its_operation(spool):
 # -- the process stays as it is
 
 
-@pytest.mark.thorough(every=2)
 @pytest.mark.parametrize("script", ["server.mjs", "server.cjs"])
 def test_routes_survive_sigterm_which_still_ends_the_process(spool, script):
     with spool.serve("node", script) as (child, port):
@@ -197,7 +194,6 @@ def test_routes_survive_sigterm_which_still_ends_the_process(spool, script):
     ]
 
 
-@pytest.mark.thorough
 def test_npm_start_traces_only_the_application_up_to_process_exit(spool):
     command = ["npm", "start", "--silent", "--no-update-notifier"]
     with spool.serve(*command, OTEL_RESOURCE_ATTRIBUTES="a=b,service.name=my%20shop") as served:
@@ -270,7 +266,6 @@ def test_a_launcher_is_left_alone(spool, tmp_path, file):
     assert spool.read_lines() == []
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(("exporter", "n_own"), [("otlp", 2), ("other", 2), ("off", 0)])
 def test_an_own_sdk_keeps_its_spans_and_no_call_arrives_twice(spool, exporter, n_own):
     assert spool.run("own_sdk.cjs", exporter) == (0, f"spans: {n_own}, traces: {n_own // 2}\n", "")

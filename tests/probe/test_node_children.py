@@ -21,7 +21,7 @@ from spanproof.serve.dev import node
 from spanproof.serve.dev.unprobed import describe_unprobed, names_process
 
 NODE = shutil.which("node")
-pytestmark = [pytest.mark.skipif(not NODE, reason="needs Node"), pytest.mark.thorough]
+pytestmark = [pytest.mark.skipif(not NODE, reason="needs Node")]
 on_linux = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 
 CHILD = """console.log(JSON.stringify({ ...process.env, title: process.title,

@@ -16,7 +16,7 @@ from tests.support.spools import CLIENT, INTERNAL, flatten, get_place
 
 from spanproof import cli
 
-pytestmark = [needs_node, pytest.mark.thorough]
+pytestmark = [needs_node]
 CALL = 'import("./%s").then((typed) => (typed.listRows ?? typed.default.listRows)())'
 IN_VITE = """import { createServer } from "vite";
 const server = await createServer({ server: { middlewareMode: true, ws: false, watch: null } });

@@ -7,7 +7,7 @@ from tests.support.node_packages import write_package
 from tests.support.node_runs import needs_node
 from tests.support.spools import CLIENT, SERVER, get_place
 
-pytestmark = [needs_node, pytest.mark.thorough]
+pytestmark = [needs_node]
 LOADER = "data:text/javascript,export const load = (url, context, next) => next(url, context)"
 HOOKS = {
     "register": f"module.register({LOADER!r})",

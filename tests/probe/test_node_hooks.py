@@ -13,7 +13,7 @@ from tests.support.spools import CLIENT, SERVER, flatten, get_place
 from spanproof import cli
 from spanproof.topics.requests.wording import PAGES
 
-pytestmark = [needs_node, pytest.mark.thorough]
+pytestmark = [needs_node]
 KINDS = "select", "count", "insert", "update", "delete"
 
 

@@ -20,7 +20,6 @@ async function listen(statusCode) {
 """
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
 @pytest.mark.parametrize("orm", ["bookshelf", "objection", "mikro-orm", "pg-promise"])
 def test_a_query_that_nobody_awaits_has_its_line_and_its_request(node_probe, orm):
@@ -39,7 +38,6 @@ def test_a_query_that_nobody_awaits_has_its_line_and_its_request(node_probe, orm
     }
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("body", "expected"),
     [

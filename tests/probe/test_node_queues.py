@@ -5,7 +5,7 @@ from tests.support.node_packages import write_package
 from tests.support.node_runs import APPS, NodeSpool, needs_node
 from tests.support.spools import CLIENT, SERVER, flatten
 
-pytestmark = [needs_node, pytest.mark.thorough]
+pytestmark = [needs_node]
 CONSUMER = 5
 HANDSHAKE = ("client", "hello", "info")  # of a connection to Redis
 OTHERS = {

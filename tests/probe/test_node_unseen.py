@@ -5,7 +5,7 @@ from tests.support.node_packages import write_bundle, write_package
 from tests.support.node_runs import APPS, NodeSpool, needs_node
 from tests.support.spools import CLIENT
 
-pytestmark = [needs_node, pytest.mark.thorough]
+pytestmark = [needs_node]
 REDIS = """require("redis").createClient({ socket: { path: process.env.REDIS_SOCKET } })
     .connect().then((cache) => cache.close())"""
 PG = """new (require("pg").Pool)({ host: process.env.DATABASE_FOLDER, user: "test",

@@ -11,7 +11,7 @@ from tests.support.spools import CLIENT, SERVER
 
 from spanproof.topics.requests.n_plus_one.node_advice import advise_in_node
 
-pytestmark = [needs_node, pytest.mark.thorough]
+pytestmark = [needs_node]
 HASH = """const {{ inRequest }} = await import("./requests.mjs");
 const crypto = await import("node:crypto"), {{ promisify }} = await import("node:util");
 const hash = {};

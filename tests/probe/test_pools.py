@@ -32,7 +32,6 @@ def _hooked_sqlalchemy(monkeypatch):
     follow_sqlalchemy(pools)
 
 
-@pytest.mark.every_case
 @pytest.mark.usefixtures("_hooked_sqlalchemy")
 @pytest.mark.parametrize(
     ("size", "overflow", "capacity"), [(2, 0, 2), (5, 10, 15), (5, -1, None), (0, 10, None)]
@@ -49,7 +48,6 @@ def test_the_capacity_of_a_pool_includes_its_overflow(size, overflow, capacity):
 
 
 @each_python
-@pytest.mark.thorough
 def test_each_misuse_of_each_pool_is_found_and_nothing_else(
     probe, python, postgres_folder, tmp_path
 ):

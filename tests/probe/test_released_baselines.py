@@ -58,13 +58,13 @@ def assert_are_about(messages, *parts):
 @pytest.mark.parametrize(
     ("program", "release", "unseen"),
     [
-        pytest.param("routers.py", FIRST, (), marks=pytest.mark.every_case),
-        pytest.param("plain.cjs", FIRST, ["/imports/"], marks=[needs_node, pytest.mark.every_case]),
-        pytest.param("servers.py", FIRST, ["GET /broken", "/crash"], marks=pytest.mark.thorough),
-        pytest.param("routers.py", SECOND, (), marks=pytest.mark.thorough),
-        pytest.param("plain.cjs", SECOND, (), marks=[needs_node, pytest.mark.thorough]),
-        pytest.param("servers.py", SECOND, (), marks=pytest.mark.thorough),
-        pytest.param("endpoints.py", SECOND, (), marks=pytest.mark.thorough),
+        ("routers.py", FIRST, ()),
+        pytest.param("plain.cjs", FIRST, ["/imports/"], marks=needs_node),
+        ("servers.py", FIRST, ["GET /broken", "/crash"]),
+        ("routers.py", SECOND, ()),
+        pytest.param("plain.cjs", SECOND, (), marks=needs_node),
+        ("servers.py", SECOND, ()),
+        ("endpoints.py", SECOND, ()),
     ],
 )
 def test_an_unchanged_program_passes(tmp_path, program, release, unseen):
@@ -73,7 +73,6 @@ def test_an_unchanged_program_passes(tmp_path, program, release, unseen):
     assert_are_about(spared, *unseen)
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("release", RELEASES)
 def test_a_new_bug_in_a_router_fails(tmp_path, release):
     edits = {
@@ -92,7 +91,6 @@ def test_a_new_bug_in_a_router_fails(tmp_path, release):
     assert_are_about(counting, *edits, *(exact if release == SECOND else ()))
 
 
-@pytest.mark.thorough
 def test_a_new_bug_fails_where_the_first_probe_had_a_job(tmp_path):
     edits = {
         "FROM novel": ('load("book")', 'load("novel")'),
@@ -106,7 +104,6 @@ def test_a_new_bug_fails_where_the_first_probe_had_a_job(tmp_path):
     assert_are_about(counting, *edits)
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("release", RELEASES)
 def test_the_frameworks_of_node_pass_until_they_have_a_new_bug(node_probe, release):
     baseline = f"frameworks-{'oldest' if node_probe.is_oldest else 'newest'}.{release}"
@@ -127,7 +124,6 @@ def test_the_frameworks_of_node_pass_until_they_have_a_new_bug(node_probe, relea
     assert_are_about(counting, *edits)
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
 def test_renamed_endpoints_and_jobs_pass_until_they_have_a_new_bug(node_probe):
     node_probe.require_node_22()

@@ -76,7 +76,6 @@ def get(server, port, path):
                 pytest.fail(f"the server ended with status {server.wait(0.05)}")
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(("python", "command", "parameter"), spread(SERVERS))
 def test_a_request_is_whole_once_its_client_has_the_answer(
     probe, python, command, parameter, tmp_path, capfd
@@ -129,7 +128,6 @@ httpx.Client(transport=httpx.WSGITransport(shop.wsgi)).get('http://a' + URL)""",
 }
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("python", "client"),
     spread(("newest" if name == "WebTest" else "locked oldest", name) for name in CLIENTS),
@@ -144,7 +142,6 @@ def test_a_test_may_read_a_streamed_body_or_leave_it(probe, python, client):
     assert [call["parentSpanId"] for call in calls] == [request["spanId"]] * n_calls
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("client", ["Django, unread", "Flask, unread"])
 @pytest.mark.parametrize(("then", "state"), [("", "running"), ("del r", "ended")])
 def test_a_request_ends_when_a_test_drops_its_unread_response(probe, client, then, state):
@@ -171,7 +168,6 @@ def test_a_body_that_breaks_off_fails_its_request_or_leaves_it_unfinished(
     assert len(probe.read_calls("/books/<pk>")) == 3
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("python", PYTHONS.values())
 @pytest.mark.parametrize("protocol", ["wsgi", "streamed", "asgi"])
 @pytest.mark.parametrize("how", ["signals", "anywhere"])
@@ -210,7 +206,6 @@ for path in __import__("sys").argv[1:]:
 """
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("python", PYTHONS.values())
 def test_a_route_is_whole_through_routers_and_mounts(probe, python):
     names = {

@@ -106,7 +106,6 @@ get = django.test.Client().get""",
 }
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("framework", "prefix", "rest"),
     [
@@ -127,7 +126,6 @@ def test_a_framework_of_python_has_the_names_below_its_catch_all(probe, framewor
 
 
 @needs_node
-@pytest.mark.thorough
 def test_routers_within_express_name_their_requests_and_their_exceptions(node_probe):
     program, rest = "servers/routers.mjs", "*" if node_probe.is_oldest else "*rest"
     expected = {
@@ -168,7 +166,6 @@ SVELTEKIT = {
 
 
 @needs_node
-@pytest.mark.thorough
 @pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
 def test_sveltekit_has_its_routes(node_probe):
     node_probe.require_node_22()

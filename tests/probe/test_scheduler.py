@@ -13,8 +13,6 @@ from spanproof.probe import scheduler
 from spanproof.probe.scheduler import Usage, compare_readings, describe_delay
 from spanproof.probe.weights import Step, measure_block, measure_unclear, weigh_step
 
-pytestmark = pytest.mark.every_case
-
 MS = 10**6
 RUNS, SLEEPS = Step(70 * MS, 3 * MS), Step(42 * MS, MS // 10)
 # In milliseconds: two readings (clock, running, waiting), the period, and the load; then the time

@@ -27,13 +27,12 @@ def compare_under_stress(probe, python, n_queries):
     assert b'"unseen"' not in written
 
 
-@pytest.mark.thorough
 @every_python
 def test_a_busy_application_is_unchanged(probe, python):
     compare_under_stress(probe, python, 4000)
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize("python", os.environ.get("SPANPROOF_PYTHONS", sys.executable).split(":"))
 def test_a_busy_application_is_unchanged_for_long(probe, python):
     compare_under_stress(probe, python, 100_000)

@@ -12,8 +12,6 @@ from spanproof.probe.races.serving import watching
 from spanproof.probe.races.serving.messages import WSGI
 from spanproof.probe.races.steps import read_sql
 
-pytestmark = pytest.mark.every_case
-
 
 def is_watched_as_write(statement, monkeypatch):
     head = {"REQUEST_METHOD": "POST", "PATH_INFO": "/"}

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 from tests.support.paths import OURS
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 import spanproof.protocols
 from spanproof.cli.protocols import PROTOCOLS
@@ -48,7 +48,6 @@ def swept(name, seeds):
 
 
 @pytest.mark.parametrize("name", [*reversed(HOMES)])  # a sample takes the first; Raft is slow
-@pytest.mark.thorough(every=4)
 def test_no_alarm_under_random_faults(name):
     check_sweep(name, range(120 if name == "raft" else 40))
 
@@ -60,14 +59,13 @@ def check_sweep(name, seeds):
     assert [Kind(kind).name for kind in own if not noted[kind]] == []
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize("name", HOMES)
 def test_no_alarm_in_ten_thousand_seeds(name):
     check_sweep(name, draw_seeds(10_000))
 
 
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
-@pytest.mark.thorough(*SLOW_TO_FIND)
 def test_a_mutant_is_caught_by_a_schedule_of_which_no_step_can_be_left_out(tmp_path, name, mutant):
     hunt = hunted(protocol(name), mutant, LATER_SEEDS.get(mutant, 0), 5000, lambda _what: None)
     assert hunt.caught.code in protocol(name).mutants[mutant].breaks
@@ -85,7 +83,7 @@ def test_a_mutant_is_caught_by_a_schedule_of_which_no_step_can_be_left_out(tmp_p
     assert [at for at in range(len(taken)) if fails(taken[:at] + taken[at + 1 :])] == []
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize(("name", "mutant"), [each for each in MUTANTS if each[1] in LATER_SEEDS])
 def test_a_mutant_that_is_slow_to_find_is_caught_from_the_first_seed(name, mutant):
     hunt = hunted(protocol(name), mutant, 0, 5000, lambda _what: None)

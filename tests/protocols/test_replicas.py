@@ -4,7 +4,7 @@ import random
 from dataclasses import replace
 
 import pytest
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 from spanproof.experiments.trials import trial
 from spanproof.history import Operation, history_of
@@ -41,7 +41,6 @@ def any_node(view):
     return view.one_of(view.nodes).id, view.one_of(asked)
 
 
-@pytest.mark.thorough
 def test_servers_are_linearizable_whichever_is_asked():
     served = replace(protocol("raft"), node=Server, request=any_node)
     n_forwarded = n_swapped = 0

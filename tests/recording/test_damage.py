@@ -7,7 +7,6 @@ from tests.support.executions import recorded_spans
 from tests.support.misspellings import damaged_words
 from tests.support.notation import table_of
 from tests.support.paths import ROOT
-from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof import UsageError, Verdict
@@ -55,14 +54,13 @@ def test_a_misspelt_word_of_the_settings(check, table, settings):
     report = check(table, settings)
     assert report.verdict is Verdict.VIOLATED, report
     assert not report.inputs[0].remarks
-    for wrong, damaged in thin_out(damaged_words(settings)):
+    for wrong, damaged in damaged_words(settings):
         report = check(table, damaged)
         assert report is None or report.verdict is not Verdict.HOLDS or wrong in str(report), (
             damaged
         )
 
 
-@pytest.mark.thorough
 def test_a_misspelt_word_of_a_history(check):
     folder = ROOT / "examples" / "consistency"
     settings = (folder / "spanproof.toml").read_text().partition("\n")[2]
@@ -79,7 +77,7 @@ def test_a_damaged_baseline_hides_no_other_finding(check):
     other = check(table_of("c@web 1-9; d@mail 2-5 <lost"), "")
     text, n_known = baseline_of(other.findings)
     assert n_known
-    for damaged in thin_out([text, text[:-9], *(each for _, each in damaged_words(text))]):
+    for damaged in [text, text[:-9], *(each for _, each in damaged_words(text))]:
         Path("known.json").write_text(damaged)
         report = check(
             ORPHAN, "", baseline="known.json", only="structure", fail_on=spanproof.Severity.NOTE

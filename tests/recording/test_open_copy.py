@@ -7,12 +7,13 @@ import json
 import numpy as np
 import pyarrow as pa
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.few_ids import NOW_NS
 from tests.support.notation import Sketch, table_of
 from tests.support.printed_spans import AT_NS, CHILD, GIST, ROOT, TRACE, gist, go, python
 from tests.support.printed_spans import resource_spans as otlp_group
+from tests.support.properties import examples
 
 import spanproof
 from spanproof.recording.rules import normalise
@@ -147,7 +148,7 @@ copies = st.builds(
 
 
 @given(st.lists(copies, min_size=6, max_size=25), st.booleans())
-@settings(max_examples=150)
+@examples(150)
 def test_the_rule_agrees_with_comparing_all_pairs(spans, micro):
     """Counted in microseconds, the starts lie one apart, and so are still not the same."""
     unit = 1000 if micro else 1

@@ -31,7 +31,6 @@ QUESTIONS = {
 
 
 @pytest.mark.parametrize("step", [1, -1])
-@pytest.mark.thorough(every=2)
 def test_every_question_is_answered_from_one_reading(step):
     paths = [
         LATE_CLOCK,

@@ -8,13 +8,14 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue, KeyValue
 from opentelemetry.proto.resource.v1.resource_pb2 import Resource
 from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans, Span, TracesData
 from tests.oracles.identity import Plain
 from tests.oracles.tables import table_of
 from tests.support.few_ids import NOW_NS, tables
+from tests.support.properties import examples
 from tests.support.shared import data_file
 from tests.support.strategies import traces_data
 
@@ -163,7 +164,7 @@ def test_a_rule_is_named_once_and_says_what_it_does_in_a_sentence() -> None:
 
 
 @given(tables())
-@settings(max_examples=40)
+@examples(40)
 def test_once_is_enough(before: Table) -> None:
     after, touched = normalise(before)
     after.validate()
@@ -178,7 +179,7 @@ def test_once_is_enough(before: Table) -> None:
 
 
 @given(traces_data(unknown=True))
-@settings(max_examples=40)
+@examples(40)
 def test_no_message_is_too_strange(message: TracesData) -> None:
     before = decode(Wire.of([message.SerializeToString()]))
     after, touched = normalise(before)
@@ -191,7 +192,7 @@ def test_no_message_is_too_strange(message: TracesData) -> None:
 
 
 @given(tables(modern=True), tables(modern=True, max_size=4))
-@settings(max_examples=30)
+@examples(30)
 def test_spans_of_other_traces_change_nothing(one: Table, other: Table) -> None:
     other = in_other_traces(other)
     alone, _ = normalise(one)
@@ -219,7 +220,7 @@ def in_other_traces(whole: Table) -> Table:
 
 
 @given(tables())
-@settings(max_examples=40)
+@examples(40)
 def test_counting_rules_count_what_their_definitions_say(before: Table) -> None:
     after, touched = normalise(before)
     plain, found = Plain(after), {t.rule: t.rows.tolist() for t in touched}
@@ -313,7 +314,7 @@ def test_every_counting_rule_has_its_definition_here() -> None:
         lambda m: decode(Wire.of([m.SerializeToString(), m.SerializeToString()]))
     )
 )
-@settings(max_examples=40)
+@examples(40)
 def test_the_first_of_equal_spans_stays(before: Table) -> None:
     plain = Plain(before)
     seen: set[Any] = set()
@@ -569,7 +570,7 @@ def test_halves_alike_in_place_get_different_ids() -> None:
 
 
 @given(tables(modern=True))
-@settings(max_examples=40)
+@examples(40)
 def test_a_split_moves_no_child_to_a_later_parent(before: Table) -> None:
     change = split(identify(before))
     if change is None:

@@ -95,7 +95,7 @@ def test_the_other_checks_give_their_answers():
     assert "unknown: consistency: stopped after its budget of 40 s" in report.text()
 
 
-@pytest.mark.parametrize("engine", ["memory", pytest.param("local", marks=pytest.mark.thorough)])
+@pytest.mark.parametrize("engine", ["memory", "local"])
 def test_a_large_budget_changes_nothing_and_a_tiny_one_passes_nothing(engine):
     path = SHOP / "one-clock.jsonl.gz"
     expected = as_data(spanproof.check(path, engine=engine))

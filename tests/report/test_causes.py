@@ -63,8 +63,7 @@ def is_named_first(seed):
     )
 
 
-@pytest.mark.parametrize("n", [42, pytest.param(1000, marks=pytest.mark.long)])
-@pytest.mark.thorough
+@pytest.mark.parametrize("n", [42, pytest.param(1000, marks=pytest.mark.extended)])
 def test_worlds_give_no_false_error_and_planted_faults_come_first(n):
     for seed in range(n):
         assert_no_false_error(seed)
@@ -90,8 +89,7 @@ def tangle(seed):
     return world
 
 
-@pytest.mark.parametrize("n", [40, pytest.param(3000, marks=pytest.mark.long)])
-@pytest.mark.thorough
+@pytest.mark.parametrize("n", [40, pytest.param(3000, marks=pytest.mark.extended)])
 def test_any_tangle_is_explained_whole_whatever_is_assumed(n):
     for seed in range(n):
         chance, table = random.Random(seed), tangle(seed).table

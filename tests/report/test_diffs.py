@@ -11,8 +11,6 @@ from spanproof.findings.spans import SourceLine
 from spanproof.report.diffs import add_diff
 from spanproof.report.diffs.sources import Sources
 
-pytestmark = pytest.mark.every_case
-
 PLAIN = "books = Book.objects.all()\n"
 ADDED = '.select_related("a")'
 SECRET = "# postgres://me:hunter2hunter2@db/x\n"

@@ -199,7 +199,7 @@ def test_hostile_names_stay_text_and_can_be_ignored(tmp_path, service, is_named)
         ]
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize("path", sorted(RECORDED.glob("*.jsonl.gz")), ids=lambda path: path.name)
 def test_each_fault_of_the_shop_is_the_same_in_parts_and_can_be_ignored(path):
     cards, in_parts = (describe(path, n_parts=n).document.cards for n in (None, 3))

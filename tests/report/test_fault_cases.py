@@ -9,9 +9,9 @@ import pytest
 from tests.support.fault_worlds import make_world
 from tests.support.faults import describe
 from tests.support.parts import in_parts, plan_of
+from tests.support.properties import draw_seeds
 from tests.support.request_worlds import LOW
 from tests.support.shop_runs import RECORDED
-from tests.support.steady import draw_seeds
 
 from spanproof.findings.histogram import BINS_MAX, STEPS_NS, add_histograms, count_times
 from spanproof.recording import Recording
@@ -44,7 +44,7 @@ def list_findings(recording):
 
 
 @pytest.mark.parametrize(
-    "seed", [0, 1, *(pytest.param(k, marks=pytest.mark.long) for k in range(2, 40))]
+    "seed", [0, 1, *(pytest.param(k, marks=pytest.mark.extended) for k in range(2, 40))]
 )
 def test_cases_agree_with_the_evidence_and_with_those_of_parts(seed):
     table = make_world(seed).table

@@ -15,7 +15,6 @@ HONO = EXPRESS._replace(former_operations=("GET",), error="status")
 QUERY = FormerSpan(operations=("SELECT",), is_of_node=True, is_call=True, is_query=True)
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("code", "key", "spans", "known", "others"),
     [

@@ -5,8 +5,6 @@ import pytest
 from spanproof import Harm, Severity, UsageError
 from spanproof.report.gate import Gate
 
-pytestmark = pytest.mark.every_case
-
 FINDINGS = {
     "deadlock": ("deadlock.actual", Severity.ERROR, Harm.ERROR),
     "storm": ("pattern.retry_storm", Severity.WARNING, Harm.DAMAGE),

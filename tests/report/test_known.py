@@ -19,8 +19,6 @@ from spanproof.report.known import (
 )
 from spanproof.topics.registry import BUILT_IN, REVISIONS
 
-pytestmark = pytest.mark.every_case
-
 LOOP, ORIGIN, GAP = "pattern.n_plus_one", "status.origin", "pattern.gap"
 ALL_CODES = frozenset(BUILT_IN.list_codes())
 SPAN = SpanLine(span_id="01", service="", name="GET", kind="server", start_ns=0, duration_ns=1)

@@ -190,7 +190,6 @@ def test_a_minor_finding_fails_only_under_note_and_never_leads(
     assert report.text().startswith("failed: 1 note" if fails else "passed: only minor findings")
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("fail_on", "newer", "failing"),
     [

@@ -8,9 +8,9 @@ from urllib.parse import quote
 import pytest
 from tests.support.field_worlds import CLIENT, SERVER, T0, host
 from tests.support.planted_keys import Keys
+from tests.support.properties import draw_seeds
 from tests.support.request_worlds import Script
 from tests.support.server import running_server
-from tests.support.steady import draw_seeds
 from tests.support.web import serving
 
 from spanproof import cli
@@ -140,7 +140,6 @@ def test_no_tool_shows_a_key(keys, world, tmp_path):
     assert keys.find_leaks("".join(texts)) == {}
 
 
-@pytest.mark.thorough
 def test_a_server_shows_no_key(keys, tmp_path):
     world = make_world(keys, (time.time_ns() - T0) // 10**6 - 40_000)
     views = ["findings", "services", "search", "endpoints", "logs"]
@@ -160,7 +159,6 @@ def test_a_server_shows_no_key(keys, tmp_path):
         assert keys.find_leaks(b"".join(bodies).decode() + "".join(server.lines)) == {}
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     "text",
     [
@@ -180,7 +178,6 @@ def test_a_key_in_a_url_is_hidden_in_any_text(text, key):
     assert hide_credentials(text.format(key[:31])) == text.format(key[:31])
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("segment", "is_hidden"),
     [
@@ -204,7 +201,6 @@ def test_a_key_in_base64_is_hidden_with_its_escapes():
     assert hide_credentials(url) == "https://a.example/x?s=REDACTED&n=1"
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     "text",
     [
@@ -222,7 +218,6 @@ def test_ids_words_and_files_stay_even_in_a_message(text):
     assert hide_in_message(text) == text
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     "text", [f"version {HEX}ab12cd34", f"/data/{HEX}.json", "1RB1LC_1RC1RB_1RD0LE_1LA1LD_1RZ0LA"]
 )
@@ -230,7 +225,6 @@ def test_a_sentence_of_ours_keeps_its_ids(text):
     assert hide_credentials(text) == text
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("key", "is_hidden"),
     [

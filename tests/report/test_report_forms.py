@@ -107,7 +107,6 @@ for form in (json_report, sarif, junit, html, text):
 """
 
 
-@pytest.mark.thorough
 def test_the_same_report_gives_the_same_bytes(pytestconfig: pytest.Config) -> None:
     """Two processes with two hash seeds."""
     told = [
@@ -172,7 +171,6 @@ def test_sarif() -> None:
     ]
 
 
-@pytest.mark.thorough
 def test_sarif_is_cut_where_github_refuses() -> None:
     one = samples.FINDINGS[0]
     report = dataclasses.replace(

@@ -7,11 +7,12 @@ import io
 import re
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from rich.cells import cell_len
 from rich.console import Console
 from tests.support import samples
+from tests.support.properties import examples
 
 from spanproof.drawing.waterfall import text as waterfall
 from spanproof.drawing.waterfall.model import Arrow, Bar, Drawing
@@ -167,7 +168,7 @@ drawings = st.builds(
 
 
 @given(drawings, st.integers(min_value=40, max_value=200), st.booleans())
-@settings(max_examples=150)
+@examples(150)
 def test_no_row_is_wider_than_the_terminal(drawing: Drawing, width: int, plain: bool) -> None:
     told = waterfall.render(drawing, width=width, ascii_only=plain).rstrip("\n").split("\n")
     rows = [line for line in told[1:] if "causality.reversed_edge" not in line]
@@ -182,7 +183,7 @@ def test_no_row_is_wider_than_the_terminal(drawing: Drawing, width: int, plain: 
     ),
     st.integers(min_value=4, max_value=100),
 )
-@settings(max_examples=300)
+@examples(300)
 def test_a_bar_lies_where_its_times_are(times: tuple[int, int, int], width: int) -> None:
     """Against the definition: every cell that the bar covers by more than a cell's eighth is
     drawn, no cell beyond the bar's two ends is."""

@@ -7,10 +7,11 @@ from decimal import Decimal
 from itertools import pairwise
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.support import samples
 from tests.support.assistant import encode, make_request, spell_attributes
+from tests.support.properties import examples
 
 import spanproof
 from spanproof.findings import Severity, durations, printable
@@ -51,7 +52,7 @@ def test_duration(ns: int, told: str) -> None:
 
 
 @given(st.integers(min_value=0, max_value=2**64))
-@settings(max_examples=300)
+@examples(300)
 def test_a_duration_read_back_is_near_the_length(ns: int) -> None:
     """Off by half a thousandth of the unit, or half of the lesser unit: never more."""
     parts = durations.duration(ns).replace(",", "").split()
@@ -76,7 +77,7 @@ def test_moment(ns: int, told: str) -> None:
 
 
 @given(st.integers(min_value=1, max_value=2**64), st.integers(min_value=1, max_value=12))
-@settings(max_examples=300)
+@examples(300)
 def test_ticks_are_even_few_and_within(length_ns: int, n_most: int) -> None:
     marks = durations.ticks(length_ns, n_most)
     assert marks[0] == 0
@@ -93,7 +94,7 @@ def test_plural() -> None:
 
 
 @given(st.text())
-@settings(max_examples=300)
+@examples(300)
 def test_nothing_invisible_is_printed(text: str) -> None:
     shown = printable.printable(text)
     assert len(shown.splitlines()) <= 1

@@ -20,8 +20,6 @@ from spanproof.report.gate import Gate
 from spanproof.report.known import baseline_of
 from spanproof.topics.registry import BUILT_IN
 
-pytestmark = pytest.mark.every_case
-
 LOOP, GAP, SECRET = "pattern.n_plus_one", "pattern.gap", "convention.credentials"
 PLAIN, SEEN, UNSEEN = range(3)  # rows of spans; the last two say what the first probes made of them
 LINE = SpanLine(span_id="01", service="web", name="GET", kind="server", start_ns=0, duration_ns=1)

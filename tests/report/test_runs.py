@@ -7,8 +7,8 @@ from itertools import combinations
 
 import pytest
 from tests.support.paths import ROOT
+from tests.support.properties import draw_seeds
 from tests.support.runs import access, process, register
-from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof import Severity, Verdict
@@ -31,7 +31,6 @@ def shop(*names):
     return b"".join(gzip.decompress((SHOP / f"{name}.jsonl.gz").read_bytes()) for name in names)
 
 
-@pytest.mark.thorough
 def test_runs_of_the_shop_keep_their_errors_and_gain_none():
     names = ["healthy", "deadlock", "race", "stale", "doubled", "reordered", "lost", "time-zone"]
     names += ["clock-set", "sampling"]
@@ -69,7 +68,7 @@ def test_resources_tell_processes_apart_that_ran_at_once(key):
 
 
 def test_counters_tell_lives_apart():
-    for seed in thin_out(range(20)):
+    for seed in draw_seeds(20):
         chance = random.Random(seed)
         lives = chance.choices([ALONE, OTHER, RACY], k=chance.randint(2, 5))
         lines = [process(10 * nth, spans) for nth, spans in enumerate(lives)]

@@ -103,7 +103,6 @@ def test_no_command_shows_a_secret(words, world, tmp_path, capfd):
     assert not find_leak(written)
 
 
-@pytest.mark.thorough
 def test_parts_give_the_findings_of_the_whole(world, tmp_path):
     names = {one.evidence["name"] for one in world.findings("convention") if "name" in one.evidence}
     assert names == {"password", "api_token"}
@@ -115,7 +114,6 @@ def test_convert_keeps_the_secrets(world, capfd):
     assert {*re.findall(SECRETS, capfd.readouterr().out)} == {*SECRETS.split("|")}
 
 
-@pytest.mark.thorough
 def test_no_tool_shows_a_secret(world, tmp_path):
     pytest.importorskip("mcp")
     from tests.support.assistant import open_tools
@@ -131,7 +129,6 @@ def test_no_tool_shows_a_secret(world, tmp_path):
     assert not find_leak("".join(texts))
 
 
-@pytest.mark.thorough
 def test_a_server_shows_no_secret_but_stores_it(tmp_path):
     world = make_world((time.time_ns() - T0) // 10**6 - 40_000)
     traces = list_traces(world)
@@ -152,7 +149,6 @@ def test_a_server_shows_no_secret_but_stores_it(tmp_path):
         assert not find_leak(b"".join(bodies).decode() + "".join(server.lines))
 
 
-@pytest.mark.thorough
 def test_the_plugin_shows_no_secret(tmp_path):
     (tmp_path / "values.json").write_text(json.dumps(LOOPS))
     (tmp_path / "with_values.py").write_text(
@@ -173,7 +169,6 @@ def make_query(attributes):
     return world
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("statement", "parameter", "name"),
     [

@@ -7,8 +7,8 @@ from collections import defaultdict
 import msgspec
 import pytest
 from tests.support.parts import in_parts
+from tests.support.properties import draw_seeds
 from tests.support.queries import NOW, id_of, join, make_span
-from tests.support.steady import draw_seeds
 from tests.support.stored import SECOND, SHOP
 
 from spanproof import Recording

@@ -5,8 +5,6 @@ import pytest
 from spanproof.findings.spans import SourceLine
 from spanproof.report.project import files
 
-pytestmark = pytest.mark.every_case
-
 
 @pytest.mark.parametrize("emptied_ns", [10, 20], ids=["with the old time", "with a new time"])
 def test_a_file_that_is_empty_for_a_moment_keeps_its_last_version(

@@ -105,7 +105,6 @@ def split(marked):
     return "".join(pieces), "REDACTED".join(pieces[::2])
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize("marked", STATEMENTS + MESSAGES)
 def test_only_the_secrets_are_hidden(marked):
     text, hidden = split(marked)
@@ -143,7 +142,6 @@ def test_a_statement_may_be_cut_anywhere():
                 assert "plu" not in hide_value("db.statement", text[:end]), text[:end]
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     "text",
     [

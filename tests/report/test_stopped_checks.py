@@ -13,8 +13,6 @@ from spanproof.guards import budget
 from spanproof.recording import Recording
 from spanproof.report.judging import run_checks
 
-pytestmark = pytest.mark.every_case
-
 SPANS = encode(make_request(1, 2))
 
 

@@ -82,7 +82,6 @@ def test_a_request_that_fails_for_two_reasons_counts_once():
     )
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("service", "places"), [("pdf", "calls to cart and in pdf"), ("cart", "calls to cart")]
 )

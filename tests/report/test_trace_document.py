@@ -9,7 +9,7 @@ import networkx as nx
 import pytest
 from tests.support import samples
 from tests.support.html_page import Page
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 from tests.support.viewer import (
     FAILED,
     MS,

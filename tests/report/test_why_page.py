@@ -8,7 +8,7 @@ from itertools import combinations, pairwise, permutations
 
 import msgspec
 import pytest
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 from tests.support.stored import SHOP
 
 import spanproof

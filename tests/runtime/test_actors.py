@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 import pytest
 from tests.support.actor_worlds import Echo, settle
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 from spanproof.errors import UsageError
 from spanproof.execution.recorded import execution_of
@@ -634,7 +634,7 @@ def test_children_can_be_added_and_removed():
 
 
 @pytest.mark.parametrize(
-    ("n_actors", "n_hops"), [(300, 10), pytest.param(10_000, 100, marks=pytest.mark.long)]
+    ("n_actors", "n_hops"), [(300, 10), pytest.param(10_000, 100, marks=pytest.mark.extended)]
 )
 def test_a_crowd_loses_nothing(n_actors, n_hops):
     """Each actor starts a message that goes on to others chosen at random."""

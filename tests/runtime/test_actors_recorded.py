@@ -8,8 +8,8 @@ from contextlib import suppress
 
 import pytest
 from tests.support.actor_worlds import Echo, settle, silence
+from tests.support.properties import draw_seeds
 from tests.support.recorded import execution, instrumented
-from tests.support.tiers import thin_out
 
 from spanproof.recording import Recording
 from spanproof.runtime import TracedCell
@@ -140,10 +140,10 @@ async def expire(limit, n_turns):
     limit.reschedule(0)
 
 
-@pytest.mark.parametrize("n_seeds", [20, pytest.param(1000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("n_seeds", [20, pytest.param(1000, marks=pytest.mark.extended)])
 def test_whatever_actors_do_it_has_an_order_and_no_gap(n_seeds):
     ways = ["ask", "ask", "hurry", "wait", "tell", "send", "send", "stop", "fail"]
-    for seed in thin_out(range(n_seeds)):
+    for seed in draw_seeds(n_seeds):
 
         async def program(system, _tracer, chance=random.Random(seed)):  # noqa: B008 - one a run
             def make():

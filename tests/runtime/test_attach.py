@@ -112,7 +112,6 @@ def attach(python: str, folder: Path, program: str, status: int, pattern: str) -
 @needs_ptrace
 @every_python
 @pytest.mark.parametrize("name", CASES)
-@pytest.mark.thorough(every=6)
 def test_stacks_explain_the_hang(python, name, tmp_path):
     attach(python, tmp_path, *CASES[name])
 
@@ -126,7 +125,6 @@ asyncio.run(main())
 
 @needs_ptrace
 @every_python
-@pytest.mark.thorough
 def test_python_3_14_shows_tasks_and_needs_no_py_spy(python, tmp_path, monkeypatch):
     if b" 3.14" not in subprocess.check_output([python, "-V"]):
         attach(python, tmp_path, TASKS, 3, "do not show the tasks")

@@ -16,7 +16,7 @@ from functools import partial
 import pytest
 from opentelemetry.trace import NoOpTracer
 from tests.support.channel_worlds import settled
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 from spanproof.errors import UsageError
 from spanproof.runtime.channels import (
@@ -368,7 +368,6 @@ def test_an_interrupt_never_leaves_the_lock_held():
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork here")
 @pytest.mark.filterwarnings("ignore:This process")  # that it has threads, from Python 3.12 on
-@pytest.mark.thorough
 def test_a_forked_child_can_use_channels_whatever_threads_did():
     busy, over = threads.Channel(None, tracer=NoOpTracer()), threading.Event()
 
@@ -510,9 +509,9 @@ def test_messages_of_many_threads_are_told_once():
     traced(4, 500, 3)
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_a_million_messages():
-    """`pytest -s -m long tests/runtime/test_channels.py`: 64 threads, 64 tasks, 10^6 messages.
+    """64 threads, 64 tasks and 10^6 messages. With `-s`, it prints its figures.
 
     Prints what a message costs between threads, also where it is traced.
     """

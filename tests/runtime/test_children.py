@@ -87,7 +87,6 @@ STARTS = {
 
 @every_python
 @pytest.mark.parametrize("how", STARTS)
-@pytest.mark.thorough(every=4)
 def test_a_child_joins_the_recording(python, how, tmp_path):
     record(python, tmp_path, f"work()\n{STARTS[how]}")
     one, other = find_work(tmp_path / "x.jsonl")
@@ -99,7 +98,6 @@ def test_a_child_joins_the_recording(python, how, tmp_path):
 
 
 @every_python
-@pytest.mark.thorough
 def test_children_see_what_they_see_without_recording(python, tmp_path):
     (tmp_path / "own").mkdir()
     (tmp_path / "own/sitecustomize.py").write_text("print('customised')")
@@ -119,7 +117,6 @@ print(os._exit, pickle.loads(pickle.dumps(os._exit)) is os._exit, os.execve in o
 
 
 @every_python
-@pytest.mark.thorough
 def test_the_program_gets_its_own_modules(python, tmp_path):
     for name in ("queue", "token", "json"):
         (tmp_path / f"{name}.py").write_text(f"OWN = {name!r}")
@@ -132,7 +129,6 @@ def test_the_program_gets_its_own_modules(python, tmp_path):
 
 
 @every_python
-@pytest.mark.thorough
 def test_workers_get_the_modules_beside_the_program(python, tmp_path):
     (tmp_path / "app").mkdir()
     (tmp_path / "app/shlex.py").write_text("OWN = 1")
@@ -144,7 +140,6 @@ def test_workers_get_the_modules_beside_the_program(python, tmp_path):
     run(python, tmp_path, *RECORD, "app/main.py")
 
 
-@pytest.mark.thorough
 def test_children_that_cannot_be_recorded_run_and_are_named(tmp_path):
     venv.create(tmp_path / "bare", symlinks=True)
     body = """
@@ -163,14 +158,12 @@ subprocess.run([PYTHON, "-m", "spanproof", "record", "-qo", "inner.jsonl", "work
     assert "work.py" in spanproof.check(tmp_path / "x.jsonl").text()
 
 
-@pytest.mark.thorough
 def test_no_children_leaves_them_alone(tmp_path):
     body = "os.system(f'{PYTHON} work.py; echo $SPANPROOF_RECORDING')"
     assert record(sys.executable, tmp_path, body, "--no-children") == "\n"
     assert not find_work(tmp_path / "x.jsonl")
 
 
-@pytest.mark.thorough
 def test_a_child_that_outlives_the_recording_stays_out_of_the_next(tmp_path):
     body = """
 if os.fork():
@@ -186,7 +179,6 @@ os.execvp("sh", ["sh", "-c", f"{PYTHON} work.py; echo $? > done"])
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can change its user")
-@pytest.mark.thorough
 def test_a_worker_that_drops_privileges_is_still_recorded(tmp_path):
     body = "os.wait() if os.fork() else (os.setuid(65534), work(), os._exit(0))"
     record(sys.executable, tmp_path, body)
@@ -214,7 +206,6 @@ async def asgi(scope, receive, send):
         "gunicorn app:wsgi --bind unix:socket --workers 2",
     ],
 )
-@pytest.mark.thorough
 def test_the_workers_of_a_server_are_recorded(command, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)  # the path of a socket must be short
     monkeypatch.setenv("HOME", str(tmp_path))

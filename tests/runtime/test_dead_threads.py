@@ -29,7 +29,6 @@ ADVICE = {
 
 @every_python
 @pytest.mark.parametrize("case", ADVICE)
-@pytest.mark.thorough(every=7)
 def test_the_advice_ends_the_hang(python: str, case: str, tmp_path: Path) -> None:
     file = tmp_path / "x.jsonl"
     with started(python, tmp_path, *RECORD, PROGRAM, case) as process:

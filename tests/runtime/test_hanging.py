@@ -61,7 +61,6 @@ def test_every_program_is_a_case() -> None:
 
 @every_python
 @pytest.mark.parametrize("name", CASES)
-@pytest.mark.thorough(every=5)
 def test_the_cause_is_named(python: str, name: str, tmp_path: Path) -> None:
     with started(python, tmp_path, *recording(name, "--deadlock-after", "0.2")) as process:
         wait_for_report(process, tmp_path / "x.jsonl", lambda report: says(report, *CASES[name]))
@@ -73,7 +72,6 @@ def test_the_cause_is_named(python: str, name: str, tmp_path: Path) -> None:
     assert report.findings[0].evidence["members"][0] in report.html()
 
 
-@pytest.mark.thorough
 def test_it_needs_no_option_and_outlasts_sigterm(tmp_path: Path) -> None:
     with started(sys.executable, tmp_path, *recording("empty_pool")) as process:
         wait_for_report(
@@ -106,7 +104,6 @@ for round in range(10**9):
         (signal.SIGKILL, "the program had not ended"),
     ],
 )
-@pytest.mark.thorough(every=2)
 def test_a_program_that_was_ended_at_work_does_not_pass(
     number: int, said: str, tmp_path: Path
 ) -> None:
@@ -130,7 +127,6 @@ thread.join()
 """
 
 
-@pytest.mark.thorough
 def test_a_standstill_that_ends_by_itself_is_no_finding(tmp_path: Path) -> None:
     (tmp_path / "slow.py").write_text(GOES_ON)
     command = ("-m", "spanproof", "record", "-o", "x.jsonl", "--deadlock-after", "0.2", "slow.py")
@@ -140,7 +136,6 @@ def test_a_standstill_that_ends_by_itself_is_no_finding(tmp_path: Path) -> None:
     assert (report.verdict, report.counts) == (Verdict.HOLDS, {})
 
 
-@pytest.mark.thorough
 def test_the_tutorial_leads_to_the_line_in_three_commands(tmp_path: Path) -> None:
     page = (ROOT / "docs/hangs.md").read_text("utf-8")
     steps = re.findall(r"## \d\. .*?```text\n\$ (.*?)\n(.*?)```", page, re.DOTALL)
@@ -207,7 +202,6 @@ expect_death(is_interrupted())
 
 
 @every_python
-@pytest.mark.thorough
 def test_objects_that_were_looked_at_die_without_the_collector(python: str, tmp_path: Path) -> None:
     (tmp_path / "drop.py").write_text(DROPS_OBJECTS)
     command = ("-m", "spanproof", "record", "-o", "x.jsonl", "--deadlock-after", "0.2", "drop.py")

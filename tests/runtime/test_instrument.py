@@ -277,7 +277,6 @@ print([(span.name, span.events) for span in exporter.get_finished_spans()])
     ],
     ids=["threads", "interrupted", "no program", "class", "spawns", "traces"],
 )
-@pytest.mark.thorough(every=3)
 def test_a_program_notices_nothing(tmp_path: Path, source: str) -> None:
     told = record(tmp_path, f"x = 0\n{source}", options=("--memory", "x"))
     plain = run(tmp_path, "program.py")
@@ -292,7 +291,6 @@ def test_a_variable_that_is_not_there_is_told_before_the_program_runs(tmp_path: 
     assert "wrote" not in told.stderr
 
 
-@pytest.mark.thorough
 def test_what_another_provider_s_spans_surround_is_recorded_whole(tmp_path: Path) -> None:
     record(tmp_path, TRACES, options=("--memory", "x"))
     execution = recorded(tmp_path)
@@ -338,7 +336,6 @@ def test_a_module_runs_as_python_runs_it(tmp_path: Path) -> None:
         (["--deadlock-after", "0", "program.py"], "is not a valid number of seconds"),
     ],
 )
-@pytest.mark.thorough(every=3)
 def test_what_cannot_be_run_is_said(tmp_path: Path, arguments: list[str], said: str) -> None:
     (tmp_path / "program.py").write_text("", "utf-8")
     told = run(tmp_path, "-m", "spanproof", "record", *arguments)
@@ -368,7 +365,6 @@ threading.Event().wait()
 """
 
 
-@pytest.mark.thorough
 def test_a_program_that_hangs_is_told_while_it_does(tmp_path: Path) -> None:
     (tmp_path / "program.py").write_text(HANGS, "utf-8")
     command = ["record", "-o", "out.jsonl", "--deadlock-after", "0.5", "program.py"]

@@ -240,7 +240,6 @@ asyncio.run(main())
     ],
     ids=["swapped lists", "tasks", "lost update", "suspended loop"],
 )
-@pytest.mark.thorough(every=2)
 def test_hand_overs_and_tasks(python: str, source: str, verdict: Verdict, tmp_path: Path) -> None:
     report = record(python, tmp_path, source, "stock")
     assert report.verdict is verdict, report.text()
@@ -310,7 +309,6 @@ if __name__ == "__main__" and not sys.argv[1:]:
         ("report(); start('fork')", Verdict.UNKNOWN),
     ],
 )
-@pytest.mark.thorough(every=3)
 def test_unwatched_code_matters_where_threads_run(
     python: str, main: str, verdict: Verdict, tmp_path: Path
 ) -> None:

@@ -110,7 +110,7 @@ VARIANTS = {  # of a case that CI runs
 
 
 def list_cases(cases: dict[str, tuple[str, ...]]) -> list[object]:
-    return [pytest.param(name, marks=[pytest.mark.long] * (name in VARIANTS)) for name in cases]
+    return [pytest.param(name, marks=[pytest.mark.extended] * (name in VARIANTS)) for name in cases]
 
 
 def matches(program: Path, expected: tuple[str, ...], report: Report) -> bool:
@@ -136,13 +136,11 @@ def assert_reported(
 
 
 @pytest.mark.parametrize("name", list_cases(POOLS))
-@pytest.mark.thorough
 def test_a_pool_names_its_holders(name: str, tmp_path: Path) -> None:
     assert_reported(tmp_path, POOLS[name], "pools", name)
 
 
 @pytest.mark.parametrize("name", PSYCOPG)
-@pytest.mark.thorough
 def test_psycopg_names_its_holders(name, postgres_folder, tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("DATABASE", f"host={postgres_folder} user=test dbname=postgres")
     assert_reported(tmp_path, PSYCOPG[name], "pools", name)
@@ -150,21 +148,18 @@ def test_psycopg_names_its_holders(name, postgres_folder, tmp_path, monkeypatch)
 
 @every_python
 @pytest.mark.parametrize("name", list_cases(FACTS))
-@pytest.mark.thorough(every=7)
 def test_a_fact_explains_the_hang(python: str, name: str, tmp_path: Path) -> None:
     assert_reported(tmp_path, FACTS[name], "facts", name, python=python)
 
 
 @pytest.mark.skipif(sys.version_info >= (3, 12), reason="later versions may not hang")
 @pytest.mark.parametrize("name", BUGS_OF_PYTHON)
-@pytest.mark.thorough
 def test_a_hang_in_the_standard_library_is_explained(name: str, tmp_path: Path) -> None:
     assert_reported(tmp_path, BUGS_OF_PYTHON[name], "facts", name)
 
 
 @pytest.mark.parametrize("backend", ["asyncio", "trio"])
 @pytest.mark.parametrize("name", list_cases(STRUCTURED))
-@pytest.mark.thorough
 def test_anyio_is_in_the_graph(name: str, backend: str, tmp_path: Path) -> None:
     assert_reported(tmp_path, STRUCTURED[name], "structured", name, backend)
 
@@ -182,7 +177,6 @@ done.wait()  # done
 
 
 @pytest.mark.skipif(not find_spec("gevent"), reason="gevent is not installed")
-@pytest.mark.thorough
 def test_gevent_is_named_as_not_modelled(tmp_path: Path) -> None:
     (tmp_path / "green.py").write_text(ON_GEVENT)
     expected = UNKNOWN, "at @done", "gevent was not recorded", "!in a cycle"
@@ -199,7 +193,6 @@ def test_trio_is_in_the_graph(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("backend", ["asyncio", "trio"])
-@pytest.mark.thorough
 def test_a_race_between_worker_threads_is_found(backend: str, tmp_path: Path) -> None:
     command = (*RECORD, "--memory", "total", str(PROGRAMS / "structured.py"), "racy", backend)
     with started(sys.executable, tmp_path, *command) as process:
@@ -208,7 +201,6 @@ def test_a_race_between_worker_threads_is_found(backend: str, tmp_path: Path) ->
 
 
 @pytest.mark.parametrize("backend", ["asyncio", "trio"])
-@pytest.mark.thorough
 def test_a_correct_program_with_worker_threads_passes(backend: str, tmp_path: Path) -> None:
     command = (*RECORD, "--memory", "total", str(PROGRAMS / "structured.py"), "correct", backend)
     with started(sys.executable, tmp_path, *command) as process:

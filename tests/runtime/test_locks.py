@@ -399,9 +399,9 @@ def test_under_load_every_operation_is_told_once() -> None:
     execution(recorder)  # no contradiction
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_a_million_operations_of_64_threads() -> None:
-    """Prints the cost under contention: `pytest -s -m long tests/runtime/test_locks.py`."""
+    """Prints the cost under contention: `pytest -s --kind extended tests/runtime/test_locks.py`."""
     n_threads, n_each, n_rounds = 64, 250, 32
     taken_s = bare_s = 0.0
     for _ in range(n_rounds):

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry import trace
 from opentelemetry.sdk.trace import SpanProcessor, TracerProvider
 from opentelemetry.trace import Link, SpanContext, SpanKind, StatusCode, TraceFlags, TraceState
+from tests.support.properties import examples
 
 from spanproof import TraceError, UsageError
 from spanproof.order import build
@@ -77,8 +78,7 @@ def level(table, k):
 
 
 @given(st.lists(st.tuples(st.integers(0, 5), OPERATIONS), max_size=12), st.integers(1, 3))
-@settings(max_examples=60)
-@pytest.mark.thorough
+@examples(60)
 def test_every_level_can_be_rebuilt_from_the_next(operations, depth):
     shop, observer = Recorder(SHOP), Recorder(OBSERVER)
     act(meta_trace(shop.get_tracer("s"), observer.get_tracer("o"), depth=depth), operations)

@@ -3,7 +3,6 @@
 import asyncio
 import json
 import os
-import random
 import socket
 import subprocess
 import sys
@@ -13,6 +12,7 @@ from pathlib import Path
 import msgspec
 import pytest
 from tests.support.paths import ROOT
+from tests.support.ports import reserve_port
 
 import spanproof
 from spanproof.cli.node import STORES
@@ -191,8 +191,7 @@ class Cluster(ExitStack):
     def __init__(self, folder, name, n, *options):
         super().__init__()
         self.folder, self.processes, self.words = folder, {}, [name, *options]
-        ports = (port for port in random.sample(range(10_000, 20_000), 100) if is_free(port))
-        self.ports = [str(next(ports)) for _ in range(n)]
+        self.ports = [str(reserve_port()) for _ in range(n)]
 
     def start(self, *ids):
         for node in ids:
@@ -224,12 +223,6 @@ class Cluster(ExitStack):
         return self.enter_context(Client(self.ports[node - 1], timeout=60))
 
 
-def is_free(port):
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) != 0
-
-
-@pytest.mark.thorough
 def test_raft_keeps_what_it_acknowledged_through_kills_and_snapshots(tmp_path):
     with Cluster(tmp_path, "raft", 3, "--set", "snapshot_every=50") as cluster:
         cluster.start(1, 2)
@@ -247,7 +240,6 @@ def test_raft_keeps_what_it_acknowledged_through_kills_and_snapshots(tmp_path):
         assert client.cas(7, {"a": "é", "b": None}, 1)
 
 
-@pytest.mark.thorough
 def test_the_traces_of_real_nodes_are_judged_as_the_simulator_s(tmp_path):
     with Cluster(tmp_path, "raft", 3, "--traces", "{}.jsonl") as cluster:
         cluster.start(1, 2, 3)
@@ -301,14 +293,13 @@ def tortured(folder, *options):
     return done.returncode, done.stdout + done.stderr
 
 
-@pytest.mark.thorough
 def test_the_script_finds_stale_reads_through_a_proxy(tmp_path):
     status, said = tortured(tmp_path, "-p", "-n", "2", "--", "raft", "--mutant", "local-reads")
     assert status == 1, said
     assert "by a cutting proxy\n  failed: not linearizable" in said
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize("options", [(), ("-p",)])
 def test_raft_survives_a_hundred_faults(tmp_path, options):
     status, said = tortured(tmp_path, *options)

@@ -104,9 +104,8 @@ def expect(folder: Path, name: str, method: str, python: str = sys.executable) -
 
 
 @pytest.mark.parametrize(
-    "name", [*CASES, *(pytest.param(name, marks=pytest.mark.long) for name in VARIANTS)]
+    "name", [*CASES, *(pytest.param(name, marks=pytest.mark.extended) for name in VARIANTS)]
 )
-@pytest.mark.thorough(every=7)
 def test_the_cause_is_named(name: str, tmp_path: Path) -> None:
     expect(tmp_path, name, "fork")
     assert "MainThread#1" in spanproof.check(tmp_path / "x.jsonl", keep_going=True).html()
@@ -116,12 +115,10 @@ def test_the_cause_is_named(name: str, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("name", "method"), [("writer_joins", "spawn"), ("dead_producer", "forkserver")]
 )
-@pytest.mark.thorough
 def test_other_start_methods(python: str, name: str, method: str, tmp_path: Path) -> None:
     expect(tmp_path, name, method, python)
 
 
-@pytest.mark.thorough
 def test_a_cycle_outlasts_ctrl_c_and_is_drawn(tmp_path: Path) -> None:
     is_found = partial(matches, CASES["crossed_locks"])
     with started(sys.executable, tmp_path, *RECORD, "crossed_locks", "spawn") as process:
@@ -132,7 +129,6 @@ def test_a_cycle_outlasts_ctrl_c_and_is_drawn(tmp_path: Path) -> None:
     assert "programs.py" in Folder(tmp_path).run("spanproof draw --threads x.jsonl").out
 
 
-@pytest.mark.thorough
 def test_a_holder_outside_the_program_may_release_its_lock(tmp_path: Path) -> None:
     is_found = partial(matches, (UNKNOWN, "held_outside", "not part of the recording"))
     with (tmp_path / "a").open("w") as file:
@@ -141,8 +137,7 @@ def test_a_holder_outside_the_program_may_release_its_lock(tmp_path: Path) -> No
             wait_for_report(process, tmp_path / "x.jsonl", is_found)
 
 
-@pytest.mark.parametrize("method", ["fork", pytest.param("forkserver", marks=pytest.mark.long)])
-@pytest.mark.thorough
+@pytest.mark.parametrize("method", ["fork", pytest.param("forkserver", marks=pytest.mark.extended)])
 def test_idle_and_killed_workers_of_a_correct_program_pass(method: str, tmp_path: Path) -> None:
     with started(sys.executable, tmp_path, *RECORD, "correct", method) as process:
         assert process.wait(SECONDS_MAX) == 0

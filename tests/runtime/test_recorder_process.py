@@ -54,7 +54,6 @@ def names(table: Table, *, ended: bool) -> Counter[str]:
 
 @pytest.mark.compiled
 @pytest.mark.parametrize("name", ["a.jsonl", "a.pb"])
-@pytest.mark.thorough(every=2)
 def test_nothing_is_lost_at_exit(tmp_path: Path, name: str) -> None:
     program = """
         tracer = recorder().get_tracer("a")

@@ -40,10 +40,9 @@ ORDERED_BY_SLEEPS = {
     ("name", "cause"),
     [
         *(pytest.param(*case, id=case[0]) for case in CAUSES.items()),
-        *(pytest.param(*c, id=c[0], marks=pytest.mark.long) for c in ORDERED_BY_SLEEPS.items()),
+        *(pytest.param(*c, id=c[0], marks=pytest.mark.extended) for c in ORDERED_BY_SLEEPS.items()),
     ],
 )
-@pytest.mark.thorough
 def test_the_reported_cause_is_named(name, cause, tmp_path):
     file = tmp_path / "x.jsonl"
     with started(sys.executable, tmp_path, *RECORD, str(PROGRAMS / f"{name}.py")) as process:
@@ -52,7 +51,6 @@ def test_the_reported_cause_is_named(name, cause, tmp_path):
 
 
 @pytest.mark.parametrize("how", ["replies", "rows", "pages", "records"])
-@pytest.mark.thorough
 def test_a_suspended_generator_is_named_and_should_be_closed(how, tmp_path):
     program, file = str(PROGRAMS / "suspended_generators.py"), tmp_path / "x.jsonl"
     with started(sys.executable, tmp_path, *RECORD, program, how) as process:

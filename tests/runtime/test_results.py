@@ -60,13 +60,11 @@ def answers(source, mode="exec"):
     return seen
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize("source", STATEMENTS, ids=lambda source: source[-30:])
 def test_a_statement_discards_its_result(source):
     assert answers(source) == {True}
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize("source", EXPRESSIONS)
 def test_any_other_call_uses_it(source):
     assert answers(source) == {False}
@@ -84,7 +82,6 @@ def test_the_first_function_of_a_thread_has_no_caller():
     assert answer.get(timeout=60) is True
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     "call",
     [

@@ -63,12 +63,10 @@ def test_a_planted_stale_read_is_caught(fault):
         ("transactions", "strict-serializable", ["kill"]),
     ],
 )
-@pytest.mark.thorough(every=2)
 def test_sqlite_keeps_what_it_promises(kind, level, faults):
     assert verdict("sqlite", level, kind=kind, faults=faults) is Verdict.HOLDS
 
 
-@pytest.mark.thorough
 def test_sqlite_prevents_every_anomaly():
     histories = workload("sqlite", interleaved=True)
     assert [judged.id for judged in histories] == list(INTERLEAVINGS)
@@ -128,7 +126,6 @@ PREVENTED = {  # PostgreSQL's documentation, table 13.1, and 13.2.2 on serializa
     not (shutil.which("initdb") or glob("/usr/lib/postgresql/*/bin/initdb")),  # noqa: PTH207
     reason="no PostgreSQL on this machine",
 )
-@pytest.mark.thorough
 def test_postgresql_allows_what_its_documentation_says():
     told = script("postgresql.sh", "--operations", "100", "--keys", "2")
     parts = dict(part.split(", ", 1) for part in told.split("\n== ") if ", interleaved" in part)
@@ -143,7 +140,6 @@ def test_postgresql_allows_what_its_documentation_says():
 
 
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="no Redis on this machine")
-@pytest.mark.thorough
 def test_a_replica_of_redis_answers_with_old_values():
     one, replicated = script("redis.sh", "--operations", "2000").split("\n== writes")
     assert "passed: linearizable" in one

@@ -146,7 +146,6 @@ RECORD = ("-m", "spanproof", "record", "-o", "x.jsonl")
 @pytest.mark.parametrize(
     "source", [ERRORS, SIGNALS, LOOPS, POOLS], ids=["errors", "signals", "event loops", "pools"]
 )
-@pytest.mark.thorough(every=4)
 def test_output_errors_and_status_are_the_same(python: str, source: str, tmp_path: Path) -> None:
     memory = ("--memory", "total") if "total" in source else ()
     recorded = ran(python, tmp_path, source, *RECORD, *memory)
@@ -161,7 +160,6 @@ def test_output_errors_and_status_are_the_same(python: str, source: str, tmp_pat
 
 @every_python
 @pytest.mark.parametrize("path", sorted(UNCHANGED.glob("*.py")), ids=lambda path: path.stem)
-@pytest.mark.thorough(every=4)
 def test_a_program_gets_the_real_objects(python: str, path: Path, tmp_path: Path) -> None:
     plain = ran(python, tmp_path, path.read_text())
     assert (plain[0], plain[2]) == (0, "")
@@ -170,7 +168,6 @@ def test_a_program_gets_the_real_objects(python: str, path: Path, tmp_path: Path
 
 
 @every_python
-@pytest.mark.thorough
 def test_ctrl_c_ends_a_program_that_waits_at_its_exit(python: str, tmp_path: Path) -> None:
     (tmp_path / "program.py").write_text(AT_THE_END, "utf-8")
     with started(python, tmp_path, *RECORD, "--deadlock-after", "0.2", "program.py") as process:
@@ -191,7 +188,6 @@ sqlite3.connect(":memory:").execute(endless)
 
 
 @every_python
-@pytest.mark.thorough
 def test_sigterm_ends_a_program_that_is_in_c(python: str, tmp_path: Path) -> None:
     (tmp_path / "program.py").write_text(IN_C, "utf-8")
     with started(python, tmp_path, *RECORD, "--deadlock-after", "0.2", "program.py") as process:

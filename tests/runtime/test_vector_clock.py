@@ -15,7 +15,7 @@ from email.message import Message
 from urllib.parse import quote, quote_plus, unquote
 
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 from opentelemetry import baggage, context, propagate, trace
 from opentelemetry.baggage.propagation import W3CBaggagePropagator
@@ -26,6 +26,7 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
 from tests.oracles import causal_delivery as oracle
+from tests.support.properties import examples
 
 from spanproof.errors import LimitError, SpanproofError, TraceError, UsageError
 from spanproof.findings import Verdict
@@ -275,7 +276,7 @@ def played(run):
 
 
 @given(runs())
-@settings(max_examples=200)
+@examples(200)
 def test_clocks_order_exactly_what_happened_before(run):
     records = played(run)
     for j in range(len(run)):
@@ -285,7 +286,7 @@ def test_clocks_order_exactly_what_happened_before(run):
 
 
 @given(runs())
-@settings(max_examples=300)
+@examples(300)
 def test_deliveries_are_judged_as_defined(run):
     records = played(run)
     for at, event in enumerate(run):

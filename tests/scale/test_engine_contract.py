@@ -13,7 +13,7 @@ from spanproof.scale.engine import Stage
 from spanproof.scale.local import Budget, LocalEngine, workers
 from spanproof.scale.spark.engine import spark_engine
 
-SPARK = pytest.param("spark", marks=[needs_spark, pytest.mark.thorough])
+SPARK = pytest.param("spark", marks=[needs_spark, pytest.mark.extended])
 
 
 @pytest.fixture(scope="module", params=["local", "local-forked", "local-spawned", SPARK])

@@ -83,9 +83,9 @@ def others() -> Table:
     return Recording(process(9, [("get", {"n": n}) for n in range(1500)], pid=99)).spans
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
-    "path", [pytest.param(p, marks=() if p.endswith(QUICK) else pytest.mark.long) for p in FILES]
+    "path",
+    [pytest.param(p, marks=() if p.endswith(QUICK) else pytest.mark.extended) for p in FILES],
 )
 def test_parts_give_the_report_of_the_whole(path):
     assert differences(ROOT / path, 3, only=ALL) == []
@@ -121,7 +121,6 @@ def test_restarts_and_runs_need_all_spans(lives, only):
     assert "must be checked together" in result.reason
 
 
-@pytest.mark.thorough
 def test_processes_are_judged_apart_if_they_do_not_fit_together():
     steps = [access("a", n, n) for n in range(1, 40)]
     names = [{"service.instance.id": f"worker-{n}"} for n in range(24)]
@@ -147,7 +146,7 @@ def test_clusters_are_judged_apart_and_evidence_has_the_rows_of_the_whole():
     assert_same(too_little(table, "consensus"), table, "consensus", 4)
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_programs_and_protocols_side_by_side():
     way = worlds.Way(sdk=True, rooted=True)
     programs = (worlds.race, worlds.inversion, worlds.lost_message, worlds.given_up, worlds.topic)

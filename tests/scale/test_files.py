@@ -18,8 +18,8 @@ import pytest
 from tests.support.otel_rows import ROWS
 from tests.support.paths import OURS, ROOT
 from tests.support.pieces import make_feed, outcome, read_feed, read_in_pieces, read_whole
+from tests.support.properties import draw_seeds
 from tests.support.shared import shared
-from tests.support.steady import draw_seeds
 
 from spanproof.errors import LimitError, UsageError
 from spanproof.formats.clickhouse import blocks
@@ -309,7 +309,6 @@ def sample(top, step):
     return [str(path) for path in paths[::step]]
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("top", ["ours", "otel", "field/traces"])
 def test_recordings_are_the_same_in_pieces(top):
     for path in sample(OURS / "otel", 12) if top == "ours" else sample(shared(top), 16):

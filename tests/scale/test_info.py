@@ -27,7 +27,6 @@ def test_spans_metrics_and_logs_are_counted_for_each_file(n_parts):
     assert "log_records_in_traces" in whole[3].facts
 
 
-@pytest.mark.thorough
 def test_files_of_others_that_share_ids_are_counted_each_by_itself():
     paths = sorted(shared("otel/zipkin").glob("**/*.json"))[:12]
     whole = inputs(paths)

@@ -7,7 +7,7 @@ from operator import add
 import numpy as np
 import pytest
 from benchmarks import bookings
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.few_ids import tables
 from tests.support.notation import Sketch, table_of
@@ -21,6 +21,7 @@ from tests.support.parts import (
     plan_of,
 )
 from tests.support.paths import OURS, ROOT
+from tests.support.properties import examples
 
 import spanproof
 from spanproof import Recording, Verdict
@@ -59,7 +60,6 @@ def assert_law(source, counts, **options):
 
 
 @pytest.mark.parametrize("path", sorted(SHOP.glob("*.jsonl.gz")), ids=lambda path: path.name)
-@pytest.mark.thorough(every=8)
 def test_the_shop(path):
     assert differences(path, 3) == []
 
@@ -71,8 +71,7 @@ def test_several_files_of_metrics_and_logs(pattern, limit):
 
 
 @given(tables(), st.integers(2, 4))
-@settings(max_examples=40, deadline=None)
-@pytest.mark.thorough
+@examples(40)
 def test_random_spans_with_few_ids(table, n_parts):
     assert differences(table, n_parts, limit=2) == []
 
@@ -95,8 +94,7 @@ def linked_traces(draw):
 
 
 @given(linked_traces(), st.integers(2, 5))
-@settings(max_examples=30, deadline=None)
-@pytest.mark.thorough
+@examples(30)
 def test_random_links_between_traces(spans, n_parts):
     assert differences(table_of(spans, hosts=True), n_parts, only="causality,skew") == []
 

@@ -242,7 +242,6 @@ def test_the_failure_of_a_worker_is_explained(work, error, text, spill):
         list(engine.run(Stage("s", 1, work)))
 
 
-@pytest.mark.thorough
 def test_workers_end_with_a_driver_that_is_killed_and_its_work_is_resumed(spill):
     code = (
         "import sys\nfrom tests.support import engine_works as works\n"

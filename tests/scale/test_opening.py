@@ -200,7 +200,6 @@ def test_one_trace_within_limits(monkeypatch):
         answer_for_trace(SHOP, "165046e9", **SMALL)
 
 
-@pytest.mark.thorough
 def test_the_command_writes_the_same_files_on_the_local_engine(tmp_path, capsys):
     def write(option, name, *more):
         cli.main(["check", str(LATE_CLOCK), option, str(tmp_path / name), *more])

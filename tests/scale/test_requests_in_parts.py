@@ -12,8 +12,8 @@ from tests.support.fault_worlds import make_world
 from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL, PRODUCER, SERVER, Machine, host
 from tests.support.parts import InProcessEngine, in_parts
 from tests.support.paths import ROOT
+from tests.support.properties import draw_seeds
 from tests.support.request_worlds import LOW, Script, asks, thresholds
-from tests.support.steady import draw_seeds
 
 from spanproof import Recording
 from spanproof.recording.steps import collect, together
@@ -58,14 +58,12 @@ def evidence_of(world, check, **values):
 
 
 @pytest.mark.parametrize("seed", draw_seeds(24))
-@pytest.mark.thorough(every=5)
 def test_parts_give_the_judgements_of_the_whole(seed):
     limits = thresholds(LOW, stretch_spans=(100_000, 14, 5)[seed % 3])
     judge_lawfully(make_world(seed).table, (2, 3, 5, 1)[seed // 2 % 4], limits)
 
 
-@pytest.mark.parametrize("seed", draw_seeds(26)[20:])
-@pytest.mark.thorough(every=3)
+@pytest.mark.parametrize("seed", draw_seeds(6))
 def test_traces_that_differ_only_in_their_trace_id_tie_as_in_the_whole(seed):
     world = make_world(seed)
     for span in list(world.spans):
@@ -75,7 +73,6 @@ def test_traces_that_differ_only_in_their_trace_id_tie_as_in_the_whole(seed):
     judge_lawfully(world.table, 3, LOW)
 
 
-@pytest.mark.thorough
 @pytest.mark.compiled
 def test_the_shop_in_short_stretches():
     judge_lawfully(

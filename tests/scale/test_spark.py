@@ -14,11 +14,10 @@ from pathlib import Path
 
 import pytest
 from tests.support import engine_works as works
-from tests.support.fault_worlds import make_world
 from tests.support.own_checks import LONGEST
 from tests.support.parts import as_data, compare
 from tests.support.paths import OURS, ROOT
-from tests.support.request_worlds import LOW
+from tests.support.rule_examples import write_examples
 from tests.support.spark import find_executor, needs_spark, parent_of, repeat_number, send_or_fail
 from tests.support.stored import list_requests, make_store
 
@@ -47,6 +46,7 @@ def test_without_pyspark_there_is_one_line(monkeypatch):
         pass
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(not importlib.util.find_spec("pyspark"), reason="./run install spark")
 @pytest.mark.parametrize(
     ("java", "message"),
@@ -67,6 +67,7 @@ def test_without_java_17_there_is_one_line_and_no_file(tmp_path, monkeypatch, ja
     gc.collect()  # PySpark does not close its pipe to a JVM that failed to start
 
 
+@pytest.mark.extended
 @needs_spark
 @pytest.mark.parametrize(
     ("cause", "message"),
@@ -82,8 +83,8 @@ def test_a_failure_of_spark_names_its_cause(cause, message):
         raise ConnectionError(f"An error occurred.\n{cause}\n\tat somewhere")
 
 
+@pytest.mark.extended
 @needs_spark
-@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform != "linux", reason="it finds the executor in /proc")
 def test_an_executor_is_killed_and_the_report_is_the_same(tmp_path, monkeypatch, capfd):
     import pyspark
@@ -115,8 +116,8 @@ def test_an_executor_is_killed_and_the_report_is_the_same(tmp_path, monkeypatch,
     assert capfd.readouterr() == ("", "")
 
 
+@pytest.mark.extended
 @needs_spark
-@pytest.mark.thorough
 class TestInASession:
     @pytest.fixture(scope="class")
     @classmethod
@@ -157,16 +158,10 @@ class TestInASession:
 
     @pytest.mark.usefixtures("spark")
     def test_the_rules_about_requests(self, tmp_path):
-        worlds = (make_world(seed, [f"{name}{seed}" for name in "abc"]) for seed in range(1, 30, 2))
-        spans = (span for world in worlds for span in world.spans)
-        (tmp_path / "spans.pb").write_bytes(b"".join(span.encoded() for span in spans))
-        given = "".join(f"{name} = {value}\n" for name, value in LOW.given.items())
-        (tmp_path / "low.toml").write_text(f"[check.thresholds]\n{given}")
-        options = {"names": str(tmp_path / "low.toml"), "only": "pattern,propagation,convention"}
-        wanted = spanproof.check(tmp_path / "spans.pb", **options)
-        # These worlds are too short for a silence; test_silent_services.py has one in parts.
-        assert wanted.counts.keys() >= LATER_CODES.keys() - {"propagation.silent_service"}
-        got = spanproof.check(tmp_path / "spans.pb", engine="spark", parts=2, **options)
+        path, only = write_examples(tmp_path), "pattern,propagation,convention"
+        wanted = spanproof.check(path, only=only)
+        assert wanted.counts.keys() >= LATER_CODES.keys()
+        got = spanproof.check(path, engine="spark", parts=2, only=only)
         assert compare(as_data(wanted), as_data(got)) == []
 
     def test_a_dataframe_of_clickhouse_in_several_partitions(self, spark, tmp_path):

@@ -61,12 +61,11 @@ def compare_writers(seed, n_cases):
         compared += 1
 
 
-@pytest.mark.thorough
 def test_both_writers_agree_on_mutated_messages():
     compare_writers(1, 15)
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_both_writers_agree_on_many_mutated_messages():
     compare_writers(2, 3000)
 
@@ -158,7 +157,6 @@ def test_other_paths_and_methods(store):
     assert (refusal.status, refusal.headers) == (405, (("Allow", "GET, HEAD"),))
 
 
-@pytest.mark.thorough
 def test_our_readers_read_the_answers_of_both_apis(store, tmp_path):
     sent = join(*read_shop("crash"))
     store.send(*read_shop("crash"))

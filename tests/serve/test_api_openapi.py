@@ -4,7 +4,6 @@ import pytest
 from tests.support.queries import join, list_spans, make_span, read_shop
 from tests.support.server import PATIENCE_S, running_server
 
-pytestmark = pytest.mark.thorough
 schemathesis = pytest.importorskip("schemathesis")
 START_A_PROCESS = (
     "/api/why",
@@ -25,7 +24,7 @@ QUERIES = {
 
 
 @pytest.fixture(
-    scope="module", params=["storing", pytest.param("checking", marks=pytest.mark.long)]
+    scope="module", params=["storing", pytest.param("checking", marks=pytest.mark.extended)]
 )
 def server(tmp_path_factory, request):
     is_checking = request.param == "checking"
@@ -61,7 +60,7 @@ def test_answers_with_data_keep_to_the_document(server, schema):
     ask_for_data(server, schema, [*list_quick_paths(schema), "/api/why"])
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_all_answers_with_data_keep_to_the_document(server, schema):
     ask_for_data(server, schema, schema.raw_schema["paths"])
 
@@ -133,6 +132,6 @@ def test_drawn_requests_are_answered_as_the_document_says(server, schema):
     try_drawn_requests(server, schema, list_quick_paths(schema), 2)
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_many_drawn_requests_are_answered_as_the_document_says(server, schema):
     try_drawn_requests(server, schema, schema.raw_schema["paths"], 150)

@@ -154,12 +154,11 @@ def find_numbers(store, parameters):
     return [int(text, 16) >> 8 for text in find_ids(store, parameters)]
 
 
-@pytest.mark.thorough
 def test_search_agrees_with_its_twin(store):
     compare_searches(store, ["crash"], 24)
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_search_agrees_with_its_twin_on_many_queries(store):
     compare_searches(store, ["crash", "clock", "overflow", "n-plus-one", "race"], 600)
 

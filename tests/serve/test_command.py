@@ -95,7 +95,6 @@ def test_only_a_proxy_that_is_set_is_bypassed_and_in_the_spelling_in_use(before,
     assert exempt_from_proxy(before, "127.0.0.1") == changed
 
 
-@pytest.mark.thorough
 def test_a_command_exports_by_either_protocol_with_the_token(tmp_path, monkeypatch):
     monkeypatch.setenv("SPANPROOF_TOKEN", "secret")
     assert cli.main(["serve", "-o", "report.json", "--", sys.executable, "-c", EXPORTING]) == 0
@@ -104,7 +103,6 @@ def test_a_command_exports_by_either_protocol_with_the_token(tmp_path, monkeypat
     assert [path.name for path in tmp_path.iterdir()] == ["report.json"]
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("spans", "ending", "status", "text"),
     [
@@ -119,14 +117,12 @@ def test_a_run_fails_if_the_command_or_the_check_does(spans, ending, status, tex
     assert text in "".join(capsys.readouterr())
 
 
-@pytest.mark.thorough
 def test_a_baseline_of_one_run_serves_the_next():
     for option in ("--write-baseline", "--baseline"):
         line = ["serve", "--fail-on", "warning", option, "known.json", *post([BACKWARDS], 0)]
         assert cli.main(line) == 0
 
 
-@pytest.mark.thorough
 def test_a_terminated_command_still_gets_its_report():
     pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
     line = [*SERVE, "--json", *post([SPAN], "wait")]
@@ -164,7 +160,6 @@ def test_a_port_in_use_leaves_the_directory_untouched(tmp_path, capsys):
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.thorough
 def test_a_run_without_spans_does_not_pass_and_a_probe_is_no_loss(capsys):
     script = """
 import http.client, os
@@ -181,7 +176,6 @@ assert server.getresponse().status == 405
     assert ("no span arrived" in report, "refused" in report) == (True, False)
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("form", ["text", "json", "ndjson", "sarif", "junit", "html"])
 def test_every_form_of_the_report_names_a_rejected_span(form, tmp_path, capsys):
     script = """
@@ -202,7 +196,6 @@ assert server.getresponse().status == 200
     assert "passed" not in "".join(capsys.readouterr())
 
 
-@pytest.mark.thorough
 def test_a_browser_is_asked_for_the_token_as_its_password(tmp_path):
     with running_server(tmp_path / "d", "--no-check", environment={"SPANPROOF_TOKEN": "a:b"}) as s:
         assert "Basic" in s.request("GET", "/")[1].get_all("www-authenticate")[1]
@@ -210,7 +203,6 @@ def test_a_browser_is_asked_for_the_token_as_its_password(tmp_path):
             assert s.get("/", {"Authorization": b"Basic " + b64encode(given)})[0] == status
 
 
-@pytest.mark.thorough
 def test_a_burst_of_signals_stops_the_server(tmp_path):
     with running_server(tmp_path / "store", "--no-check") as server:
         for number in (signal.SIGTERM, signal.SIGINT) * 20:
@@ -226,7 +218,6 @@ def test_without_the_extra_one_line_says_how_to_install_it(monkeypatch, capsys):
     assert "uvicorn" in line.partition("serve needs the extra serve: run ")[2]
 
 
-@pytest.mark.thorough
 def test_a_new_finding_is_printed_and_listed(tmp_path):
     lines = gzip.decompress((RECORDED / "n-plus-one.jsonl.gz").read_bytes()).splitlines()
     spans = [json.loads(line).get("resourceSpans", []) for line in lines]

@@ -30,7 +30,6 @@ database = sqlite3.connect(":memory:")
 for n in range(5):
     database.execute("SELECT name FROM sqlite_master WHERE rootpage = ?", [n])
 """
-pytestmark = pytest.mark.thorough
 
 
 @pytest.fixture(autouse=True)

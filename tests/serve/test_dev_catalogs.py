@@ -73,7 +73,6 @@ def test_sqlite_is_read_without_a_lock_or_a_new_file(tmp_path, journal):
         assert {path: path.read_bytes() for path in tmp_path.iterdir()} == before
 
 
-@pytest.mark.thorough
 def test_postgresql_is_read_and_a_migration_is_not_waited_for(postgres):
     postgres.execute(f"CREATE SCHEMA shop; SET search_path = shop; {TABLE}; {FOLDED}")
     where = (postgres.info.dbname, postgres.info.host, ""), Login("test")
@@ -86,7 +85,6 @@ def test_postgresql_is_read_and_a_migration_is_not_waited_for(postgres):
         reading.read_postgresql(*where)
 
 
-@pytest.mark.thorough
 def test_partitions_with_the_same_indexes_are_one_group(postgres):
     def read():
         address = postgres.info.dbname, postgres.info.host, ""
@@ -116,7 +114,6 @@ def test_partitions_with_the_same_indexes_are_one_group(postgres):
     assert read() == before
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("partitioning", "levels"),
     [
@@ -141,7 +138,6 @@ def test_the_partitions_of_mariadb_are_read_by_their_columns(mysql_socket, parti
     assert [(one.method, " ".join(one.keys)) for one in table.partitionings] == levels
 
 
-@pytest.mark.thorough
 def test_mariadb_is_read_and_takes_the_index_for_a_text(mysql_socket):
     with pymysql.connect(unix_socket=mysql_socket, sql_mode="ANSI_QUOTES") as connection:
         for statement in (
@@ -162,7 +158,6 @@ def test_mariadb_is_read_and_takes_the_index_for_a_text(mysql_socket):
         )
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "asyncpg"])
 def test_the_password_is_used_and_not_kept(postgres, tmp_path, driver):
     postgres.execute(f'{TABLE}; GRANT ALL ON "Order" TO PUBLIC')
@@ -179,7 +174,6 @@ def test_the_password_is_used_and_not_kept(postgres, tmp_path, driver):
     assert b"hush-hush" not in b"".join([report.encode(), *kept])
 
 
-@pytest.mark.thorough
 def test_an_unread_catalog_is_named_unless_its_rules_are_ignored(tmp_path):
     program = "import sqlite3; sqlite3.connect('').execute('CREATE TABLE t (a)')"
     program += ".execute('SELECT a FROM t')"
@@ -258,7 +252,6 @@ for url in ("/", "/", "/csv", "/events"):
 """
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("engine", ["sqlite3", "postgresql", "mysql"])
 def test_the_advice_for_django_can_be_pasted(request, tmp_path, engine):
     settings = {"ENGINE": f"django.db.backends.{engine}", "NAME": "journal_site", "USER": "test"}

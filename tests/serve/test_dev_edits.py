@@ -11,7 +11,6 @@ import pytest
 from tests.support.helpdesk import running_helpdesk
 from tests.support.paths import ROOT
 
-pytestmark = pytest.mark.thorough
 JOIN = "manage.py", "Ticket.objects.all()", 'Ticket.objects.select_related("author")'
 LOAD_ALL = "manage.py", ".filter(", '.select_related().prefetch_related("notes").filter('
 UNRELATED = "manage.py", "warmed = []", "\nwarmed = []"

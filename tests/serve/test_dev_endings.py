@@ -14,8 +14,6 @@ from tests.support.ports import reserve_port
 from spanproof import cli
 from spanproof.cli import check
 
-pytestmark = pytest.mark.thorough
-
 
 @pytest.fixture(autouse=True)
 def _isolate(tmp_path, monkeypatch):

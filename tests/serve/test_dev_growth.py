@@ -14,7 +14,6 @@ from tests.support.helpdesk import running_helpdesk
 from tests.support.paths import ROOT
 from tests.support.server import PATIENCE_S, clean_environment
 
-pytestmark = pytest.mark.thorough
 CLOSE = "            for number in", "            session.close()\n            for number in"
 SHARE = "Session(create_engine(URL))", "Session(engine)"
 PAGE = ".order_by(Message.id)", ".order_by(Message.id).limit(50)"

@@ -38,8 +38,8 @@ from spanproof.formats.otlp.wire import Wire
 from spanproof.serve.replies import JSON, PROTOBUF
 
 RUNS = [
-    pytest.param(1, 80, marks=pytest.mark.thorough),
-    pytest.param(2, 10_000, marks=pytest.mark.long),
+    (1, 80),
+    pytest.param(2, 10_000, marks=pytest.mark.extended),
 ]
 PACK = {
     "identity": bytes,

@@ -17,7 +17,6 @@ from spanproof.serve.judge import inspection
 from spanproof.serve.judge.messages import Notice
 from spanproof.serve.judge.options import BUDGET
 
-pytestmark = pytest.mark.every_case
 FAILS = "status.origin"
 
 

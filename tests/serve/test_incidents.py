@@ -12,8 +12,6 @@ from spanproof.serve.faults.reading import StoredFaults
 from spanproof.serve.judge import incidents
 from spanproof.serve.judge.messages import NewState, Notice
 
-pytestmark = pytest.mark.thorough
-
 CODE = "incident.detected"
 SLOW = {"orders_ns": 200 * MS}
 BEAT = 5  # seconds

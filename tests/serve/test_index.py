@@ -7,7 +7,7 @@ from contextlib import closing
 import numpy as np
 import pytest
 from tests.support.judged_store import make_chain, read_shop_requests
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 from spanproof.calls.attributes import CallAttributes
 from spanproof.calls.labels import label_alone

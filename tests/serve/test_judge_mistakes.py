@@ -1,11 +1,8 @@
 """The judge knows which checks a mistake has stopped, also after a restart and an upgrade."""
 
 import msgspec
-import pytest
 
 from spanproof.serve.judge.state import State
-
-pytestmark = pytest.mark.every_case
 
 RELEASED = "stopped by a mistake in the check: KeyError"
 

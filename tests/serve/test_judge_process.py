@@ -44,7 +44,6 @@ def send(tmp_path):
         yield send
 
 
-@pytest.mark.thorough
 @pytest.mark.skipif(os.name != "posix", reason="sends signals")
 def test_a_killed_child_is_replaced_and_repeats_nothing(tmp_path, send):
     findings, lines = Queue(), Queue()
@@ -79,7 +78,6 @@ def test_only_one_child_has_its_turn(tmp_path):
         successor.result(PATIENCE_S)
 
 
-@pytest.mark.thorough
 def test_a_child_that_waits_for_its_predecessor_ends_with_its_pipe(tmp_path, send):
     send(1, "a")
     with closing(child._wait_for_turn(tmp_path)):
@@ -90,7 +88,6 @@ def test_a_child_that_waits_for_its_predecessor_ends_with_its_pipe(tmp_path, sen
     assert (ended.stdout, ended.stderr, read_findings(tmp_path)) == (b"", b"", [])
 
 
-@pytest.mark.thorough
 def test_the_third_death_in_a_window_has_it_skipped(tmp_path, monkeypatch):
     monkeypatch.setattr(process, "_COMMAND", (sys.executable, "-c", DYING))
     monkeypatch.setattr(process, "_PAUSE_S_MIN", 0.001)

@@ -42,13 +42,12 @@ def assert_agrees(directory, runs, beat):
         assert sorted(store.announced) == sorted(causes.values())
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("runs", ["race", "clock doubled"])
 def test_some_runs_with_a_few_windows(tmp_path, runs):
     assert_agrees(tmp_path, runs.split(), beat=50)
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize("runs", RUNS + PAIRS)
 def test_every_run_checked_each_second(tmp_path, runs):
     assert_agrees(tmp_path, runs.split(), beat=6)
@@ -57,8 +56,8 @@ def test_every_run_checked_each_second(tmp_path, runs):
 @pytest.mark.parametrize(
     ("only", "weight"),
     [
-        pytest.param(HISTORIES, 200, marks=pytest.mark.thorough),
-        *(pytest.param((), weight, marks=pytest.mark.long) for weight in (30, 70, 130, 300)),
+        (HISTORIES, 200),
+        *(pytest.param((), weight, marks=pytest.mark.extended) for weight in (30, 70, 130, 300)),
     ],
 )
 def test_cutting_a_healthy_run_accuses_nobody(tmp_path, monkeypatch, only, weight):

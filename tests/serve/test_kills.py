@@ -231,7 +231,10 @@ def poll(question):
 
 def with_kills(n):
     """A few kills for each test in CI, 3 in all; in the long run 200."""
-    cases = [pytest.param(n, marks=pytest.mark.thorough), pytest.param(100, marks=pytest.mark.long)]
+    cases = [
+        n,
+        pytest.param(100, marks=pytest.mark.extended),
+    ]
     return pytest.mark.parametrize("n_kills", cases)
 
 
@@ -257,7 +260,7 @@ def test_kills_while_sealing_change_neither_spans_nor_findings(tmp_path, n_kills
     assert (sum(one.spans for one in report.inputs), report.counts) == (n_spans, expected)
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize("n_kills", [4, 200], ids=["few", "many"])
 def test_after_kills_under_queries_each_span_is_found_and_checked_once(tmp_path, n_kills):
     store, options = tmp_path / "store", ("--segment-size", "64kB", "--quiet-time", "0.2")
@@ -306,7 +309,6 @@ runpy.run_module("spanproof", run_name="__main__")
 """
 
 
-@pytest.mark.thorough
 def test_no_answer_leaves_before_its_fsync(tmp_path, monkeypatch):
     """An answer that left early could not depend on how the fsync ends."""
     monkeypatch.setattr("tests.support.server.SERVE", [sys.executable, "-c", GATED_SERVER, "serve"])
@@ -338,7 +340,6 @@ def test_no_answer_leaves_before_its_fsync(tmp_path, monkeypatch):
     assert read_data(tmp_path) == data_of(requests[::2])
 
 
-@pytest.mark.thorough
 def test_a_full_disk_is_answered_with_retry_until_room_returns(tmp_path, monkeypatch):
     monkeypatch.setattr("tests.support.server.SERVE", [*on_small_disk(tmp_path, 2**22), *SERVE])
     draw, kept = random.Random(1), []

@@ -5,9 +5,9 @@ import random
 import re
 
 import pytest
+from tests.support.properties import count_examples
 from tests.support.queries import join, list_spans, make_span
 from tests.support.signal_views import add_attributes
-from tests.support.tiers import thin_out
 
 from spanproof.errors import UsageError
 from spanproof.formats.otlp.protobuf_reader import collect
@@ -155,7 +155,7 @@ def test_random_searches_agree_with_a_twin():
             return any(orders[sign](n, float(typed)) for n in numbers)
         return bool(own) and any(equals(typed, x) for x in own) == (sign == "=")
 
-    for _ in thin_out(range(150)):
+    for _ in range(count_examples(150)):
         key, sign = rng.choice("xyz"), rng.choice(["", "", "=", "=", "!=", *orders])
         typed = rng.choice(["5", "2.5", "-1", "10"] if sign in orders else texts[1:])
         if sign not in orders and rng.random() < 0.4:

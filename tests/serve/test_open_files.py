@@ -3,7 +3,6 @@
 import json
 import time
 
-import pytest
 from tests.support.paths import ROOT
 from tests.support.queries import make_span
 from tests.support.server import PATIENCE_S, running_server
@@ -34,7 +33,6 @@ def test_the_sample_is_the_demo_of_the_shop():
     assert SAMPLE.read_bytes() == (ROOT / "examples/shop/recorded/demo.jsonl.gz").read_bytes()
 
 
-@pytest.mark.thorough
 def test_a_file_is_checked_viewed_and_removed_alone(tmp_path):
     with running_server(tmp_path, "--quiet-time", "3600") as server:
         assert server.post("/v1/traces", make_span("own", 1, 1).SerializeToString())[0] == 200
@@ -75,7 +73,6 @@ def test_a_file_is_checked_viewed_and_removed_alone(tmp_path):
     assert not any(code in line for code in codes for line in server.lines)
 
 
-@pytest.mark.thorough
 def test_files_are_bounded_and_none_outlasts_its_server(tmp_path):
     content = make_span("web", 1, 1).SerializeToString()
     with running_server(tmp_path, "--no-check") as server:

@@ -87,7 +87,6 @@ def test_python_delivers_metrics_and_logs(doors, protocol):
     assert doors.receiver.counts.received == {"metrics": 1, "logs": 1}
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("protocol", ["http", "grpc"])
 def test_python_retries_what_was_not_stored(doors, protocol):
     doors.store.error = OSError("the disk is full")
@@ -102,7 +101,6 @@ def test_python_retries_what_was_not_stored(doors, protocol):
     assert len(doors.store.spans()) == 1
 
 
-@pytest.mark.thorough
 @pytest.mark.skipif(
     not (shutil.which("node") and (NODE / "node_modules").is_dir()),
     reason="needs Node and `npm install --prefix tests/serve/node`",

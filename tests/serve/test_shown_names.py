@@ -105,7 +105,6 @@ def test_a_late_answer_renames_its_call(tmp_path):
             assert len(Searches(store).find("kind=client name=GET*cart*")) == n
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("run", ["healthy", "crash"])
 def test_each_name_of_the_shop_is_found(tmp_path, run):
     data = gzip.decompress((ROOT / f"examples/shop/recorded/{run}.jsonl.gz").read_bytes())
@@ -113,7 +112,6 @@ def test_each_name_of_the_shop_is_found(tmp_path, run):
         searches.assert_law()
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     "name",
     [
@@ -130,7 +128,6 @@ def test_each_name_of_a_real_recording_is_found(tmp_path, name):
         own.assert_law()
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("release", ["", "68f2152b", "ed165520"])
 def test_each_name_in_a_released_store_is_found(tmp_path, release):
     kept = shared(f"released/{release}/store") if release else OURS / "released/store-1"

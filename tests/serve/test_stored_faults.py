@@ -69,7 +69,7 @@ def count_cases(faults):
 
 
 @pytest.mark.parametrize(
-    "run", [run if run == "demo" else pytest.param(run, marks=pytest.mark.long) for run in RUNS]
+    "run", [run if run == "demo" else pytest.param(run, marks=pytest.mark.extended) for run in RUNS]
 )
 def test_the_shop_has_the_cards_and_marks_of_its_report(tmp_path, faults, run):
     with judged_store(tmp_path) as store:
@@ -107,7 +107,7 @@ def test_the_shop_has_the_cards_and_marks_of_its_report(tmp_path, faults, run):
 
 
 @pytest.mark.parametrize(
-    "seed", [0, *(pytest.param(k, marks=pytest.mark.long) for k in range(1, 30))]
+    "seed", [0, *(pytest.param(k, marks=pytest.mark.extended) for k in range(1, 30))]
 )
 def test_each_case_counts_once_despite_late_spans_retries_and_restarts(
     tmp_path, faults, monkeypatch, seed

@@ -60,7 +60,6 @@ def server(shop):
         yield running
 
 
-@pytest.mark.thorough
 def test_the_json_is_that_of_the_command_on_the_live_directory(server, shop, at, capsys):
     status, headers, body = server.request(
         "GET", f"/api/why?at={moment(at)}&window=1h", None, TOKEN

@@ -94,7 +94,6 @@ ORPHANS = {
 
 
 @on_linux
-@pytest.mark.thorough
 @pytest.mark.usefixtures("run")
 @pytest.mark.parametrize(
     ("orphan", "number"),
@@ -128,7 +127,6 @@ wsgiref.handlers.CGIHandler().run(application)
 
 
 @on_linux
-@pytest.mark.thorough
 def test_dev_finds_a_loop(run, python, monkeypatch):
     monkeypatch.setenv("REQUEST_METHOD", "GET")
     Path("shop.py").write_text(LOOP)
@@ -152,7 +150,6 @@ take(second, first)
 
 
 @on_linux
-@pytest.mark.thorough
 def test_record_explains_a_deadlock(run, python):
     Path("stuck.py").write_text(DEADLOCK)
     words = [python, "-m", "spanproof", "record", "--deadlock-after", "0.2", "stuck.py"]
@@ -167,7 +164,6 @@ def test_record_explains_a_deadlock(run, python):
 
 
 @on_linux
-@pytest.mark.thorough
 def test_the_plugin_fails_a_test_with_a_loop(run):
     unused = "anyio", "schemathesis", "hypothesispytest", "cacheprovider"  # Trio needs kqueue
     options = [*(f"-pno:{name}" for name in unused), "--spanproof-instrument", "--spanproof-batch"]

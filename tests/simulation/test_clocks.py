@@ -204,6 +204,6 @@ def test_the_search_covers_what_the_simulator_does_with_drifting_clocks():
     assert compare_with_simulator(range(8)) >= 4
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_the_search_covers_many_runs_of_the_simulator():
     assert compare_with_simulator(range(100, 400)) >= 100

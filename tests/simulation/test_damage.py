@@ -5,7 +5,6 @@ import re
 
 import pytest
 from tests.support.paths import ROOT
-from tests.support.tiers import thin_out
 
 from spanproof import UsageError
 from spanproof.cli import main
@@ -26,7 +25,7 @@ def test_schedules(making, tmp_path, capfd):
     assert main([*words, "--save", str(path)]) == 1
     variants = misspelt(path.read_text(), r'(?<=")[A-Za-z][\w.-]+(?=")')
     assert len(variants) > 25
-    for variant in thin_out(variants):
+    for variant in variants:
         path.write_text(variant)
         capfd.readouterr()
         status = main(["run", words[1], "--replay", str(path)])

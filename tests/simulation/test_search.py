@@ -119,14 +119,12 @@ COMPARISONS = {
         compare_clocks_with_plain_search,
     ],
 )
-@pytest.mark.parametrize(
-    "part", [0, pytest.param(1, marks=[pytest.mark.thorough, pytest.mark.compiled])]
-)
+@pytest.mark.parametrize("part", [0, pytest.param(1, marks=pytest.mark.compiled)])
 def test_random_protocols(compare, part):
     compare(range(part * COMPARISONS[compare], (part + 1) * COMPARISONS[compare]))
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize("compare", COMPARISONS)
 def test_many_random_protocols(compare):
     compare(range(100, 100 + 100 * COMPARISONS[compare]))

@@ -36,7 +36,6 @@ FAULTS = "demo healthy clock-set deadlock race lost stale small-pool time-zone".
 
 
 @pytest.mark.parametrize("kind", BACKENDS)
-@pytest.mark.thorough("serve", "jaeger", "clickhouse")
 @pytest.mark.compiled
 def test_a_backend_keeps_the_contract(kind, monkeypatch, tmp_path):
     set_limits(monkeypatch, page_size=40)
@@ -121,7 +120,6 @@ def assert_the_commands_read_it(source, folder):
 
 
 @pytest.mark.parametrize("kind", ["jaeger", "clickhouse", "serve", "tempo"])
-@pytest.mark.thorough
 @pytest.mark.compiled
 def test_the_shop_gives_the_findings_of_its_files(kind):
     """Its runs lie weeks apart in one store, so each is known to be whole."""
@@ -141,7 +139,6 @@ def test_the_shop_gives_the_findings_of_its_files(kind):
             assert "log records" in fetched.text().partition("\nnote: ")[2]
 
 
-@pytest.mark.thorough
 def test_the_address_of_a_trace_in_jaegers_page_gives_raw_times():
     with BACKENDS["jaeger"](TRAFFIC) as source:
         url, trace = source.partition("=")[2], TRAFFIC[3].span["traceId"]
@@ -154,7 +151,6 @@ def test_the_address_of_a_trace_in_jaegers_page_gives_raw_times():
         assert "Jaeger's older search" in spanproof.check(search + "500").text()
 
 
-@pytest.mark.thorough
 def test_clickhouse_takes_a_table_and_names_its_silent_limits():
     with BACKENDS["clickhouse"](TRAFFIC) as source:
         run_sql(source, "CREATE DATABASE otel")

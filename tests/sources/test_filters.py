@@ -11,8 +11,8 @@ import pytest
 from tests.support.otlp_spans import make_span, to_request
 from tests.support.parts import as_data
 from tests.support.paths import ROOT
+from tests.support.properties import draw_seeds
 from tests.support.server import running_server
-from tests.support.steady import draw_seeds
 from tests.support.traffic import AWKWARD, BEGIN, SECOND, list_spans, make_traffic, select_plainly
 from tests.support.transcript import Folder
 
@@ -180,7 +180,6 @@ def test_times_that_count_from_zero_are_not_taken_for_seconds():
     assert _select_traces(SIMULATED + later, since="10m") == [*range(1, 9), 11]
 
 
-@pytest.mark.thorough
 def test_the_local_engine_reads_times_by_the_whole_input(tmp_path):
     legacy = make_span(12, 1, "legacy", "get", BEGIN // 1000, 1)
     later = [make_span(n, 1, "web", "get", BEGIN + n * 3600 * SECOND, 5) for n in (10, 11)]
@@ -214,7 +213,6 @@ def test_other_records_follow_their_trace_or_match_by_themselves():
 
 
 @pytest.mark.parametrize("name", ["healthy", "slow", "page-load", "n-plus-one"])
-@pytest.mark.thorough(every=4)
 def test_no_selection_has_a_finding_that_the_whole_lacks(name):
     mixed = spanproof.read_mixed(SHOP / f"{name}.jsonl.gz")
     whole = spanproof.check(mixed)
@@ -242,7 +240,6 @@ def test_a_selection_still_reports_a_missing_parent():
     assert report.counts["structure.missing_parent"]
 
 
-@pytest.mark.thorough
 def test_the_local_engine_selects_the_same(files):
     for source, where in (
         (files, Filter(service="cart", since="100m")),
@@ -254,7 +251,6 @@ def test_the_local_engine_selects_the_same(files):
         spanproof.check(files, where=Filter(service="carts"), engine="local")
 
 
-@pytest.mark.thorough
 def test_a_store_is_filtered_like_a_file(tmp_path):
     with running_server(tmp_path, "--no-check") as server:
         for n in range(3):

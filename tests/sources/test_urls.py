@@ -51,7 +51,7 @@ def serve_repository(asked):
         *"check info show draw order critical-path skew history consistency scaling".split(),  # noqa: SIM905
         *("metrics", "why", "diff", "convert", "conform", "collector", "refine", "cspm"),
         *("lts info", "run turing"),
-        pytest.param("check --engine local", marks=pytest.mark.thorough),
+        "check --engine local",
     ],
 )
 @pytest.mark.compiled

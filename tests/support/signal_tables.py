@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from tests.support import fuzz_otlp_protobuf as fuzz
-from tests.support.steady import INTERPRETED
 
 from spanproof.formats.otlp.wire import Wire
 from spanproof.table.batches import Batches
 
-EXAMPLES = 3 if INTERPRETED else 40
+EXAMPLES = 40
 
 
 def wire_of(*messages: bytes) -> Wire:

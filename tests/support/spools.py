@@ -28,7 +28,7 @@ def list_pythons(*releases):
     for release in releases:
         python = os.environ.get(name := f"SPANPROOF_{release.upper()}_LIBRARIES")
         skip = pytest.mark.skipif(not python, reason=f"set {name} to a Python, as .ci/run does")
-        pythons.append(pytest.param(python, id=release, marks=skip))
+        pythons.append(pytest.param(python, id=release, marks=[pytest.mark.extended, skip]))
     return pythons
 
 

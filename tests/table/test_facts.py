@@ -6,10 +6,11 @@ from functools import reduce
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles.identity import Plain
 from tests.support.few_ids import tables
+from tests.support.properties import examples
 from tests.support.shared import data_file, shared_cases
 from tests.support.traces import others_facts, our_facts
 
@@ -48,7 +49,7 @@ def test_the_facts_are_those_that_an_independent_reader_counted(row: dict[str, s
 
 
 @given(tables())
-@settings(max_examples=80)
+@examples(80)
 def test_the_facts_are_those_of_the_definitions(table: Table) -> None:
     assert facts_of(identify(table)) == Plain(table).facts()
 
@@ -60,7 +61,7 @@ def test_a_file_without_spans_has_facts() -> None:
 
 
 @given(st.lists(tables(max_size=6), min_size=1, max_size=3), st.integers(1, 3))
-@settings(max_examples=30)
+@examples(30)
 def test_the_counts_of_parts_merge_to_the_facts_of_each_file(files: list[Table], n: int) -> None:
     whole = identify(Table.concat(files))
     input_of_span = np.repeat(np.arange(len(files), dtype=np.int32), [len(f) for f in files])

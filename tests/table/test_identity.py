@@ -5,10 +5,11 @@ from __future__ import annotations
 import numpy as np
 import pyarrow as pa
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans, ScopeSpans, Span, TracesData
 from tests.oracles.identity import Plain
 from tests.support.few_ids import NOW_NS, tables
+from tests.support.properties import examples
 from tests.support.strategies import traces_data
 
 from spanproof.formats.otlp.protobuf_reader import decode
@@ -33,7 +34,7 @@ def same_number(a: list[int], b: list[int]) -> bool:
 
 
 @given(tables())
-@settings(max_examples=80)
+@examples(80)
 def test_every_row_has_the_parent_that_the_definition_gives(table: Table) -> None:
     plain, identity = Plain(table), identify(table)
     rows = range(len(table))
@@ -50,7 +51,7 @@ def test_every_row_has_the_parent_that_the_definition_gives(table: Table) -> Non
 
 
 @given(tables())
-@settings(max_examples=40)
+@examples(40)
 def test_ids_are_equal_as_their_bytes_are(table: Table) -> None:
     plain, identity = Plain(table), identify(table)
     traces = [s.trace for s in plain.spans] + [trace for _, trace, _ in plain.links]
@@ -64,7 +65,7 @@ def test_ids_are_equal_as_their_bytes_are(table: Table) -> None:
 
 
 @given(tables())
-@settings(max_examples=40)
+@examples(40)
 def test_duplicates_targets_and_what_stands_elsewhere(table: Table) -> None:
     plain, identity = Plain(table), identify(table)
     rows = range(len(table))
@@ -75,7 +76,7 @@ def test_duplicates_targets_and_what_stands_elsewhere(table: Table) -> None:
 
 
 @given(tables())
-@settings(max_examples=40)
+@examples(40)
 def test_cycles_are_the_rows_that_come_back(table: Table) -> None:
     cycle, count = parent_cycles(identify(table).parent)
     wanted = Plain(table).cycles()
@@ -86,7 +87,7 @@ def test_cycles_are_the_rows_that_come_back(table: Table) -> None:
 
 
 @given(traces_data(unknown=True))
-@settings(max_examples=40)
+@examples(40)
 def test_whatever_a_message_holds_it_is_resolved_alike(message: TracesData) -> None:
     table = decode(Wire.of([message.SerializeToString()]))
     plain, identity = Plain(table), identify(table)
@@ -95,7 +96,7 @@ def test_whatever_a_message_holds_it_is_resolved_alike(message: TracesData) -> N
 
 
 @given(tables())
-@settings(max_examples=30)
+@examples(30)
 def test_spans_of_no_trace_change_nothing(table: Table) -> None:
     n = len(table)
     nowhere = table.spans.column("trace_id").take(pa.nulls(n, pa.int32()))

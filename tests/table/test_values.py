@@ -7,9 +7,10 @@ from typing import Any
 
 import pytest
 from google.protobuf.message import DecodeError
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.proto.common.v1.common_pb2 import AnyValue
+from tests.support.properties import examples
 from tests.support.strategies import UNKNOWN, any_values
 
 from spanproof.errors import TraceError
@@ -37,13 +38,13 @@ def same(a: Any, b: Any) -> bool:
     return repr(a) == repr(b)  # tells True from 1, 0.0 from -0.0, and takes NaN as itself
 
 
-@settings(max_examples=200)
+@examples(200)
 @given(any_values)
 def test_the_official_value(value):
     assert same(python_value(value.SerializeToString()), official(value))
 
 
-@settings(max_examples=400)
+@examples(400)
 @given(any_values, any_values, st.data())
 def test_damaged_values_are_accepted_by_both_or_by_neither(value, other, data):
     """Merged, cut and changed encodings: same acceptance, same content."""

@@ -46,7 +46,6 @@ def test_messages_summary_and_order_are_those_of_single_checks(tmp_path):
     assert "ignored by a comment: 1 finding" in batch.output
 
 
-@pytest.mark.thorough
 def test_so_are_those_of_the_probes_spans(tmp_path):
     given = "-v", "--spanproof-instrument", "instrumented.py"
     alone, batch = run_pytest(tmp_path, *given), run_pytest(tmp_path, BATCH[0], *given)
@@ -64,7 +63,6 @@ def test_so_are_those_of_the_probes_spans(tmp_path):
     ],
     ids=["one", "tests", "spans", "seconds", "other-plugin"],
 )
-@pytest.mark.thorough("spans", "seconds", "other-plugin")
 def test_a_batch_is_bounded_and_only_failures_are_checked_alone(tmp_path, setting, events):
     """The events are a test's call, a single check, and a test's report."""
     (tmp_path / "conftest.py").write_text(f"{COUNTING}holding.SECONDS_MAX = 1e9\n{setting}")
@@ -72,7 +70,6 @@ def test_a_batch_is_bounded_and_only_failures_are_checked_alone(tmp_path, settin
     assert (set(run.problems), run.output.split()[-1]) == (EARLY, events.replace(" ", ""))
 
 
-@pytest.mark.thorough
 def test_the_baseline_is_the_same_and_its_findings_are_counted(tmp_path):
     run_pytest(tmp_path, "batched.py", "--spanproof-write-baseline=alone.json")
     run_pytest(tmp_path, *BATCH, "--spanproof-write-baseline=batch.json")
@@ -88,7 +85,6 @@ def test_a_run_stops_at_its_first_finding(tmp_path, option):
     assert f"checked each test alone, because of {option}" in run.output
 
 
-@pytest.mark.thorough
 def test_workers_fail_the_same_tests_and_those_are_remembered(tmp_path):
     run = run_pytest(tmp_path, *BATCH, *XDIST, "2")
     assert (set(run.problems), len(run.passed)) == (FAULTY, N_TESTS - len(FAULTY)), run.output
@@ -96,7 +92,6 @@ def test_workers_fail_the_same_tests_and_those_are_remembered(tmp_path):
     assert (set(again.problems), again.passed) == (FAULTY - {"test_expected"}, set())
 
 
-@pytest.mark.thorough(every=3)
 @pytest.mark.parametrize("workers", ["0", "1"])
 @pytest.mark.parametrize("ending", ["ctrl-c", "exit", "teardown"])
 def test_an_interrupted_run_reports_the_held_tests(tmp_path, ending, workers):
@@ -106,13 +101,11 @@ def test_an_interrupted_run_reports_the_held_tests(tmp_path, ending, workers):
     assert ("n_plus_one" in run.problems.get("test_ending", "")) == (ending == "teardown")
 
 
-@pytest.mark.thorough
 def test_the_tests_of_a_crashed_worker_run_again(tmp_path):
     run = run_pytest(tmp_path, *BATCH, *XDIST, "1", ENDING="crash")
     assert (set(run.problems), len(run.passed)) == (FAULTY, N_TESTS - len(FAULTY)), run.output
 
 
-@pytest.mark.thorough
 def test_they_fail_if_they_cannot_run_again(tmp_path):
     (tmp_path / "conftest.py").write_text(f"{COUNTING}holding.SECONDS_MAX = 1e9")
     run = run_pytest(tmp_path, *BATCH, *XDIST, "1", "--max-worker-restart=0", ENDING="crash")
@@ -120,7 +113,7 @@ def test_they_fail_if_they_cannot_run_again(tmp_path):
     run.expect(lost | {"test_ending": ["crashed while running"]})
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_held_tests_are_reported_before_a_hang_ends_the_process(tmp_path):
     run = run_pytest(tmp_path, *BATCH, "--spanproof-hang=2", ENDING="hang")
     run.expect({name: ["n_plus_one"] for name in EARLY} | {"test_ending": ["not be interrupted"]})

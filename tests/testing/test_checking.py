@@ -67,7 +67,6 @@ def test_spanproof_may_be_imported_before_pytest(tmp_path):
     assert (run.status, len(run.passed)) == (0, 2), run.output
 
 
-@pytest.mark.thorough
 def test_a_baseline_from_xdist_leaves_only_new_findings(tmp_path):
     options = ("-p", "xdist", "-n", "2", "--spanproof-write-baseline", "known.json")
     run = run_pytest(tmp_path, *options, "unmarked.py")
@@ -89,7 +88,6 @@ def test_a_baseline_from_xdist_leaves_only_new_findings(tmp_path):
     ) in run.output
 
 
-@pytest.mark.thorough
 def test_a_loop_that_is_newer_than_the_baseline_fails_no_test(tmp_path):
     (tmp_path / "known.json").write_text('{"schema": "spanproof.baseline/1", "findings": []}')
     run = run_pytest(tmp_path, "--spanproof", "--spanproof-baseline=known.json", "revised.py")
@@ -110,7 +108,6 @@ def test_what_was_not_checked_fails_or_is_in_the_summary(tmp_path):
     assert "1 span of threads or tasks that an earlier test started, during" in run.output
 
 
-@pytest.mark.thorough
 def test_an_interrupted_run_keeps_the_baseline(tmp_path):
     (tmp_path / "stop.py").write_text("def test_stop():\n    raise KeyboardInterrupt\n")
     run = run_pytest(tmp_path, "--spanproof-write-baseline=known.json", "unmarked.py", "stop.py")
@@ -126,7 +123,6 @@ def test_an_interrupted_run_keeps_the_baseline(tmp_path):
         ("--spanproof-hang=nan", "expected seconds"),
     ],
 )
-@pytest.mark.thorough
 def test_a_wrong_option_is_refused_before_any_test(tmp_path, option, message):
     run = run_pytest(tmp_path, option, "unmarked.py")
     assert (run.status, run.passed, message in run.output) == (4, set(), True), run.output

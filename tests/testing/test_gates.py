@@ -15,8 +15,6 @@ import spanproof
 from spanproof.probe.tests import is_test_code
 from spanproof.testing.repeats import shorten_repeats
 
-pytestmark = pytest.mark.thorough
-
 DJANGO = "-m", "django", "test", "checks.shop_tests"
 PYTEST = "-p", "with_django", "checks/shop_tests.py"
 ONE_BUG = {

@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import pytest
 from tests.support.inner_pytest import run_pytest
-
-pytestmark = pytest.mark.thorough
 
 HANGS = "spanproof: deadlock.actual: the test hangs"
 OVERDUE = "failure: spanproof: the test did not finish within 2 s\nno deadlock is proved"

@@ -10,7 +10,6 @@ from tests.support.paths import ROOT
 WARNING = "warning: spanproof saw no query of sqlite3, so it cannot find N+1 queries there; add"
 
 
-@pytest.mark.thorough
 def test_the_hooks_find_loops_in_requests_and_functions(tmp_path):
     preloaded = "-c", "import flask, pytest, sqlite3, sys; sys.exit(pytest.main())"
     run = run_pytest(tmp_path, "--spanproof-instrument", "instrumented.py", python=preloaded)
@@ -21,7 +20,6 @@ def test_the_hooks_find_loops_in_requests_and_functions(tmp_path):
     assert "warning" not in run.output
 
 
-@pytest.mark.thorough
 def test_a_library_without_a_hook_is_no_pass(tmp_path):
     (tmp_path / "pymongo.py").touch()
     (tmp_path / "conftest.py").write_text("import pymongo")
@@ -29,13 +27,11 @@ def test_a_library_without_a_hook_is_no_pass(tmp_path):
     run.expect({"test_few": ["unknown: pymongo is loaded, but its queries are not traced"]})
 
 
-@pytest.mark.thorough
 def test_without_the_hooks_the_tests_pass_with_a_warning(tmp_path):
     run = run_pytest(tmp_path, "--spanproof", "instrumented.py", "-k", "not few")
     assert (run.status, run.output.count(WARNING)) == (0, 1), run.output
 
 
-@pytest.mark.thorough
 def test_the_official_instrumentations_get_no_second_spans(tmp_path):
     shutil.copytree(ROOT / "examples/pytest", tmp_path, dirs_exist_ok=True)
     plain = run_pytest(tmp_path, "--spanproof", "test_books.py")
@@ -47,7 +43,6 @@ def test_the_official_instrumentations_get_no_second_spans(tmp_path):
     assert re.search(r"\n  \+ .*options\(selectinload\(Book.author\)\)", text)
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("option", ["--spanproof", "--spanproof-instrument"])
 def test_a_comment_accepts_a_loop(option, tmp_path):
     shutil.copytree(ROOT / "examples/pytest", tmp_path, dirs_exist_ok=True)

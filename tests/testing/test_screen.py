@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import random
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 from opentelemetry.trace import Link, SpanContext, SpanKind, Status, StatusCode
 from tests.support.batches import compare, join_traces, make_policy, read_traces
 from tests.support.fault_worlds import make_world
 from tests.support.field_worlds import MS, T0
+from tests.support.paths import ROOT
+from tests.support.properties import draw_seeds
 from tests.support.request_worlds import LOW
 from tests.support.shared import SHARED, shared_cases
+from tests.support.transcript import TRANSCRIPT, Folder
 
 from spanproof.rules.searches import Across
 from spanproof.scale.surveys import SURVEYS
@@ -21,21 +25,6 @@ from spanproof.testing.spans import CapturedSpan, Resource, Scope
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.judge import load_rule
 
-WHY_SAFE = {
-    "it compares within a service or a process, and each test is one": """
-        blocked_server.held call_in_transaction.calls gap.between gap.first id_in_name.names
-        instrumented_twice.spans lost.process new_connection.calls pool_timeout.transactions
-        queue.inside queue.slot redirect.calls slow_query.queries
-        backlog.messages poison_message.messages processed_twice.messages
-        leaked.timer silent_service.calls""",
-    "other services change only its advice": "n_plus_one.loops",
-    "what other services change makes suspects": "origin.origins database_deadlock.victims",
-    "no test with several processes is admitted": "lost.call processed_twice.schedules",
-    "no test with a consumer is admitted": "lost.message backlog.stopped",
-    "no test with a catalog is admitted": """
-        missing_index.queries missing_index.unchecked multiplied_rows.queries
-        unbounded_result.queries""",
-}
 SHOP = Resource({"service.name": "shop"})
 
 
@@ -66,15 +55,32 @@ def make_test(n, durations_ms=(1,), **fields):
     return spans
 
 
-def test_every_search_across_traces_has_a_reason_why_a_batch_hides_nothing():
-    """If yours compares services, `is_admitted` must refuse the tests that it concerns."""
-    searches = {
-        f"{code.partition('.')[2]}.{name}"
-        for code in CODES
-        for name, search in load_rule(code).searches.items()
-        if isinstance(search, Across)
-    }
-    assert searches == set(" ".join(WHY_SAFE.values()).split())
+def is_across_traces(code):
+    return any(isinstance(search, Across) for search in load_rule(code).searches.values())
+
+
+def make_example(code, folder):
+    """Return the file that the rule's transcript checks first."""
+    for step in TRANSCRIPT.finditer(
+        (ROOT / f"tests/transcripts/code-{code}.txt").read_text("utf-8")
+    ):
+        if step["command"].startswith("spanproof check"):
+            paths = (folder.path / word for word in step["command"].split())
+            return next(filter(Path.is_file, paths))
+        folder.run(step["command"])
+    raise AssertionError(code)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("code", [*filter(is_across_traces, CODES)])
+def test_a_batch_hides_nothing_in_the_example_of_a_rule_across_traces(tmp_path, code):
+    """If your rule compares services, `is_admitted` must refuse the tests that it concerns."""
+    traces = read_traces(make_example(code, Folder(tmp_path)), 24)
+    for tests in (traces[:8], join_traces(traces, 12)):
+        assert compare(tests, tmp_path)["tests"]
+
+
+def test_what_admission_knows_of_the_rules_is_up_to_date():
     assert CODES.keys() >= SEPARATE_CODES
     assert len(SURVEYS) == 6, "a new fact about all spans needs the same decision"
 
@@ -111,7 +117,6 @@ def test_a_finding_that_is_ignored_by_service_is_left_to_a_single_check(tmp_path
     assert screen(make_policy(tmp_path), tests, can_fail=False).keys() == {1, 2}
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     "fields",
     [
@@ -137,8 +142,7 @@ def test_tests_that_share_a_trace_are_checked_alone(tmp_path):
     assert screen(make_policy(tmp_path), tests).keys() == {2, 3}
 
 
-@pytest.mark.parametrize("seed", range(12))
-@pytest.mark.thorough(every=4)
+@pytest.mark.parametrize("seed", draw_seeds(12))
 def test_random_requests_have_the_outcomes_of_single_checks(tmp_path, seed):
     traces = [*filter(is_admitted, join_traces(read_traces(make_world(seed).table, 200), 1))]
     tests = join_traces(traces, random.Random(seed).choice((1, 3, 6)))[:12]
@@ -150,6 +154,5 @@ def test_random_requests_have_the_outcomes_of_single_checks(tmp_path, seed):
     shared_cases(lambda: sorted(SHARED.glob("field/real-python/*.gz"))),
     ids=lambda path: path.name,
 )
-@pytest.mark.thorough(every=4)
 def test_recorded_traces_have_the_outcomes_of_single_checks(tmp_path, path):
     compare(read_traces(path, 8), tmp_path)

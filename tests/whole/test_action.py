@@ -133,7 +133,6 @@ def test_with_the_base_branch_only_counts_decide(tmp_path, before, paths, status
     assert "pattern.n_plus_one" in job.summary
 
 
-@pytest.mark.thorough
 def test_a_command_keeps_its_status_and_its_python_path(tmp_path, monkeypatch):
     job = Job(tmp_path)
     (tmp_path / "numpy.py").write_text("raise ImportError('of another Python')")
@@ -147,7 +146,6 @@ def test_a_command_keeps_its_status_and_its_python_path(tmp_path, monkeypatch):
     assert job.summary.startswith("\n**The run ended with status 7.**")
 
 
-@pytest.mark.thorough
 def test_with_the_probe_the_summary_has_a_diff_that_fixes_the_build(tmp_path, monkeypatch):
     pytest.importorskip("django")
     shutil.copytree(ROOT / "examples/dev", tmp_path / "back end")
@@ -172,7 +170,6 @@ def test_with_the_probe_the_summary_has_a_diff_that_fixes_the_build(tmp_path, mo
     assert job.run(**inputs).returncode == 0
 
 
-@pytest.mark.thorough
 @pytest.mark.skipif(not shutil.which("node"), reason="needs Node")
 def test_with_the_probe_node_keeps_the_variables_of_the_job(tmp_path, monkeypatch):
     (web := tmp_path / "web").mkdir()
@@ -186,7 +183,6 @@ def test_with_the_probe_node_keeps_the_variables_of_the_job(tmp_path, monkeypatc
     assert job.locate("pattern.n_plus_one") == ("web/app.cjs", 3)
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(("library", "is_needed"), [("mongodb", True), ("express", False)])
 def test_npm_runs_only_for_a_library_without_a_hook(tmp_path, monkeypatch, library, is_needed):
     (tmp_path / "package.json").write_text(json.dumps({"dependencies": {library: "*"}}))
@@ -198,7 +194,6 @@ def test_npm_runs_only_for_a_library_without_a_hook(tmp_path, monkeypatch, libra
     assert ("npm ended with status 9" in done.stdout) == is_needed
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("probe", "status", "advice"),
     [("false", 2, "set the input `probe: true`"), ("true", 3, "must not replace them")],
@@ -239,7 +234,6 @@ def test_the_image_keeps_its_store_in_the_volume_and_is_not_insecure():
     assert (args.data, args.insecure) == ("/data/store", False)
 
 
-@pytest.mark.thorough
 def test_the_health_check_needs_no_token(tmp_path):
     _python, *words = read_instruction("HEALTHCHECK CMD")
     with running_server(

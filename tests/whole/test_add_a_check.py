@@ -11,7 +11,6 @@ import sys
 from pathlib import Path
 from textwrap import indent
 
-import pytest
 from tests.support.paths import ROOT
 
 STEP = re.compile(r"`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -47,7 +46,6 @@ def write_package(folder: Path) -> None:
         (folder / name).write_text(text, "utf-8")
 
 
-@pytest.mark.thorough
 def test_a_check_is_added_as_the_page_says(tmp_path: Path) -> None:
     page = (ROOT / "docs/extending.md").read_text("utf-8").partition("\n## Add a check\n")[2]
     steps = STEP.findall(page)

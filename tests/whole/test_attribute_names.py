@@ -15,7 +15,6 @@ from tests.support.paths import ROOT
 
 from spanproof.vocabulary import calls
 
-pytestmark = pytest.mark.every_case
 SOURCE = ROOT / "src/spanproof"
 VOCABULARY = "spanproof.vocabulary"
 QUOTED = re.compile(r"""(?:["']|attr:)(\w+(?:\.\w+)+)(?=["'+])""")

@@ -51,7 +51,6 @@ def with_blocks(*languages: str) -> list[Any]:
 
 
 @pytest.mark.parametrize("path", with_blocks("console"))
-@pytest.mark.thorough(*SLOW_PAGES)
 def test_commands_on_a_page_say_what_stands_there(
     path: Path, tmp_path: Path, rewriting: Rewriting
 ) -> None:

@@ -81,14 +81,13 @@ def false_errors(program: Callable[[World], None], way: Way, seed: int, n: int =
 
 
 @pytest.mark.parametrize("program", CORRECT)
-@pytest.mark.thorough(every=4)
 def test_a_correct_program_passes_whole_and_is_not_accused_in_part(program):
     way = TRACED[CORRECT.index(program) % 2]
     assert checked(recorded(program, way)).verdict is Verdict.HOLDS
     assert false_errors(program, way, seed=0, n=3) == []
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_no_false_error_in_thousands_of_runs():
     assert all(checked(recorded(*run)).verdict is Verdict.HOLDS for run in RUNS)
     found = [error for run in RUNS for seed in range(3) for error in false_errors(*run, seed)]
@@ -96,7 +95,7 @@ def test_no_false_error_in_thousands_of_runs():
     assert found == []
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_no_single_lost_span_accuses_anybody():
     found, n = [], 0
     for program, way in RUNS:
@@ -176,7 +175,7 @@ def test_a_whole_fault_is_found_beside_losses_of_its_own_process(program):
     assert errors(table.keep(without(table, 0, 9))) == {FAULTS[program]}
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_how_many_faults_are_still_found():
     """Always where only other threads' operations are lost; by chance where any span is."""
     for program, code in FAULTS.items():

@@ -18,7 +18,6 @@ from spanproof.formats.store.lock import StoreLock
 from spanproof.formats.store.retention import Retention
 from spanproof.serve.dev.programs import is_cut_short
 
-pytestmark = pytest.mark.every_case
 SAMPLES = ROOT / "tests/data/released/7cdb52b9"
 DAY_S = 86400
 

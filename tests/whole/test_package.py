@@ -55,7 +55,6 @@ def test_every_exported_name_is_there():
         _ = spanproof.nothing
 
 
-@pytest.mark.thorough
 def test_two_processes_give_the_same_bytes():
     paths = [str(EARLY_CONSUMERS), str(LATE_CLOCK), str(DATA / "synthetic/skew/no-skew.jsonl")]
     paths.append(str(DATA / "synthetic" / "graphs" / "duplicate-conflict.jsonl"))
@@ -149,7 +148,6 @@ def test_there_is_nothing_to_warm_up(capsys):
 
 @pytest.mark.parametrize("suffix", ["pb", "jsonl", ""])
 @pytest.mark.parametrize("path", [LATE_CLOCK, EARLY_CONSUMERS], ids=["holds", "violated"])
-@pytest.mark.thorough(every=3)
 def test_a_check_loads_what_its_file_needs(path, suffix, tmp_path):
     if suffix:
         spanproof.convert(path, path := str(tmp_path / f"trace.{suffix}"))
@@ -170,7 +168,6 @@ def test_a_check_loads_what_its_file_needs(path, suffix, tmp_path):
     assert not {*others, *(f"spanproof.{room}" for room in rooms)} & set(loaded)
 
 
-@pytest.mark.thorough
 def test_checks_of_locks_and_stores_load_no_slow_library(tmp_path):
     path = ROOT / "examples/shop/recorded/healthy.jsonl.gz"
     (tmp_path / "pandas.py").write_text("raise SystemExit('Arrow has looked for pandas')")

@@ -14,10 +14,8 @@ from pathlib import Path
 from re import _constants, _parser
 
 import pytest
-from tests.support.paths import ROOT
-from tests.support.selection import list_python_files
+from tests.support.paths import ROOT, list_python_files
 
-pytestmark = pytest.mark.every_case
 FOLDERS = ("src", "tests", "building", "running", "benchmarks", "docs", "examples", ".ci")
 POSSESSIVE = r"(?:[*+?]|\{+[\w,{}(?:)]*\})\+"  # its bounds may be placeholders
 ONE_CHARACTER = (_constants.LITERAL, _constants.NOT_LITERAL, _constants.ANY, _constants.IN)

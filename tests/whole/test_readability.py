@@ -7,8 +7,6 @@ import sys
 import pytest
 from tests.support.paths import ROOT
 
-pytestmark = pytest.mark.every_case
-
 SCRIPT = ROOT / ".ci/readability.py"
 list_offences = runpy.run_path(str(SCRIPT))["list_offences"]
 

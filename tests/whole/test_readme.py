@@ -26,7 +26,6 @@ def test_the_speed_figures_are_those_of_the_benchmarks():
     assert seconds.findall(section) == seconds.findall(measured)
 
 
-@pytest.mark.thorough
 def test_the_program_that_hangs_gives_the_finding_shown(tmp_path):
     record, check, shown = re.search(r"```text\n\$ (.+)\n\$ (.+)\n((?:[^`]*\n)+)```", FAQ).groups()
     folder = Folder(tmp_path)
@@ -51,7 +50,7 @@ def test_the_index_starts_with_five_pages():
     assert INDEX.partition("\n## Start\n")[2].partition("\n## ")[0].count("\n- [") == 5
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.skipif(not shutil.which("chromium"), reason="needs Chromium")
 def test_the_script_makes_a_picture_of_the_same_size(tmp_path):
     subprocess.run([sys.executable, ROOT / "docs/screenshot.py", tmp_path], check=True)

@@ -20,7 +20,6 @@ from spanproof.report.fingerprints import restore_wording
 from spanproof.report.schema import schema
 from spanproof.scale.options import ScalingOptions
 
-pytestmark = pytest.mark.every_case
 FOLDER = ROOT / "tests/data/released"
 RELEASES = [json.loads(path.read_text("utf-8")) for path in sorted(FOLDER.glob("*.json"))]
 

@@ -168,16 +168,6 @@ def test_the_tests_get_their_arguments_and_give_the_status(checkout):
     assert checkout.output.endswith("[] other/bin/python\n")
 
 
-@pytest.mark.parametrize("failing", ["none", "mypy", "pytest"])
-def test_quick_fails_with_the_tests_or_the_types(checkout, failing):
-    (checkout.folder / "tests/support").mkdir(parents=True)
-    (checkout.folder / "tests/support/selection.py").write_text("print('a::x\\na::y\\nb')")
-    checkout.stub(f"*{failing}*) echo wrong; exit 4 ;;")
-    assert checkout.run("quick") == (0 if failing == "none" else 1)
-    assert "run: testing a b\n" in checkout.output
-    assert ("mypy: wrong" in checkout.output) == (failing == "mypy")
-
-
 @pytest.mark.parametrize(
     ("python", "says"), [("/usr/bin/false", "is older than Python 3.11"), ("absent", "cannot run")]
 )
@@ -208,7 +198,6 @@ def test_outside_linux_the_race_is_shown_as_a_recording(monkeypatch, capsys):
     assert commands == ["dev", "check", "check"]
 
 
-@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform != "linux", reason="replays need Linux")
 def test_the_recorded_race_is_what_the_example_gives_now(tmp_path):
     """If not: `examples/races/record.sh`."""

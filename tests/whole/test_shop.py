@@ -35,7 +35,6 @@ def test_the_fault_is_named(fault):
     assert run(fault).report.findings[0].code == CODE[fault]
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("fault", OF_REQUESTS)
 def test_a_fault_of_requests_is_found_once_and_in_no_other_recording(fault):
     codes = [finding.code for finding in run(fault).report.findings]

@@ -23,7 +23,6 @@ def shop(*arguments, **variables):
     return subprocess.run(command, cwd=ROOT, env=env, capture_output=True, text=True, check=False)
 
 
-@pytest.mark.thorough
 def test_without_node_the_rest_is_recorded_and_its_faults_are_found(tmp_path):
     faults = "doubled,race,deadlock"
     hostile = {"PATH": "", "OTEL_SDK_DISABLED": "true"}  # the user's settings are not the shop's
@@ -39,7 +38,6 @@ def test_without_node_the_rest_is_recorded_and_its_faults_are_found(tmp_path):
     assert {"log", "metric"} <= {result.check for result in run.report.checks}
 
 
-@pytest.mark.thorough
 def test_the_faults_of_requests_are_found_together(tmp_path):
     done = shop("--faults", ",".join(OF_REQUESTS), "--visits", 3, "-o", tmp_path / "a", PATH="")
     assert done.returncode == 0, done.stderr
@@ -49,7 +47,6 @@ def test_the_faults_of_requests_are_found_together(tmp_path):
     assert run.other_errors() == []
 
 
-@pytest.mark.thorough
 def test_ctrl_c_ends_every_process_and_keeps_the_old_recording(tmp_path):
     old = tmp_path / "a.jsonl.gz"
     old.write_text("old")
@@ -97,7 +94,7 @@ def test_a_wrong_argument_is_explained(argument, says, capsys):
     assert says in capsys.readouterr().err
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_on_postgresql_the_stale_read_is_found_and_no_table_stays(tmp_path, postgres_folder):
     import psycopg
 
@@ -111,7 +108,7 @@ def test_on_postgresql_the_stale_read_is_found_and_no_table_stays(tmp_path, post
         assert not server.execute("SELECT FROM pg_namespace WHERE nspname ~ '^shop_'").rowcount
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.skipif(not shutil.which("npm"), reason="no Node on this machine")
 def test_new_recordings_pass_the_tests_of_the_shipped_ones(tmp_path):
     subprocess.run([ROOT / "examples/shop/record.sh", tmp_path], check=True)

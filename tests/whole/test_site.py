@@ -19,7 +19,6 @@ from tests.support.paths import ROOT
 
 bs4 = pytest.importorskip("bs4", reason="install the site's libraries with ./run install docs")
 pytest.importorskip("sphinx", reason="install the site's libraries with ./run install docs")
-pytestmark = pytest.mark.thorough
 
 
 def build(source: Path, into: Path, *options: str) -> subprocess.CompletedProcess[str]:

@@ -290,7 +290,6 @@ def test_the_table_covers_every_system_and_section() -> None:
 
 
 @pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: re.sub(r"\W+", "-", system.title))
-@pytest.mark.thorough(every=3)
 def test_a_system_works(system: System, tmp_path: Path) -> None:
     for call in system.calls:
         assert callable(resolve_name(f"spanproof{'.' if '.' in call else ':'}{call}"))

@@ -77,7 +77,6 @@ def test_the_page_has_all_classes_and_their_differences():
 
 
 @pytest.mark.parametrize("command", COMMANDS, ids=lambda command: re.sub(r"\W+", "-", command))
-@pytest.mark.thorough(every=7)
 def test_a_command_gives_its_answer(command, tmp_path):
     answer, (status, expected) = Folder(tmp_path).run(command), COMMANDS[command]
     assert (answer.status, expected in answer.out) == (status, True), answer
@@ -101,7 +100,6 @@ def test_the_example_calls_each_class(tmp_path):
     assert errors == ["race.schedulable"]
 
 
-@pytest.mark.thorough
 def test_the_demo_has_a_result_and_a_picture_for_each_section(tmp_path):
     done = run_example(Folder(tmp_path), "-m", "examples.sections", OTEL_SDK_DISABLED="true")
     assert (done.returncode, done.stderr) == (0, "")

@@ -23,17 +23,9 @@ from spanproof.cli import COMMANDS
 from spanproof.topics.registry import CODES
 
 TRANSCRIPTS = sorted((ROOT / "tests/transcripts").glob("*.txt"))
-# `./run test` runs those of the finding codes. The commands' take twice as long; CI runs them all.
-CASES = [
-    pytest.param(path, id=path.stem, marks=[pytest.mark.every_case] * path.match("code-*"))
-    for path in TRANSCRIPTS
-]
 
 
-@pytest.mark.parametrize("path", CASES)
-@pytest.mark.thorough(
-    "consensus-examples", "experiments", "record", "run-parallel", "run-protocols"
-)
+@pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
 def test_every_answer_is_what_stands_there(
     path: Path, tmp_path: Path, rewriting: Rewriting
 ) -> None:
@@ -43,14 +35,12 @@ def test_every_answer_is_what_stands_there(
 
 
 @pytest.mark.parametrize("code", CODES)
-@pytest.mark.every_case
 def test_every_code_has_a_transcript_that_finds_it(code: str) -> None:
     text = (ROOT / f"tests/transcripts/code-{code}.txt").read_text("utf-8")
     assert any(f" {code}: " in m["told"] for m in TRANSCRIPT.finditer(text))
 
 
 @pytest.mark.parametrize("code", CODES)
-@pytest.mark.every_case
 def test_every_code_is_explained(code: str, tmp_path: Path) -> None:
     answer = Folder(tmp_path).run(f"spanproof explain {code}")
     assert (answer.status, answer.out.partition("\n")[0]) == (0, f"# {code}")

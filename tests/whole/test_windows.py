@@ -15,7 +15,6 @@ from tests.support.field_worlds import MS, US, calls, host
 from tests.support.parts import differences
 from tests.support.paths import ROOT
 from tests.support.span_worlds import NOW, Span, traced
-from tests.support.tiers import thin_out
 from tests.support.turing_worlds import ran
 from tests.support.windows import failures, ranks
 
@@ -54,7 +53,6 @@ def test_a_recording_says_what_may_be_missing():
 # -- the law
 
 
-@pytest.mark.thorough
 def test_no_window_of_the_healthy_shop_fails():
     table = read(SHOP / "healthy.jsonl.gz")
     assert failures(table, seed=0, n=2) == []
@@ -65,19 +63,18 @@ def test_no_window_of_the_healthy_shop_fails():
         assert any(report.verdict is Verdict.VIOLATED for report in reports) is fails
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize("path", sorted(SHOP.glob("*.jsonl.gz")), ids=lambda path: path.name)
 def test_no_window_of_the_shop_fails_a_check_that_passes(path):
     assert [line for seed in range(3) for line in failures(read(path), seed)] == []
 
 
-@pytest.mark.thorough
 def test_no_window_of_a_correct_program_fails():
     for seed, program in enumerate(worlds.CORRECT[::5]):
         assert failures(worlds.recorded(program, WAYS[seed % 2]), seed, n=1, only=THREADS) == []
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize("program", worlds.CORRECT)
 def test_no_window_of_a_correct_program_fails_however_it_was_recorded(program):
     untraced = [way._replace(traced=False) for way in WAYS if program in worlds.BY_NAME]
@@ -85,7 +82,6 @@ def test_no_window_of_a_correct_program_fails_however_it_was_recorded(program):
         assert [line for seed in range(3) for line in failures(table, seed, only=THREADS)] == []
 
 
-@pytest.mark.thorough(every=3)
 @pytest.mark.parametrize("name", HOMES)
 def test_no_window_of_a_simulated_protocol_fails(name):
     table = table_of(trial(protocol(name), faults="random,duration=800ms").run(3).world, "")
@@ -288,7 +284,7 @@ def monitored(tmp_path, monitor, lines, missing="both") -> Verdict:
 @pytest.mark.parametrize("monitor", LOGS)
 def test_a_monitor_resumes_in_the_middle_of_a_log(tmp_path, monitor):
     right, wrong = LOGS[monitor]
-    for low in thin_out(range(len(right))):
+    for low in range(len(right)):
         assert monitored(tmp_path, monitor, right[low:]) is not Verdict.VIOLATED
         assert monitored(tmp_path, monitor, right[: low + 1]) is not Verdict.VIOLATED
         assert monitored(tmp_path, monitor, right[low:] + wrong) is Verdict.VIOLATED

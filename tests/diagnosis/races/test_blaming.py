@@ -12,8 +12,6 @@ from spanproof.diagnosis.races.proofs import write_proof
 from spanproof.diagnosis.races.taken_locks import list_taken_locks
 from spanproof.probe.races.model import COMMIT, LOCK, NEUTRAL, READ, WRITE
 
-pytestmark = pytest.mark.every_case
-
 
 def lock(db, table="event"):
     db.run(LOCK, table, verb="SELECT", text="SELECT FOR UPDATE", is_in_transaction=True)

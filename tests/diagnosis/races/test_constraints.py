@@ -17,8 +17,6 @@ from spanproof.probe.races.model import (
     Setup,
 )
 
-pytestmark = pytest.mark.every_case
-
 ROW, ENDED = {"a": "x", "b": "active"}, {"a": "x", "b": "ended"}
 WHOLE = "a unique constraint on tag (a, b)"
 PARTIAL = 'a partial unique constraint on tag (a), with condition=Q(b="active")'

@@ -21,8 +21,6 @@ from spanproof.probe.races.model import (
     Change,
 )
 
-pytestmark = pytest.mark.every_case
-
 STALE, SAVE = make_step(READ, "card", line=2), make_step(WRITE, "card", line=3)
 MISSED = make_step(WRITE, "card", worker="B", line=4)
 CAUSE = Cause(Kind.LOST_UPDATE, SAVE, STALE, "card")

@@ -26,8 +26,6 @@ from spanproof.probe.races.model import (
     Setup,
 )
 
-pytestmark = pytest.mark.every_case
-
 SHARED_ROW = "first lock a row that both share"
 AT_THE_READ, OWN_QUERY = "lock the row of card at the stale read", "in a query of its own"
 

@@ -13,8 +13,6 @@ from spanproof.findings.replays import Proof
 from spanproof.probe.races.answers import has_credential
 from spanproof.probe.races.model import CACHE, RESULT, Answer, Ending
 
-pytestmark = pytest.mark.every_case
-
 ENDED = Answer((Ending(RESULT, ""),))
 CHARGES = "pay.example/v1/charges"
 

@@ -34,8 +34,6 @@ from spanproof.probe.races.model import (
     name_other,
 )
 
-pytestmark = pytest.mark.every_case
-
 
 def diagnose(first, second=None, *, rows=ROWS, **schedule):
     return find_cause(add_loading(stage(rows, first, second, **schedule)))

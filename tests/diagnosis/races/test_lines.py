@@ -11,8 +11,6 @@ from spanproof.diagnosis.races.proofs import write_proof
 from spanproof.diagnosis.races.text import describe_race, shorten_path
 from spanproof.probe.races.model import DEADLOCK, LOCK, READ, SQLALCHEMY, WRITE
 
-pytestmark = pytest.mark.every_case
-
 FILE = shorten_path(__file__)
 
 

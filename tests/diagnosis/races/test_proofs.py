@@ -28,8 +28,6 @@ from spanproof.diagnosis.races.proofs import describe_overwrite, write_proof
 from spanproof.probe.races.model import BUSY, DJANGO, READ, SQLALCHEMY, WRITE, Raised
 from spanproof.probe.races.serving.messages import Failure
 
-pytestmark = pytest.mark.every_case
-
 PLACE = {"path": "views.py", "line": 1}
 VISITS = make_visit("POST /a", trace_id="of A"), make_visit("PUT /b", trace_id="of B")
 TWICE = VISITS[0], VISITS[0]

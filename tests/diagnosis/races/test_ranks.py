@@ -17,8 +17,6 @@ from spanproof.diagnosis.races.ranking import drop_incidental, has_right_rows, l
 from spanproof.findings import races
 from spanproof.probe.races.serving.messages import Failure
 
-pytestmark = pytest.mark.every_case
-
 EARLIER, LATER = "2030-01-01 10:00:00", "2030-01-02 10:00…"
 
 

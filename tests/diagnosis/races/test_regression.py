@@ -10,8 +10,6 @@ from tests.support.staged_races import make_visit
 from spanproof.diagnosis.races.regression import write_test
 from spanproof.probe.races.serving.messages import ASGI, WSGI
 
-pytestmark = pytest.mark.every_case
-
 FORM, JSON = "application/x-www-form-urlencoded", "application/json"
 PARTS = (
     b'--x\r\nContent-Disposition: form-data; name="title"\r\n\r\nK\xc3\xa4se\r\n'

@@ -7,8 +7,6 @@ from tests.support.staged_races import make_run
 from spanproof.diagnosis.races.stale_reads import find_loading, find_stale_read
 from spanproof.probe.races.model import COMMIT, LOCK, READ, WRITE
 
-pytestmark = pytest.mark.every_case
-
 LOAD, SAVE = make_step(READ, "card"), make_step(WRITE, "card")
 THEIRS = make_step(WRITE, "card", worker="B")
 UNCOMMITTED = THEIRS._replace(is_in_transaction=True)

@@ -20,8 +20,6 @@ from spanproof.probe.races.model import (
     Raised,
 )
 
-pytestmark = pytest.mark.every_case
-
 DONE, DECLINED = (Answer((Ending(RESULT, value),)) for value in ("True", "False"))
 
 

@@ -8,8 +8,6 @@ from spanproof.diagnosis.races.fixes import advise
 from spanproof.diagnosis.races.kinds import Cause, Kind
 from spanproof.probe.races.model import WRITE
 
-pytestmark = pytest.mark.every_case
-
 UPDATE = (
     'UPDATE "note" SET "title" = %s, "is_archived" = %s, "owner_id" = %s, "updated" = %s, '
     '"body" = %s WHERE "id" = %s'

@@ -9,8 +9,6 @@ from tests.support.staged_races import make_change, make_outcome, make_run
 from spanproof.probe.races.cache_keys import choose_keys, describe_change, name_key, show_value
 from spanproof.probe.races.model import CACHE, READ, WRITE, Schedule
 
-pytestmark = pytest.mark.every_case
-
 ROW = make_change("door", {"n": 1}, {"n": 2})
 THROTTLE = "/venv/site-packages/rest_framework/throttling.py"
 

@@ -10,8 +10,6 @@ import sqlalchemy
 from tests.support.provider import LARGE_BYTES, RECEIPT, TOKEN, providing
 from tests.support.race_sessions import PROGRAMS
 
-pytestmark = pytest.mark.thorough
-
 FLASK = "-m", "flask", "run", "--port"
 OUTPUTS = "--data", "run", "--also", "html=report.html"
 BEFORE = ["GET /v1/silent", "GET /v1/large", "GET /v1/moved", "GET /v1/rates"]

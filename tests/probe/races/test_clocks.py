@@ -19,8 +19,6 @@ from spanproof.probe.races.model import POSTGRESQL, SQLITE, NotReplayedError
 from spanproof.probe.races.reasons import TOO_SLOW
 from spanproof.probe.races.timeline import TICK_NS, Timeline
 
-pytestmark = pytest.mark.every_case
-
 DAY_S = 86_400
 SHIFT_NS = -400 * DAY_S * 10**9
 PROGRAM = f"""
@@ -69,7 +67,6 @@ def test_so_is_the_clock_of_sqlite(now):
     assert (count_days(moment), texts) == (-400, ["now", "CURRENT_DATE"])
 
 
-@pytest.mark.thorough
 def test_so_is_the_clock_of_postgres(postgres_folder):
     import psycopg
 

@@ -6,8 +6,6 @@ from tests.support.race_worlds import make_answer, make_step
 from spanproof.probe.races.comparing import Oracle, list_leftovers
 from spanproof.probe.races.model import DEADLOCK, DUPLICATE, Change, Outcome, Run, Schedule
 
-pytestmark = pytest.mark.every_case
-
 OLD = {"state": "open", "note": "", "seen": "2020-01-01 00:00:00"}
 
 

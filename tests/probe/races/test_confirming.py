@@ -8,7 +8,6 @@ from tests.support.race_sessions import CLUB, apply_fixes
 
 INDEX = "CREATE UNIQUE INDEX u ON club_locker (name)"
 COLUMN = "ALTER TABLE club_seat ADD COLUMN price integer"
-pytestmark = pytest.mark.thorough
 
 
 def add_migration(source, *statements):

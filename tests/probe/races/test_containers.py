@@ -76,7 +76,6 @@ def click(hosts, folder, variables):
                 os.killpg(dev.pid, signal.SIGKILL)
 
 
-@pytest.mark.thorough
 def test_the_recipe_proves_the_race_and_leaves_nothing(hosts, tmp_path):
     output = click(hosts, tmp_path, VARIABLES)
     assert "replay.guard_passed_twice: POST /cards/<int:number>/redeem twice at once" in output
@@ -88,7 +87,6 @@ def test_the_recipe_proves_the_race_and_leaves_nothing(hosts, tmp_path):
     assert not hosts.list_copies()
 
 
-@pytest.mark.thorough
 def test_the_host_is_refused_unless_it_is_allowed(hosts, tmp_path):
     output = click(hosts, tmp_path, VARIABLES | {HOSTS: ""})
     refusal = (
@@ -101,7 +99,7 @@ def test_the_host_is_refused_unless_it_is_allowed(hosts, tmp_path):
     hosts.ask(SERVICES["db"]["environment"]["POSTGRES_DB"], "DELETE FROM credit RETURNING id")
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "asyncpg"])
 def test_what_allowing_a_host_allows(hosts, driver, tmp_path):
     shutil.copytree(PROGRAMS, tmp_path, dirs_exist_ok=True)

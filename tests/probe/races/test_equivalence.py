@@ -26,8 +26,6 @@ from spanproof.probe.races.model import (
 from spanproof.probe.races.searching import Search
 from spanproof.probe.races.steps import read_sql
 
-pytestmark = pytest.mark.every_case
-
 KEYS = frozenset(
     {ForeignKey("item", "cart"), ForeignKey("note", "item"), ForeignKey("log", "shop")}
 )

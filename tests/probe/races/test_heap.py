@@ -14,8 +14,6 @@ from spanproof.probe.races.copies.shelf import Shelf
 from spanproof.probe.races.heap import Heap
 from spanproof.probe.races.hooks.files import find_aliases
 
-pytestmark = pytest.mark.every_case
-
 BY_ADDRESS = """
 import ctypes, struct
 from spanproof.probe.races.addresses import find_objects

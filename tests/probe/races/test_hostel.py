@@ -7,8 +7,6 @@ import sys
 import pytest
 from tests.support.ports import reserve_port
 
-pytestmark = pytest.mark.thorough
-
 WITH_REDIS = """redis-server --bind 127.0.0.1 --port $REDIS --save '' >/dev/null &
     until redis-cli -p $REDIS ping; do :; done >/dev/null 2>&1
     exec "$@" """

@@ -13,8 +13,6 @@ import redis
 from tests.support.ports import reserve_port
 from tests.support.race_sessions import PROGRAMS
 
-pytestmark = pytest.mark.thorough
-
 STATUSES = {"ship": 202, "ship_new": 201, "ship_locked": 202, "count": 202, "announce": 200}
 
 

@@ -20,7 +20,7 @@ KINDS = {
 }
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize("is_fixed", [False, True])
 @pytest.mark.parametrize("database", ["sqlite", "postgresql"])
 @pytest.mark.parametrize("app", ["django_shop", "flask_tickets", "fastapi_wallet"])

@@ -12,8 +12,6 @@ import sqlalchemy
 from tests.support.paths import ROOT
 from tests.support.race_sessions import PROGRAMS
 
-pytestmark = pytest.mark.thorough
-
 LOCKED = ["defaultdict", "setdefault", "weak values", "cache", "attribute", "condition", "asyncio"]
 LOCKED += ["forgotten afterwards", "not waiting", "read again", "two functions"]
 LOCKED += ["another race outside"]

@@ -10,8 +10,6 @@ from spanproof.probe.races.gate import Gate
 from spanproof.probe.races.model import READ, Leeway
 from spanproof.probe.races.processes import Mailbox
 
-pytestmark = pytest.mark.every_case
-
 
 @pytest.fixture
 def talk():

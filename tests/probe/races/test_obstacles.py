@@ -122,7 +122,6 @@ def test_outside_linux_dev_goes_on(tmp_path):
     assert (ROOT / "docs/races-in-a-container.md").exists()
 
 
-@pytest.mark.thorough
 def test_below_a_listener_dev_goes_on(tmp_path):
     result = run_dev(tmp_path, [*find_start("listener"), "-m", "spanproof"], [sys.executable])
     assert_said_once(result, "WSL's mirrored network", "networkingMode=nat")
@@ -131,8 +130,8 @@ def test_below_a_listener_dev_goes_on(tmp_path):
 @pytest.mark.parametrize(
     ("cause", "words"),
     [
-        pytest.param("EPERM", "profile of a container", marks=pytest.mark.thorough),
-        pytest.param("emulation", "runs under emulation", marks=pytest.mark.long),
+        ("EPERM", "profile of a container"),
+        pytest.param("emulation", "runs under emulation", marks=pytest.mark.extended),
     ],
 )
 def test_only_the_application_has_the_obstacle(cause, words, tmp_path):
@@ -140,7 +139,6 @@ def test_only_the_application_has_the_obstacle(cause, words, tmp_path):
     assert_said_once(result, words)
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("orm", ["Django", "SQLAlchemy"])
 def test_an_old_python_with_sqlite(orm, tmp_path):
     if not (python := os.environ.get("SPANPROOF_OLDEST_LIBRARIES")):
@@ -154,8 +152,8 @@ def test_an_old_python_with_sqlite(orm, tmp_path):
     ("cause", "words"),
     [
         ("listener", "help: run outside that sandbox, or set networkingMode=nat"),
-        pytest.param("kill", "kills a process that tries it", marks=pytest.mark.thorough),
-        pytest.param("emulation", "runs under emulation", marks=pytest.mark.long),
+        ("kill", "kills a process that tries it"),
+        pytest.param("emulation", "runs under emulation", marks=pytest.mark.extended),
     ],
 )
 def test_a_test_gets_the_same_cause(cause, words):

@@ -8,8 +8,6 @@ from spanproof.probe.races.copies.postgres_reach import (
     find_in_statements,
 )
 
-pytestmark = pytest.mark.every_case
-
 
 @pytest.mark.parametrize(
     ("sql", "found"),

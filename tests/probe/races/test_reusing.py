@@ -10,8 +10,6 @@ from spanproof.probe.races.reusing import MemoryMattersError, ReusingPlay
 from spanproof.probe.races.searching import Search, list_schedules
 from spanproof.probe.races.serving.repeating import may_have_limit
 
-pytestmark = pytest.mark.every_case
-
 TABLES = {"card": {"used": "no", "euros": "5", "seen": "2030-01-01 10:00:00"}, "kind": {"n": "1"}}
 
 

@@ -34,7 +34,6 @@ def prepare_for_nobody(folder):
     return python
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(("driver", "cases"), [("sqlite", ""), ("psycopg", "redis or removed")])
 def test_nothing_leaves_a_replay(driver, cases, request):
     variables = {} if driver == "sqlite" else request.getfixturevalue("postgres")
@@ -57,7 +56,6 @@ def test_nothing_leaves_a_replay(driver, cases, request):
     assert result.returncode == 0, result.stdout + result.stderr
 
 
-@pytest.mark.thorough
 def test_datagrams_are_dropped(run_suite, monkeypatch):
     apart = "unshare", "--map-root-user", "--mount", "--net"
     if not shutil.which("unshare") or subprocess.run([*apart, "true"], check=False).returncode:

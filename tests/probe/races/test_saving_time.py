@@ -8,8 +8,6 @@ import pytest
 from tests.support.dev_runs import read_until
 from tests.support.race_sessions import CLUB
 
-pytestmark = pytest.mark.thorough
-
 COPIES = "SELECT datname::bytea FROM pg_database WHERE datname ~ '^spanproof'"
 
 

@@ -17,8 +17,6 @@ from tests.support.race_worlds import make_answer, make_step
 from spanproof.probe.races.model import DEADLOCK, Change, Leeway, Schedule, Start, name_other
 from spanproof.probe.races.scheduling import Scheduler
 
-pytestmark = pytest.mark.every_case
-
 CHANGES = (Change("order", (("id", "1"),), {"paid": "no"}, {"paid": "yes"}),)
 
 

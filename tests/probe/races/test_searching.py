@@ -30,8 +30,6 @@ from spanproof.probe.races.model import (
 )
 from spanproof.probe.races.searching import Search, list_schedules
 
-pytestmark = pytest.mark.every_case
-
 ACCOUNT = {"account": {"balance": "100"}}
 
 

@@ -18,8 +18,6 @@ from spanproof.probe.races.copies.postgres_server import Original
 from spanproof.probe.races.copies.snapshots import ask_nobody
 from spanproof.probe.races.model import POSTGRESQL, Store
 
-pytestmark = pytest.mark.thorough
-
 
 @pytest.fixture
 def admin(postgres):

@@ -18,8 +18,6 @@ from tests.support.planted_keys import Keys
 from tests.support.ports import reserve_port
 from tests.support.race_sessions import CLUB, PROGRAMS, apply_fixes
 
-pytestmark = pytest.mark.thorough
-
 
 def find_line(text):
     lines = (PROGRAMS / "served_club.py").read_text().splitlines()

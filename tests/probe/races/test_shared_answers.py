@@ -7,8 +7,6 @@ from spanproof.diagnosis.races.proofs import write_proof
 from spanproof.probe.races.model import Exchange
 from spanproof.probe.races.shared_answers import rests_on_shared_answer
 
-pytestmark = pytest.mark.every_case
-
 CHARGES = "pay.example/charges"
 
 

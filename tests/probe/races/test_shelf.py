@@ -9,8 +9,6 @@ import pytest
 from spanproof.probe.races.copies import shelf
 from spanproof.probe.races.copies.shelf import Shelf
 
-pytestmark = pytest.mark.every_case
-
 
 @pytest.fixture
 def folder(tmp_path):

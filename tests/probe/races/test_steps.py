@@ -15,8 +15,6 @@ from spanproof.probe.races.hooks.effects import ACTING_WORDS
 from spanproof.probe.races.model import BUSY, DEADLOCK, DUPLICATE
 from spanproof.testing import ReplayError, assert_no_race
 
-pytestmark = pytest.mark.every_case
-
 ROUTE = Route("PostgreSQL", "", None, frozenset({"a", "s.B", "c d"}), frozenset({"view"}))
 
 

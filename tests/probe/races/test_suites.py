@@ -9,7 +9,6 @@ import pytest
 
 OLDEST = os.environ.get("SPANPROOF_OLDEST_LIBRARIES")
 NEWEST = os.environ.get("SPANPROOF_NEWEST_LIBRARIES")
-pytestmark = pytest.mark.thorough
 
 
 @pytest.mark.parametrize(
@@ -69,7 +68,7 @@ def test_under_the_probe(run_suite):
     run_suite("with_sqlalchemy.py", "psycopg2", *plugin, "-k", "lost_update")
 
 
-@pytest.mark.long
+@pytest.mark.extended
 @pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
 def test_the_same_result_100_times(run_suite, driver):
     run_suite("with_django.py", driver, "-k", "Repetitions")

@@ -3,8 +3,6 @@
 import pytest
 from tests.support.marked_sources import JOIN, OPTION, PREFETCH, make_fix
 
-pytestmark = pytest.mark.every_case
-
 EDITS = {"join": JOIN, "prefetch": PREFETCH, "option": OPTION}  # of `a`, `a__b` and `Book.a`
 HAS_DIFF, CLASHES = (True, False), (False, True)
 

@@ -5,8 +5,6 @@ from tests.support.marked_sources import JOIN, OPTION, assert_inserts
 
 from spanproof.findings.fixes import Call
 
-pytestmark = pytest.mark.every_case
-
 ADDED = '«.select_related("a")»'
 LOADED = "«.options(selectinload(Book.a))»"
 

@@ -3,8 +3,6 @@
 import pytest
 from tests.support.marked_sources import OPTION, assert_inserts
 
-pytestmark = pytest.mark.every_case
-
 BOOK, LOADER = ("shop.models", "Book"), ("sqlalchemy.orm", "selectinload")
 NEEDS_BOOK = OPTION._replace(imports=(BOOK,))
 IMPORT = "from shop.models import Book"

@@ -6,8 +6,6 @@ from tests.support.marked_sources import make_fix
 from spanproof.findings.fixes import Batch, Edit
 from spanproof.report.sarif import _fix
 
-pytestmark = pytest.mark.every_case
-
 GET = "await db.get(Rack, one.rack_id)"
 NAME = "await db.scalar(select(Rack.name).where(Rack.id == one.rack_id))"
 LOOP = "for one in rows:"

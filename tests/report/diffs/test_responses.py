@@ -5,8 +5,6 @@ from tests.support.marked_sources import JOIN, OPTION, PREFETCH, make_fix
 
 from spanproof.findings.fixes import Call
 
-pytestmark = pytest.mark.every_case
-
 HELPER = "def list_books():\n return session.query(Book).all()\n"
 HEAD = "import fastapi\nfrom views import list_books\n"
 RAW, WHOLE = "returns the objects as they are", "takes all that an object has loaded"

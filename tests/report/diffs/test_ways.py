@@ -3,8 +3,6 @@
 import pytest
 from tests.support.marked_sources import JOIN, OPTION, make_fix
 
-pytestmark = pytest.mark.every_case
-
 # Each has two ways to `.all()`. One selects Book, and the other what is put in.
 SHAPES = {
     "branch": "def f(x):\n q = select(Book)\n if x:\n  q = {}\n q.all()",

@@ -4,8 +4,6 @@ import pytest
 
 from spanproof.serve.dev.catalogs.definitions import list_predicates, replace_brackets, simplify_key
 
-pytestmark = pytest.mark.every_case
-
 COLUMNS = ("status", "text", "time", "length", "E-Mail", 'a"b')
 
 

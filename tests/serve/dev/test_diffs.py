@@ -12,7 +12,6 @@ from tests.support.paths import ROOT
 
 from spanproof.findings.fixes import list_changes
 
-pytestmark = pytest.mark.thorough
 pytest.importorskip("fastapi")
 pytest.importorskip("sqlalchemy")
 ROUTES = "/stories", "/credits", "/search", "/search?after=9", "/newest", "/count"

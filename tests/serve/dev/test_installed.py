@@ -8,7 +8,6 @@ from spanproof.report.project import files
 from spanproof.serve.dev import versions
 from spanproof.serve.dev.installed import InstalledFiles
 
-pytestmark = pytest.mark.every_case
 SHOP, CMS = "/a b/site-packages/shop", "/app/node_modules/.pnpm/cms@1/node_modules/@team/cms"
 
 

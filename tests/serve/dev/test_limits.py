@@ -8,8 +8,6 @@ from spanproof.serve.dev import versions
 from spanproof.serve.dev.catalogs.attaching import choose_pause
 from spanproof.serve.dev.catching_up import has_caught_up
 
-pytestmark = pytest.mark.every_case
-
 
 @pytest.mark.parametrize(
     ("state", "waited_s", "expected"),

@@ -182,7 +182,6 @@ with socket.create_server(("127.0.0.1", 0)):
 """
 
 
-@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux shows the processes")
 @pytest.mark.parametrize(("status", "has_failed"), [(1, False), (2, True)])
 def test_a_server_without_an_sdk_is_told_so_and_may_be_interrupted(

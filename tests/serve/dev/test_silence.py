@@ -10,7 +10,6 @@ from spanproof.serve.dev.environment import add_probe
 from spanproof.serve.dev.programs import identify_program
 from spanproof.serve.dev.silence import explain_silence
 
-pytestmark = pytest.mark.every_case
 SENT_NONE = "the application's SDK sent none"
 
 

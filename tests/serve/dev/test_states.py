@@ -14,8 +14,6 @@ from spanproof.serve.faults.listing import TerminalCard
 from spanproof.serve.faults.states import Decision, Exposure, Watch, assess_state, find_state
 from spanproof.serve.faults.summaries import Arrival
 
-pytestmark = pytest.mark.every_case
-
 LAST_CASE = 5  # its position in the store
 KNOWN = SimpleNamespace(code=N_PLUS_ONE, identity="known", fingerprint="known")
 OTHER = SimpleNamespace(code=N_PLUS_ONE, identity="other", fingerprint="other")

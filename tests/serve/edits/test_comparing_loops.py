@@ -20,7 +20,6 @@ from spanproof.serve.edits.comparing import compare_cases
 from spanproof.serve.edits.loops import doubt_loops
 from spanproof.serve.edits.signs import Doubt
 
-pytestmark = pytest.mark.every_case
 FIXED = None
 LAZY_AUTHOR = AUTHOR._replace(relation="Book.author")
 MOVED_AUTHOR = AUTHOR._replace(function="helpers.py name_author")

@@ -20,7 +20,6 @@ from tests.support.edited_code import (
 from spanproof.serve.edits.comparing import compare_cases, judge_absence
 from spanproof.serve.edits.signs import Doubt, Sign
 
-pytestmark = pytest.mark.every_case
 OTHER_URL = "GET /books?page=2"
 
 

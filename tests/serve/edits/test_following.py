@@ -26,7 +26,6 @@ from spanproof.serve.edits import remarks
 from spanproof.serve.edits.following import CheckedRequest, Follower
 from spanproof.serve.edits.records import Outcome, RouteState
 
-pytestmark = pytest.mark.every_case
 RENAMED = AUTHOR._replace(function="views.py show_books")
 LOOPS = {"authors": AUTHOR, "covers": COVER, "renamed": RENAMED}
 CODES = dict.fromkeys(LOOPS, N_PLUS_ONE) | {

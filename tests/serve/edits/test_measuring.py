@@ -15,7 +15,6 @@ from spanproof.serve.edits.doubts import name_index
 from spanproof.serve.edits.measuring import Measurements
 from spanproof.serve.edits.records import CodeLine
 
-pytestmark = pytest.mark.every_case
 BOOKS = make_query("SELECT title FROM book", 1)
 FIRST_OF = "spanproof.request.first_of"
 

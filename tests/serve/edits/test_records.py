@@ -5,7 +5,6 @@ from tests.support.edited_code import AUTHOR, COVER, make_case, make_request
 
 from spanproof.serve.edits.records import BACK, Outcome, RouteState, join_routes
 
-pytestmark = pytest.mark.every_case
 OLD, NEW = 1, 3  # versions
 
 

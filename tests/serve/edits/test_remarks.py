@@ -25,7 +25,6 @@ from spanproof.serve.edits import remarks
 from spanproof.serve.edits.records import Outcome, Visit
 from spanproof.serve.edits.signs import Doubt, Sign
 
-pytestmark = pytest.mark.every_case
 LINE = SourceLine("views.py", 2)
 LOOP = make_finding(fix=Fix(SourceLine("views.py", 10), "", 1), source=LINE)
 RAISES = CodeFrame(*LINE, error="KeyError")

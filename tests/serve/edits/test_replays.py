@@ -10,7 +10,6 @@ from spanproof.findings.replays import RECORD, SPAN, Record, encode_record
 from spanproof.serve.edits import remarks
 from spanproof.serve.edits.records import BACK, Outcome
 
-pytestmark = pytest.mark.every_case
 ROUTE = "POST /redeem"
 PROOF = make_proof((ROUTE, ROUTE), LASTING_DAMAGE, "card.balance")
 

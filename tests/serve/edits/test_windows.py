@@ -5,7 +5,6 @@ from tests.support.field_worlds import CLIENT, MS
 from tests.support.marked_requests import WEB, make_checked_query, make_loop, make_query
 from tests.support.request_worlds import asks
 
-pytestmark = pytest.mark.every_case
 BOOKS = make_query("SELECT title FROM book", 1)
 JOIN = make_query("SELECT title, name FROM book JOIN author ON author.id = author_id", 1)
 LOOP_LINE = "", "N+1 at views.py:2"

@@ -7,12 +7,12 @@ from collections.abc import Iterable, Sequence
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import comparison as oracle
 from tests.support.notation import Sketch, parse, table_of, trace_id
 from tests.support.paths import OURS
-from tests.support.steady import INTERPRETED
+from tests.support.properties import examples
 
 from spanproof.errors import UsageError
 from spanproof.order import build
@@ -25,7 +25,7 @@ from spanproof.topics.causality.diff.report import DiffReport
 pytestmark = pytest.mark.kernels
 
 GRAPHS = OURS / "otel" / "synthetic" / "graphs"
-EXAMPLES = 15 if INTERPRETED else 60
+EXAMPLES = 60
 NAMES = "abcdefghij"
 MODERN_NS = 1_700_000_000_000_000_000
 
@@ -73,7 +73,7 @@ def found(comparison: Comparison) -> dict[str, set[tuple[int, int]]]:
 # -- against the definitions
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(two_traces())
 def test_changes_are_those_of_the_definition(traces):
     a, b = traces
@@ -94,7 +94,7 @@ def test_changes_are_those_of_the_definition(traces):
                 assert got.a.happens_before(i, k)
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(two_traces(circular=False))
 def test_the_pairs_told_are_direct_and_no_parent_explains_them(traces):
     a, b = traces
@@ -109,7 +109,7 @@ def test_the_pairs_told_are_direct_and_no_parent_explains_them(traces):
 kinds = st.lists(st.integers(0, 5).map(lambda shape: (shape, shape % 2)), max_size=9)
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(kinds, kinds)
 def test_siblings_are_aligned_as_well_as_can_be(a, b):
     pairs = sorted(in_sequence(a, b))
@@ -153,7 +153,7 @@ def named_anew(spans: list[Sketch]) -> list[Sketch]:
     ]
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(two_traces(), st.sampled_from(["auto", "id", "place"]))
 def test_a_trace_differs_in_nothing_from_itself(traces, by):
     for spans in traces:
@@ -164,7 +164,7 @@ def test_a_trace_differs_in_nothing_from_itself(traces, by):
             assert not again.shifts_ns.any()
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(two_traces(), st.randoms(use_true_random=False), st.sampled_from(["id", "place"]))
 def test_rows_ids_and_the_epoch_change_nothing(traces, chance, by):
     a, b = map(apart, traces)
@@ -177,7 +177,7 @@ def test_rows_ids_and_the_epoch_change_nothing(traces, chance, by):
     assert counts(now) == before
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(two_traces(), st.sampled_from(["id", "place"]))
 def test_the_other_way_round_it_is_mirrored(traces, by):
     a, b = map(apart, traces)
@@ -192,7 +192,7 @@ def test_the_other_way_round_it_is_mirrored(traces, by):
     assert there.n_pairs[Change.SERIALISED] == back.n_pairs[Change.PARALLELISED]
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(two_traces(circular=False), st.data(), st.sampled_from(["id", "place"]))
 def test_a_subtree_that_is_gone_has_vanished_and_nothing_else(traces, data, by):
     """Where no span of it carried order between others: the spans are of different resources."""

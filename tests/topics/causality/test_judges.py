@@ -9,15 +9,15 @@ from collections import Counter
 
 import numpy as np
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from tests.oracles import order as oracle
 from tests.support.finding_pages import list_codes_with
 from tests.support.notation import Sketch, parse, span_id, table_of
 from tests.support.paths import OURS
+from tests.support.properties import examples
 from tests.support.shared import data_file
 from tests.support.sketches import sketches
 from tests.support.steady import INTERPRETED
-from tests.support.tiers import thin_out
 from tests.support.traces import others_facts, our_facts
 
 from spanproof.findings import Finding, Judgement, Severity
@@ -32,7 +32,7 @@ from spanproof.topics.registry import CHECKS, CODES
 
 DATA = OURS / "otel"
 GRAPHS = DATA / "synthetic" / "graphs"
-EXAMPLES = 10 if INTERPRETED else 80
+EXAMPLES = 80
 SEVERITIES = {
     "causality.reversed_edge": Severity.WARNING,
     "causality.delivery": Severity.ERROR,
@@ -465,7 +465,7 @@ def test_what_was_covered_and_what_was_missing_is_said():
 # -- against the definition, and laws
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches())
 def test_reversed_edges_are_those_of_the_definition(spans):
     wanted = set()
@@ -487,7 +487,7 @@ def test_reversed_edges_are_those_of_the_definition(spans):
         assert f.evidence["early_ns"] == spans[cause].start - spans[effect].start
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches())
 def test_structure_is_what_the_definition_counts(spans):
     n = len(spans)
@@ -515,9 +515,8 @@ def test_structure_is_what_the_definition_counts(spans):
     }
 
 
-@settings(max_examples=EXAMPLES // 2)
+@examples(EXAMPLES // 2)
 @given(sketches())
-@pytest.mark.thorough
 def test_a_witness_alone_still_violates(spans):
     table = table_of(spans)
     shared = len({span.id for span in spans}) < len(spans)
@@ -528,11 +527,10 @@ def test_a_witness_alone_still_violates(spans):
             assert counts(only(table, finding.rows))[finding.code] >= 1
 
 
-@settings(max_examples=EXAMPLES // 2)
+@examples(EXAMPLES // 2)
 @given(sketches(unique=True, n_max=6))
 @example(parse("a@x 0- <a ~b ~c; b@y 0- <c; c@x 1-"))  # a witness within another's spans
 @example(parse("a[server]@x 1-2 <c; c[client]@y 1-1; d@x 0- <c"))  # d makes the circle worse
-@pytest.mark.thorough
 def test_with_any_span_less_a_witness_does_not_violate(spans):
     """Of circles between clocks as short the worst is the witness: less of it is less bad."""
     table = table_of(spans, hosts=True)
@@ -570,7 +568,7 @@ def only(table: Table, rows: tuple[int, ...] | list[int]) -> Table:
     return table.keep(mask)
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches(unique=True))
 @example(parse("a@x 1- <a; b@x 0- <c ~e; c@y 0- <a; d@x 0- <a; e@z 0- <a"))
 @example(parse("a@x 0- <a; b@y 0- <c; c@x 2- <a; d@x 0- <a; e@x 0-1 ~b"))
@@ -585,7 +583,7 @@ def test_order_of_rows_names_of_hosts_and_the_epoch_change_no_count(spans):
     assert counts(table_of(later)) == wanted
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(sketches())
 def test_a_judgement_is_plain_data_that_leaves_its_process(spans):
     for judgement in judged(table_of(spans)).values():
@@ -611,14 +609,13 @@ def test_early_consumers_are_violations_on_one_clock(name):
 
 
 @pytest.mark.parametrize("rows", [our_facts, others_facts])
-@pytest.mark.thorough(every=2)
 def test_files_have_as_many_early_children_as_a_plain_reader_counts(rows):
     """FACTS.csv, `child_starts_before_parent`, where no id is given twice."""
     most = 60 if INTERPRETED else 3000
     facts = [r for r in rows() if r["spans"] and int(r["spans"]) < most]
     facts = [row for row in facts if row["duplicate_ids"] == "0"]
     assert len(facts) > 30
-    for row in thin_out(facts):
+    for row in facts:
         path = data_file(f"otel/{row['file']}")
         table = read_file(str(path)).table
         early = sum(

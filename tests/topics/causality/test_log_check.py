@@ -6,11 +6,11 @@ from itertools import pairwise
 from typing import NamedTuple
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.proto.logs.v1.logs_pb2 import LogsData
 from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
-from tests.support.steady import INTERPRETED
+from tests.support.properties import examples
 
 from spanproof.findings import Judgement
 from spanproof.formats.otlp.protobuf_reader import decode, decode_logs
@@ -93,7 +93,7 @@ spans_of = st.lists(
 )
 
 
-@settings(max_examples=5 if INTERPRETED else 60)
+@examples(60)
 @given(spans_of, st.data())
 def test_what_is_counted_is_the_definition(spans, data):
     batches = []

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.notation import Sketch, table_of
+from tests.support.properties import examples
 
 import spanproof
 from spanproof.findings.verdicts import total
@@ -76,7 +77,7 @@ def traces(draw):
 
 
 @given(traces().flatmap(st.permutations))
-@settings(max_examples=150)
+@examples(150)
 def test_it_agrees_with_its_definition_in_any_order(spans):
     host = {span.id: span.host for span in spans}
     for span in spans:
@@ -95,7 +96,7 @@ def counts(spans):
 
 
 @given(traces())
-@settings(max_examples=100)
+@examples(100)
 def test_the_counts_of_parts_add_up(spans):
     one, other = ([s for s in spans if int(s.id[0][1:]) % 2 == odd] for odd in (0, 1))
     assert total([counts(one), counts(other)]) == counts(spans)

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.notation import Sketch, parse, table_of
+from tests.support.properties import examples
 
 import spanproof
 from spanproof.findings import Verdict
@@ -74,7 +75,7 @@ def test_an_end_that_is_no_whole_second_shows_a_finer_clock():
 
 
 @given(st.lists(st.tuples(st.integers(0, 4), st.integers(0, 9)), min_size=3, max_size=8))
-@settings(max_examples=60)
+@examples(60)
 def test_on_one_clock_exactly_the_spans_over_a_second_early_are_impossible(drawn):
     parents = [above % i if i else None for i, (_start, above) in enumerate(drawn)]
     spans = [

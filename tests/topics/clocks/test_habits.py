@@ -16,8 +16,8 @@ from tests.support.field_worlds import (
     host,
 )
 from tests.support.parts import differences
+from tests.support.properties import draw_seeds
 from tests.support.request_worlds import Script
-from tests.support.steady import draw_seeds
 
 import spanproof
 from spanproof import Harm, Severity, Verdict

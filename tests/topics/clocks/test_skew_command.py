@@ -12,15 +12,15 @@ import xml.etree.ElementTree as ET
 from collections import Counter
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import skew as oracle
 from tests.support.notation import Sketch, span_id, table_of
 from tests.support.paths import OURS, ROOT
+from tests.support.properties import draw_seeds, examples
 from tests.support.shared import data_file, shared
 from tests.support.sketches import systems
 from tests.support.skew_worlds import Clock, world
-from tests.support.steady import INTERPRETED, draw_seeds
 from tests.support.traces import EARLY_CONSUMERS, LATE_CLOCK
 
 import spanproof
@@ -42,7 +42,7 @@ from spanproof.topics.registry import CHECKS
 
 DATA = OURS / "otel"
 MADE = DATA / "synthetic" / "skew"
-EXAMPLES = 10 if INTERPRETED else 80
+EXAMPLES = 80
 ODD_NS = 90_001  # so that no times look as if they were whole microseconds
 HOSTILE = '</title><script>\x1b[31m\u202e"&\x00'
 
@@ -73,7 +73,7 @@ def rules_of(spans: list[Sketch]) -> list[oracle.Rule]:
     return [r for r in wrong if r.kind != "link_start" or (r.cause, r.effect) not in ends]
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(systems())
 def test_findings_are_those_of_the_definition(spans):
     """Within one clock each definite edge is a finding; between clocks, where offsets fit all
@@ -95,7 +95,7 @@ def test_findings_are_those_of_the_definition(spans):
     assert Counter(f.code for f in judgement.findings) == judgement.counts
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(systems())
 def test_constraints_in_the_evidence_can_be_redone_by_hand(spans):
     if len({s.id for s in spans}) < len(spans):
@@ -114,7 +114,7 @@ def test_constraints_in_the_evidence_can_be_redone_by_hand(spans):
         assert total == finding.evidence.get("weight_ns", total)
 
 
-@pytest.mark.parametrize("seed", draw_seeds(3 if INTERPRETED else 12))
+@pytest.mark.parametrize("seed", draw_seeds(12))
 def test_every_mistimed_edge_belongs_to_one_clock_that_is_off(seed):
     """Hosts that stand apart by seconds and call each other."""
     chance = random.Random(seed)

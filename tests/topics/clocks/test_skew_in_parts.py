@@ -27,7 +27,7 @@ from tests.support.field_worlds import (
 )
 from tests.support.notation import table_of
 from tests.support.parts import InProcessEngine, compare, in_parts
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 from spanproof.errors import LimitError, UsageError
 from spanproof.order.clocks import clocks_of
@@ -319,7 +319,6 @@ def busy(n):
     return world.table
 
 
-@pytest.mark.thorough
 def test_the_digest_is_small_and_does_not_grow():
     sizes = []
     for n in (2_000, 20_000):

@@ -7,7 +7,6 @@ import pytest
 from tests.support.consensus_verdicts import COMPLETE, failed, verdicts
 from tests.support.paths import ROOT
 from tests.support.shared import rows_in, shared
-from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof import TraceError, UsageError, Verdict
@@ -271,7 +270,6 @@ def test_answers_that_overtook_each_other_break_no_promise(tmp_path):
 # -- others' data
 
 
-@pytest.mark.thorough
 def test_etcd_under_faults_fails_first_where_the_table_says():
     folder = shared("distributed/raft-faults")
     rows = rows_in(folder / "verdicts.csv")
@@ -286,7 +284,7 @@ def test_etcd_under_faults_fails_first_where_the_table_says():
 @pytest.mark.parametrize("name", ["raft-faults/ok_11.ndjson.gz", "raft-etcd/example.ndjson.gz"])
 def test_no_prefix_of_etcd_s_correct_runs_fails_nor_do_its_spans(tmp_path, name):
     lines = gzip.decompress(shared(f"distributed/{name}").read_bytes()).decode().splitlines()
-    for n in thin_out(range(20, len(lines), len(lines) // 9)):
+    for n in range(20, len(lines), len(lines) // 9):
         assert failed(written(tmp_path, lines[:n]), threads=COMPLETE) == set()
         assert failed(written(tmp_path, lines[n:])) == set()
     assert verdicts(spanproof.read(path := written(tmp_path, lines))) == verdicts(path)
@@ -314,8 +312,8 @@ def test_ccf_s_runs_are_correct():
 def test_recorded_paxos_and_its_mutants(tmp_path):
     folder = shared("distributed/paxos")
     for line in (
-        *thin_out(gzip.decompress((folder / "runs.ndjson.gz").read_bytes()).splitlines()),
-        *thin_out((folder / "mutants.ndjson").read_bytes().splitlines()),
+        *gzip.decompress((folder / "runs.ndjson.gz").read_bytes()).splitlines(),
+        *(folder / "mutants.ndjson").read_bytes().splitlines(),
     ):
         run = json.loads(line)
         found = failed(written(tmp_path, run["lines"]), threads=COMPLETE)

@@ -50,7 +50,6 @@ def test_no_prefix_of_a_correct_run_fails(name):
 
 
 @pytest.mark.parametrize("name", HOMES)
-@pytest.mark.thorough(every=4)
 def test_lost_spans_accuse_nobody(name):
     table = table_of(short(name).world, "")
     for seed, share in enumerate((0.3, 0.7, 0.95)):

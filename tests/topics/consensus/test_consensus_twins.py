@@ -3,9 +3,10 @@
 from collections import Counter
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import consensus as oracle
+from tests.support.properties import draw_seeds, examples
 from tests.support.steady import INTERPRETED
 
 import spanproof
@@ -54,7 +55,6 @@ def test_the_kernel_s_numbers_are_the_vocabulary_s():
         ("joint-one-majority", {"commit_rule"}),
     ],
 )
-@pytest.mark.thorough(every=2)
 def test_raft_breaks_first_where_the_definitions_say(mutant, expected):
     search = trial(
         protocol("raft"),
@@ -63,7 +63,7 @@ def test_raft_breaks_first_where_the_definitions_say(mutant, expected):
         faults="random,duration=1500ms,crash=6,partition=4",
     )
     seen = Counter()
-    for seed in range(3 if INTERPRETED else 40):
+    for seed in draw_seeds(40):
         (world,) = search.worlds(seed)
         journal = journal_of(world, with_steps=False)
         events = [
@@ -111,7 +111,7 @@ def events(draw):
     return kind, draw(st.sampled_from("abc")), said
 
 
-@settings(max_examples=30 if INTERPRETED else 300)
+@examples(300)
 @given(st.lists(events(), max_size=40), st.sampled_from(list(Answers)), st.integers(0, 40))
 def test_laws_of_any_events(listed, answers, cut):
     """What is certain is found in a complete recording too; and a prefix breaks nothing anew."""
@@ -161,7 +161,7 @@ def line_of(message):
 
 
 @pytest.mark.compiled
-@settings(max_examples=90)
+@examples(90)
 @given(paxos_messages())
 def test_paxos_breaks_first_where_trying_every_majority_says(tmp_path_factory, run):
     acceptors, messages = run

@@ -118,7 +118,6 @@ def remarks(report):
     return set(re.findall(r"\d+ \w+ (?:without an event skipped|taken for a start)", report.text()))
 
 
-@pytest.mark.thorough(every=4)
 @pytest.mark.parametrize("name", LOGS)
 def test_damage_is_never_passed_in_silence(name):
     lines = [line if isinstance(line, str) else json.dumps(line) for line in LOGS[name]]

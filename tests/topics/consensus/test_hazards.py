@@ -8,7 +8,6 @@ from tests.support.raft_logs import check, configure, repeated, start, switch, t
 from spanproof import Verdict
 from spanproof.report.known import baseline_of
 
-pytestmark = pytest.mark.every_case
 SPLIT, LOST = "raft.split_cluster", "raft.lost_state"
 MISSES_A = "health check for peer a1 could not connect: i/o timeout"
 

@@ -16,7 +16,6 @@ from tests.support.raft_logs import (
 
 import spanproof
 
-pytestmark = pytest.mark.every_case
 LEADERS, TERMS = "raft.election_safety", "raft.term_monotonic"
 SERVERS = "[" + " ".join(f"{{Suffrage:Voter ID:n{n} Address:h{n}:7000}}" for n in (1, 2, 3)) + "]"
 

@@ -42,7 +42,6 @@ STAGES = {
 }
 
 
-@pytest.mark.thorough(every=2)
 @pytest.mark.parametrize(
     ("name", "n_won"),
     [("etcd-3.4-capnslog", 11), ("etcd-3.4-zap-prevote", 11), ("consul-1.7", 11), ("vault-2.0", 9)],

@@ -7,7 +7,7 @@ from tests.clusters.faults import Truth
 from tests.clusters.judging import advises_recovery, names_cause
 from tests.support.log_layouts import LAYOUTS, admits_mixed_lines, lay_out, read_logs, sum_up
 from tests.support.paths import ROOT
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 import spanproof
 

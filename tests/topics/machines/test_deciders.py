@@ -6,11 +6,11 @@ from dataclasses import replace
 from itertools import product
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from tests.oracles import deciders as oracle
 from tests.support.paths import OURS
+from tests.support.properties import examples
 from tests.support.shared import rows_in, shared, shared_cases
-from tests.support.tiers import thin_out
 from tests.support.turing_worlds import machines, machines_with_inputs
 
 from spanproof import UsageError
@@ -175,7 +175,7 @@ def test_a_tape_that_comes_back_elsewhere_is_found(machine):
         assert finding.translated_cycle(machine.arrays, BLANK, Effort(steps=20_000))
 
 
-@settings(max_examples=40)
+@examples(40)
 @given(machines(n_states=2, n_symbols=2))
 def test_the_longest_way_to_a_halt_is_the_longest_on_all_tapes(machine):
     longest = oracle.longest_way_to_halt(machine.arrays, 3)
@@ -193,7 +193,7 @@ def test_the_shortest_neighbourhood_that_proves_is_found(drawn):
     assert finding.neighbourhoods(machine.arrays, begin, Effort(length=2)) == shortest
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(machines_with_inputs())
 def test_an_automaton_is_found_if_there_is_one(drawn):
     """Of one or two classes, all tried."""
@@ -228,7 +228,7 @@ def test_all_machines_of_a_size_are_enumerated(size):
         ((2, 2), 19, 130, 6, 4),
         ((3, 2), 1_772, 19_485, 21, 6),
         ((2, 3), 909, 9_988, 38, 9),
-        pytest.param((4, 2), 249_693, 3_745_312, 107, 13, marks=pytest.mark.long),
+        pytest.param((4, 2), 249_693, 3_745_312, 107, 13, marks=pytest.mark.extended),
     ],
 )
 @pytest.mark.compiled
@@ -241,7 +241,6 @@ def test_every_small_machine_halts_or_is_proved_never_to(size, halting, never, s
 
 
 @pytest.mark.compiled
-@pytest.mark.thorough
 def test_certificates_of_small_machines_are_accepted():
     """All of 2 states, a tenth of 3."""
     for size, every in (((2, 2), 1), ((3, 2), 10)):
@@ -263,10 +262,9 @@ def test_a_size_beyond_reach_is_refused():
 
 @pytest.mark.compiled
 @pytest.mark.parametrize("verdict", ["halts", "undefined", "cycles", "translated_cycle", "unknown"])
-@pytest.mark.thorough(every=2)
 def test_random_machines_with_verdicts(verdict):
     kinds, effort = {"cycles": Cycle, "translated_cycle": TranslatedCycle}, Effort(budget=10**6)
-    for row in thin_out(rows_in(DATA / "small_random.csv")):
+    for row in rows_in(DATA / "small_random.csv"):
         if row["verdict"] == verdict:
             found = decide(parse(row["tm"]).arrays, BLANK, effort)
             assert (found is None) == (verdict in ("halts", "undefined")), row
@@ -279,7 +277,6 @@ def test_random_machines_with_verdicts(verdict):
     shared_cases(lambda: rows_in(shared("machines/machines.csv"))),
     ids=lambda row: row["name"],
 )
-@pytest.mark.thorough(every=3)
 def test_famous_machines_are_decided_or_open(row):
     """Antihydra, Bigfoot and their like are open problems: who decides them is wrong."""
     found = decide(parse(row["tm"]).arrays)

@@ -8,9 +8,10 @@ from math import ceil, log2
 from random import Random
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import pram as oracle
+from tests.support.properties import examples
 
 import spanproof
 from spanproof import LimitError, UsageError
@@ -131,7 +132,7 @@ def judged(steps, model):
 
 
 @given(SCRIPTS, st.integers(0, 3))
-@settings(max_examples=40)
+@examples(40)
 def test_conflicts_are_what_the_definition_says(scripts, seed):
     for model in Model:
         steps = list(run(list(map(following, scripts)), [0] * N_CELLS, model, seed=seed))
@@ -144,7 +145,7 @@ def test_conflicts_are_what_the_definition_says(scripts, seed):
 
 
 @given(SCRIPTS)
-@settings(max_examples=30)
+@examples(30)
 def test_what_a_model_allows_every_stronger_one_does(scripts):
     steps = list(run(list(map(following, scripts)), [0] * N_CELLS, Model.PRIORITY))
     models = (Model.EREW, Model.CREW, Model.COMMON, Model.PRIORITY)
@@ -318,7 +319,6 @@ def test_a_picture_has_every_cell_that_was_touched_and_what_was_forbidden_in_red
     assert squares(svg(runs)) == [*read, ("step 1, cell 4: written by 2", "x")]
 
 
-@pytest.mark.thorough
 def test_pictures_end_somewhere():
     runs = played(PROGRAMS["prefix-sum"], [2, 1000])[1]
     assert len(squares(svg(runs))) == len(runs[0].cells)

@@ -6,9 +6,10 @@ import pickle
 from dataclasses import replace
 
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 from tests.oracles import turing as oracle
+from tests.support.properties import examples
 from tests.support.turing_worlds import machines, machines_with_inputs
 
 from spanproof import TraceError, UsageError
@@ -81,7 +82,7 @@ def test_a_run_is_what_the_definition_says(world, max_steps):
 
 
 @given(machines_with_inputs(), st.integers(0, 700), st.integers(0, 700))
-@settings(max_examples=50)
+@examples(50)
 def test_a_run_in_two_halves_ends_as_one(world, first, second):
     machine, symbols = world
     whole = run(machine, symbols, first + second)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
+from tests.support.properties import examples
 from tests.support.turing_worlds import machines_with_inputs
 
 from spanproof.topics.machines.turing.acceleration import accelerate
@@ -63,7 +64,7 @@ def test_any_machine_ends_alike(world, max_steps):
 
 @pytest.mark.compiled
 @given(st.integers(0, 60), st.integers(0, 60))
-@settings(max_examples=30)
+@examples(30)
 def test_inputs_of_any_length(a, b):
     """Rules hold for some numbers only: each of them comes to its least."""
     folder = "examples/machines"

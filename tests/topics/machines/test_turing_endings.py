@@ -5,9 +5,10 @@ from __future__ import annotations
 import re
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.trace import set_span_in_context
+from tests.support.properties import examples
 from tests.support.turing_worlds import machines_with_inputs, ran, span_rows
 
 from spanproof.recording import Recording
@@ -47,7 +48,7 @@ def judged(spans, *, without=(), **changes):
 
 
 @given(machines_with_inputs())
-@settings(max_examples=21, deadline=None)
+@examples(21)
 def test_only_the_true_result_and_count_pass(world):
     machine, word = world
     spans = spans_of(machine, word=word)
@@ -61,7 +62,7 @@ def test_only_the_true_result_and_count_pass(world):
 
 
 @given(machines_with_inputs(), st.data(), st.sampled_from([(), (names.STEP,)]))
-@settings(max_examples=45, deadline=None)
+@examples(45)
 def test_lost_configurations_accuse_nobody_and_are_named(world, data, without):
     run, *seen = spans_of(world[0], word=world[1])
     lost = data.draw(st.sets(st.sampled_from(range(len(seen))), min_size=1))

@@ -8,9 +8,10 @@ from xml.etree import ElementTree as ET
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import turing as oracle
+from tests.support.properties import examples
 from tests.support.turing_worlds import machines_with_inputs, ran
 
 from spanproof import UsageError
@@ -48,7 +49,7 @@ def test_a_png_has_the_pixels():
 
 
 @given(machines_with_inputs(), st.integers(0, 30))
-@settings(max_examples=50)
+@examples(50)
 def test_a_row_is_the_tape(world, max_steps):
     machine, word = world
     found = ran("m", machine, tape=word, max_steps=max_steps)

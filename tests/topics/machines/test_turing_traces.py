@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import turing as oracle
+from tests.support.properties import examples
 from tests.support.turing_worlds import machines_with_inputs, ran, span_rows
 
 from spanproof import UsageError, build
@@ -27,7 +28,7 @@ WORLDS = machines_with_inputs()
 
 
 @given(WORLDS, st.integers(0, 40), st.integers(0, 5))
-@settings(max_examples=60)
+@examples(60)
 def test_a_trace_ends_where_the_run_does(world, max_steps, reach):
     machine, word = world
     found = ran("m", machine, tape=word, max_steps=max_steps)
@@ -49,7 +50,7 @@ def test_a_trace_ends_where_the_run_does(world, max_steps, reach):
 
 
 @given(WORLDS, st.integers(0, 30))
-@settings(max_examples=40)
+@examples(40)
 def test_watched_live_it_is_the_same_run(world, max_steps):
     machine, word = world
     recorder = Recorder()
@@ -118,7 +119,7 @@ def test_a_sampled_run_says_so_and_is_judged():
 
 
 @given(WORLDS, st.data())
-@settings(max_examples=60)
+@examples(60)
 def test_a_head_that_jumps_is_always_found(world, data):
     """Two cells further at one place: no neighbour of it can be right."""
     machine, word = world

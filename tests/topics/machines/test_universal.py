@@ -8,9 +8,10 @@ from random import Random
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.paths import ROOT
+from tests.support.properties import count_examples, examples
 from tests.support.turing_worlds import machines_with_inputs
 
 from spanproof import TraceError
@@ -43,7 +44,7 @@ def agree(arrays, tape, steps):
 
 
 @given(machines_with_inputs(), st.integers(0, 6))
-@settings(max_examples=25)
+@examples(25)
 def test_the_universal_machine_does_what_a_machine_does(world, steps):
     machine, symbols = world
     agree(machine.arrays, machine.read(symbols), steps)
@@ -68,10 +69,9 @@ def any_arrays(random):
 
 
 @pytest.mark.compiled
-@pytest.mark.thorough
 def test_a_thousand_machines():
     random = Random(1936)
-    for _ in range(1000):
+    for _ in range(count_examples(1000)):
         arrays = any_arrays(random)
         agree(arrays, [int(random.random() * arrays.n_symbols) for _ in range(3)], 8)
 
@@ -121,7 +121,7 @@ def test_the_universal_machine_runs_itself():
     assert on_itself("1RZ---") == ("halt", 274)
 
 
-@pytest.mark.long
+@pytest.mark.extended
 def test_the_universal_machine_runs_itself_for_longer():
     assert on_itself("1RB1LB_1LA1RZ") == ("halt", 3627)
 

@@ -7,11 +7,12 @@ import json
 from dataclasses import replace
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.sdk.resources import Resource
 from tests.support.actor_worlds import Clock, Echo, settle, spans_of, table_of
 from tests.support.channel_worlds import Own, Sdk
+from tests.support.properties import examples
 
 from spanproof import order
 from spanproof.recording import Recording
@@ -636,7 +637,7 @@ EVENTS = st.sampled_from(
 TIMES = st.sampled_from([0, 1, 10**18, 10**18 + 10**9, 2**63 - 1, 2**64 - 1])
 
 
-@settings(max_examples=50)
+@examples(50)
 @given(
     st.lists(
         st.tuples(

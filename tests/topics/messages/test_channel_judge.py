@@ -17,7 +17,7 @@ import numpy as np
 import pyarrow as pa
 import pytest
 from tests.support.channel_worlds import Own, Sdk, recorded, settled
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 from spanproof.order import build
 from spanproof.recording import Recording
@@ -471,7 +471,6 @@ async def factory(tracer, seed):
 
 
 @pytest.mark.parametrize("seed", draw_seeds(40))
-@pytest.mark.thorough(every=4)
 def test_a_program_without_a_fault_is_not_accused(seed):
     judgement = judged(recorded(partial(factory, seed=seed)))
     assert judgement.counts == {}, [f.message for f in judgement.findings]
@@ -491,7 +490,6 @@ NAMES = ["channel_send", "channel_recv", "channel_select", "task_run", "task_joi
 
 
 @pytest.mark.parametrize("seed", draw_seeds(150))
-@pytest.mark.thorough(every=4)
 def test_whatever_a_trace_says_it_is_judged(seed):
     chance, world = random.Random(seed), Own()
     for i in range(40):

@@ -11,7 +11,6 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from tests.support.actor_worlds import table_of
 from tests.support.channel_worlds import recorded
-from tests.support.tiers import thin_out
 
 from spanproof.recording import Recording
 from spanproof.runtime import Recorder
@@ -59,10 +58,10 @@ def play(seed: int) -> tuple[list, set[tuple[str, int]], int]:
     return list(exporter.get_finished_spans()), lost, len(left)
 
 
-@pytest.mark.parametrize("n_seeds", [20, pytest.param(2000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("n_seeds", [20, pytest.param(2000, marks=pytest.mark.extended)])
 def test_exactly_what_was_left_unread_is_lost_and_a_sample_invents_nothing(n_seeds):
     n_lost = 0
-    for seed in (seeds := thin_out(range(n_seeds))):
+    for seed in (seeds := range(n_seeds)):
         spans, lost, n_in_flight = play(seed)
         judgement = judge(Recording(table_of(spans)))
         assert losses(judgement) == lost, seed

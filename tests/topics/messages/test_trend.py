@@ -7,7 +7,7 @@ from statistics import median
 
 import numpy as np
 import pytest
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 from spanproof.topics.messages.trend import growth
 

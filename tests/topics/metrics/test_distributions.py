@@ -7,9 +7,10 @@ import math
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.proto.metrics.v1.metrics_pb2 import MetricsData
+from tests.support.properties import examples
 from tests.support.signal_tables import EXAMPLES, read
 
 from spanproof.errors import UsageError
@@ -88,7 +89,7 @@ def value_of(point):
     return found if found.count == point.count else None
 
 
-@settings(max_examples=2 * EXAMPLES)
+@examples(2 * EXAMPLES)
 @given(points())
 def test_arrays_add_up_to_what_values_do(drawn):
     message, group = drawn

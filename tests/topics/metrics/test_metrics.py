@@ -11,7 +11,7 @@ from xml.etree import ElementTree as ET
 import numpy as np
 import pytest
 from tests.support.paths import ROOT
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 import spanproof
 from spanproof.errors import TraceError, UsageError

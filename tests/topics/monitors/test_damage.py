@@ -52,7 +52,6 @@ def damaged_lines(line, rng):
     yield f"# {line}"
 
 
-@pytest.mark.thorough("lock_server", "bank_balance")
 @pytest.mark.parametrize("monitor", FAILING)
 def test_a_damaged_line(check, monitor):
     lines, rng = FAILING[monitor], random.Random(0)

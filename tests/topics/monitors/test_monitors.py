@@ -2,7 +2,6 @@
 
 import pytest
 from tests.support.shared import rows_in, shared
-from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof import Monitor, UsageError, Verdict, Violation
@@ -158,7 +157,7 @@ def test_a_log_without_a_matching_line_is_no_pass(tmp_path):
 
 def test_the_logs_of_pobserve():
     folder = shared("distributed/keyed-monitors")
-    for row in thin_out(rows_in(folder / "verdicts.csv")):
+    for row in rows_in(folder / "verdicts.csv"):
         report = spanproof.check(folder / row["file"], monitor=row["monitor"])
         assert report.verdict.value == row["verdict"]
         assert {f.evidence["kind"] for f in report.findings} == {row["first_violation"]} - {""}

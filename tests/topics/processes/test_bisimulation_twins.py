@@ -6,9 +6,10 @@ from unittest.mock import patch
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import bisimulation as oracle
+from tests.support.properties import examples
 
 from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.bisimulation import certificates, partitions
@@ -76,7 +77,7 @@ def formula_of(answer):
 
 
 @pytest.mark.parametrize("relation", RELATIONS)
-@settings(max_examples=60)
+@examples(60)
 @given(lts=systems(7))
 def test_classes_verdicts_and_formulas_follow_the_definition(relation, lts):
     """A formula of the relation's logic holds of every state above one that satisfies it."""
@@ -97,7 +98,7 @@ def test_classes_verdicts_and_formulas_follow_the_definition(relation, lts):
 
 
 @pytest.mark.parametrize("relation", RELATIONS)
-@settings(max_examples=30)
+@examples(30)
 @given(lts=systems(6))
 def test_a_quotient_is_equivalent_and_cannot_shrink(relation, lts):
     small = quotient(lts, relation)[0]
@@ -113,7 +114,7 @@ def test_a_quotient_is_equivalent_and_cannot_shrink(relation, lts):
         assert all(oracle.transfers(plain(both), shown, s, t, relation) for s, t in shown)
 
 
-@settings(max_examples=45)
+@examples(45)
 @given(systems(16))
 def test_finer_relations_imply_coarser_ones(lts):
     equal = {relation: pairs(partition(lts, relation)) for relation in RELATIONS}
@@ -129,7 +130,7 @@ def test_the_implications_are_strict(left, right, coarse, fine):
         assert (bare.verdict, bare.formula) == (Verdict.VIOLATED, None)
 
 
-@settings(max_examples=150)
+@examples(150)
 @given(systems(60), st.sampled_from(RELATIONS[:3]), st.sampled_from([1, 2, 3, 99]))
 def test_splits_finish_what_any_number_of_rounds_began(lts, relation, passes):
     classes = partition(lts, relation)
@@ -139,7 +140,7 @@ def test_splits_finish_what_any_number_of_rounds_began(lts, relation, passes):
     assert answer.related if classes[0] == classes[1] else answer.formula
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(systems(25))
 def test_a_strong_formula_has_the_least_depth(lts):
     rounds = oracle.rounds(plain(lts))

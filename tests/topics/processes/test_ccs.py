@@ -3,9 +3,10 @@
 import re
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import ccs
+from tests.support.properties import examples
 
 from spanproof.errors import SpanproofError
 from spanproof.findings.verdicts import Verdict
@@ -47,7 +48,7 @@ def holds(answer):
     return answer.verdict is Verdict.HOLDS
 
 
-@settings(max_examples=120)
+@examples(120)
 @given(RANDOM)
 def test_terms_and_packed_networks_have_the_states_of_the_twin(rng):
     body = ("|", term(rng, 2), term(rng, 2))
@@ -78,7 +79,7 @@ LAWS = [
 ]
 
 
-@settings(max_examples=21)
+@examples(21)
 @given(RANDOM)
 def test_laws(rng):
     program = f"{PROGRAM} P = {ccs.text(term(rng, 2))}; Q = {ccs.text(term(rng, 2))}"
@@ -97,7 +98,7 @@ LATTICE = [
 ]
 
 
-@settings(max_examples=45)
+@examples(45)
 @given(RANDOM)
 def test_the_lattice_holds_and_games_agree_with_partitions(rng):
     rows = [

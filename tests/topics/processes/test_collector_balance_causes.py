@@ -18,8 +18,6 @@ from tests.support.collector_telemetry import (
     unsent,
 )
 
-pytestmark = pytest.mark.every_case
-
 PLAIN, BATCHED = config("otlp >  > out"), config("otlp > batch > out")
 GAVE_UP = "no more retries left: rpc error"
 NO_SPACE = "write queue/a: no space left on device"

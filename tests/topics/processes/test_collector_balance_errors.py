@@ -21,8 +21,6 @@ from tests.support.collector_telemetry import (
     unsent,
 )
 
-pytestmark = pytest.mark.every_case
-
 PLAIN, BATCHED = config("otlp >  > out"), config("otlp > batch > out")
 STORED = {"sending_queue": {"storage": "file_storage"}}
 NO_QUEUE = {"sending_queue": {"enabled": False}}

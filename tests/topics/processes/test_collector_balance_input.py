@@ -31,8 +31,6 @@ from spanproof.cli import main
 from spanproof.formats import collector_files
 from spanproof.topics.processes.collector.balance.log import LogReader
 
-pytestmark = pytest.mark.every_case
-
 MESSAGES = start(), dropped(7), dropped(5, second=2)
 COUNTS = scrape(*exporter(88, unsent=12))
 STACK = "go.opentelemetry.io/collector/a.Send\n\ta/error.go:57\n"

@@ -12,8 +12,6 @@ import pytest
 
 from spanproof.cli import main
 
-pytestmark = pytest.mark.every_case
-
 SETTINGS = {
     "otlp": {"protocols": {"grpc": {}}},
     "otlp_grpc": {"endpoint": "a:1"},

@@ -82,7 +82,6 @@ def damaged(text: str, pick: random.Random) -> Iterator[str]:
         yield text[: pick.randrange(found.start() + 1, found.end())] + text[found.end() :]
 
 
-@pytest.mark.thorough(every=4)
 @pytest.mark.parametrize("name", FAILING)
 def test_a_damaged_collector_configuration_never_passes(name):
     assert verdict(FAILING[name]) is Verdict.VIOLATED

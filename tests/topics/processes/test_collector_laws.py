@@ -5,9 +5,10 @@ from __future__ import annotations
 import copy
 import json
 
-from hypothesis import assume, given, settings
+from hypothesis import assume, given
 from hypothesis import strategies as st
 from tests.oracles import collector as twin
+from tests.support.properties import examples
 
 from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.bisimulation import comparison as bisimulation
@@ -115,7 +116,7 @@ def small(config):
     return model
 
 
-@settings(max_examples=120)
+@examples(120)
 @given(configurations(), st.booleans())
 def test_fates_and_findings_are_the_twins(config, shutdown):
     found = analyse(Model(read(config), shutdown=shutdown), fates=True)
@@ -132,7 +133,7 @@ def test_fates_and_findings_are_the_twins(config, shutdown):
     assert all(one.run or "no data reaches" in one.message for one in found.findings)
 
 
-@settings(max_examples=30)
+@examples(30)
 @given(configurations(size=2))
 def test_fates_are_the_complete_runs_of_the_process(config):
     process = Collector("unit", list(Model(read(config)).inlets.values()), None, brief=True)
@@ -147,7 +148,7 @@ def test_fates_are_the_complete_runs_of_the_process(config):
     assert ends == set().union(*twin.fates(config).values())
 
 
-@settings(max_examples=45)
+@examples(45)
 @given(configurations(), st.sampled_from(QUEUES))
 def test_differences_are_the_twins(config, queue):
     other = copy.deepcopy(config)
@@ -161,7 +162,7 @@ def test_differences_are_the_twins(config, queue):
     assert (found.verdict is Verdict.HOLDS) == (left == right)
 
 
-@settings(max_examples=24)
+@examples(24)
 @given(configurations(size=2, receivers=["otlp"]))
 def test_a_search_of_all_states_finds_the_same_stalls_and_no_deadlock(config):
     model = small(config)
@@ -178,7 +179,7 @@ def often_waiting(config):
     return config
 
 
-@settings(max_examples=120)
+@examples(120)
 @given(configurations(size=4).map(often_waiting))
 def test_the_explored_hangs_are_the_twins(config):
     stuck = find_stuck(Model(read(config), every_fault=True), DEFAULT)
@@ -188,7 +189,7 @@ def test_the_explored_hangs_are_the_twins(config):
     assert all(one.hangs and "sigterm" in one.run.trace for one in stuck)
 
 
-@settings(max_examples=20)
+@examples(20)
 @given(configurations(size=1, receivers=["otlp", "filelog"]).map(often_waiting))
 def test_a_search_of_all_states_of_a_shutdown_finds_the_same_hangs(config):
     model = Model(read(config), every_fault=True)
@@ -206,7 +207,7 @@ def test_a_search_of_all_states_of_a_shutdown_finds_the_same_hangs(config):
     assert bool(earlier) == bool(find_stuck(model, DEFAULT))
 
 
-@settings(max_examples=40)
+@examples(40)
 @given(configurations())
 def test_the_further_faults_change_no_fate_unless_they_occur(config):
     def fates(**how):
@@ -218,7 +219,7 @@ def test_the_further_faults_change_no_fate_unless_they_occur(config):
     assert fates(every_fault=True) == fates()
 
 
-@settings(max_examples=15)
+@examples(15)
 @given(configurations(size=1))
 def test_skipped_steps_are_inert(config):
     inlets = list(small(config).inlets.values())
@@ -226,7 +227,7 @@ def test_skipped_steps_are_inert(config):
     assert bisimulation.compare(*both, "dp-branching", "equivalence").verdict is Verdict.HOLDS
 
 
-@settings(max_examples=15)
+@examples(15)
 @given(configurations(size=1))
 def test_a_forward_connector_is_invisible(config):
     other = copy.deepcopy(config)
@@ -239,7 +240,7 @@ def test_a_forward_connector_is_invisible(config):
     assert [answer.verdict for _, answer in found.branching] == [Verdict.HOLDS]
 
 
-@settings(max_examples=24)
+@examples(24)
 @given(configurations(size=2), st.sampled_from(["batch", "memory_limiter"]))
 def test_a_filter_commutes_with_batch_and_limiter(config, processor):
     models = []
@@ -249,7 +250,7 @@ def test_a_filter_commutes_with_batch_and_limiter(config, processor):
     assert compare(*models).verdict is Verdict.HOLDS
 
 
-@settings(max_examples=30)
+@examples(30)
 @given(configurations(size=1, receivers=["otlp"]), configurations(size=2, receivers=["otlp"]))
 def test_two_tiers_have_the_loss_paths_of_both(agent, gateway):
     assume(not agent["connectors"])

@@ -14,8 +14,6 @@ from spanproof.topics.processes.collector import catalogue, releases
 from spanproof.topics.processes.collector.hazards import sizes
 from spanproof.topics.processes.collector.loading import load
 
-pytestmark = pytest.mark.every_case
-
 LIMITER = "memory_limiter: {check_interval: 1s, %s}"
 WAITING = "sending_queue::enabled: false, retry_on_failure::max_elapsed_time: 0"
 

@@ -4,9 +4,10 @@ import random
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles.conformance import Language, linearisations
+from tests.support.properties import examples
 
 from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.conformance.components import Observation
@@ -86,7 +87,7 @@ def agree(seed):
         assert monitor.judged(0).outcome[:2] == verdicts
 
 
-@settings(max_examples=120)
+@examples(120)
 @given(st.integers(0, 2**32))
 def test_verdicts_and_evidence_are_those_of_all_linearisations(seed):
     agree(seed)

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import csp as twin
+from tests.support.properties import examples
 
 from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.bisimulation.quotients import partition
@@ -66,7 +67,7 @@ def bisimilar(left: Lts, right: Lts, relation: str) -> bool:
     return classes[one] == classes[other]
 
 
-@settings(max_examples=120, deadline=None)
+@examples(120)
 @given(DRAWS)
 def test_terms_networks_and_the_twin_have_the_same_transitions(draw):
     p = process(draw, 6)
@@ -80,7 +81,7 @@ def test_terms_networks_and_the_twin_have_the_same_transitions(draw):
     assert {(step.label, to) for step, to in ours.steps(state)} == set(ours.moves(state))
 
 
-@settings(max_examples=90, deadline=None)
+@examples(90)
 @given(DRAWS)
 def test_compression_changes_neither_verdict_nor_kind_nor_length(draw):
     s, p = process(draw, 2, FUNCTIONS), process(draw, 7, FUNCTIONS)
@@ -139,7 +140,7 @@ LAWS = [
 
 
 @pytest.mark.parametrize("law", LAWS)
-@settings(max_examples=9, deadline=None)
+@examples(9)
 @given(draw=DRAWS)
 def test_law(law, draw):
     processes = {name: process(draw, 1) for name in "PQR"}
@@ -149,7 +150,7 @@ def test_law(law, draw):
         assert checker.check(read.assertion(text)).verdict is Verdict.HOLDS, (text, processes)
 
 
-@settings(max_examples=30, deadline=None)
+@examples(30)
 @given(DRAWS)
 def test_watchdogs_decide_refinement(draw):
     read = script(S=(";", process(draw, 2), "STOP"), P=(";", process(draw, 1), "STOP"))

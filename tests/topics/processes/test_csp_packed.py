@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 
 import pytest
-from tests.support.tiers import thin_out
+from tests.support.properties import draw_seeds
 
 from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.csp import compiler, packed, reduction
@@ -104,7 +104,7 @@ def test_formats_and_lazy_components_run_on_every_engine(seed, monkeypatch):
 
 
 def test_random_processes_have_the_interpreters_sizes_verdicts_and_shortest_traces(monkeypatch):
-    seeds = thin_out(range(100, 160))
+    seeds = draw_seeds(100)
     n_compared = sum(compare_with_the_interpreter(seed, monkeypatch) for seed in seeds)
     assert n_compared > 0.75 * len(seeds)
 

@@ -10,7 +10,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.shared import rows_in, shared
-from tests.support.tiers import thin_out
 
 from spanproof.topics.processes.csp.process import CspProcess
 from spanproof.topics.processes.cspm import limits
@@ -311,5 +310,5 @@ def _outcome(row, source):
 
 def test_the_tests_of_libcspm():
     folder = shared("algebra/cspm/conformance")
-    for row in thin_out(rows_in(folder / "verdicts.csv")):
+    for row in rows_in(folder / "verdicts.csv"):
         assert _outcome(row, read_source(str(folder / row["file"]))) == row["expected"], row["file"]

@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pytest
 from tests.support.misspellings import damaged_words
-from tests.support.tiers import thin_out
 
 from spanproof.cli import main
 
@@ -68,7 +67,6 @@ def conform(tmp_path, monkeypatch, capsys):
     return run
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_misspelt_word_of_a_map(conform, fault):
     status, usual = conform(FAULTS[fault], RULES)
@@ -107,6 +105,6 @@ def test_a_default_that_every_span_takes_can_pass(conform):
 @pytest.mark.parametrize(("text", "options"), [(CASE, []), (STREAM, ["--stream"])], ids=["", "s"])
 def test_a_misspelt_word_of_a_case(conform, text, options):
     assert conform(text, None, *options) == (1, set())
-    for wrong, damaged in thin_out(damaged_words(text)):
+    for wrong, damaged in damaged_words(text):
         status, notes = conform(damaged, None, *options)
         assert status or any(wrong in note for note in notes), damaged

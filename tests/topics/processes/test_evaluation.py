@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable
 
 import pytest
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 from spanproof.topics.processes.csp import semantics, states
 from spanproof.topics.processes.csp.checking import Checker
@@ -168,7 +168,6 @@ def _random_process(choose: Callable[[list[str]], str], depth: int) -> str:
     return form.translate({ord("P"): p, ord("Q"): q})
 
 
-@pytest.mark.thorough(every=5)
 @pytest.mark.parametrize("seed", draw_seeds(40))
 def test_recursion_and_the_general_walk_give_the_same_system(seed, monkeypatch):
     text = _random_process(random.Random(seed).choice, 2)

@@ -6,7 +6,7 @@ import random
 from itertools import pairwise
 
 import pytest
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.csp import growth
@@ -179,7 +179,6 @@ def _random_counters(seed: int) -> str:
     return " ¶ ".join([f"C(0, {choose([0, 270])}, <>)", *bodies, f"f(x) = {step}"])
 
 
-@pytest.mark.thorough(every=10)
 @pytest.mark.usefixtures("impatient")
 @pytest.mark.parametrize("seed", draw_seeds(20))
 def test_a_process_that_is_given_up_outgrows_a_far_higher_limit(seed):

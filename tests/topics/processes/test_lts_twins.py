@@ -6,9 +6,10 @@ import io
 import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import logic
+from tests.support.properties import examples
 
 from spanproof.errors import SpanproofError
 from spanproof.findings.verdicts import Verdict
@@ -58,7 +59,7 @@ def formula(rng, depth, names):
             return modality, action, part()
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(TRANSITIONS)
 def test_columns_agree_with_lists(transitions):
     lts = Lts.listed(transitions * 3, 5)
@@ -74,7 +75,7 @@ def test_columns_agree_with_lists(transitions):
     assert lts.reachable().n_states == len(reached)
 
 
-@settings(max_examples=240)
+@examples(240)
 @given(TRANSITIONS, st.randoms(use_true_random=True))
 def test_games_agree_with_nested_fixed_points_and_a_witness_alone_gives_the_verdict(
     transitions, rng
@@ -90,7 +91,7 @@ def test_games_agree_with_nested_fixed_points_and_a_witness_alone_gives_the_verd
     assert satisfies(Stored(witness.part), text).verdict is verdict
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(st.randoms(use_true_random=True))
 def test_a_printed_formula_reads_back(rng):
     inner = parse(Source("", logic.text(formula(rng, 4, "")))).formula

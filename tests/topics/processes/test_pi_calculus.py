@@ -10,7 +10,6 @@ import pytest
 from tests.support.channel_worlds import Own, Sdk, recorded, settled
 from tests.support.paths import ROOT
 from tests.support.shared import rows_in, shared
-from tests.support.tiers import thin_out
 
 from spanproof.findings.verdicts import Verdict
 from spanproof.order import build
@@ -83,7 +82,6 @@ def test_dead_names_are_collected_and_global_names_are_not_captured():
     assert answer("a(b).Q", "a(c).b<>", text="Q = b<>").verdict is HOLDS
 
 
-@pytest.mark.thorough
 def test_a_difference_may_lie_deeper_than_pythons_stack():
     assert len(answer("a<>." * 1100 + "0", "a<>." * 1101 + "0").trace) == 1101
 
@@ -108,7 +106,7 @@ def test_wrong_evidence_fails_its_replay(monkeypatch, broken, right):
 
 
 def test_the_shared_pairs_and_the_handover():
-    for row in thin_out(rows_in(shared("algebra/pi/pairs.csv"))):
+    for row in rows_in(shared("algebra/pi/pairs.csv")):
         for relation in RELATIONS:
             wanted = HOLDS if row[relation.replace("-", "_")] == "yes" else VIOLATED
             assert answer(row["left"], row["right"], relation).verdict is wanted, row

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import random
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import pi as twin
+from tests.support.properties import examples
 
 from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.lts.sources import Source
@@ -68,7 +69,7 @@ def holds(left, right, relation, source=None):
     return False
 
 
-@settings(max_examples=90)
+@examples(90)
 @given(dice)
 def test_every_relation_agrees_with_the_twin(die):
     p, q = pair(die)
@@ -77,7 +78,7 @@ def test_every_relation_agrees_with_the_twin(die):
         assert holds(*texts, relation) == twin.bisimilar(p, q, relation), (*texts, relation)
 
 
-@settings(max_examples=60)
+@examples(60)
 @given(dice)
 def test_open_implies_late_implies_early_and_strong_implies_weak(die):
     """With recursion, where the twin cannot follow."""
@@ -99,7 +100,7 @@ def canonical(canon, text):
     return canon.term(program.term.renamed([ord(x) for x in program.constants]))
 
 
-@settings(max_examples=45)
+@examples(45)
 @given(dice)
 def test_structurally_congruent_terms_are_one(die):
     p, q, r = (twin.text(term(die, 3)) for _ in range(3))
@@ -117,7 +118,7 @@ def test_structurally_congruent_terms_are_one(die):
     assert holds(f"new a.new b.{p}", f"new b.new a.{p}", "open")
 
 
-@settings(max_examples=45)
+@examples(45)
 @given(dice)
 def test_expansion(die):
     p, q = twin.text(term(die, 2)), twin.put(term(die, 2), ["x"], ["z"])
@@ -129,7 +130,7 @@ def test_expansion(die):
     assert holds(f"{sender} | {receiver}", f"{interleaved} + {meeting}", "open")
 
 
-@settings(max_examples=45)
+@examples(45)
 @given(dice)
 def test_a_state_is_shown_as_a_term_with_the_twins_reductions(die):
     p = ("|", term(die, 3), term(die, 3))

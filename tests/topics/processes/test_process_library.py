@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 from tests.support.shared import shared
-from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof.cli import main
@@ -56,7 +55,7 @@ def test_a_run_is_a_sound_trace_and_its_seed_decides_its_bytes(name, tmp_path):
 
 def test_known_verdicts_of_formulas(tmp_path):
     folder = shared("algebra/ccs")
-    for case in thin_out(json.loads((folder / "hml.json").read_text())):
+    for case in json.loads((folder / "hml.json").read_text()):
         (tmp_path / "x.ccs").write_text(case.get("program") or (folder / case["file"]).read_text())
         variable = ["--variable", case["variable"]] * bool(case["variable"])
         asked = [f"{tmp_path}/x.ccs:{case['process']}", "--formula", case["formula"], *variable]

@@ -8,10 +8,10 @@ from dataclasses import replace
 from itertools import combinations
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import refinement as twin
-from tests.support.steady import INTERPRETED
+from tests.support.properties import examples
 
 from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.lts.columns import Lts
@@ -33,7 +33,7 @@ RELATIONS = {
     "failures-divergence": ("FD", True),
 }
 ALPHABETS = ("a b", "a b tau", "a a b b c tau", "a a b b tau ✓")
-some = settings(max_examples=15 if INTERPRETED else 90)
+some = examples(90)
 draws = st.integers(0, 2**32).map(random.Random)
 
 

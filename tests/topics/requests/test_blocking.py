@@ -4,8 +4,6 @@ import pytest
 from tests.support.field_worlds import MS
 from tests.support.rule_scenes import API, NODE, Scene
 
-pytestmark = pytest.mark.every_case
-
 CODE = "pattern.blocked_server"
 
 

@@ -9,8 +9,6 @@ from tests.support.rule_scenes import API, WEB, Scene
 import spanproof
 from spanproof import Harm
 
-pytestmark = pytest.mark.every_case
-
 HTTP = CLIENT, asks("api/b", None)
 RPC = CLIENT, {"rpc.system": "grpc", "rpc.service": "Stock", "rpc.method": "Get"}
 QUERY = CLIENT, {"db.system.name": "postgresql", "db.query.text": "UPDATE t SET a = 1"}

@@ -9,8 +9,6 @@ from tests.support.request_worlds import Script
 import spanproof
 from spanproof.findings import Harm, Verdict
 
-pytestmark = pytest.mark.every_case
-
 WEB = host("web")
 NONE, MINOR, NAMED = [], [True], [False]
 

@@ -4,8 +4,6 @@ import pytest
 from tests.support.field_worlds import INTERNAL, MS
 from tests.support.rule_scenes import WEB, Scene, at_line
 
-pytestmark = pytest.mark.every_case
-
 
 def timed(span, busy_ms):
     span.attributes |= {"busy_ns": busy_ms * MS, "idle_ns": span.end - span.start - busy_ms * MS}

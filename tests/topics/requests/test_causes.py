@@ -15,8 +15,6 @@ from spanproof.topics.requests.wording import (
     name_timeout,
 )
 
-pytestmark = pytest.mark.every_case
-
 WEB, SHOP, CART = host("web"), host("shop"), host("cart")
 REFUSED, LIBRARY = "connection refused", "/lib/python3.12/site-packages/orm/query.py"
 

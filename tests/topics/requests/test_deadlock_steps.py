@@ -3,8 +3,6 @@
 import pytest
 from tests.support.rule_scenes import API, WEB, Scene, at_line
 
-pytestmark = pytest.mark.every_case
-
 DEADLOCK = "deadlock detected"
 
 

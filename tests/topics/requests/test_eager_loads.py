@@ -25,8 +25,6 @@ from tests.support.lazy_loads import (
     send,
 )
 
-pytestmark = pytest.mark.every_case
-
 IN_SQLALCHEMY = make_origin(orm="sqlalchemy")
 JOIN, PREFETCH = '.select_related("author")', '.prefetch_related("author")'
 COMMIT = {"db.operation.name": "COMMIT", "spanproof.orm.name": "django"}

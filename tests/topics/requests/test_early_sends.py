@@ -12,8 +12,6 @@ from spanproof.report.known import list_entries
 from spanproof.serve.faults.decisions import Decided
 from spanproof.serve.faults.states import Decision
 
-pytestmark = pytest.mark.every_case
-
 CODE = "pattern.sent_before_commit"
 WRITE = "UPDATE shop_categories SET name = ?"
 

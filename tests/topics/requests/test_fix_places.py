@@ -5,8 +5,6 @@ from tests.support.lazy_loads import make_origin, make_site
 
 from spanproof.topics.requests.n_plus_one.places import choose_place
 
-pytestmark = pytest.mark.every_case
-
 INSTALLED = {"path": "site-packages/shelf/lists.py", "is_installed": True}
 
 

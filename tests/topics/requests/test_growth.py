@@ -10,6 +10,7 @@ import pytest
 from tests.support.field_worlds import CLIENT, SERVER, host
 from tests.support.growth_worlds import record_catalog
 from tests.support.paths import ROOT
+from tests.support.properties import draw_seeds
 from tests.support.request_worlds import Script
 
 import spanproof
@@ -115,7 +116,7 @@ def test_the_index_that_a_statement_needs(text):
     assert sorted(f"{one['table']}.{one['column']}" for one in found) == NEEDS[text].split()
 
 
-@pytest.mark.parametrize("seed", range(150))
+@pytest.mark.parametrize("seed", draw_seeds(150))
 def test_an_index_is_missing_exactly_if_sqlite_scans_and_the_advice_ends_that(seed):
     draw, keys = random.Random(seed), ("a", "b", "c", "d", "lower(a)")
     schema = "CREATE TABLE post (a, b, c, d, made DATETIME);" + "".join(

@@ -12,8 +12,6 @@ from spanproof.formats.otlp.protobuf_reader import decode_logs
 from spanproof.report.known import fingerprint
 from spanproof.table.mixed import Mixed
 
-pytestmark = pytest.mark.every_case
-
 CODE = "status.origin"
 GO = Machine("web", {"telemetry.sdk.language": "go"})
 RUST = Machine("web", {"telemetry.sdk.language": "rust"})

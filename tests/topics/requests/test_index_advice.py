@@ -13,8 +13,6 @@ from tests.support.request_worlds import Script
 from spanproof import Harm
 from spanproof.calls.catalog import BY_HASH, Catalog, Key, Model, encode_catalog
 
-pytestmark = pytest.mark.every_case
-
 DJANGO, SQLALCHEMY = (Model(orm, "Post", "models.py", 7) for orm in ("django", "sqlalchemy"))
 TEXT = {"long_types": {"slug": "text"}}
 MYSQL_TEXT = {"system": "mysql", "columns": COLUMNS | {"slug": "long"}}

@@ -9,8 +9,6 @@ from tests.support.catalogs import BRIN, COLUMNS, HASH, find_flaws, index, make_
 
 from spanproof.calls.catalog import BY_HASH, BY_LIST, BY_RANGE, Index, Key, Model
 
-pytestmark = pytest.mark.every_case
-
 PERSON = make_table(name="person")
 
 

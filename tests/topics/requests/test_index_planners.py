@@ -12,7 +12,7 @@ from collections import Counter
 import pytest
 from tests.support.index_worlds import FEW, draw_query, draw_schema, list_leaves, quote
 from tests.support.planners import open_planner
-from tests.support.steady import draw_seeds
+from tests.support.properties import draw_seeds
 
 from spanproof.calls.catalog import encode_catalog
 from spanproof.probe import statements
@@ -203,14 +203,11 @@ def list_wrong(cases):
     return [shown for outcome, _kinds, shown in cases if outcome in wrong]
 
 
-@pytest.mark.every_case
-@pytest.mark.thorough(every=20)
 @pytest.mark.parametrize("seed", draw_seeds(20))
 def test_the_rule_agrees_with_the_planner(planner, seed):
     assert list_wrong(compare(planner, f"one {seed}")) == []
 
 
-@pytest.mark.thorough
 def test_it_agrees_on_both_verdicts_for_each_kind_of_index_and_query(planner):
     cases = [case for seed in range(N_TABLES) for case in compare(planner, seed)]
     outcomes = Counter(outcome for outcome, _kinds, _shown in cases)

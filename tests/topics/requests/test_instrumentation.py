@@ -7,8 +7,6 @@ from tests.support.rule_scenes import API, PYTHON, WEB, Scene
 
 from spanproof import Harm
 
-pytestmark = pytest.mark.every_case
-
 
 def call_twice(n=3, n_single=0, libraries="ab", *, is_nested=True, answered=(), **inner):
     """`answered` has 0 if the first span of each pair has a callee, and 1 if the second has."""

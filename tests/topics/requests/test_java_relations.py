@@ -9,7 +9,6 @@ from tests.support.spelled import CLIENT, INTERNAL, JDBC, SERVER, SPRING_DATA, S
 import spanproof
 from spanproof.report.project.excerpts import add_code
 
-pytestmark = pytest.mark.every_case
 EXTENSION = "spanproof.java"
 SETTING = "or set spring.jpa.properties.hibernate.default_batch_fetch_size=50"
 READ_LATER = "selects the objects, whose relation Jackson reads later"

@@ -7,8 +7,6 @@ from tests.support.rule_scenes import Scene
 
 from spanproof.topics.requests.judge import analyse_rules
 
-pytestmark = pytest.mark.every_case
-
 
 def judge(scene):
     check = scene.code.partition(".")[0]

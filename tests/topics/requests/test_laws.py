@@ -11,8 +11,8 @@ from hypothesis import given
 from tests.support.fault_worlds import make_world
 from tests.support.few_ids import tables
 from tests.support.field_worlds import CLIENT, INTERNAL, MS, SERVER, T0, S, World, host
+from tests.support.properties import draw_seeds
 from tests.support.request_worlds import SPELLINGS, Script, moved, recording_of
-from tests.support.steady import INTERPRETED
 
 import spanproof
 from spanproof.order.names import Names
@@ -22,7 +22,6 @@ from spanproof.topics.requests.judge import list_thresholds, load_rule
 
 pytestmark = pytest.mark.kernels
 
-SEEDS = range(80)
 CHECKED = "propagation,pattern,convention,status"
 world_of = cache(make_world)
 
@@ -44,16 +43,19 @@ def findings(world):
     ]
 
 
-@pytest.mark.parametrize("seed", SEEDS[: 4 if INTERPRETED else 24])
-@pytest.mark.thorough(every=3)
+def test_the_worlds_give_the_laws_findings_of_most_rules():
+    found = {finding.code for seed in range(3) for finding in findings(world_of(seed))}
+    assert len(found) > len(CODES) / 2
+
+
+@pytest.mark.parametrize("seed", draw_seeds(24))
 def test_permuted_rows_change_no_finding(seed):
     world, shuffled = world_of(seed), World()
     shuffled.spans = random.Random(seed).sample(world.spans, len(world.spans))
     assert findings(shuffled) == findings(world)
 
 
-@pytest.mark.parametrize("seed", SEEDS[: 4 if INTERPRETED else 24])
-@pytest.mark.thorough(every=3)
+@pytest.mark.parametrize("seed", draw_seeds(24))
 def test_traces_of_other_services_change_no_finding(seed):
     world, other = world_of(seed), make_world(seed + 1000, ("mail", "auth", "jobs"))
     for span in other.spans:  # with paths and queues of their own
@@ -67,8 +69,7 @@ def test_traces_of_other_services_change_no_finding(seed):
     assert [one for one in together if one not in of_other] == findings(world)
 
 
-@pytest.mark.parametrize("seed", SEEDS[: 4 if INTERPRETED else 24])
-@pytest.mark.thorough(every=3)
+@pytest.mark.parametrize("seed", draw_seeds(24))
 def test_a_shifted_clock_changes_no_finding_but_those_between_services(seed):
     world, offset = world_of(seed), random.Random(seed).choice((-3 * S, -7 * MS, 2 * MS, 3600 * S))
     before, after = (
@@ -104,8 +105,7 @@ def summarise(world, *, with_spans=True):
 
 
 @pytest.mark.parametrize("share", [0.5, 1])
-@pytest.mark.parametrize("seed", SEEDS[: 2 if INTERPRETED else 24])
-@pytest.mark.thorough(every=3)
+@pytest.mark.parametrize("seed", draw_seeds(24))
 def test_respelling_attributes_changes_no_finding(seed, share):
     world, draw = make_world(seed), random.Random(seed)
     for span in world.spans:
@@ -113,8 +113,7 @@ def test_respelling_attributes_changes_no_finding(seed, share):
     assert summarise(world) == summarise(world_of(seed))
 
 
-@pytest.mark.parametrize("seed", SEEDS[: 4 if INTERPRETED else 48])
-@pytest.mark.thorough(every=3)
+@pytest.mark.parametrize("seed", draw_seeds(48))
 def test_wrapping_each_call_changes_no_finding(seed):
     world = make_world(seed)
     for call in [span for span in world.spans if span.kind == CLIENT]:
@@ -131,8 +130,7 @@ def test_wrapping_each_call_changes_no_finding(seed):
 
 
 @pytest.mark.parametrize("is_rounded", [False, True])
-@pytest.mark.parametrize("seed", SEEDS[: 4 if INTERPRETED else 24])
-@pytest.mark.thorough(every=3)
+@pytest.mark.parametrize("seed", draw_seeds(24))
 def test_a_hundred_times_faster_loses_no_loop_of_ten_queries(seed, is_rounded):
     def list_loops(speed):
         world, draw = Script(seed), random.Random(seed)

@@ -16,6 +16,7 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL, MS, PRODUCER, T0, S, host
 from tests.support.parts import differences
+from tests.support.properties import draw_seeds
 from tests.support.rule_scenes import API, WEB, Scene
 
 import spanproof
@@ -23,8 +24,6 @@ from spanproof import Harm
 from spanproof.calls.recurring import is_often_idle
 from spanproof.formats.otlp.protobuf_reader import decode
 from spanproof.formats.otlp.wire import Wire
-
-pytestmark = pytest.mark.every_case
 
 CODE = "propagation.leaked"
 SECOND, MINUTE, HOUR = 1000, 60_000, 3_600_000
@@ -101,7 +100,7 @@ def test_each_timer_of_a_service_is_a_finding():
     assert sorted(one.evidence["operation"] for one in check(scene)) == ["refresh", "sweep"]
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", draw_seeds(3))
 def test_a_consumer_needs_no_steady_beat(seed):
     scene, draw = Scene(CODE), random.Random(seed)
     request = scene.serve(0, 25)

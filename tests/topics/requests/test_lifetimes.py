@@ -10,8 +10,6 @@ from tests.support.rule_scenes import API, WEB, Scene
 import spanproof
 from spanproof import Harm
 
-pytestmark = pytest.mark.every_case
-
 CODE = "status.origin"
 MISSING = 'relation "versions" does not exist'
 S = 1000  # milliseconds

@@ -6,8 +6,6 @@ from tests.support.growth_worlds import SCHEMA, record_catalog
 from spanproof.calls import parsing
 from spanproof.calls.catalog import decode_catalog
 
-pytestmark = pytest.mark.every_case
-
 COLUMNS = '"post"."id", "post"."slug", "post"."title", T3."id", T3."post_id"'
 TABLES = 'FROM "post" JOIN "vote" T3 ON T3."post_id" = "post"."id" WHERE "post"."slug" = %s'
 

@@ -5,8 +5,6 @@ from tests.support.field_worlds import CLIENT, INTERNAL, SERVER, host
 from tests.support.lazy_loads import TAGS, find_loop, find_loops_in, load, send
 from tests.support.request_worlds import Script, asks
 
-pytestmark = pytest.mark.every_case
-
 LOOKUP, SELECT = "SELECT a FROM t WHERE id = ?", "SELECT a FROM t WHERE b = ?"
 COUNT, SUM = "SELECT count(*) FROM t WHERE b = ?", "SELECT sum(a) FROM t WHERE b = ?"
 INSERT, DELETE = "INSERT INTO u VALUES (?)", "DELETE FROM u WHERE id = ?"

@@ -8,8 +8,6 @@ from tests.support.request_worlds import Script, asks, recording_of, thresholds
 
 from spanproof.topics.requests.n_plus_one.series import find_revisions, find_series
 
-pytestmark = pytest.mark.every_case
-
 WEB, API = host("web"), host("api")
 LOOKUP = {"db.query.text": "SELECT a FROM t WHERE id = ?"}
 TOTAL = {"db.query.text": "SELECT count(*) FROM t"}

@@ -21,8 +21,6 @@ from tests.support.lazy_loads import (
     select,
 )
 
-pytestmark = pytest.mark.every_case
-
 OF_BOOK = 'Review.objects.filter(book=OuterRef("pk"))'
 SOME_OF_BOOK = 'Review.objects.filter(book=OuterRef("pk"), …)'
 COUNTED = f'Coalesce(Subquery({OF_BOOK}.values("book").annotate(n=Count("pk")).values("n")), 0)'

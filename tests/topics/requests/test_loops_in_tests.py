@@ -16,8 +16,6 @@ from tests.support.lazy_loads import (
     send,
 )
 
-pytestmark = pytest.mark.every_case
-
 IN_TEST = {"test.case.name": "test_books"}
 USER = "SELECT name FROM person WHERE id = ?"
 

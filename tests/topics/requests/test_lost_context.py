@@ -5,8 +5,6 @@ from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL, PRODUCER, SER
 from tests.support.request_worlds import asks
 from tests.support.rule_scenes import API, PYTHON, WEB, Scene
 
-pytestmark = pytest.mark.every_case
-
 
 def lose_in_process(
     n=3, n_outside=0, pace_ms=1000, kind=SERVER, root_kind=CLIENT, on=WEB, **served

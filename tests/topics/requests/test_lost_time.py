@@ -4,8 +4,6 @@ import pytest
 from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL, MS
 from tests.support.rule_scenes import API, PYTHON, WEB, Scene
 
-pytestmark = pytest.mark.every_case
-
 FIRST, SECOND = "SELECT a FROM t", "SELECT b FROM u"
 
 

@@ -17,7 +17,6 @@ from tests.support.spelled import (
     Spelled,
 )
 
-pytestmark = pytest.mark.every_case
 PETS = "select p1_0.id,p1_0.name from pet p1_0 where p1_0.owner_id=?"
 INSERT, NEXT_ID = "insert into pet (name,id) values (?,?)", "select next value for pet_seq"
 LIBRARIES = re.compile(r"(?i)hibernate|BatchSize|JPA|findAll|Preload|GORM|pgx|Relation\b|foreach")

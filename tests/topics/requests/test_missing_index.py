@@ -216,7 +216,6 @@ IN_POSTGRESQL = (
 )  # fmt: skip
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("collation", "index"),
     [
@@ -233,14 +232,12 @@ def test_methods_collations_and_orders_count_as_in_postgresql(postgres, collatio
         )
 
 
-@pytest.mark.thorough
 def test_the_index_for_a_range_gives_its_order_too(postgres):
     postgres.create("int")
     statement = "SELECT * FROM t WHERE a < 9 ORDER BY a DESC NULLS LAST LIMIT 5"
     assert compare(statement, postgres.read_catalog, postgres.scans, postgres.execute)
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("column", "test"),
     [
@@ -261,7 +258,6 @@ def test_an_equality_on_long_values_gets_a_hash_index(postgres, column, test):
         postgres.execute("CREATE INDEX ON t (a)")
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("column", "index", "is_hash"),
     [("varchar(673)", "", False), ("varchar(674)", "", True), ("word", "", False),
@@ -277,7 +273,6 @@ def test_the_advice_is_plain_if_no_row_could_be_refused(postgres, column, index,
         postgres.execute("INSERT INTO t (a) VALUES (%s)", ["".join(widest)])
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("column", ["text", "bytea"])
 @pytest.mark.parametrize(
     ("clause", "changed"),
@@ -340,7 +335,6 @@ for line in lines:
 }
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("python", list_pythons("oldest", "newest"))
 @pytest.mark.parametrize("orm", ADDING_INDEXES)
 @pytest.mark.parametrize(
@@ -368,7 +362,6 @@ def test_the_line_for_a_model_ends_the_scan(postgres, python, orm, column, claus
         postgres.insert_long_value(column)
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("column", "index", "clause", "is_missing"),
     [

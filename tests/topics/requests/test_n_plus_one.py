@@ -471,6 +471,5 @@ def test_the_slow_pages_of_wagtail_on_sqlite_have_one_loop_each(version, pages):
 
 
 @pytest.mark.parametrize("name", ["mlflow-3.9-keep-alive", "wagtail-5.0-sqlite"])
-@pytest.mark.thorough
 def test_parts_of_a_real_recording_give_the_report_of_the_whole(name):
     assert differences(shared(f"field/real-python/{name}.pb.gz"), 7, only="pattern") == []

@@ -13,8 +13,6 @@ from spanproof.findings.standings import weigh_fault
 from spanproof.report.run import follow_plan
 from spanproof.serve.faults.reading import StoredFaults
 
-pytestmark = pytest.mark.every_case
-
 WEB = host("web")
 PROBED = {"spanproof.db.connection": 1}
 

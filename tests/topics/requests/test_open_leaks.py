@@ -8,8 +8,6 @@ from tests.support.spelled import Spelled
 
 from spanproof import Harm
 
-pytestmark = pytest.mark.every_case
-
 GRPC = {"rpc.system.name": "grpc", "rpc.method": "Get"}
 
 

@@ -7,8 +7,6 @@ from tests.support.rule_scenes import API, WEB, Scene
 
 from spanproof import Harm
 
-pytestmark = pytest.mark.every_case
-
 CODE = "status.origin"
 DUPLICATE = 'duplicate key value violates unique constraint "tag_name_key"'
 STACK = 'Traceback (most recent call last):\n  File "/app/views.py", line 7, in show\nKeyError'

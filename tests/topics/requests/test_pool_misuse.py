@@ -6,8 +6,6 @@ import pytest
 from tests.support.field_worlds import host
 from tests.support.rule_scenes import WEB, Scene, at_line
 
-pytestmark = pytest.mark.every_case
-
 TIMEOUT = "QueuePool limit of size 5 overflow 10 reached, connection timed out, timeout 30.00"
 CHECKOUT = {
     "library": "sqlalchemy",

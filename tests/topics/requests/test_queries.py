@@ -6,8 +6,6 @@ from tests.support.rule_scenes import NODE, WEB, Scene, at_line
 
 from spanproof import Harm
 
-pytestmark = pytest.mark.every_case
-
 READ, WRITE = "SELECT a FROM t WHERE id = 1", "UPDATE t SET a = 1"
 
 

@@ -8,14 +8,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.field_worlds import CLIENT, INTERNAL, SERVER, host
 from tests.support.parts import differences
+from tests.support.properties import draw_seeds
 from tests.support.request_worlds import moved
 from tests.support.rule_scenes import API, WEB, Scene
 
 import spanproof
 from spanproof.calls.peers import open_parameters
 from spanproof.calls.silences import may_be_chance
-
-pytestmark = pytest.mark.every_case
 
 CODE = "propagation.silent_service"
 STOPS = "+" * 30 + "-" * 30
@@ -90,7 +89,7 @@ def test_spans_that_come_back_are_said_to():
 
 
 @pytest.mark.parametrize("share", [0.05, 0.3, 0.5, 0.9])
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", draw_seeds(2))
 def test_a_sampler_is_no_silence(share, seed):
     draw = random.Random(seed)
     assert not calling("".join("-+"[draw.random() < share] for _ in range(600)), 5000).is_found()

@@ -8,8 +8,8 @@ import random
 import pytest
 from tests.support.field_worlds import CLIENT, INTERNAL, MS, SERVER, T0, S, World, host
 from tests.support.parts import differences
+from tests.support.properties import draw_seeds
 from tests.support.shared import shared
-from tests.support.steady import draw_seeds
 
 import spanproof
 from spanproof.calls.reasons import alike, callee_in

@@ -6,8 +6,6 @@ from tests.support.rule_scenes import Scene
 
 from spanproof import Harm
 
-pytestmark = pytest.mark.every_case
-
 SCHEMA = """
 CREATE TABLE post (id INTEGER PRIMARY KEY, slug UNIQUE, title, blog_id, made DATETIME);
 CREATE TABLE vote (id INTEGER PRIMARY KEY, post_id, up);

@@ -8,8 +8,6 @@ from tests.support.request_worlds import Script, asks, recording_of, thresholds
 
 from spanproof.topics.requests.n_plus_one.tallying import tally_loops
 
-pytestmark = pytest.mark.every_case
-
 WEB = host("web")
 AUTHOR, COVER = "SELECT a FROM authors WHERE id = ?", "SELECT b FROM covers WHERE id = ?"
 TEST = {"test.case.name": "test_books"}

@@ -106,7 +106,6 @@ def test_a_look_alike_of_an_early_send_is_not_found(steps):
     assert list_codes(play(steps)) == []
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("steps", "codes"),
     [
@@ -296,7 +295,6 @@ def test_an_older_baseline_fails_only_for_a_new_crash_and_shows_it(knows_crash, 
     assert ("crashed with status 500" in capsys.readouterr().out) == (not knows_crash)
 
 
-@pytest.mark.thorough
 def test_dev_names_the_lines_in_django(postgres_folder, redis_socket, tmp_path, monkeypatch, capfd):
     monkeypatch.chdir(tmp_path)
     shutil.copy(program := ROOT / "tests/probe/programs/with_transactions.py", "club.py")

@@ -9,8 +9,6 @@ from tests.support.rule_scenes import API, WEB, Scene
 from spanproof import Harm
 from spanproof.topics.requests.queue import sizes
 
-pytestmark = pytest.mark.every_case
-
 WORKER, SECOND = host("worker"), host("worker", "second")
 LENGTHS = (100, 130, 90, 120, 80, 110, 105)
 

@@ -10,12 +10,13 @@ from xml.etree import ElementTree as ET
 import numpy as np
 import pyarrow as pa
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 from tests.oracles import critical_path as oracle
 from tests.oracles.critical_path import Span
 from tests.support.notation import Sketch, table_of
 from tests.support.paths import OURS
+from tests.support.properties import examples
 from tests.support.shared import rows_in, shared, shared_cases
 from tests.support.steady import INTERPRETED
 from tests.support.traces import LATE_CLOCK
@@ -42,7 +43,7 @@ pytestmark = pytest.mark.kernels
 
 DATA = OURS
 MADE = DATA / "concurrency" / "critical-path"
-EXAMPLES = 25 if INTERPRETED else 150
+EXAMPLES = 150
 MODERN_NS = 1_700_000_000_000_000_000
 
 
@@ -152,7 +153,7 @@ def table_for(spans: list[Span]) -> Table:
     )  # fmt: skip
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(trees())
 @example([Span(0, None, 1, 9), Span(1, 0, 1, 9), Span(2, 0, 1, 10)])  # cut to one end: equals
 @example([Span(0, None, 10, 20), Span(1, 0, 5, 15), Span(2, 1, 6, 16)])  # out of a cut window
@@ -163,7 +164,7 @@ def test_the_path_is_that_of_the_definition(spans):
     assert not paths.waits.any()
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(trees())
 @example([Span(0, None, 10, 20), Span(1, 0, 5, 15), Span(2, 1, 6, 16)])
 def test_windows_are_those_of_the_graph(spans):
@@ -174,7 +175,7 @@ def test_windows_are_those_of_the_graph(spans):
     } == graph.window
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(trees(), st.data())
 def test_slack_drag_and_what_if_are_those_of_the_graph_computed_anew(spans, data):
     graph = oracle.Graph(spans, spans[0])
@@ -213,7 +214,7 @@ def loose_traces(draw) -> list[oracle.Loose]:
     return spans
 
 
-@settings(max_examples=2 * EXAMPLES)
+@examples(2 * EXAMPLES)
 @given(loose_traces())
 @example([oracle.Loose(0, None, 1, 1), oracle.Loose(1, 0, 2, 2, 4), oracle.Loose(2, 1, 2, 3, 4)])
 def test_until_the_last_end_is_that_of_the_definition(spans):
@@ -338,7 +339,7 @@ def several(draw_spans: list[list[Span]]) -> list[Sketch]:
     ]  # fmt: skip
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(st.lists(trees(), min_size=1, max_size=4), st.randoms(use_true_random=False))
 def test_permuted_rows_change_no_sum_and_traces_add_up(forests, chance):
     sketches = several(forests)
@@ -362,7 +363,7 @@ def test_permuted_rows_change_no_sum_and_traces_add_up(forests, chance):
     assert whole == parts
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(trees(12))
 def test_work_is_no_less_than_the_path_and_slack_is_0_on_it(spans):
     identity = identify(table_for(spans))
@@ -381,7 +382,7 @@ def test_work_is_no_less_than_the_path_and_slack_is_0_on_it(spans):
     assert left_out == 0
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(st.data())
 def test_activity_graphs_are_those_computed_anew(data):
     n = data.draw(st.integers(1, 7))

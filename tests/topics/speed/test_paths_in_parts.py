@@ -97,7 +97,6 @@ def test_waits_count_only_if_no_part_has_anything_else():
     assert (report.total_ns, len(report.path), len(report.near)) == (8, 1, 1)
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("name", "n_parts", "options"),
     [
@@ -111,7 +110,6 @@ def test_the_shop_has_the_report_of_the_whole(name, n_parts, options):
     assert assert_law(SHOP / f"{name}.jsonl.gz", n_parts, **options).total_ns
 
 
-@pytest.mark.thorough
 def test_the_demo_has_the_report_of_the_whole():
     (path,) = shared("otel/otel-demo").glob("**/otel-demo.jsonl.gz")
     assert assert_law(path, 3).total_ns
@@ -219,7 +217,6 @@ def test_most_time_is_taken_from_the_same_sample(monkeypatch):
     assert "40 requests" not in lines[1]
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("command", ["critical-path", "info"])
 def test_the_command_answers_on_the_local_engine(command, capsys):
     from spanproof.cli import main

@@ -9,12 +9,12 @@ from xml.etree import ElementTree as ET
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from opentelemetry.trace import set_span_in_context
 from tests.oracles import parallelism as oracle
+from tests.support.properties import examples
 from tests.support.span_worlds import Span, traced
-from tests.support.steady import INTERPRETED
 
 from spanproof import check
 from spanproof.calls.trees import calls_of
@@ -36,7 +36,7 @@ from spanproof.topics.speed.scaling.text import text
 
 pytestmark = pytest.mark.kernels
 
-EXAMPLES = 20 if INTERPRETED else 100
+EXAMPLES = 100
 MS = 10**6
 
 
@@ -54,7 +54,7 @@ def forests(draw):
     return [oracle.Span(0, 32, -1), *(oracle.Span(s, e, p + 1) for s, e, p in spans)]
 
 
-@settings(max_examples=EXAMPLES)
+@examples(EXAMPLES)
 @given(forests())
 def test_the_profile_is_what_is_at_work_at_each_moment(spans):
     table = traced(Span(s.start + 1, s.end + 1, {}, parent=s.parent + 1) for s in spans)
@@ -133,7 +133,7 @@ def test_what_is_no_run_is_counted():
 # -- fits
 
 
-@settings(max_examples=EXAMPLES // 2)
+@examples(EXAMPLES // 2)
 @given(
     st.sampled_from(["linear", "amdahl", "usl", "gustafson"]),
     st.lists(st.integers(1, 3), min_size=4, max_size=6),
@@ -168,7 +168,6 @@ def measured(law, parameters, counts, repeats, spread, seed):
         ("gustafson", (1.0, 0.2), (1, 2, 4, 8), 4),
     ],
 )
-@pytest.mark.thorough(every=4)
 def test_intervals_hold_the_truth_about_as_often_as_they_say(law, parameters, counts, repeats):
     n_tries = 40
     hits = dict.fromkeys(LAWS[law].names, 0)

@@ -8,10 +8,11 @@ from xml.etree import ElementTree as ET
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from rich.cells import cell_len
 from tests.support.html_page import Page
+from tests.support.properties import examples
 
 from spanproof.findings import Verdict
 from spanproof.history import NEVER, Operation, Transaction, history_of, transactions_of
@@ -76,7 +77,7 @@ def histories(draw_):
 
 
 @given(histories())
-@settings(max_examples=60)
+@examples(60)
 def test_what_was_over_before_another_began_is_so_in_the_picture(history):
     if not len(history):
         return
@@ -95,7 +96,7 @@ def test_what_was_over_before_another_began_is_so_in_the_picture(history):
 
 
 @given(histories(), st.integers(40, 120))
-@settings(max_examples=60)
+@examples(60)
 def test_every_operation_is_read_once_however_wide_the_terminal_is(history, width):
     if not len(history):
         return
@@ -109,7 +110,7 @@ def test_every_operation_is_read_once_however_wide_the_terminal_is(history, widt
 
 
 @given(histories(), st.integers(20, 60))
-@settings(max_examples=60)
+@examples(60)
 def test_a_long_picture_goes_on_below_and_names_have_room(history, width):
     drawing = draw(history, unknown("linearizable", "made so", "too long"))
     rooms = [len(bar.told) + 3 for bar in drawing.bars]

@@ -14,7 +14,6 @@ from collections.abc import Iterator
 
 import pytest
 from tests.support.jepsen_events import calls, edn, history
-from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof import Verdict
@@ -106,12 +105,11 @@ def answer(read, levels=()) -> tuple[Verdict, set[str]]:
 
 
 @pytest.mark.parametrize("form", [*EVENTS, *RECORDS])
-@pytest.mark.thorough(every=3)
 def test_no_damaged_text_passes_in_silence(form):
     text = (EVENTS | RECORDS)[form]
     (whole,) = spanproof.consistency(history(text))
     assert whole.verdict is Verdict.VIOLATED
-    for other in thin_out(damaged(text, removed=form in EVENTS)):
+    for other in damaged(text, removed=form in EVENTS):
         verdict, notes = answer(lambda other=other: histories_of(other.encode()), whole.asked)
         assert verdict is not Verdict.HOLDS or notes - set(whole.notes), other
 

@@ -15,9 +15,9 @@ from tests.oracles import levels as oracle
 from tests.support.jepsen_events import calls, edn, history
 from tests.support.level_worlds import draw
 from tests.support.level_worlds import history as of_accesses
+from tests.support.properties import count_examples
 from tests.support.span_worlds import REGISTER, reads, traced, write
 from tests.support.span_worlds import judged as checked
-from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof import UsageError, Verdict
@@ -180,7 +180,7 @@ def kept_together(parts, accesses) -> bool:
     return True
 
 
-@pytest.mark.parametrize("n", [60, pytest.param(5000, marks=pytest.mark.long)])
+@pytest.mark.parametrize("n", [60, pytest.param(5000, marks=pytest.mark.extended)])
 def test_guarantees_together_are_what_their_definitions_say(n):
     dice, n_violated = random.Random(5), 0
     several = [parts for k in (2, 3, 4) for parts in combinations(GUARANTEES, k)]
@@ -308,7 +308,7 @@ def test_only_an_overwritten_own_write_is_new_to_a_baseline(level, seen, revisio
 
 def test_the_accused_is_a_read_at_every_level():
     dice, n_violated = random.Random(8), 0
-    for _ in (tries := thin_out(range(40))):
+    for _ in (tries := range(count_examples(40))):
         (found,) = spanproof.consistency(of_accesses(draw(dice)), settling=0)
         for answer in found.answers.values():
             if answer.verdict is Verdict.VIOLATED:

@@ -41,7 +41,7 @@ def no_level_fails(history, seed: int) -> None:
 
 
 def seeds(n: int, many: int):
-    return pytest.mark.parametrize("n", [n, pytest.param(many, marks=pytest.mark.long)])
+    return pytest.mark.parametrize("n", [n, pytest.param(many, marks=pytest.mark.extended)])
 
 
 @seeds(1, 80)

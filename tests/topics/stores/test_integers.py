@@ -13,8 +13,6 @@ from spanproof import Verdict
 from spanproof.formats.histories.functions import kind_of
 from spanproof.history import Operation, history_of
 
-pytestmark = pytest.mark.every_case
-
 
 def judge(text: str) -> Verdict:
     return spanproof.consistency(history(text), levels=["linearizable"])[0].verdict

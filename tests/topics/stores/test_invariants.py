@@ -6,8 +6,8 @@ import random
 from itertools import chain, combinations, permutations
 
 import pytest
+from tests.support.properties import draw_seeds
 from tests.support.shared import data_file, rows_in, shared_cases
-from tests.support.tiers import thin_out
 
 from spanproof.findings import Verdict
 from spanproof.formats.histories import read_histories
@@ -93,7 +93,7 @@ def in_bounds(told: list[Operation]) -> bool:
 
 
 def test_counter_by_brute_force() -> None:
-    for seed in thin_out(range(400)):
+    for seed in draw_seeds(400):
         told = counter(seed)
         found = judged("counter", "bounds", told)
         assert found.verdict is (HOLDS if in_bounds(told) else VIOLATED), told
@@ -161,7 +161,7 @@ def explains(order: tuple[Operation, ...]) -> bool:
 
 
 def test_comments_by_brute_force() -> None:
-    for seed in thin_out(range(250)):
+    for seed in draw_seeds(250):
         told = comments(seed)
         found = judged("comments", "strict-serializable", told)
         assert found.verdict is (HOLDS if in_one_order(told) else VIOLATED), (told, found)

@@ -13,8 +13,8 @@ import pytest
 from tests.oracles import isolation as definition
 from tests.support.isolation_histories import blurred, committed
 from tests.support.paths import OURS
+from tests.support.properties import draw_seeds
 from tests.support.shared import rows_in, shared
-from tests.support.tiers import thin_out
 
 from spanproof.findings import Verdict
 from spanproof.formats.histories.reading import read_histories
@@ -93,7 +93,6 @@ def check(told: Sequence[Transaction]) -> None:
         assert (replays if held else stands_alone)(level, told, answer), (level, answer)
 
 
-@pytest.mark.thorough
 def test_labelled_histories_and_their_witnesses() -> None:
     for name, told, held in labelled():
         answers = judged(told)
@@ -116,7 +115,7 @@ def test_other_peoples_histories() -> None:
     names = {"causal": "cc", "prefix": "prefix", "snapshot_isolation": "snapshot-isolation"}
     names |= {level.replace("-", "_"): level for level in ("read-committed", "read-atomic")}
     names["serializable"] = "serializable"
-    for row in thin_out(rows_in(shared("consistency/awdit/verdicts.csv"))):
+    for row in rows_in(shared("consistency/awdit/verdicts.csv")):
         (named,) = read_histories(
             str(shared("consistency/awdit") / row["file"]), kind="transactions"
         )
@@ -127,17 +126,13 @@ def test_other_peoples_histories() -> None:
                 assert held == (row[column] == "yes"), (row["file"], level)
 
 
-@pytest.mark.parametrize("part", range(4))
-@pytest.mark.thorough(every=2)
-def test_small_histories_by_definition(part: int) -> None:
-    for seed in thin_out(range(part * 150, part * 150 + 150)):
+def test_small_histories_by_definition() -> None:
+    for seed in draw_seeds(600):
         check(committed(random.Random(seed)))
 
 
-@pytest.mark.parametrize("part", range(4))
-@pytest.mark.thorough(every=2)
-def test_unknown_outcomes_and_repeated_values_by_definition(part: int) -> None:
-    for seed in thin_out(range(part * 80, part * 80 + 80)):
+def test_unknown_outcomes_and_repeated_values_by_definition() -> None:
+    for seed in draw_seeds(320):
         rng = random.Random(seed)
         check(blurred(rng, committed(rng)))
 
@@ -156,7 +151,7 @@ def unseen_writers(values: list[tuple[str, int]]) -> Iterator[list[Transaction]]
 
 def test_a_trace_that_misses_writers() -> None:
     """A value that nobody wrote violates nothing by itself, whoever wrote it."""
-    for seed in thin_out(range(60)):
+    for seed in draw_seeds(60):
         rng = random.Random(seed)
         told = committed(rng)
         del told[rng.randrange(len(told))]
@@ -292,7 +287,7 @@ def rings(rng: random.Random) -> tuple[list[Transaction], bool]:
 
 def test_a_search_finds_what_trying_all_answers_finds() -> None:
     found = set()
-    for seed in thin_out(range(60)):
+    for seed in draw_seeds(60):
         told, possible = rings(random.Random(seed))
         answers = judged(told)
         for level in ("prefix", "serializable"):
@@ -342,7 +337,7 @@ def test_time_tells_who_wrote_a_repeated_value() -> None:
 
 
 def test_names_and_the_order_of_sessions_change_nothing() -> None:
-    for seed in thin_out(range(25)):
+    for seed in draw_seeds(25):
         told = committed(random.Random(seed))
         other = [
             t._replace(ops=[(f, f"key {key}", value) for f, key, value in t.ops]) for t in told

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 
 import numpy as np
-import pytest
 
 import spanproof
 from spanproof.history import Operation, history_of
@@ -17,8 +16,6 @@ from spanproof.topics.stores.real_time import Clocks, decide_timed
 from spanproof.topics.stores.report.sentences import headline
 from spanproof.topics.stores.report.wording import decided
 from spanproof.vocabulary.consistency import Edge
-
-pytestmark = pytest.mark.every_case
 
 LINEARIZABLE = "linearizable"
 STALE = history_of(

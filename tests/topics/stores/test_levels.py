@@ -14,7 +14,7 @@ import pytest
 from tests.oracles.levels import Access, holds, replays
 from tests.support.level_worlds import draw, history
 from tests.support.paths import OURS
-from tests.support.tiers import thin_out
+from tests.support.properties import count_examples
 
 from spanproof import consistency
 from spanproof.findings import Verdict
@@ -60,10 +60,9 @@ def shown_right(h: History, level: str, accesses: list[Access], shown: sessions.
 
 
 @pytest.mark.parametrize(("values", "open_"), [(0, 0.0), (0, 0.3), (3, 0.1)])
-@pytest.mark.thorough(every=3)
 def test_every_level_is_what_its_definition_says(values: int, open_: float) -> None:
     dice = random.Random(f"{values} {open_}")
-    for _ in thin_out(range(250)):
+    for _ in range(count_examples(250)):
         accesses = draw(dice, values=values, open_=open_)
         h = history(accesses)
         for level, shown in judged(h).items():
@@ -96,7 +95,6 @@ def _labelled() -> list[tuple[str, History, dict[str, str]]]:
     return found
 
 
-@pytest.mark.thorough
 def test_labelled_verdicts() -> None:
     wrong = []
     labelled = _labelled()
@@ -132,7 +130,7 @@ def test_what_is_accused_violates_on_its_own_and_no_less_does() -> None:
 @pytest.mark.parametrize("values", [0, 2])
 def test_the_lattice_is_never_contradicted(values: int) -> None:
     dice = random.Random(9)
-    for _ in thin_out(range(150)):
+    for _ in range(count_examples(150)):
         h = history(draw(dice, values=values, open_=0.1))
         answers = [
             Answer(level=level, verdict=shown.verdict, algorithm=shown.algorithm)
@@ -144,7 +142,7 @@ def test_the_lattice_is_never_contradicted(values: int) -> None:
 def test_no_judge_contradicts_another_where_outcomes_and_clocks_are_poor() -> None:
     """Touching and overlapping operations, unknown and failed ones, values written twice."""
     dice = random.Random(17)
-    for _ in thin_out(range(150)):
+    for _ in range(count_examples(150)):
         ended, operations = [0, 0, 0], []
         for i in range(dice.randint(3, 8)):
             session, key = dice.randrange(3), dice.choice("xy")
@@ -163,7 +161,7 @@ def test_no_judge_contradicts_another_where_outcomes_and_clocks_are_poor() -> No
 
 def test_rows_permuted_and_sessions_renamed_change_nothing() -> None:
     dice = random.Random(13)
-    for _ in thin_out(range(60)):
+    for _ in range(count_examples(60)):
         accesses = draw(dice)
         h = history(accesses)
         rows = list(range(len(h)))
@@ -187,7 +185,6 @@ A, B = 0, 1
 W1, W2, R1 = Access(A, 0, put=1), Access(A, 0, put=2), Access(A, 0, seen=1)
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("accesses", "strong", "weak"),
     [

@@ -9,9 +9,8 @@ from benchmarks.histories import generate
 from tests.oracles.linearizable import in_time, linearizable, replays
 from tests.support.linear_worlds import INITIAL, KINDS, operations
 from tests.support.paths import OURS
+from tests.support.properties import draw_seeds
 from tests.support.shared import data_file, rows_in
-from tests.support.steady import INTERPRETED
-from tests.support.tiers import thin_out
 
 import spanproof
 from spanproof.errors import UsageError
@@ -93,7 +92,7 @@ def test_corpora(corpus):
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_small_histories_are_judged_as_the_definition_does(kind):
-    for seed in thin_out(range(40 if INTERPRETED else 150)):
+    for seed in draw_seeds(150):
         made = operations(random.Random(f"{kind} {seed}"), kind, 1 + seed % 5)
         history = history_of(kind, made, initial=INITIAL[kind])
         holds = linearizable(kind, INITIAL[kind], made)
@@ -109,7 +108,7 @@ def test_small_histories_are_judged_as_the_definition_does(kind):
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_an_object_does_the_same_in_numbers_and_in_steps_split_and_whole(kind):
-    for seed in range(5 if INTERPRETED else 40):
+    for seed in draw_seeds(40):
         made = operations(random.Random(f"{seed} {kind}"), kind, 12, unknown=0.1, fault=0.05)
         history = history_of(kind, made, initial=INITIAL[kind])
         stepwise = question(history, spec=built_in(kind, INITIAL[kind]))[0]
@@ -126,7 +125,7 @@ def test_an_object_does_the_same_in_numbers_and_in_steps_split_and_whole(kind):
 @pytest.mark.parametrize("kind", KINDS)
 def test_rows_names_and_times_do_not_matter_nor_does_another_key(kind):
     r = random.Random(kind)
-    for seed in range(3 if INTERPRETED else 20):
+    for seed in draw_seeds(20):
         made = operations(random.Random(f"{kind}{seed}"), kind, 9)
         want = judged(history_of(kind, made, initial=INITIAL[kind])).verdict
         other = [
@@ -165,7 +164,6 @@ def test_more_operations_are_open_than_a_word_has_bits():
 
 
 @pytest.mark.compiled
-@pytest.mark.thorough
 def test_hard_keys_wait_for_easy_ones_and_are_judged_in_the_end():
     hard = {}
     for key, seed in (("a", 108), ("b", 177), ("c", 252)):
@@ -265,7 +263,7 @@ def test_what_has_no_number_is_judged_in_steps():
 def test_texts_that_grow_alike_are_told_apart():
     """Answers share beginnings, appended texts overlap, and a put begins anew."""
     texts = ["aa", "aaa", "ab", "a", "b"]
-    for seed in thin_out(range(10 if INTERPRETED else 150)):
+    for seed in draw_seeds(150):
         r = random.Random(seed)
         held, made = None, []
         for i in range(12):

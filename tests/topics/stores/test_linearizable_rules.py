@@ -10,10 +10,9 @@ from benchmarks.histories import generate
 from tests.oracles import rules as naive
 from tests.oracles.linearizable import in_time, linearizable, replays
 from tests.support.paths import OURS
+from tests.support.properties import draw_seeds
 from tests.support.rule_worlds import history as world
 from tests.support.shared import data_file, rows_in, shared
-from tests.support.steady import INTERPRETED
-from tests.support.tiers import thin_out
 
 from spanproof.formats.histories import read_histories
 from spanproof.history import Operation, history_of, operation
@@ -105,7 +104,7 @@ def test_ten_thousand_operations_of_a_queue(name):
 @pytest.mark.parametrize("kind", KINDS)
 def test_small_histories(kind):
     decided = 0
-    for seed in range(30 if INTERPRETED else 250):
+    for seed in draw_seeds(250):
         made = world(random.Random(f"{kind} {seed}"), kind, 1 + seed % 3, unknown=0.07)[:5]
         holds = ruled(history_of(kind, made))
         if holds is not None:
@@ -115,11 +114,10 @@ def test_small_histories(kind):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-@pytest.mark.thorough("counter")
 def test_intervals_moved_among_many(kind):
     """Near a correct history, so that some are violated by few operations, and some are not."""
     verdicts = set()
-    for seed in range(30 if INTERPRETED else 60):
+    for seed in draw_seeds(60):
         r = random.Random(f"{kind} {seed}")
         history = generate(kind, 12 if kind == "counter" else 40, r.choice([2, 4, 8]), seed=seed)
         made = [operation(history, row) for row in range(len(history))]
@@ -140,10 +138,9 @@ def test_intervals_moved_among_many(kind):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-@pytest.mark.thorough(every=3)
 def test_keys_are_judged_apart(kind):
     """Side by side, two histories hold if both do; a key that is left leaves the other decided."""
-    for seed in thin_out(range(8 if INTERPRETED else 60)):
+    for seed in draw_seeds(60):
         parts = [world(random.Random(f"{kind} {seed} {k}"), kind, 2) for k in "ab"]
         alone = [ruled(history_of(kind, part)) for part in parts]
         both = [

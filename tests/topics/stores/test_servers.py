@@ -17,8 +17,6 @@ from spanproof.table.identity import identify
 from spanproof.topics.stores.report import json_report
 from spanproof.vocabulary.otlp import SpanKind
 
-pytestmark = pytest.mark.every_case
-
 NODE = {"network.peer.address": "10.0.0.3", "network.peer.port": 5432}
 
 

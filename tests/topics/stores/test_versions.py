@@ -11,9 +11,8 @@ import numpy as np
 import pytest
 from benchmarks.transactions import generate
 from tests.oracles import versions as definition
+from tests.support.properties import draw_seeds
 from tests.support.shared import data_file, rows_in, shared_cases
-from tests.support.steady import draw_seeds
-from tests.support.tiers import thin_out
 from tests.support.version_worlds import sketch, world
 
 from spanproof.findings import Verdict
@@ -84,9 +83,8 @@ def _stands_alone(level: str, kind: str, told: Sequence[Transaction], answer: An
 
 
 @pytest.mark.parametrize("kind", SEEDS)
-@pytest.mark.thorough(every=2)
 def test_brute_force_and_witnesses(kind: str) -> None:
-    for seed in thin_out(range(SEEDS[kind])):
+    for seed in draw_seeds(SEEDS[kind]):
         told = world(kind, seed)
         for level, answer in judged(told, kind).items():
             wanted = definition.holds(level, kind, told)

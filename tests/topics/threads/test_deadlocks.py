@@ -18,7 +18,7 @@ from tests.oracles import deadlocks as oracle
 from tests.support import programs
 from tests.support.deadlock_verdicts import agree, execution, groups, sets
 from tests.support.paths import OURS
-from tests.support.tiers import thin_out
+from tests.support.properties import count_examples
 
 from spanproof.execution import Execution, Op
 from spanproof.execution.recorded import execution_of as from_spans
@@ -71,7 +71,7 @@ def test_every_hand_made_trace_has_its_published_verdict(name: str) -> None:
 
 @pytest.mark.parametrize("part", range(4))
 def test_every_random_trace_has_its_published_verdict(part: int) -> None:
-    for row in thin_out(small()[part::4]):
+    for row in small()[part::4]:
         judgement = judge_execution(execution("\n".join(row["trace"]), complete=False))
         agree(judgement, row)
         assert groups(judgement, "actual") == sets(row["actual_cycles"]), row["id"]
@@ -409,11 +409,10 @@ def told(judgement: Judgement) -> list[tuple[object, ...]]:
 
 
 @pytest.mark.parametrize("part", range(4))
-@pytest.mark.thorough(every=4)
 def test_the_same_is_found_in_the_same_run_told_by_spans(part: int) -> None:
     runs = [case(name) for name in CASES]
     runs += [execution("\n".join(row["trace"]), complete=False) for row in small()]
-    for recorded in thin_out(runs[part::4]):
+    for recorded in runs[part::4]:
         spans = from_spans(identify(spans_of(recorded)))
         row = {name: i for i, name in enumerate(spans.locks.to_pylist())}
         again = frozenset(row[recorded.locks[i].as_py()] for i in recorded.non_reentrant)
@@ -431,7 +430,7 @@ def test_the_example_on_a_page_offends_and_is_mended(code: str) -> None:
 
 def test_names_and_unrelated_threads_change_nothing() -> None:
     rng = random.Random(7)
-    for run in thin_out(programs.runs(7, 40)):
+    for run in programs.runs(7, count_examples(40)):
         text = run.text.replace("T1", "T101").replace("T2", "T7")
         plain, renamed = judge_execution(execution(run.text)), judge_execution(execution(text))
         apart = judge_execution(execution(f"T50|acq(z) {run.text} T50|{rng.choice('rw')}(z)"))

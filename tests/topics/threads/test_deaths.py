@@ -9,8 +9,6 @@ from spanproof.runtime import Recorder
 from spanproof.vocabulary import concurrency, standstill
 from spanproof.vocabulary.standstill import Doing, EndsBy, Fact, LocalFact
 
-pytestmark = pytest.mark.every_case
-
 
 def list_deaths(errors, facts=(), *, hangs=True):
     """Return the messages about threads that died of these (class, place), while main waits."""

@@ -186,7 +186,6 @@ def assert_error(recording: Recording) -> None:
     assert NOTE not in {finding.code for finding in findings}
 
 
-@pytest.mark.thorough(every=7)
 @pytest.mark.parametrize("late", [False, True])
 @pytest.mark.parametrize("name", CORRECT)
 def test_correct_locking_is_one_note(tmp_path, name, late):
@@ -195,14 +194,12 @@ def test_correct_locking_is_one_note(tmp_path, name, late):
         assert [finding.code for finding in judge(recording, limit=limit).findings] == [NOTE]
 
 
-@pytest.mark.thorough(every=7)
 @pytest.mark.parametrize("late", [False, True])
 @pytest.mark.parametrize("name", BROKEN)
 def test_broken_locking_is_an_error(tmp_path, name, late):
     assert_error(record(tmp_path, *BROKEN[name], late=late))
 
 
-@pytest.mark.thorough(every=4)
 @pytest.mark.parametrize("name", BROKEN_IF_LATE)
 def test_another_use_of_the_variable_is_an_error(tmp_path, name):
     assert_error(record(tmp_path, *BROKEN_IF_LATE[name], late=True))

@@ -6,8 +6,6 @@ import pytest
 
 from spanproof.topics.threads.race.initialisation import Access, Content, find_initialisations
 
-pytestmark = pytest.mark.every_case
-
 CONTENTS = {"-": Content.UNSET, "+": Content.SET, "?": Content.UNKNOWN, "k": Content.NEW_KEY}
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from tests.support.tiers import thin_out
+from tests.support.properties import count_examples
 
 import spanproof
 from spanproof import Report, Verdict
@@ -58,7 +58,7 @@ def judge(folder: Path, events: Events, **attributes: Any) -> Report:
 
 def test_a_cycle_is_proved_only_if_one_census_saw_all_its_waits(tmp_path: Path) -> None:
     rng, verdicts = random.Random(36), set()
-    for _ in thin_out(range(30)):
+    for _ in range(count_examples(30)):
         pids = range(1, rng.randint(2, 6))
         wants = {pid: rng.choice(pids) for pid in pids}
         moved = {pid for pid in pids if rng.random() < 0.3}
@@ -96,7 +96,7 @@ def test_a_child_may_outlive_the_program(last_s: int, is_unended: bool, tmp_path
     assert ("had not ended" in report.text()) is is_unended
 
 
-@pytest.mark.parametrize("n", [40, pytest.param(500, marks=pytest.mark.long)])
+@pytest.mark.parametrize("n", [40, pytest.param(500, marks=pytest.mark.extended)])
 def test_broken_events_are_judged(n: int, tmp_path: Path) -> None:
     rng = random.Random(7)
     resources = [kind.of(n) for kind in shared.Resource for n in (1, 2)]
@@ -107,7 +107,7 @@ def test_broken_events_are_judged(n: int, tmp_path: Path) -> None:
         names.FACT_OBJECT: resources,
         **dict.fromkeys((shared.NEEDS, shared.HAS, shared.STREAMS), lists),
     }
-    for _ in thin_out(range(n)):
+    for _ in range(count_examples(n)):
         events = make_events({1: 2, 2: 3, 3: 1}, set())
         for name, fields in (event for own in events.values() for event in own):
             for key in names.SPANS[name][1]:

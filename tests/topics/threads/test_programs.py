@@ -11,8 +11,7 @@ from tests.oracles import deadlocks as oracle
 from tests.oracles import races, std
 from tests.support import programs
 from tests.support.deadlock_verdicts import agree, execution, groups
-from tests.support.steady import draw_seeds
-from tests.support.tiers import thin_out
+from tests.support.properties import count_examples, draw_seeds
 
 from spanproof.execution import Execution, Op
 from spanproof.topics.threads.deadlock import judge as deadlock
@@ -22,9 +21,8 @@ pytestmark = pytest.mark.kernels
 
 
 @pytest.mark.parametrize("seed", draw_seeds(10))
-@pytest.mark.thorough(every=4)
 def test_deadlocks_are_those_of_all_schedules(seed: int) -> None:
-    for run in thin_out(programs.runs(seed, 100, n_threads=3, n_steps=7)):
+    for run in programs.runs(seed, count_examples(100), n_threads=3, n_steps=7):
         found = execution(run.text)
         judgement = deadlock.judge_execution(found)
         events = oracle.parse(run.lines)
@@ -52,9 +50,8 @@ def follows(found: Execution) -> dict[int, int]:
 
 
 @pytest.mark.parametrize("seed", draw_seeds(10))
-@pytest.mark.thorough(every=3)
 def test_races_are_those_of_all_schedules(seed: int) -> None:
-    for run in thin_out(programs.runs(seed, 100, n_threads=3, n_steps=6)):
+    for run in programs.runs(seed, count_examples(100), n_threads=3, n_steps=6):
         findings = race.judge_execution(execution(run.text)).findings
         schedulable, preserving = (
             {f.evidence["event"] for f in findings if f.code == code}

@@ -14,10 +14,9 @@ import numpy as np
 import pytest
 from tests.oracles import races as plain
 from tests.support.paths import OURS
+from tests.support.properties import draw_seeds
 from tests.support.race_traces import parsed, trace
 from tests.support.shared import rows_in, shared, shared_cases
-from tests.support.steady import draw_seeds
-from tests.support.tiers import thin_out
 
 from spanproof.errors import UsageError
 from spanproof.execution import Execution, Op
@@ -80,7 +79,7 @@ def test_recorded_runs_have_the_races_they_are_known_for(name: str) -> None:
 def test_a_long_run_has_the_counts_it_is_known_for() -> None:
     execution = read("base/jigsaw.std.gz")
     found = racy(judge_execution(execution))
-    for row in thin_out(rows_in(shared("concurrency/races/expected_counts.csv"))):
+    for row in rows_in(shared("concurrency/races/expected_counts.csv")):
         if row["file"] == "base/jigsaw.std.gz" and row["fork_edges"] == "yes":
             events = sorted(found[row["question"]])
             locations = set(execution.object[events].tolist())
@@ -158,7 +157,7 @@ def schedule_of(evidence: dict[str, Any], threads: list[str]) -> list[int]:
     return [i for i in range(event) if i < stops.get(threads[i], event)]
 
 
-@pytest.mark.parametrize("seed", draw_seeds(80)[40:])
+@pytest.mark.parametrize("seed", draw_seeds(40))
 def test_every_schedule_given_leads_to_its_race(seed: int) -> None:
     lines = trace(seed, n_events=24, n_threads=6)
     events = parsed(lines)

@@ -7,7 +7,7 @@ from time import time_ns
 from typing import Any
 
 import pytest
-from tests.support.tiers import thin_out
+from tests.support.properties import count_examples
 
 import spanproof
 from spanproof import Report, Verdict
@@ -72,7 +72,7 @@ def free_by_definition(parties: list[Party]) -> set[str]:
 
 def test_stuck_are_those_whom_nothing_frees() -> None:
     rng, verdicts = random.Random(19), set()
-    for _ in thin_out(range(60)):
+    for _ in range(count_examples(60)):
         parties = any_parties(rng)
         free = free_by_definition(parties)
         recording = spanproof.Recording(stood(parties).table(open=True))
@@ -118,7 +118,6 @@ def test_a_member_that_went_on_shows_that_the_end_was_lost() -> None:
 
 
 @pytest.mark.parametrize("value", [7, -1, True, "{0} <blink>", b"\xff", [1, 2], 0.5])
-@pytest.mark.thorough(every=3)
 def test_attributes_of_any_type_are_judged(value: Any) -> None:
     of_span, of_event, *_ = (attributes for _says, attributes in names.SPANS.values())
     for key in of_event:

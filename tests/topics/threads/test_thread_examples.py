@@ -49,7 +49,6 @@ def recorded(out: Path, *command: str, hangs: bool = False) -> Report:
     return spanproof.check(out)
 
 
-@pytest.mark.thorough
 def test_a_deadlock_is_told_while_the_program_hangs(tmp_path):
     program = str(EXAMPLES / "deadlock.py")
     report = recorded(tmp_path / "x.jsonl", "--deadlock-after", "0.5", program, hangs=True)
@@ -123,7 +122,6 @@ def test_a_planted_mistake_is_found(tmp_path, program, options, codes):
         ("restart_storm.py", ()),
     ],
 )
-@pytest.mark.thorough(every=2)
 def test_the_mended_program_is_clean(tmp_path, program, options):
     report = recorded(tmp_path / "x.jsonl", *options, str(EXAMPLES / program), "fixed")
     assert report.verdict is Verdict.HOLDS

@@ -16,7 +16,6 @@ from rich.cells import cell_len
 from tests.oracles import threads as oracle
 from tests.support import programs, samples
 from tests.support.paths import OURS, ROOT
-from tests.support.tiers import thin_out
 from tests.support.traces import LATE_CLOCK
 from tests.support.viewer import read_documents
 
@@ -100,7 +99,6 @@ def test_every_deadlock_is_drawn_with_its_members_and_victims(name):
 
 
 @pytest.mark.compiled
-@pytest.mark.thorough
 def test_random_runs_wait_for_whom_they_are_said_to():
     n_drawn = 0
     for run in programs.runs(5, 300):
@@ -334,7 +332,7 @@ def unreadable(picture: Picture, width: int) -> list[tuple[str, str]]:
 
 def test_no_text_covers_another():
     long = renamed("bank/accounts of the customers of the north, ")
-    for picture in thin_out([*pictures(), *long]):
+    for picture in [*pictures(), *long]:
         for width in WIDTHS:
             assert unreadable(picture, width) == []
 
@@ -375,7 +373,6 @@ def test_the_documentation_shows_what_is_drawn():
     assert path.read_text("utf-8") == drawing
 
 
-@pytest.mark.thorough
 def test_every_process_draws_the_same():
     program = (
         "import hashlib, runpy, sys; sys.path.insert(0, '.')\n"

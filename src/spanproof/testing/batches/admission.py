@@ -2,8 +2,8 @@
 
 In a batch, each test is a service and a process of its own (screen.py). Most rules compare spans
 only within one of those, so the other tests cannot change what they find. A test is not admitted
-if it has spans for a rule that looks further. tests/testing/test_screen.py lists every search
-across traces with the reason why it is safe, and fails for one that is new.
+if it has spans for a rule that looks further. tests/testing/test_screen.py compares a batch with
+single checks on the example of each rule that searches across traces.
 """
 
 from __future__ import annotations

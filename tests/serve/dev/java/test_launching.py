@@ -14,7 +14,6 @@ from spanproof.serve.dev.java.sources import Roots, find_roots
 from spanproof.serve.dev.programs import identify_program
 from spanproof.serve.dev.setups.java import Tracing, find_tracing
 
-pytestmark = pytest.mark.every_case
 BRIDGE = "<artifactId>micrometer-tracing-bridge-otel</artifactId>"
 OWN_AGENT = "-javaagent:/opt/opentelemetry-javaagent.jar"
 OFF = "OTEL_INSTRUMENTATION_SPANPROOF_ENABLED"

@@ -16,8 +16,6 @@ from spanproof.serve.dev.races.coordinating import Coordinator, Progress
 from spanproof.serve.dev.races.explaining import KILLED, OBSTACLES, SKIPPED
 from spanproof.serve.dev.races.planning import Obstacle
 
-pytestmark = pytest.mark.every_case
-
 PAY, RENAME, CLOSE = "POST /pay", "POST /rename", "POST /close"
 FEE, NAME = update(fee="35"), update(name="new")
 RACE = "any race"

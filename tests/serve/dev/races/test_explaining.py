@@ -9,8 +9,6 @@ from spanproof.probe.races.model import CodeLine, NotReplayedError
 from spanproof.probe.races.serving.messages import Request, Result
 from spanproof.serve.dev.races.explaining import explain_error, explain_result
 
-pytestmark = pytest.mark.every_case
-
 TRACEBACK = """Traceback (most recent call last):
   File "/lib/outer.py", line 1, in outer
   File "/lib/inner.py", line 2, in inner

@@ -29,8 +29,6 @@ from spanproof.probe.races.serving.messages import Result
 from spanproof.serve.dev.races.following import Follower
 from spanproof.serve.dev.races.tasks import Candidate, Purpose, Task
 
-pytestmark = pytest.mark.every_case
-
 PAY, RENAME = "POST /pay", "POST /rename"
 FEE, NAME = update(fee="35"), update(name="new")
 

@@ -11,8 +11,6 @@ from spanproof.serve.dev.races.skipping import Skips
 from spanproof.serve.dev.races.tasks import Purpose
 from spanproof.serve.dev.races.tokens import RecentCalls
 
-pytestmark = pytest.mark.every_case
-
 RENAME, CHARGE, TOUCH = update(name="new"), update(fee="35"), update(last_seen=LATER)
 FULL_SAVE = ('UPDATE "member" SET "name" = ?, "fee" = ?, "last_seen" = ?',)
 PAGE = {"has_fork": False, "read": ("member",)}

@@ -10,8 +10,6 @@ from spanproof.probe.races.reasons import TOO_SLOW
 from spanproof.probe.races.serving.messages import Result
 from spanproof.serve.dev.races.tasks import Purpose
 
-pytestmark = pytest.mark.every_case
-
 CONFIRM, DOUBLE, ALONE, LIMIT, PAIR, TRIAL = Purpose
 FULL_SAVE = ('UPDATE "member" SET "name" = ?, "fee" = ?, "plan" = ?, "last_seen" = ?',)
 RENAME, CHARGE, TOUCH = update(name="new"), update(fee="35"), update(last_seen=LATER)

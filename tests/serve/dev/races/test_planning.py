@@ -10,8 +10,6 @@ from spanproof.serve.dev.races import planning
 from spanproof.serve.dev.races.planning import Obstacle
 from spanproof.serve.dev.races.tasks import Candidate, Purpose, Task
 
-pytestmark = pytest.mark.every_case
-
 CONFIRM, DOUBLE, ALONE, LIMIT, PAIR, TRIAL = Purpose
 FULL_SAVE = ('UPDATE "member" SET "name" = ?, "fee" = ?, "plan" = ?, "last_seen" = ?',)
 RENAME, CHARGE, TOUCH = update(name="new"), update(fee="35"), update(last_seen=LATER)

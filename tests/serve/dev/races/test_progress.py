@@ -5,8 +5,6 @@ import pytest
 from spanproof.cli.dev_progress import is_line_due
 from spanproof.serve.dev.races.coordinating import Progress
 
-pytestmark = pytest.mark.every_case
-
 SHOWN = Progress(n_pairs=1, n_left=20, seconds_left=100)
 
 

@@ -1,0 +1,60 @@
+"""The three kinds of test (CONTRIBUTING.md), and `--kind`, which says which of them run.
+
+A test has the kind of its closest marker, and is a unit test if it has none.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+KINDS = ("unit", "integration", "extended")
+_OF_FILE = re.compile(
+    r"^pytestmark = (?:\[[^=]*?)?pytest\.mark\.(integration|extended)\b", re.MULTILINE
+)
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption(
+        "--kind",
+        action="append",
+        choices=(*KINDS, "all"),
+        help="run the tests of this kind; may be repeated (default: unit, or all for FILE::TEST)",
+    )
+
+
+def list_chosen(config: pytest.Config) -> tuple[str, ...]:
+    names_test = any("::" in argument for argument in config.args)
+    chosen = config.getoption("--kind") or ["all" if names_test else "unit"]
+    return KINDS if "all" in chosen else tuple(chosen)
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """A run of unit tests does not import files that have none; each worker would pay for that."""
+    is_needless = (
+        list_chosen(config) == ("unit",)
+        and collection_path.match("test_*.py")
+        and _OF_FILE.search(collection_path.read_text("utf-8"))
+    )
+    return True if is_needless else None  # False would overrule --ignore
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    chosen = list_chosen(config)
+    config.hook.pytest_deselected(items=[item for item in items if _get_kind(item) not in chosen])
+    items[:] = [item for item in items if _get_kind(item) in chosen]
+
+
+def _get_kind(item: pytest.Item) -> str:
+    return next((mark.name for mark in item.iter_markers() if mark.name in KINDS), "unit")
+
+
+def pytest_terminal_summary(
+    terminalreporter: pytest.TerminalReporter, config: pytest.Config
+) -> None:
+    if others := [kind for kind in KINDS if kind not in list_chosen(config)]:
+        terminalreporter.line(
+            f"Left out: the {' and '.join(others)} tests. --kind {others[0]} or all runs more."
+        )
