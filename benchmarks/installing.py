@@ -2,8 +2,8 @@
 
     python benchmarks/run.py installing ci
 
-Each command runs once, in a fresh clone, with an empty cache of kernels. These parts run only when
-named, since they take long and need a package index. `ci` also runs the last release.
+Each command runs once, in a fresh clone, with empty caches of kernels and packages. These parts run
+only when named, since they take long and need a package index. `ci` also runs the last release.
 """
 
 from __future__ import annotations
@@ -22,8 +22,14 @@ from typing import NamedTuple
 from measuring import row
 
 ROOT = Path(__file__).parents[1]
-RULE = "src/spanproof/topics/requests/n_plus_one/series.py"
-RELEASE = "ed165520"
+CACHES = (
+    "SPANPROOF_BUILD_CACHE",
+    "PIP_CACHE_DIR",
+    "UV_CACHE_DIR",
+    "npm_config_cache",
+    "CONDA_PKGS_DIRS",
+)
+RELEASE = "7cdb52b9"
 
 
 class Times(NamedTuple):
@@ -47,7 +53,7 @@ def _clone(commit: str) -> Iterator[Path]:
 
 def _measure(clone: Path, *command: str) -> Times:
     """Run a command in the clone; its output goes to stderr."""
-    environment = os.environ | {"SPANPROOF_BUILD_CACHE": str(clone.parent / "cache")}
+    environment = os.environ | {name: str(clone.parent / name.lower()) for name in CACHES}
     before, begun = resource.getrusage(resource.RUSAGE_CHILDREN), time.perf_counter()
     subprocess.run(command, cwd=clone, env=environment, stdout=sys.stderr, check=True)
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
@@ -77,18 +83,16 @@ def installing(_n_spans: int, _repeats: int) -> None:
     with _clone("HEAD") as new:
         row("`./run demo`", str(_measure(new, "./run", "demo")), "", "")
         row("`./run test`, after the demo", str(_measure(new, "./run", "test", "-q")), "", "")
-        for when in ("with mypy's cache empty", "again"):
-            now = _measure(new, "./run", "quick", "threads")
-            row(f"`./run quick threads`, {when}", str(now), "", "≤ 120 s")
 
 
 def ci(_n_spans: int, _repeats: int) -> None:
-    for command, goal in (("./run test", "≤ 0.5 ×"), (".ci/run", "≤ 0.33 ×")):
-        with _clone(RELEASE) as old, _clone("HEAD") as new:
-            with (new / RULE).open("a", encoding="utf-8") as rule:
-                rule.write("\n\n# A change.\n")
-            now, before = (_measure(clone, *command.split()) for clone in (new, old))
-            _compare(f"`{command}` after a change to one rule", now, before, goal)
+    with _clone(RELEASE) as old, _clone("HEAD") as new:
+        for clone in (new, old):
+            _measure(clone, "./run", "install", "serve", "shop", "test")
+        now, before = (_measure(clone, "./run", "test", "-q") for clone in (new, old))
+        _compare("`./run test`, installed", now, before, "≤ 120 s, or ≤ 0.33 ×")
+    with _clone("HEAD") as new:
+        row("`.ci/run`", str(_measure(new, ".ci/run")), "", "≤ 1200 s")
 
 
 PARTS = {"installing": installing, "ci": ci}

@@ -1,6 +1,6 @@
 name: Everything
 
-# CI selects tests by what changed. This runs all of them, with the long ones and new seeds.
+# The stages of CI with many new examples, and the extended stages.
 on:
   schedule:
     - cron: "17 3 * * 1"
@@ -10,9 +10,17 @@ permissions:
   contents: read
 
 jobs:
-  everything:
+  stage:
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [
+          lint, workflows, unit, integration, credentials, wheel, demo,
+          analysis, probe, server, runtime, pythons, site, sdk, interpreted, bounds,
+          java, languages, collector, clusters, arm, wine,
+        ]
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
         with:
@@ -23,4 +31,4 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2 # for other Pythons, Jaeger and the linters of workflows
       - name: Install the servers that tests of stores start
         run: sudo apt-get -q update && sudo apt-get -qy install postgresql redis-server mariadb-server-core
-      - run: .ci/run --all
+      - run: .ci/run --all ${{ matrix.stage }}
