@@ -14,7 +14,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from tests.oracles.tables import table_of
 from tests.support import fuzz_otlp_protobuf as fuzz
 from tests.support.paths import OURS
-from tests.support.properties import examples
+from tests.support.properties import count_examples, examples
 from tests.support.strategies import UNKNOWN, traces_data
 from tests.support.traces import EARLY_CONSUMERS
 
@@ -32,7 +32,7 @@ from spanproof.vocabulary.otlp import DIALECT_FIELD, Message, ValueType
 pytestmark = pytest.mark.kernels
 
 DATA = OURS / "otel"
-CASES = 2000
+CASES = count_examples(2000)
 EXAMPLES = 40
 MESSAGES = fuzz.corpus(random.Random(11), 20)
 

@@ -7,7 +7,15 @@ import pytest
 from tests.support.dev_runs import DEV
 from tests.support.pythons import SECONDS_MAX
 from tests.support.server import clean_environment
-from tests.support.spools import CLIENT, CONSUMER, PRODUCER, PROGRAMS, WATCHED, list_pythons
+from tests.support.spools import (
+    CLIENT,
+    CONSUMER,
+    PRODUCER,
+    PROGRAMS,
+    WATCHED,
+    find_python,
+    list_pythons,
+)
 
 LOCKED, OLDEST, NEWEST = list_pythons("oldest", "newest")
 with_each_library = pytest.mark.parametrize("library", ["rq", "dramatiq", "apscheduler"])
@@ -39,7 +47,7 @@ def dev(tmp_path):
 
 
 @with_each_library
-@with_both_releases
+@pytest.mark.parametrize("python", [OLDEST, find_python("newest", pytest.mark.integration)])
 def test_a_job_has_its_sender_and_only_its_own_calls(probe, python, library, redis_socket):
     words = PROGRAMS / f"with_{library}.py", redis_socket, "healthy"
     plain = probe.run(*words, python=python, is_probed=False)

@@ -69,7 +69,9 @@ def test_typescript_has_its_own_lines_also_in_a_minified_bundle(node_probe, tool
     assert len({call["traceId"] for call in node_probe.check_calls("runners/typed.ts")}) == 1
 
 
-@pytest.mark.parametrize("bundler", ["--turbopack", "--webpack"])
+@pytest.mark.parametrize(
+    "bundler", ["--turbopack", pytest.param("--webpack", marks=pytest.mark.extended)]
+)
 def test_next_has_lines_and_routes_and_follows_an_edit(node_probe, bundler, monkeypatch, tmp_path):
     monkeypatch.chdir(node_probe.project / "next")
     page = node_probe.project / "next/app/shelves/[shelf]/page.js"

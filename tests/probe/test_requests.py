@@ -10,11 +10,20 @@ from http.client import HTTPConnection
 
 import pytest
 from tests.support.pythons import SECONDS_MAX
-from tests.support.spools import CLIENT, PROGRAMS, SERVER, WATCHED, list_pythons, list_requests
+from tests.support.spools import (
+    CLIENT,
+    PROGRAMS,
+    SERVER,
+    WATCHED,
+    find_python,
+    list_pythons,
+    list_requests,
+)
 
 from spanproof.serve.dev.environment import add_probe
 
 PYTHONS = {one.id: one for one in list_pythons("oldest", "newest")}
+PYTHONS["readme"] = find_python("newest", pytest.mark.integration)  # it promises these
 ADDRESS = "127.0.0.1:{port}"
 GUNICORN = f"-m gunicorn --no-control-socket -b {ADDRESS}"
 GRANIAN = "-m granian --host 127.0.0.1 --port {port} --interface"
@@ -41,11 +50,11 @@ SERVERS = [  # the Pythons that have it, its command, and the route's parameter
     ("newest", f"{GRANIAN} asginl shop:asgi", "{id}"),
     ("newest", f"{GRANIAN} wsgi shop:wsgi", "{id}"),
     ("newest", "eventlet wsgi", "{id}"),
-    ("newest", "wsgiref bottle", "<pk>"),
-    ("newest", "wsgiref falcon", "{pk}"),
-    ("newest", "wsgiref pyramid", "{pk}"),
-    ("newest", "uvicorn litestar", "{pk}"),
-    ("newest", "uvicorn quart", "<pk>"),
+    ("readme", "wsgiref bottle", "<pk>"),
+    ("readme", "wsgiref falcon", "{pk}"),
+    ("readme", "wsgiref pyramid", "{pk}"),
+    ("readme", "uvicorn litestar", "{pk}"),
+    ("readme", "uvicorn quart", "<pk>"),
 ]
 
 

@@ -1,6 +1,6 @@
 """The three kinds of test (CONTRIBUTING.md), and `--kind`, which says which of them run.
 
-A test has the kind of its closest marker, and is a unit test if it has none.
+A test without a marker is a unit test. `extended` also counts in a file that is `integration`.
 """
 
 from __future__ import annotations
@@ -11,9 +11,7 @@ from pathlib import Path
 import pytest
 
 KINDS = ("unit", "integration", "extended")
-_OF_FILE = re.compile(
-    r"^pytestmark = (?:\[[^=]*?)?pytest\.mark\.(integration|extended)\b", re.MULTILINE
-)
+_OF_FILE = re.compile(r"\npytestmark = \[?\s*pytest\.mark\.(integration|extended)\b")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -48,7 +46,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 def _get_kind(item: pytest.Item) -> str:
-    return next((mark.name for mark in item.iter_markers() if mark.name in KINDS), "unit")
+    return next(filter(item.get_closest_marker, ("extended", "integration")), "unit")
 
 
 def pytest_terminal_summary(

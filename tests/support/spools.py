@@ -22,14 +22,15 @@ PROGRAMS = ROOT / "tests/probe/programs"
 WATCHED = {"PYTHONPATH": str(PROGRAMS / "watching")}
 
 
+def find_python(release, kind=pytest.mark.extended):
+    """The case for the Python whose libraries are the "oldest" or "newest" that are supported."""
+    python = os.environ.get(name := f"SPANPROOF_{release.upper()}_LIBRARIES")
+    skip = pytest.mark.skipif(not python, reason=f"set {name} to a Python, as .ci/run does")
+    return pytest.param(python, id=release, marks=[kind, skip])
+
+
 def list_pythons(*releases):
-    """This Python, and those whose libraries are the "oldest" or "newest" that are supported."""
-    pythons = [pytest.param(sys.executable, id="locked")]
-    for release in releases:
-        python = os.environ.get(name := f"SPANPROOF_{release.upper()}_LIBRARIES")
-        skip = pytest.mark.skipif(not python, reason=f"set {name} to a Python, as .ci/run does")
-        pythons.append(pytest.param(python, id=release, marks=[pytest.mark.extended, skip]))
-    return pythons
+    return [pytest.param(sys.executable, id="locked"), *map(find_python, releases)]
 
 
 def flatten(attributes):

@@ -32,8 +32,8 @@ WHOLE = """
 import pytest
 open("imported", "w").close()
 pytestmark = [
-    pytest.mark.skipif(False, reason="never"),
     pytest.mark.integration,
+    pytest.mark.skipif(False, reason="never"),
 ]
 def test_browser(): print("<browser>")
 
@@ -88,5 +88,5 @@ def test_a_random_run_has_many_new_examples(run):
         ("tests/test_whole.py::test_stress", {"stress": 1}),
     ],
 )
-def test_the_closest_marker_gives_the_kind_and_a_named_test_runs(run, argument, expected):
+def test_a_marker_gives_the_kind_and_a_named_test_runs(run, argument, expected):
     assert count(run(argument)) == expected

@@ -64,8 +64,12 @@ def assert_no_token(session, folder):
     ("age", "routes"),
     [
         ("", [*CALLS]),
-        ("OLDEST", ["by_urllib", "by_requests", "by_httpx", "by_async_httpx", "by_aiohttp"]),
-        ("NEWEST", ["by_urllib", "by_httpx_two"]),
+        pytest.param(
+            "OLDEST",
+            ["by_urllib", "by_requests", "by_httpx", "by_async_httpx", "by_aiohttp"],
+            marks=pytest.mark.extended,
+        ),
+        pytest.param("NEWEST", ["by_urllib", "by_httpx_two"], marks=pytest.mark.extended),
     ],
 )
 def test_each_client_proves_a_double_charge_and_nothing_leaves(

@@ -44,7 +44,9 @@ print(json.dumps([round((one - real) / {100 * DAY_S}) for one in readings]))
 """
 
 
-@pytest.mark.parametrize("age", ["", "OLDEST", "NEWEST"])
+@pytest.mark.parametrize(
+    "age", ["", *(pytest.param(age, marks=pytest.mark.extended) for age in ("OLDEST", "NEWEST"))]
+)
 def test_every_way_to_read_the_clock_is_shifted(age):
     python = os.environ.get(f"SPANPROOF_{age}_LIBRARIES") if age else sys.executable
     if not python:

@@ -59,8 +59,8 @@ def list_places(found):
     ("age", "driver", "queues"),
     [
         ("", "sqlite", "celery"),
-        ("OLDEST", "psycopg", "celery rq dramatiq"),
-        ("NEWEST", "sqlite", "rq dramatiq"),
+        pytest.param("OLDEST", "psycopg", "celery rq dramatiq", marks=pytest.mark.extended),
+        pytest.param("NEWEST", "sqlite", "rq dramatiq", marks=pytest.mark.extended),
     ],
 )
 def test_a_job_is_raced_against_itself(dev, broker, age, driver, queues):

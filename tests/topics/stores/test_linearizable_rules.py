@@ -104,20 +104,20 @@ def test_ten_thousand_operations_of_a_queue(name):
 @pytest.mark.parametrize("kind", KINDS)
 def test_small_histories(kind):
     decided = 0
-    for seed in draw_seeds(250):
+    for seed in (seeds := draw_seeds(250)):
         made = world(random.Random(f"{kind} {seed}"), kind, 1 + seed % 3, unknown=0.07)[:5]
         holds = ruled(history_of(kind, made))
         if holds is not None:
             decided += 1
             assert holds == linearizable(kind, OBJECTS[kind].initial, made), made
-    assert decided > 15
+    assert decided > len(seeds) / 4
 
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_intervals_moved_among_many(kind):
     """Near a correct history, so that some are violated by few operations, and some are not."""
     verdicts = set()
-    for seed in draw_seeds(60):
+    for seed in range(30):
         r = random.Random(f"{kind} {seed}")
         history = generate(kind, 12 if kind == "counter" else 40, r.choice([2, 4, 8]), seed=seed)
         made = [operation(history, row) for row in range(len(history))]

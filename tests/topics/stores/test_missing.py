@@ -8,7 +8,6 @@ from dataclasses import replace
 import pytest
 from tests.support import linear_worlds
 from tests.support.jepsen_events import calls, edn, history
-from tests.support.properties import draw_seeds
 from tests.support.version_worlds import world
 
 import spanproof
@@ -31,7 +30,7 @@ def as_of_a_trace(found):
 @pytest.mark.parametrize("kind", linear_worlds.KINDS)
 def test_what_is_left_of_correct_operations_violates_nothing(kind):
     accused = 0
-    for seed in draw_seeds(ROUNDS):
+    for seed in range(ROUNDS):
         chance, unique = random.Random(seed), seed % 2 == 0
         whole = linear_worlds.correct(chance, kind, unique=unique)
         left = history_of(kind, [op for op in whole if chance.random() < 0.65])
@@ -45,7 +44,7 @@ def test_what_is_left_of_correct_operations_violates_nothing(kind):
 @pytest.mark.parametrize("kind", ["transactions", "rw-register", "list-append"])
 def test_removing_transactions_violates_no_level_that_held(kind):
     accused = 0
-    for seed in draw_seeds(ROUNDS):
+    for seed in range(ROUNDS):
         chance, whole = random.Random(seed), world(kind, seed, transactions=6)
         if kind == "transactions" and seed % 2:  # values repeat
             few = [[(f, k, v % 3 if type(v) is int else v) for f, k, v in t.ops] for t in whole]
