@@ -10,6 +10,8 @@ from tests.support.helpdesk import running_helpdesk
 from tests.support.ports import reserve_port
 from tests.support.viewer import follow
 
+pytestmark = pytest.mark.integration
+
 STACKS = {
     "Django": (
         "manage.py runserver 127.0.0.1:{}",
@@ -30,6 +32,7 @@ STACKS = {
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("stack", STACKS)
 def test_three_loops_are_fixed_one_at_a_time(stack, page, tmp_path):
     (words, ready, file, calls), port = STACKS[stack], reserve_port()

@@ -5,10 +5,13 @@ import shutil
 import sys
 from http.client import HTTPConnection
 
+import pytest
 from playwright.sync_api import expect
 from tests.support.dev_runs import get, read_until, running
 from tests.support.paths import ROOT
 from tests.support.ports import reserve_port
+
+pytestmark = pytest.mark.extended
 
 
 def check_views(page, address):

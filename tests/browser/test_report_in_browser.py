@@ -2,6 +2,7 @@
 
 from contextlib import closing
 
+import pytest
 from playwright.sync_api import expect
 from tests.support.browser import open_page, settle
 from tests.support.paths import ROOT
@@ -20,6 +21,8 @@ from tests.support.viewer import (
 )
 
 import spanproof
+
+pytestmark = pytest.mark.integration
 
 SHOP = ROOT / "examples/shop/recorded"
 TRACE = "#/trace?id=1"
@@ -77,6 +80,7 @@ def test_the_keyboard_chooses_collapses_and_finds_spans(page, tmp_path):
     assert list_rows(page) == "order pay ask answer aside save"  # the chosen span is not hidden
 
 
+@pytest.mark.extended
 def test_one_selection_shows_past_and_future_in_both_pictures(page, tmp_path):
     open_report(page, tmp_path, BOTH, f"{TRACE}&clocks=corrected")
     page.get_by_role("treeitem").get_by_text("pay").click()
@@ -89,6 +93,7 @@ def test_one_selection_shows_past_and_future_in_both_pictures(page, tmp_path):
     assert (list_rows(page, ".before"), list_rows(page, ".after")) == ("", "pay aside save")
 
 
+@pytest.mark.extended
 def test_clocks_are_corrected_and_the_address_keeps_the_zoom(page, tmp_path):
     open_report(page, tmp_path, BOTH, TRACE)
     assert (measure_bar(page, 2), page.locator(".arrow.wrong").count()) == ([0, 1], 1)
@@ -106,6 +111,7 @@ def test_clocks_are_corrected_and_the_address_keeps_the_zoom(page, tmp_path):
     assert measure_bar(page, 3) == [35, 65]
 
 
+@pytest.mark.extended
 def test_a_long_deep_trace_draws_only_the_visible_rows(page, tmp_path):
     n = 12_000
     spans = [span(i, "web", (i, 3 * n - i), i - 1) for i in range(1, n + 1)]
@@ -140,6 +146,7 @@ def test_a_search_leads_to_a_comparison_and_back(page, tmp_path):
     assert "spanproof why FILE --at 2023-11-14T22:13:20.4" in page.inner_text("main")
 
 
+@pytest.mark.extended
 def test_a_trace_is_downloaded_alone_with_its_log_records(page, tmp_path):
     open_report(page, tmp_path, BOTH, "#/trace?id=2")
     page.get_by_label("More about this trace").click()
@@ -173,6 +180,7 @@ def test_a_deadlock_has_its_graph_and_a_wrong_address_a_message(page, tmp_path):
         expect(page.get_by_role("alert")).to_contain_text(message)
 
 
+@pytest.mark.extended
 def test_the_report_of_why_holds_its_examples(page, tmp_path):
     report = spanproof.why(before=SHOP / "healthy.jsonl.gz", during=SHOP / "slow.jsonl.gz")
     (path := tmp_path / "why.html").write_text(report.html(), "utf-8")
@@ -181,6 +189,7 @@ def test_the_report_of_why_holds_its_examples(page, tmp_path):
     expect(page.get_by_role("row").filter(has_text="ask price").first).to_contain_text("+195 ms")
 
 
+@pytest.mark.extended
 def test_a_notebook_navigates_within_its_frame_and_text_stands_in_for_scripts(page, tmp_path):
     report = spanproof.check(BOTH)
     (path := tmp_path / "notebook.html").write_text(report._repr_html_(), "utf-8-sig")
@@ -196,6 +205,7 @@ def test_a_notebook_navigates_within_its_frame_and_text_stands_in_for_scripts(pa
         assert plain.text_content("pre") == report.text()
 
 
+@pytest.mark.extended
 def test_minor_findings_are_folded(page, tmp_path):
     spans = [span(1, "web", (n, n + 1), trace=n, kind=2) for n in range(2, 22)]
     spans += [span(1, "web", (0, 9), kind=2), span(2, "web", (1, 2), 1, kind=1, **FAILED)]
@@ -226,6 +236,7 @@ def test_an_exception_comes_first_with_its_libraries_folded(page, tmp_path):
     audit(page)
 
 
+@pytest.mark.extended
 def test_times_are_local_unless_the_user_chooses_utc(browser, tmp_path):
     with closing(open_page(browser, timezone_id="Asia/Kolkata")) as page:
         open_report(page, tmp_path, BOTH, TRACE)
@@ -235,6 +246,7 @@ def test_times_are_local_unless_the_user_chooses_utc(browser, tmp_path):
         expect(page.locator(".about")).to_contain_text("2023-11-14 22:13:19 UTC ")
 
 
+@pytest.mark.extended
 def test_a_report_has_the_other_views_too(page, tmp_path):
     open_report(page, tmp_path, SHOP / "demo.jsonl.gz")
     colours = set()

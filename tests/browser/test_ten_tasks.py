@@ -13,6 +13,8 @@ from tests.support.paths import ROOT
 from tests.support.server import running_server
 from tests.support.viewer import FAILED, audit, follow, log, search, span, write_lines
 
+pytestmark = pytest.mark.integration
+
 DEMO = ROOT / "examples/shop/recorded/demo.jsonl.gz"
 COUNT_CLICKS = """addEventListener("pointerdown", () => {
   sessionStorage.clicks = Number(sessionStorage.clicks ?? 0) + 1;
@@ -64,6 +66,7 @@ def list_texts(page, selector):
     return [" ".join(text.split()) for text in page.locator(selector).all_inner_texts()]
 
 
+@pytest.mark.extended
 def test_find_a_trace_by_a_loose_search_an_attribute_or_its_id(shop):
     requests = map(json.loads, gzip.decompress(DEMO.read_bytes()).splitlines())
     resources = (one for request in requests for one in request.get("resourceSpans", ()))
@@ -100,6 +103,7 @@ def test_find_a_trace_by_a_loose_search_an_attribute_or_its_id(shop):
     expect(shop.locator(REQUESTS)).to_have_count(1)
 
 
+@pytest.mark.extended
 def test_the_search_box_suggests_keys_and_values(shop):
     shop.keyboard.press("/")
     shop.keyboard.insert_text("http.rou")
@@ -110,6 +114,7 @@ def test_the_search_box_suggests_keys_and_values(shop):
     expect(shop.locator("h1 + span")).to_have_text("8 requests")
 
 
+@pytest.mark.extended
 def test_share_a_link(shop, browser):
     shop.context.grant_permissions(["clipboard-read", "clipboard-write"])
     follow(shop, N_PLUS_ONE)
@@ -139,6 +144,7 @@ def test_see_what_is_broken_now(shop):
     audit(shop)
 
 
+@pytest.mark.extended
 def test_find_the_slowest_endpoint_and_why(shop):
     follow(shop, "Endpoints", "nav")
     rows = "[aria-label='entry points'] .virtual [role=row]"
@@ -153,6 +159,7 @@ def test_find_the_slowest_endpoint_and_why(shop):
     audit(shop)
 
 
+@pytest.mark.extended
 def test_read_the_logs_of_a_request(shop):
     follow(shop, "Requests", "nav")
     search(shop, "name=POST*/order/* status=error")
@@ -187,6 +194,7 @@ def test_mute_a_finding_and_undo_that(shop, server):
     assert read_state() == "open"
 
 
+@pytest.mark.extended
 def test_look_at_a_metric(shop, server):
     follow(shop, "Metrics", "nav")
     names = {one["name"] for one in server.get_json("/api/view/metrics")["metrics"]}
@@ -200,6 +208,7 @@ def test_look_at_a_metric(shop, server):
     audit(shop)
 
 
+@pytest.mark.extended
 def test_clear_the_data_between_two_tries(fresh):
     page, send = fresh
     send([span(1, "web", (0, 9), kind=2, name="first", **FAILED)])
@@ -218,6 +227,7 @@ def test_clear_the_data_between_two_tries(fresh):
     expect(page.locator("main")).to_contain_text("No requests yet")
 
 
+@pytest.mark.extended
 def test_follow_new_requests_and_logs(fresh):
     page, send = fresh
     follow(page, "Requests", "nav")

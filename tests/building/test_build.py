@@ -14,6 +14,8 @@ from tests.support.paths import ROOT
 from building import cache, generating, linking
 from spanproof.kernels import _library
 
+pytestmark = pytest.mark.integration
+
 TINY = """
 import numpy as np
 from spanproof.kernels._jit import b1, f8, i8, kernel, out
@@ -37,6 +39,7 @@ def tiny(tmp_path, monkeypatch):
     return installed
 
 
+@pytest.mark.extended
 def test_a_kernel_is_built_once_and_runs_in_every_variant(tiny):
     assert "compiled 1 of 1" in python(tiny, "-m", "building", "--all-avx2").stderr
     library = (tiny / KERNELS / _library.PATH.name).read_bytes()
@@ -61,6 +64,7 @@ def test_a_kernel_that_allocates_fails_the_build(tiny):
     assert not (tiny / KERNELS / _library.PATH.name).exists()
 
 
+@pytest.mark.extended
 def test_sums_and_extremes_use_vector_instructions_of_the_width_that_is_reported():
     code = (
         "from building import generating as g, translating as t; t.prepare()\n"
@@ -96,6 +100,7 @@ def index(data, at, value, n, narrow, wide):
 """
 
 
+@pytest.mark.extended
 def test_indices_and_conversions_mean_the_same_in_every_engine(tiny):
     """`trimming` replaces Numba's code for these."""
     (tiny / KERNELS / "tiny.py").write_text(INDEXING, "utf-8")
@@ -111,6 +116,7 @@ def test_indices_and_conversions_mean_the_same_in_every_engine(tiny):
         assert done.stdout == "200 [255, 12, 0] [0.0, -1.0, 0.0, 600.0]\n", how
 
 
+@pytest.mark.extended
 def test_another_checkout_compiles_only_what_changed_or_was_damaged(tiny, tmp_path_factory):
     (tiny / KERNELS / "other.py").write_text(TINY, "utf-8")
     assert "compiled 2 of 2" in python(tiny, "-m", "building").stderr
@@ -193,6 +199,7 @@ def test_the_compiler_in_cc_chooses_the_processor(monkeypatch, tmp_path, target,
     assert linking.platform_tag(b"GLIBC_2.17") == f"manylinux_2_17_{processor}"
 
 
+@pytest.mark.extended
 @only_linux
 def test_each_processor_has_its_own_objects_in_the_cache(tiny, monkeypatch):
     code = (  # prints e_machine of the ELF header, in place of linking

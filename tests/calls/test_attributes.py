@@ -51,6 +51,7 @@ def test_the_called_service_has_three_names(key):
     assert calls({key: "cart", "server.address": "10.0.0.1"}).peer_service.at(0) == "cart"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("style", Style)
 def test_templates_agree_with_regular_expressions(style):
     draw = random.Random(style.value)

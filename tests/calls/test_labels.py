@@ -46,6 +46,7 @@ def server(name: str, more: dict[str, Any], parent: int = 0) -> Span:
     return call(name, more, kind=SpanKind.SERVER, parent=parent)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("span", "label"),
     [
@@ -133,6 +134,7 @@ def test_rare_words_agree_with_the_plain_twin(seed):
     assert seed >= 20 or any(MASK in text for text in expected)  # a new seed may mask nothing
 
 
+@pytest.mark.integration
 def test_labels_stay_few_whatever_has_an_id():
     words = ["".join(letters) for letters in product("klmnop", repeat=4)]
     spans = [get(f"http://{a}{b}/a") for a in words for b in "stuvwxyz"]

@@ -48,6 +48,7 @@ stack backtrace:
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("path", [*OF_PACKAGES.split(), *OF_APPLICATIONS.split()])
 def test_a_cache_of_packages_is_told_from_a_folder_that_looks_like_one(path):
     assert is_package_file(path) == (path in OF_PACKAGES.split())

@@ -127,6 +127,7 @@ def test_queued_work_has_the_span_that_scheduled_it():
     assert world.findings("pattern.gap") == ()
 
 
+@pytest.mark.integration
 def test_services_are_qualified_only_where_their_names_collide():
     world = Script()
     for service, namespace, environment in (

@@ -63,6 +63,7 @@ def make_loop(spell, n, length=2):
     return world
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("spell", SPELLINGS)
 def test_a_loop_has_its_statement_and_its_whole_cost(spell):
     (found,) = make_loop(spell, 10).findings()
@@ -72,12 +73,14 @@ def test_a_loop_has_its_statement_and_its_whole_cost(spell):
     assert make_loop(spell, 9).findings() == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("spell", SPELLINGS)
 def test_a_slow_query_is_found_on_its_first_run(spell):
     assert len(make_loop(spell, 1, 501).findings("pattern.slow_query")) == 1
     assert make_loop(spell, 1, 499).findings("pattern.slow_query") == []
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("spell", SPELLINGS)
 def test_parts_agree_with_the_whole(spell, tmp_path):
     (file := tmp_path / "spans.json").write_bytes(make_loop(spell, 12).data)
@@ -90,6 +93,7 @@ def test_rows_that_start_early_leave_their_query_on_the_critical_path():
     assert recording.call_attributes.name.at(longest.row) == "sql.conn.query"
 
 
+@pytest.mark.integration
 def test_rows_that_stay_open_do_not_take_the_time_of_the_loop_over_them():
     world = Spelled("go")
     request = world.serve()
@@ -101,6 +105,7 @@ def test_rows_that_stay_open_do_not_take_the_time_of_the_loop_over_them():
     assert world.findings("pattern.slow_query") == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("name", "n_loops"), [("batch start", 0), ("import", 1)])
 def test_the_statements_of_a_pgx_batch_are_one_call(name, n_loops):
     world = Spelled("go")
@@ -182,6 +187,7 @@ def describe_unchecked(world):
     return "".join(first_line(report)).partition("1 service")[2], partly_checked(report)[1]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("n_roots", "is_said"), [(4, False), (5, True)])
 def test_the_first_line_says_that_no_request_was_recorded(n_roots, is_said):
     world = Spelled("rust")
@@ -192,6 +198,7 @@ def test_the_first_line_says_that_no_request_was_recorded(n_roots, is_said):
     assert describe_unchecked(world) == ("", "")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("place", "write"),
     [

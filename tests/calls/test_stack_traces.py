@@ -128,6 +128,7 @@ def test_python_s_own_tracebacks_lead_to_the_cause(fail, culprit):
     assert (frame.file, frame.function) == (__file__, culprit.__name__)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("piece", ["(", " ", " at a (", "a/", ":1", "\n", '  File "', "\t.go:1"])
 def test_frames_are_found_at_both_ends_of_a_huge_text(piece):
     noise = f"\n at {piece * (990 // len(piece))}x" * 2000 + "\n" + piece * 10**5 + "\n"

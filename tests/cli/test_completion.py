@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 from tests.support.transcript import Folder
 
+pytestmark = pytest.mark.integration
+
 # Each prints the candidates for the line in its first argument, one a line.
 BASH = """
 source ./script

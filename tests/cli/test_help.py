@@ -54,6 +54,7 @@ def test_the_overview_fits_a_screen_and_names_every_command(folder):
         parse(words)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("command", EVERY)
 def test_short_help_fits_a_screen_and_full_help_has_every_option(command, folder):
     short, full = (folder.run(f"spanproof {command} {flag}") for flag in ("-h", "--help"))
@@ -70,6 +71,7 @@ def test_short_help_fits_a_screen_and_full_help_has_every_option(command, folder
     assert all(line in short.out and line in full.out for line in brief.examples)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("line", [line for brief in BRIEFS.values() for line in brief.examples])
 def test_every_example_parses(line):
     assert subprocess.run(["sh", "-nc", line], check=False).returncode == 0

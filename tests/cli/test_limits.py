@@ -37,6 +37,7 @@ def name_for(argument: FileArgument) -> str:
     return "input.ccs" if is_model else "input"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("argument", READ, ids=str)
 def test_endless_input_is_refused_by_its_size(argument, folder, monkeypatch):
     for limit in (
@@ -51,6 +52,7 @@ def test_endless_input_is_refused_by_its_size(argument, folder, monkeypatch):
     assert "over the limit of 1,048,576 bytes" in answer.err
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("argument", READ, ids=str)
 def test_deep_input_is_refused_and_its_name_is_harmless(argument, folder):
     name = ESCAPES + name_for(argument)
@@ -61,6 +63,7 @@ def test_deep_input_is_refused_and_its_name_is_harmless(argument, folder):
         assert not ACTIVE.search(answer.out + answer.err)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("argument", WRITTEN, ids=str)
 def test_a_failed_write_leaves_the_old_file_and_says_so(argument, folder):
     if argument.ending == "directory":
@@ -124,6 +127,7 @@ def python(folder: Path, *arguments: str, **options) -> subprocess.CompletedProc
     )  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("program", "bytes_max"), [("def f(:", 2**20), ("print('ran')", 0)])
 def test_record_keeps_the_old_file_unless_the_program_starts(program, bytes_max, tmp_path):
     (tmp_path / "a.py").write_text(program)
@@ -154,6 +158,7 @@ sys.meta_path.insert(0, Pressing())
 PRESS = "os.kill(os.getpid(), signal.SIGINT)"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("start", "module", "press"),
     [

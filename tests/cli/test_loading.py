@@ -56,6 +56,7 @@ def test_whatever_can_be_called_is_a_predicate_and_may_print(tmp_path, capfd):
     assert err == "asked\n" * 3
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("on", ["threads", "processes"])
 def test_tasks_may_print(on, tmp_path, monkeypatch, capfd):
     monkeypatch.chdir(tmp_path)

@@ -42,6 +42,7 @@ def records(path: Path) -> list[object]:
 # -- terminals and shells
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("command", [name for name, run in RUNS.items() if run and ".jsonl" in run])
 def test_names_in_traces_reach_no_terminal(command, folder):
     source, *rest = RUNS[command].split()
@@ -89,6 +90,7 @@ def test_converted_data_is_escaped_on_a_terminal():
         assert screen.read(200).decode() == inert(ESCAPES)
 
 
+@pytest.mark.integration
 def test_json_keeps_its_meaning_and_a_shell_gets_the_words():
     assert json.loads(inert(json.dumps(NAMES, ensure_ascii=False))) == list(NAMES)
     words = [*(name for name in NAMES if "\0" not in name), "$(x) `y`; '\\\t", "\udcff", ""]
@@ -98,6 +100,7 @@ def test_json_keeps_its_meaning_and_a_shell_gets_the_words():
     assert printed.split(b"\0")[:-1] == list(map(os.fsencode, words))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "line",
     [
@@ -115,6 +118,7 @@ def test_a_printed_command_can_be_pasted(line, folder):
 # -- there and back
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", NAMES, ids=lambda name: ascii(name[:12]))
 def test_check_reads_what_convert_writes(name, folder):
     (folder.path / "race.std").write_text(RACE)
@@ -127,6 +131,7 @@ def test_check_reads_what_convert_writes(name, folder):
     assert len(execution_of((folder.path / "out").read_bytes()).threads) == 2
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("form", [form for form in FORMATS if form.startswith("otlp")])
 @pytest.mark.parametrize(
     "name", [None, "T1|w(x)|here", "\nTraceId,SpanId,SpanName,Timestamp,Duration,ParentSpanId\n"]
@@ -139,6 +144,7 @@ def test_small_files_keep_their_format_and_signal(name, form, folder):
     assert answer.err == f"wrote back.json: {'1 log record' if name else 'nothing'}\n"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", NAMES, ids=lambda name: ascii(name[:12]))
 def test_consistency_reads_what_history_writes(name, folder):
     calls = ((0, "write", name), (1, "write", "new"), (0, "read", name))

@@ -51,6 +51,7 @@ def test_an_output_that_is_a_pipe_is_written_to(tmp_path):
     assert len(TracesData.FromString(read[0]).resource_spans) > 0
 
 
+@pytest.mark.integration
 def test_the_ending_says_the_format(tmp_path, capsys):
     for name, begins in (("r.json", "{"), ("r.html", "<!doctype html>"), ("r.xml", "<?xml")):
         cli.main(["check", SKEW, "-o", str(tmp_path / name)])
@@ -84,6 +85,7 @@ def test_a_file_that_is_replaced_keeps_its_permissions(tmp_path):
     assert path.stat().st_mode & 0o777 == 0o640
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("out", ["/dev/stdout", "/dev/fd/1"])
 def test_an_open_file_is_written_on_with(tmp_path, out):
     path = tmp_path / "log"
@@ -94,6 +96,7 @@ def test_an_open_file_is_written_on_with(tmp_path, out):
     assert (before, json.loads(after)["verdict"]) == ("before", "holds")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("closed", "path", "status"), [(0, "-", 2), (0, SKEW, 0), (1, SKEW, 2), (2, SKEW, 0)]
 )
@@ -107,6 +110,7 @@ def spanproof(arguments: list[str], **options: object) -> subprocess.CompletedPr
     return subprocess.run([sys.executable, "-m", "spanproof", *arguments], check=False, **options)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("command", [["check"], ["show"], ["info"]])
 def test_a_closed_pipe_is_no_verdict(command):
     reading, writing = os.pipe()
@@ -146,6 +150,7 @@ def test_what_was_not_searched_is_told_beside_what_was_found(tmp_path, monkeypat
     assert "locations without a common lock were searched" in check.reason
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize(
     "file", ["synthetic/skew/js-truncation.jsonl", "otel-demo/otel-demo.jsonl.gz"]
@@ -206,6 +211,7 @@ def test_signals_are_told_message_by_message(tmp_path, order):
     assert dict(reading.signals) == {"metrics": 1, "data_points": 1}
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_rows_are_bounded_as_bytes_are(tmp_path):
     empty = TracesData()

@@ -15,6 +15,8 @@ from tests.support.traces import LATE_CLOCK
 
 from spanproof.cli import info, progress
 
+pytestmark = pytest.mark.integration
+
 TRACE = LATE_CLOCK.read_bytes()
 HASTY = "from spanproof.cli import progress as p; p._IN_LOG_S = p._ON_TERMINAL_S = (0, 0.005)\n"
 COMMAND = "from spanproof.cli import command; command()"
@@ -30,6 +32,7 @@ def started(*arguments, to=subprocess.PIPE, progress="", prelude=HASTY):
     )
 
 
+@pytest.mark.extended
 def test_a_log_gets_lines_and_the_answer_is_the_same():
     quiet = started("check", "-", progress="off").communicate(TRACE)
     assert quiet[1] == b""

@@ -7,6 +7,8 @@ from tests.support.log_layouts import LAYOUTS, lay_out, read_logs, sum_up
 import spanproof
 from spanproof import Verdict
 
+pytestmark = pytest.mark.extended
+
 
 @pytest.fixture(scope="module")
 def judged(runs):

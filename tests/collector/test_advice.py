@@ -5,6 +5,8 @@ import re
 import pytest
 from tests.collector import following, judging, playing, scenarios, trials
 
+pytestmark = pytest.mark.extended
+
 _DUPLICATING = {"resent", "deadline"}  # the other causes are those of a loss
 
 

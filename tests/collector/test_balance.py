@@ -2,7 +2,10 @@
 
 from collections import Counter
 
+import pytest
 from tests.collector.asking import ask
+
+pytestmark = pytest.mark.extended
 
 
 def count_claims(run):

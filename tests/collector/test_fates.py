@@ -2,11 +2,14 @@
 
 from collections import Counter
 
+import pytest
 from tests.collector import components, judging, playing, scenarios
 from tests.collector.configurations import list_used
 from tests.collector.units import WANTED
 
 from spanproof.topics.processes.collector.shutdown import RUNNING, Shutdown
+
+pytestmark = pytest.mark.extended
 
 FATES = [
     f"{answer}, {what}"

@@ -21,6 +21,7 @@ def allows(folder, scenario, name, answer, n_copies):
     return judging.list_excluded(run) == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("stages", "size", "faults", "name", "n_copies", "is_allowed"),
     [
@@ -65,6 +66,7 @@ def test_a_late_answer_can_hide_that_the_backend_discarded_a_unit(tmp_path, faul
     assert allows(tmp_path, scenario, WANTED, "refused", 0) == is_allowed
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("queue", ["off", "waiting"])
 @pytest.mark.parametrize("retries", ["off", "finite", "endless"])
 @pytest.mark.parametrize("other", ["stored", "off"])

@@ -13,6 +13,8 @@ from tests.support.paths import ROOT
 from tests.support.ports import reserve_port
 from tests.support.server import running_server
 
+pytestmark = pytest.mark.extended
+
 N_SPANS = 40
 TO_SERVE = ROOT / "examples/processes/collector/to-serve.yaml"
 

@@ -6,11 +6,14 @@ from random import Random
 from statistics import median
 from typing import NamedTuple
 
+import pytest
 from benchmarks import incident_cases
 from benchmarks.incident_cases import STRUCK_MIN, make_incident, make_quiet
 from benchmarks.incident_faults import ADDED_NS_MIN
 from benchmarks.incident_rankings import rank_by_errors, rank_by_latency
 from benchmarks.incident_tables import STATUS_ERROR
+
+pytestmark = pytest.mark.integration
 
 
 class Row(NamedTuple):
@@ -55,6 +58,7 @@ def at_cause(case):
     ]
 
 
+@pytest.mark.extended
 def test_a_seed_gives_the_same_case_and_it_can_be_pickled():
     first, second = make_incident(6), make_incident(6)
     assert pickle.dumps(first) == pickle.dumps(second)

@@ -11,6 +11,8 @@ from tests.support.stored import SHOP
 
 import spanproof
 
+pytestmark = pytest.mark.integration
+
 LOOKUP = {"db.system": "postgresql", "db.statement": "SELECT name FROM groups WHERE id = %s"}
 AUDIT = {"db.system": "postgresql", "db.statement": "INSERT INTO audit (who) VALUES (%s)"}
 
@@ -39,6 +41,7 @@ def record(n=40, *, is_lost=False, query_ms=20, own_ms=30, n_audits=0, looping=(
     return world.table
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("fault", "code", "absent_route"),
     [

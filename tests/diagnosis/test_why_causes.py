@@ -8,6 +8,8 @@ from tests.support.incident_worlds import INSTANCES, Period, compare, place
 
 import spanproof
 
+pytestmark = pytest.mark.integration
+
 STOCK = ("stock", "stock-1", "GET /stock/items")
 CPU = ("stock-1", "k8s.pod.cpu_limit_utilization")
 MEMORY = ("stock-1", "k8s.pod.memory_limit_utilization")
@@ -120,6 +122,7 @@ def test_a_changed_mix_blames_no_service():
     assert "GET /export" in report.headline
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "faults",
     [
@@ -151,6 +154,7 @@ def test_the_attribute_that_sets_bad_requests_apart(faults, expected):
     assert (attribute and attribute[:2]) == expected
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("before", "during"),
     [

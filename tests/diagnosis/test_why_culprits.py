@@ -16,6 +16,8 @@ import spanproof
 from spanproof.diagnosis.why.overlaps import Stretches, Waits
 from spanproof.table import views
 
+pytestmark = pytest.mark.integration
+
 POOL, WORKERS = {"n_connections": 2, "upload_ns": 500 * MS}, {"n_workers": 1}
 CASES = {  # the setting of both periods, the fault; the service, the operation, and the headline
     "flooded pool": (
@@ -73,6 +75,7 @@ def answer(case):
     return compare(both, **fault)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("case", CASES)
 def test_the_culprit_is_named_first(case):
     service, operation, words = CASES[case][2:]
@@ -110,6 +113,7 @@ def test_a_tenant_s_parameter_is_named_too():
     assert "url.query.limit=4000" in answer("tenant").suspects[0].summary
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "query",
     ["jwt=s3cr3tV4lu3abcdef", "user%5Bpassword%5D=hunter", "sessionid=4711", "u=me%40example.org"],

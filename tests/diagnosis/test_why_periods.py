@@ -12,6 +12,8 @@ from tests.support.incident_worlds import STEP_NS, Period, join, place
 import spanproof
 from spanproof.formats.moments import parse_duration, parse_moment
 
+pytestmark = pytest.mark.integration
+
 SLOW = {"slow": {"stock-1": 40 * MS}}
 NOON = 1_772_366_400 * S  # 2026-03-01T12:00:00Z
 
@@ -20,6 +22,7 @@ def why(source, **question):
     return spanproof.why(source, names=False, **question)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "faults",
     [SLOW, {"failing": {"stock-1": 0.5}}, {"n_queries": 0}, {"messages": {"stock-1": "no {}"}}],

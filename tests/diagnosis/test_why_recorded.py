@@ -13,6 +13,8 @@ from tests.support.shared import rows_in, shared
 
 import spanproof
 
+pytestmark = pytest.mark.integration
+
 RECORDED = ROOT / "examples/shop/recorded"
 
 
@@ -40,22 +42,26 @@ def test_the_shop_s_fault_is_named_first(fault, kind):
     assert (first.service, first.kind) == (truth["where"], kind)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("fault", ["clock", "time-zone", "clock-set", "replicas", "twice"])
 def test_a_fault_of_the_shop_s_telemetry_is_no_incident(fault):
     report = compare(fault)
     assert report.exit_status == 0, report
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", draw_seeds(2))
 def test_simulated_systems(seed):
     assert score_incident(seed).place
     assert not blames_in_quiet(seed)
 
 
+@pytest.mark.extended
 def test_incidents_of_a_system_of_real_parts():
     assert score_real() == {"faults": 15, "service": 15, "mechanism": 15, "quiet": 15, "alarms": 0}
 
 
+@pytest.mark.extended
 def test_recorded_incidents():
     folder, n_missed, n_alarms = shared("incidents"), 0, 0
     for case in rows_in(folder / "cases.csv"):

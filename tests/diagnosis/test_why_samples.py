@@ -26,6 +26,8 @@ from spanproof.scale.local import budget
 from spanproof.scale.sample import reading
 from spanproof.scale.sample.selection import N_BUCKETS, Selection
 
+pytestmark = pytest.mark.integration
+
 N_REQUESTS = 100
 LATER = T0 + N_REQUESTS * STEP_NS
 SLOW = {"stock-1": 40 * MS}
@@ -116,6 +118,7 @@ def test_every_format_says_what_was_sampled(files):
         assert f"{sample.spans:,} of {n_spans:,} spans" in form
 
 
+@pytest.mark.extended
 def test_the_order_and_split_of_the_files_do_not_matter(files, save, tmp_path):
     given = {}
     for name, spans in zip(files, encode_periods(), strict=True):

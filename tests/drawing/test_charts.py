@@ -76,14 +76,17 @@ def test_the_page_has_every_colour_in_both_modes():
         assert dict(re.findall(r"--([\w-]+):(#\w+)", block)) == palette.colours(dark=dark)
 
 
+@pytest.mark.extended
 def test_only_the_palette_has_colours():
     assert files_with(COLOUR, ".py", ".js", ".css", ".j2") == {"drawing/charts/palette.py"}
 
 
+@pytest.mark.integration
 def test_only_the_kit_writes_svg_files():
     assert files_with("www.w3.org/2000/svg", ".py") == {"drawing/charts/document.py"}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", PICTURES)
 def test_every_picture_has_a_dark_mode_and_needs_no_variables(kind):
     root = ET.fromstring(PICTURES[kind]())

@@ -73,6 +73,7 @@ def test_every_line_fits_and_every_word_stays_whole(lines: list[list[str]], widt
     assert all(cell_len(line) <= width for line in narrow.split("\n"))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "command",
     ["explain", f"critical-path {SLOW}", "consistency tests/data/consistency/objects/queue.jsonl"],
@@ -81,6 +82,7 @@ def test_commands_fit_60_columns(command: str) -> None:
     assert 0 < max(map(cell_len, on_terminal(command).splitlines())) <= 60
 
 
+@pytest.mark.integration
 def test_json_on_a_terminal_is_not_folded() -> None:
     shown = on_terminal("consistency --format ndjson tests/data/consistency/objects/queue.jsonl")
     assert {line[0] for line in shown.splitlines()} == {"{"}

@@ -154,6 +154,7 @@ def test_folds_hide_nothing_and_are_the_definition(points):
 # -- whatever the table says
 
 
+@pytest.mark.integration
 @examples(25)
 @given(tables(), st.sampled_from([320, 700, 1200]), st.sampled_from([None, "time", "logical"]))
 def test_any_table_is_drawn_whole(table, width, way):
@@ -200,6 +201,7 @@ def test_no_name_covers_another(table, width):
         assert covered(spanproof.draw(table).diagram, width) == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "path",
     [
@@ -261,6 +263,7 @@ def test_a_picture_stands_alone_and_a_notebook_finds_it():
 # -- what is in it
 
 
+@pytest.mark.integration
 def test_what_is_drawn_and_why():
     diagram = draw(CALL).diagram
     assert [process.service for process in diagram.processes] == ["web", "db"]
@@ -330,6 +333,7 @@ def test_wrong_arguments_are_told():
 # -- in the report
 
 
+@pytest.mark.integration
 def test_the_first_spans_fill_the_room_that_findings_and_the_path_leave(monkeypatch):
     monkeypatch.setattr(page, "STAYS_A_TRACE_MAX", 3)
     spans = "a@web 501-999; b@web 601-701 <a; c@web 611-711 <a; d@db 401-901 <a"
@@ -339,6 +343,7 @@ def test_the_first_spans_fill_the_room_that_findings_and_the_path_leave(monkeypa
     assert sorted(stay.span.name for stay in drawing.spacetime.stays) == ["a", "b", "d"]
 
 
+@pytest.mark.integration
 def test_a_page_has_room_for_so_many_spans(monkeypatch):
     monkeypatch.setattr(page, "STAYS_MAX", 12)
     monkeypatch.setattr(page, "STAYS_A_TRACE_MAX", 8)

@@ -89,6 +89,7 @@ def test_the_kernel_gives_the_least_order_by_definition() -> None:
     assert n_cyclic > 10
 
 
+@pytest.mark.integration
 def test_the_order_of_rows_decides_nothing() -> None:
     """Spans come in batches, each with its resource again, in whatever order they ended."""
     for seed in draw_seeds(20):
@@ -132,6 +133,7 @@ def test_counts_that_go_in_a_circle_are_an_error_that_names_it() -> None:
 # -- what is missing
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("spans", "lossy"),
     [
@@ -330,6 +332,7 @@ def test_spans_that_say_nothing_are_no_events_but_a_loss() -> None:
     assert execution.lossy
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("span", "lacking"),
     [

@@ -26,6 +26,7 @@ def run(name, n=5, seed=0):
     return measured(schedule, schedule.store(name))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("n", "seed"), [(3, 1), (4, 2), (5, 3)])
 @pytest.mark.parametrize("name", ["raft", "quorum"])
 def test_a_cp_store_is_silent_on_the_minority_side_and_linearizable(name, n, seed):
@@ -40,6 +41,7 @@ def test_a_cp_store_is_silent_on_the_minority_side_and_linearizable(name, n, see
     assert [f[:2] for f in found.fates] == [f[:2] for f in run("lww", n, seed).fates]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "loses"), [("lww", True), ("quorum-no-write-back:1:1", True), ("crdt", False)]
 )
@@ -51,6 +53,7 @@ def test_an_ap_store_answers_everything_is_not_linearizable_and_converges(name, 
     assert any(fate.lost for fate in found.fates) == loses
 
 
+@pytest.mark.integration
 def test_strict_quorums_without_write_back_are_not_linearizable():
     schedule = Schedule(5, 0, 300, 500 * MS)
     store = schedule.store("quorum-no-write-back:1:5")
@@ -85,6 +88,7 @@ def test_staleness_and_loss_by_hand():
     ]
 
 
+@pytest.mark.integration
 def test_the_sdk_keeps_its_spans_during_a_partition_too(monkeypatch):
     pytest.importorskip("opentelemetry.exporter.otlp.proto.http")
     monkeypatch.setenv("OTEL_SDK_DISABLED", "true")  # the environment has no say
@@ -107,6 +111,7 @@ def test_the_healthy_batch_is_exported_before_the_next_is_begun(monkeypatch):
     assert steps == ["get_tracer", "start_span", "end", "force_flush", "start_span", "end"]
 
 
+@pytest.mark.integration
 def test_the_json_has_the_levels_that_its_traces_have(tmp_path):
     folder = Folder(tmp_path)
     options = "--stores quorum:2:4,lww --rate 40 --pipeline none --traces t.otlp --picture p.svg"
@@ -125,6 +130,7 @@ def test_the_json_has_the_levels_that_its_traces_have(tmp_path):
     assert "Last writer wins" in [each.text for each in ET.parse(tmp_path / "p.svg").iter()]
 
 
+@pytest.mark.integration
 def test_the_command_in_a_red_cell_fails_with_that_property(tmp_path):
     protocols = {name: protocol(name) for name in ("paxos", "two-phase-commit", "ben-or")}
     models = ["partition", "crash-stop", "crash-recovery"]

@@ -29,6 +29,7 @@ def explore(of, nodes=3, mutant="", **bounds):
     return explored(setup_of(of, nodes, mutant), usual._replace(**bounds), lambda _n: None)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("of", "nodes", "symmetry", "n_states"),
     [
@@ -44,6 +45,7 @@ def test_stateright_s_counts(of, nodes, symmetry, n_states):
     assert (found.n_states, verdict_of(found)) == (n_states, Verdict.HOLDS)
 
 
+@pytest.mark.integration
 def test_exact_symmetry_counts_each_orbit_once():
     system = System(setup_of(COMMIT, 4), crashes=0, stops=0, duplicating=True)
     seen, todo = {system.initial}, [system.initial]
@@ -63,6 +65,7 @@ def test_exact_symmetry_counts_each_orbit_once():
     )
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("name", "mutant", "bounds", "n_steps"),
     [
@@ -105,6 +108,7 @@ def test_a_protocol_s_own_invariant_fails_in_the_replay_too_and_none_is_no_pass(
     assert verdict_of(explore(replace(COMMIT, space=few._replace(always={})), 1)) is Verdict.UNKNOWN
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("to", "said"), [(1, "keeps sending to itself"), (7, "node 7")])
 def test_a_node_that_sends_wrongly_is_refused(to, said):
     class Echo(Node):

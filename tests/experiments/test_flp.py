@@ -18,6 +18,8 @@ from spanproof.experiments.flp.svg import svg
 from spanproof.protocols.binary.naive import NAIVE
 from spanproof.protocols.catalogue import protocol
 
+pytestmark = pytest.mark.integration
+
 REAL = ("paxos", "ben-or", "chandra-toueg")
 NAMES = {(0, 1): "bivalent", (0,): "0-valent", (1,): "1-valent", (): "none"}
 
@@ -31,6 +33,7 @@ def proof(name, n=3, window=1):
     return proved(setup_for(of(name), n), window)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("name", "n"),
     [
@@ -44,6 +47,7 @@ def test_valences_are_those_of_a_plain_search(name, n):
     assert {v: k for v, k in report.valences(proof(name, n)).items() if k} == expected
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("name", "n"),
     [
@@ -77,6 +81,7 @@ def test_a_wider_window_changes_no_valence(name, n):
     assert len(wide.rows) > len(narrow.rows)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", REAL)
 def test_real_runs_decide_only_what_the_valence_allows(name):
     """After a walk in the graph the nodes go on with every message, and no window."""

@@ -19,6 +19,8 @@ from spanproof.experiments.maelstrom.workloads import WORKLOADS, topology
 from spanproof.history import Operation, history_of
 from spanproof.topics.stores.levels import decide
 
+pytestmark = pytest.mark.integration
+
 NODE = f"{sys.executable} -I -S {ROOT}/examples/maelstrom/node.py"
 OURS = f"{Path(sys.executable).parent}/spanproof node"
 QUICK = "--time-limit 0.2 --rate 1000 --recovery 0.01 --timeout 60 --format json"
@@ -40,6 +42,7 @@ def test_the_command_lists_the_ten_workloads():
     assert len(WORKLOADS) == 10
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_a_right_node_passes(tmp_path, workload):
     status, said = hosted(tmp_path, workload, NODE)
@@ -75,12 +78,14 @@ def test_our_raft_is_linearizable_under_every_fault(tmp_path):
     assert said["faults"].keys() == {"partition", "kill", "pause"}
 
 
+@pytest.mark.extended
 def test_a_raft_that_reads_locally_fails_when_a_node_is_cut_off(tmp_path):
     node = f"{OURS} raft --maelstrom --mutant local-reads"
     status, said = hosted(tmp_path, "lin-kv", node, f"{FAULTS} partition --rate 600 --timeout 0.2")
     assert (status, said["reason"]) == (1, "not linearizable")
 
 
+@pytest.mark.extended
 def test_our_crdt_loses_nothing_when_it_is_killed(tmp_path):
     options = f"{FAULTS} kill,partition --time-limit 1 --latency 2 --latency-dist exponential"
     status, said = hosted(tmp_path, "pn-counter", f"{OURS} crdt --maelstrom", options)

@@ -36,6 +36,7 @@ def violated(run, command):
     return json.loads(output)["violated"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("line", "code"),
     [
@@ -64,6 +65,7 @@ def test_the_printed_command_fails_alike(run, line, code):
     assert code in violated(run, command)
 
 
+@pytest.mark.extended
 def test_each_seed_of_a_sweep_has_a_command_that_fails(run):
     lines = run("run paxos --mutant own-value --seeds 0..5 --format json")[1].splitlines()
     failures = [each for each in map(json.loads, lines) if each["violated"]]
@@ -72,6 +74,7 @@ def test_each_seed_of_a_sweep_has_a_command_that_fails(run):
         assert set(each["violated"]) & set(violated(run, each["replay"]))
 
 
+@pytest.mark.integration
 def test_the_certificate_of_flp_is_accepted(run):
     (command,) = commands(run("run flp --protocol paxos --n 2 --runs 1")[1])
     assert run(f"{command} --steps 1000")[1].startswith("accepted: no node decides")

@@ -103,6 +103,7 @@ def saved_again(**dialect) -> str:
     return text.getvalue()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", READ)
 def test_what_clickhouse_writes_arrives_whole(name):
     reading = read(FILES[name])
@@ -140,11 +141,13 @@ VARIANTS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("variant", VARIANTS)
 def test_files_as_people_have_them(variant):
     assert in_full(read(VARIANTS[variant]()).table) == in_full(by_rows(ROWS))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["map.JSONEachRow", "json.CSVWithNames", "map.Parquet"])
 @pytest.mark.parametrize("n_rows", [1, 3])
 def test_the_size_of_blocks_changes_nothing(name, n_rows, monkeypatch):
@@ -183,6 +186,7 @@ def test_odd_ids_are_kept_as_other_readers_keep_them():
     assert raw_ids(table, "spans", "span_id") == {1: b"step-2"}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("spelt", "fraction", "dialect"),
     [
@@ -204,6 +208,7 @@ def test_a_span_may_end_before_it_starts(duration):
     assert span["end_time_unix_nano"] - span["start_time_unix_nano"] == -5
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("column", "value", "found"),
     [
@@ -232,6 +237,7 @@ def test_a_wrong_value_has_its_place_and_costs_only_itself(column, value, found)
     assert len(reading.table) == 4
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("text", "place", "n_left"),
     [
@@ -293,6 +299,7 @@ def test_a_text_that_parquet_repeats_is_measured_before_it_is_unpacked(name):
         read_bytes("t", many, How(max_bytes=200_000))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", READ)
 def test_no_damage_is_a_traceback(name):
     dice, text = random.Random(name), FILES[name]

@@ -82,6 +82,7 @@ def log(text: str, tmp_path: Path, **options: object) -> Reading:
 # -- our logs and the published ones
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("given_", [True, False], ids=["regex given", "recognised"])
 @pytest.mark.parametrize("name", LOGS)
 def test_logs_are_read_whole(name, given_):
@@ -97,6 +98,7 @@ def test_logs_are_read_whole(name, given_):
     assert [len(by_host(events)) for events in got] == [int(row["hosts"]) for row in golden]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", LOGS)
 def test_clocks_of_logs_order_as_many_pairs_as_their_table_says(name):
     for row, events in zip(
@@ -140,6 +142,7 @@ def test_an_event_is_an_instant_at_its_time(name, first_s, ip):
     assert table.attribute("spans", "log.date") == [None] * len(table)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "first_ns"),
     [
@@ -153,6 +156,7 @@ def test_a_time_keeps_all_its_digits(name, first_ns):
     assert stamps.numbers("spans", "start_time_unix_nano")[0] == first_ns
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "name",
     [
@@ -249,6 +253,7 @@ def written(shape: str, events=A_AND_B) -> str:
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
 @pytest.mark.parametrize("before", ["", "# my system\n# version 3\n", "my system\n\nversion 3\n\n"])
 @pytest.mark.parametrize("shape", WRITTEN)
@@ -275,6 +280,7 @@ OWN = {  # as GoVector, ShiViz and TSViz write them
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("delimiter", ["", "^=== (?<trace>.*) ===$\n"])
 @pytest.mark.parametrize("regex", OWN)
 def test_a_log_may_begin_with_its_expression(regex, delimiter, tmp_path):
@@ -306,6 +312,7 @@ def test_a_logs_own_expression_is_not_run(tmp_path):
     assert caught.value.place == "line 2"
 
 
+@pytest.mark.extended
 @pytest.mark.compiled
 @pytest.mark.parametrize("name", LOGS)
 def test_line_ends_of_windows_change_nothing(name, tmp_path):
@@ -318,6 +325,7 @@ def test_line_ends_of_windows_change_nothing(name, tmp_path):
         assert plain.notes == windows.notes
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "line",
     [
@@ -380,6 +388,7 @@ def test_any_log_in_shivizs_default_shape_is_read_whole(events):
 # -- what is wrong with it
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("clock", "found"),
     [
@@ -441,6 +450,7 @@ def test_starts_of_hosts_keep_the_order_of_the_vectors(tmp_path):
     ]
 
 
+@pytest.mark.integration
 def test_broken_utf8_and_lines_without_end(tmp_path):
     path = tmp_path / "a.log"
     path.write_bytes(b'a {"a":1}\n\xff\n')
@@ -510,6 +520,7 @@ def test_times_are_read_to_the_nanosecond(told, wanted):
     assert log_time(told) == LogTime(*wanted)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "told",
     ["", "soon", "12", "0", "99999999999999999999", "2014-13-01T00:00:00Z", "2014-02-30 00:00:00",

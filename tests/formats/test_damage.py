@@ -30,6 +30,8 @@ import spanproof
 from spanproof.errors import TraceError
 from spanproof.findings.skipped import describe_skipped
 
+pytestmark = pytest.mark.integration
+
 OTHER = ("03" * 8, "", "idle", 2, 0, 0, 1)
 FAULTS = {
     "cycle": [(ROOT, CHILD, "GET /", 2, 0, 2, 5), (CHILD, ROOT, "query", 3, 0, 2, 5), OTHER],

@@ -52,6 +52,7 @@ def assert_both_spans(reading):
     assert reading.table.attribute("spans", "list") == read(DEBUG).table.attribute("spans", "list")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("carrier", CARRIERS)
 @pytest.mark.parametrize("release", RELEASES)
 def test_a_request_ends_with_its_record(release, carrier):

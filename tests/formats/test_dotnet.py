@@ -99,6 +99,7 @@ SAME = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", SAME)
 def test_layouts_cultures_and_logs_change_nothing(name):
     assert in_full(read(SAME[name]).table) == in_full(read(NEW).table)

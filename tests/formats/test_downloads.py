@@ -104,6 +104,7 @@ LANGFUSE = {
 }  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", LANGFUSE)
 def test_every_shape_of_langfuse_gives_the_same(name):
     assert by_name(LANGFUSE[name]) == by_name(DOWNLOAD)
@@ -196,6 +197,7 @@ GRAFANA = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", GRAFANA)
 def test_every_shape_of_grafana_gives_the_same(name):
     assert by_name(GRAFANA[name]) == by_name(PANEL)
@@ -245,6 +247,7 @@ def damaged(value, dice):
     return copy
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("value", [DOWNLOAD, LANGFUSE["page"], PANEL, GRAFANA["api"]])
 def test_no_damage_is_a_traceback(value):
     dice = random.Random(1)

@@ -54,6 +54,7 @@ def coverage(name: str) -> bytes:
     return (DATA / "synthetic" / "coverage" / name).read_bytes()
 
 
+@pytest.mark.integration
 @examples(40)
 @given(st.lists(traces_data(), max_size=3))
 def test_the_twins_table_is_written_as_its_messages(messages):
@@ -70,6 +71,7 @@ def test_the_twins_table_is_written_as_its_messages(messages):
     assert written == asked
 
 
+@pytest.mark.integration
 @examples(40)
 @given(traces_data(unknown=True))
 def test_what_is_decoded_is_encoded_equal_with_unknown_fields(message):
@@ -266,6 +268,7 @@ def test_what_no_protobuf_could_hold_is_a_limit():
         encode(table.with_columns("spans", {"name": long}))
 
 
+@pytest.mark.integration
 def test_a_real_trace_comes_back():
     packed = shared("otel/otel-demo/otel-demo.jsonl.gz").read_bytes()
     lines = gzip.decompress(packed).splitlines()
@@ -440,6 +443,7 @@ def test_an_empty_table_is_a_document_that_says_what_it_is():
     assert json_of(Table.empty()) == b'{"resourceSpans":[]}'
 
 
+@pytest.mark.integration
 def test_chunks_of_one_row_write_the_same(monkeypatch):
     """How many rows are spelt at once shows nowhere."""
     table = read(coverage("traces.pb"), b"", coverage("field-order-and-merge.pb"))

@@ -131,6 +131,7 @@ def test_other_content_stays_as_it_is(content):
     assert source.source_of("t", content).data.tobytes() == content
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("n_messages", [1, 200])
 def test_the_estimate_counts_unpacked_bytes_however_long_a_message(n_messages, tmp_path):
     rng = random.Random(1)

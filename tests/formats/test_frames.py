@@ -30,6 +30,7 @@ def framed(messages, framing):
     return b"".join(LENGTHS[framing](len(message)) + message for message in messages)
 
 
+@pytest.mark.integration
 def test_each_request_has_the_signal_that_its_fields_speak_for():
     chance, seen = random.Random(1), set()
     for _ in range(10 if INTERPRETED else 200):
@@ -83,6 +84,7 @@ def is_readable(message):
     return bool(answer(read_bytes, "stream", framed([FIRST, message], frames.BE32))[1])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("framing", LENGTHS)
 @pytest.mark.parametrize("keep_going", [False, True])
 def test_a_file_read_by_windows_is_the_file_read_whole(tmp_path, streamed, framing, keep_going):

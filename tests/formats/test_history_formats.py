@@ -85,6 +85,7 @@ def measured(corpus: str, history: History | Transactions) -> dict[str, int]:
     }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "corpus",
     [
@@ -427,6 +428,7 @@ def frozen(value: Any) -> Any:
 # -- what is broken is refused, with its place
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("text", "place", "found"),
     [
@@ -550,6 +552,7 @@ OTHERS_SAMPLES = [
 SAMPLES = OUR_SAMPLES + OTHERS_SAMPLES
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("whose", "seed"), [*(("ours", i) for i in range(6)), ("others", 6), ("others", 7)]
 )
@@ -592,6 +595,7 @@ def again(history: History | Transactions, form: str) -> History | Transactions:
     return found.history
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("form", ["ndjson", "edn", "json"])
 @pytest.mark.parametrize("folder", ["objects", "levels", "transactions"])
 def test_what_is_written_is_read_again(folder, form):
@@ -616,6 +620,7 @@ UNTIMED = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("form", FORMATS)
 @pytest.mark.parametrize("name", SAMPLES)
 def test_each_sample_is_written_or_refused_with_a_hint(name, form):
@@ -657,6 +662,7 @@ def test_what_a_format_cannot_say_is_refused():
             write(history, form)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", [*SAMPLES, "objects/queue.jsonl", "transactions/rw.jsonl"])
 def test_who_reads_traces_says_who_reads_histories(name):
     with pytest.raises(NotATraceError, match="a history of operations") as refused:

@@ -121,6 +121,7 @@ FORMS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("reason", INCOMPLETE)
 def test_an_incomplete_answer_is_unknown_and_says_why(reason, form):
@@ -131,6 +132,7 @@ def test_an_incomplete_answer_is_unknown_and_says_why(reason, form):
         raise gap
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("name", WHOLE)
 def test_a_whole_answer_lacks_nothing(name, form):
@@ -139,6 +141,7 @@ def test_a_whole_answer_lacks_nothing(name, form):
     assert not reading.left_out
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("status", [0, 1])
 def test_tempo_s_protobuf_is_read_with_its_status(status, tmp_path):
     (tmp_path / "a.jsonl").write_text(lines(REQUESTS))
@@ -150,6 +153,7 @@ def test_tempo_s_protobuf_is_read_with_its_status(status, tmp_path):
     assert (report.verdict.exit_status, "too large" in report.text()) == (3 * status, bool(status))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("command", ["check", "skew", "critical-path", "show", "order", "info"])
 def test_every_command_names_what_is_missing_or_skipped(command, tmp_path, capfd):
     answer = {"trace": REQUESTS[0], "status": "PARTIAL", "message": "too large"}
@@ -214,6 +218,7 @@ def test_go_s_nested_values_are_unwrapped():
     assert found == {"k": {"a": [b"\0\1\xff", 2.0]}}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "end", "is_skewed"),
     [("Kafka/t/Consumer", 1036, False), ("Kafka/t/Consumer", 236, True), ("RabbitMQ", 1036, True)],

@@ -58,6 +58,7 @@ def told(span: Any) -> dict[str, Any]:
 # -- real files
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("row", FACTS, ids=lambda row: row["file"])
 def test_facts_of_whole_files(row):
     text = stored(row["file"])

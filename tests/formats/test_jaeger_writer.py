@@ -52,6 +52,7 @@ def test_the_spans_are_those_of_jaegers_own_conversion(otlp, ui, tmp_path):
     assert spans(written(data_file(f"otel/jaeger/{otlp}"), tmp_path / "a")) == spans(expected)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name",
     [
@@ -77,6 +78,7 @@ def test_what_is_written_reads_back_but_for_nanoseconds(name, tmp_path):
     assert spans(written(tmp_path / "a", tmp_path / "b")) == spans(first)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("held", "kind", "value"),
     [

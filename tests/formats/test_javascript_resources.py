@@ -16,6 +16,7 @@ def check(resource):
     return spanproof.check(json.dumps(span | {"resource": resource}).encode())
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "resource",
     [

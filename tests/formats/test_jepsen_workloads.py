@@ -71,6 +71,7 @@ def poll(*offsets, who=1):
     return f'{who} poll [[:poll]] -> [[:poll {{"1" [{pairs}]}}]]'
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("lines", "expected"),
     [

@@ -130,6 +130,7 @@ def check_pieces(name: str, path: Path, odd: Any, folder) -> None:
         assert cut == whole
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", NAMES)
 def test_one_odd_value_costs_at_most_its_span_and_is_reported(name):
     texts = [(find_path(name, "step 0"), NOT_UTF8), (find_path(name, "step 1"), HALF_PAIR)]
@@ -137,12 +138,14 @@ def test_one_odd_value_costs_at_most_its_span_and_is_reported(name):
         check_case(name, path, odd)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", CUT)
 def test_pieces_lose_and_report_as_much(name, tmp_path):
     check_pieces(name, find_path(name, "step 1"), NOT_UTF8, tmp_path)
     check_pieces(name, *random.Random(name).choice(list_cases(name)), tmp_path)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["otlp json", "jaeger", "zipkin lines"])
 def test_a_bare_nan_costs_no_span_in_pieces_either(name, tmp_path):
     was = 0.5 if name == "otlp json" else "x"
@@ -156,6 +159,7 @@ def test_every_odd_value_in_every_place(name):
         check_case(name, path, odd)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "was", "odd"),
     [

@@ -199,6 +199,7 @@ def test_other_signals_are_counted() -> None:
     assert len(spans_of(message_of(wire))) == 11
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name",
     [
@@ -237,6 +238,7 @@ EXPECTED = [
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("row", EXPECTED, ids=[row["file"] for row in EXPECTED])
 def test_malformed_files_get_their_outcome(row: dict[str, str]) -> None:
     text = text_of(MALFORMED / row["file"]).removeprefix(b"\xef\xbb\xbf")
@@ -393,6 +395,7 @@ def with_plain_nans(message: TracesData) -> TracesData:
     return plain
 
 
+@pytest.mark.integration
 @examples(150)
 @given(traces_data(), st.integers(0, 2**32))
 def test_a_message_spelt_in_any_dialect_is_read_back(message: TracesData, seed: int) -> None:

@@ -191,6 +191,7 @@ VALUES = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("case", VALUES, ids=list(VALUES))
 def test_the_last_member_of_a_value_wins(case):
     parts, kind, column, wanted = VALUES[case]
@@ -230,6 +231,7 @@ def test_a_value_with_an_unknown_field_keeps_its_encoding():
     assert (row["int"], row["ser"]) == (5, number(3, 5) + UNKNOWN[0])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("width", range(1, 11))
 def test_padded_varints_are_numbers(width):
     padded = bytearray(varint(5))
@@ -241,6 +243,7 @@ def test_padded_varints_are_numbers(width):
     refused(in_span(varint(10 << 3) + bytes(10 * [0x80]) + b"\x00"))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("size", [120, 127, 128, 129, 200, 16383, 16384])
 def test_texts_whose_lengths_take_more_bytes(size):
     """Around the shortcut for usual attributes: lengths of one byte."""
@@ -320,6 +323,7 @@ REFUSED = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("case", REFUSED, ids=list(REFUSED))
 def test_what_breaks_the_format_is_refused_with_its_place(case):
     data, what = REFUSED[case]
@@ -342,6 +346,7 @@ def test_the_place_is_where_it_breaks_and_behind_other_messages_too():
             read(good, good + bad)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("depth", range(44, 52))
 def test_the_depth_that_is_too_deep_is_the_official_one(depth):
     assert fuzz.disagreement(deep(depth))[1] == ""
@@ -349,6 +354,7 @@ def test_the_depth_that_is_too_deep_is_the_official_one(depth):
     assert fuzz.disagreement(deep(depth, close=UNKNOWN[3]))[1] == ""
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("depth", range(92, 102))
 def test_groups_count_as_depth(depth):
     assert fuzz.disagreement(in_span(b"\xc3\x3e" * depth + b"\xc4\x3e" * depth))[1] == ""
@@ -421,6 +427,7 @@ def test_reading_on_gives_a_whole_table_and_says_what_is_left_out(seed):
 # -- streams of messages
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(st.lists(traces_data(unknown=True), min_size=1, max_size=3), st.booleans())
 def test_delimited_streams_are_their_messages(messages, big_endian):
@@ -441,6 +448,7 @@ def test_a_column_may_not_hold_more_text_than_arrow_can(monkeypatch):
 # -- chance
 
 
+@pytest.mark.integration
 def test_mutated_messages_are_judged_as_the_official_parser_does():
     told: list[str] = []
     counts = fuzz.run(20260731, CASES, told.append)
@@ -449,6 +457,7 @@ def test_mutated_messages_are_judged_as_the_official_parser_does():
     assert counts["refused"] > CASES // 10
 
 
+@pytest.mark.integration
 def test_a_wrong_decoder_is_caught(monkeypatch):
     """The fuzzer can fail: a decoder that drops every status is found out at once."""
     honest = otlp_protobuf.decode

@@ -60,6 +60,7 @@ def compare(signal: str, data: bytes, chance: random.Random) -> Outline | None:
     return outline
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("signal", SIGNALS)
 @pytest.mark.parametrize(
     "n_cases",

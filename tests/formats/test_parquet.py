@@ -65,6 +65,7 @@ def write_first_layout(table: Table, path: Path, n_rows: int | None = None) -> N
     pq.write_table(rows, path, row_group_size=n_rows)
 
 
+@pytest.mark.integration
 @settings(
     max_examples=count_examples(50), suppress_health_check=[HealthCheck.function_scoped_fixture]
 )
@@ -170,6 +171,7 @@ def test_a_row_group_stores_only_its_own_texts(path, monkeypatch):
     assert all(10_000 < group.unpacked_bytes < 20_000 for group in groups)
 
 
+@pytest.mark.integration
 def test_the_columns_of_the_first_layout_are_unchanged(path):
     released = OURS / "released" / "4138f91.parquet"
     write_parquet(read_mixed(released), path)
@@ -194,6 +196,7 @@ def records(tables: list[Batches]) -> str:
     return repr(rows)  # NaN equals itself
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("layout", [1, 2])
 def test_any_row_group_is_read_alone(path, monkeypatch, layout):
     monkeypatch.setattr(parquet, "_ROW_GROUP", 5)
@@ -208,6 +211,7 @@ def test_any_row_group_is_read_alone(path, monkeypatch, layout):
             assert records(pieces) == records([table.keep(chosen)])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("stored", sorted(OURS.glob("released/*.parquet")), ids=lambda p: p.stem)
 def test_stored_files_of_several_signals_are_read_by_row_group(stored):
     with stored.open("rb") as file:
@@ -217,6 +221,7 @@ def test_stored_files_of_several_signals_are_read_by_row_group(stored):
     assert records(list(pieces.tables)) == records(list(read_mixed(stored).tables))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("held", ["traces", "metrics", "logs", "all"])
 def test_a_file_that_duckdb_rewrote(path, tmp_path, held):
     duckdb = pytest.importorskip("duckdb")
@@ -227,6 +232,7 @@ def test_a_file_that_duckdb_rewrote(path, tmp_path, held):
     assert records(list(read_file(f"{tmp_path}/out.parquet").mixed.tables)) == records(tables)
 
 
+@pytest.mark.integration
 def test_a_large_footer_is_compressed_and_not_held_for_row_groups(path, monkeypatch):
     monkeypatch.setattr(footer, "_COMPRESSED_FROM", 0)
     write_parquet(table := Table.concat([on_hosts("a", "b")] * 20), path)
@@ -255,6 +261,7 @@ def test_texts_that_are_stored_one_by_one_are_not_gathered(path, monkeypatch):
     assert parquet.find_dictionaries(pq.read_metadata(path), 0) == [0]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("encoding", ["PLAIN", "DELTA_LENGTH_BYTE_ARRAY", "DELTA_BYTE_ARRAY"])
 def test_rewritten_texts_may_have_any_encoding(path, encoding):
     write_parquet(table := on_hosts("a", "b"), path)
@@ -304,6 +311,7 @@ def test_a_footer_that_was_copied_to_other_rows_is_not_believed(path, tmp_path):
     assert back.resources.num_rows == 2
 
 
+@pytest.mark.integration
 @examples(20)
 @given(messages=st.lists(traces_data(), max_size=2))
 def test_rows_alone_give_the_records_back(messages):
@@ -312,6 +320,7 @@ def test_rows_alone_give_the_records_back(messages):
     assert records(back) == records([table])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("column", "value", "message"),
     [
@@ -370,6 +379,7 @@ def packed(batch: pa.RecordBatch) -> bytes:
     return footer._pack(batch)
 
 
+@pytest.mark.integration
 def test_other_layouts_and_damaged_metadata(path):
     rewritten(path, **{"spanproof.table": b"3"})
     with pytest.raises(TraceError, match="layout '3'"):
@@ -449,6 +459,7 @@ def test_a_missing_file_is_the_callers_mistake(path):
         read_parquet(path)
 
 
+@pytest.mark.integration
 def test_damage_is_told_or_does_not_matter(path):
     """Bytes changed and ends cut: an error of ours, or the same table; never another one."""
     table = coverage()
@@ -472,6 +483,7 @@ def test_damage_is_told_or_does_not_matter(path):
     assert told > 0.4 * len(tries)
 
 
+@pytest.mark.integration
 def test_other_signals_have_their_own_columns(path):
     """A file of one signal has its columns, of several a struct for each; a row has one."""
     held = read_file(str(DATA / "synthetic" / "coverage" / "mixed-signals.jsonl")).mixed

@@ -54,6 +54,7 @@ SPELLINGS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("spelling", SPELLINGS)
 def test_every_certain_spelling_gives_the_same(spelling):
     reading = read(json.dumps([SPELLINGS[spelling](plain(row)) for row in GIST], indent=1))

@@ -38,6 +38,7 @@ def refused(data: bytes) -> str:
     return caught.value.found
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("folder", "pattern", "format_"),
     [
@@ -132,6 +133,7 @@ def trouble(path: Path, *, keep_going: bool) -> TraceError | None:
 filled = traces_data().map(lambda m: m.SerializeToString()).filter(lambda m: len(m) > 2)
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(st.lists(filled, min_size=1, max_size=3))
 def test_framings_are_told_apart(messages):
@@ -151,6 +153,7 @@ def sized(size: int) -> bytes:
     pytest.skip("no message has that size: a length grew by a byte")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("size", [*range(32, 130), 16255, 32639, 32895])
 @pytest.mark.parametrize("n_messages", [1, 2, 3])
 def test_no_length_makes_a_message_look_like_something_else(size, n_messages):

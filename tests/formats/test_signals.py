@@ -136,6 +136,7 @@ def trips(signal: str, table: Batches) -> dict[str, Batches]:
     }
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(st.sampled_from(sorted(CLASSES)), st.integers(0, 2**32))
 def test_random_messages_survive_every_format(signal, seed):
@@ -189,6 +190,7 @@ def test_one_message_holds_one_signal_and_says_so(tmp_path):
     assert "signals after the first" in told[-1]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "file",
     [pytest.param(DEMO, marks=pytest.mark.compiled), "synthetic/coverage/mixed-signals.jsonl"],
@@ -276,6 +278,7 @@ def test_numbers_stand_packed_or_alone():
         read("metrics", in_metric(block(9, block(1, block(6, b"123456789")))))
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_counts_of_one_byte_are_bounded_but_read():
     """A histogram of small counts is dense and honest; empty points without end are not."""
@@ -370,6 +373,7 @@ def one_record(tmp_path: Path, record: bytes) -> Mixed:
     return spanproof.read_mixed(tmp_path / "a.pb")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "times",
     [

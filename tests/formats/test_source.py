@@ -90,6 +90,7 @@ def test_packed_data_cut_anywhere_is_refused(stored, pack):
         assert caught.value.place == f"byte {size}"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("pack", [gzip.compress, zstd])
 def test_packed_data_changed_anywhere_is_refused_or_read_as_it_was(stored, pack):
     """Nothing but one of our own errors, and never other bytes passed off as whole."""

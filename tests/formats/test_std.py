@@ -69,6 +69,7 @@ def test_the_table_of_operations_is_whole_and_in_the_order_of_their_numbers() ->
     assert list(SPELLED.values()) == plain.OPS
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(3))
 def test_names_of_all_lengths_stay_apart_when_the_tables_grow(seed: int) -> None:
     chance = random.Random(seed)

@@ -63,6 +63,7 @@ every_run = pytest.mark.parametrize(
 )
 
 
+@pytest.mark.extended
 @every_run
 def test_a_recorded_run_is_the_same_from_its_spans(path: Path, tmp_path: Path) -> None:
     told = std.execution_of(text_of(path))
@@ -72,6 +73,7 @@ def test_a_recorded_run_is_the_same_from_its_spans(path: Path, tmp_path: Path) -
     same(back, told)
 
 
+@pytest.mark.extended
 @every_run
 @pytest.mark.parametrize(
     "judge", [race.judge_execution, deadlock.judge_execution], ids=["race", "deadlock"]
@@ -104,6 +106,7 @@ def _ops(text: str) -> set[int]:
     return set(std.execution_of(text).op.tolist())
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("path", SMALL, ids=lambda path: path.parent.name)
 def test_small_runs_are_the_same_from_their_spans(path: Path) -> None:
     for line in text_of(path).splitlines()[::5]:

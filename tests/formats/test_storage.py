@@ -17,7 +17,7 @@ from spanproof.formats import storage
 from spanproof.formats.source import read_unpacked
 from spanproof.recording.files import expand, read_files
 
-pytestmark = pytest.mark.kernels
+pytestmark = [pytest.mark.integration, pytest.mark.kernels]
 
 LOGIN = "dummy-key:dummy/secret@"
 LINES = (OURS / "otel" / "synthetic" / "skew" / "no-skew.jsonl").read_bytes()

@@ -135,6 +135,7 @@ def test_a_full_disk_can_be_cleared(tmp_path, monkeypatch):
         assert read_data(tmp_path) == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("start", "kind", "is_cut"),
     [(101, 2, False), (99, 2, True), (101, 5, True), (103, 2, True)],

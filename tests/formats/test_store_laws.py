@@ -51,6 +51,7 @@ def assert_answers(reader, model, trace_ids, draw):
     assert (usage.oldest_arrival, usage.damage) == (records[0].arrival, [])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seal_bytes", [1, 3000, 2**20])
 def test_old_and_new_readers_agree_with_a_list(tmp_path, seal_bytes):
     draw, model, reader = random.Random(seal_bytes), [], None
@@ -94,6 +95,7 @@ def test_an_id_may_lack_its_trailing_zeros(tmp_path):
     assert not list(reader.find([b"", bytes(16), b"\7" + bytes(16)]))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("n_filters", [0, 2, 4])
 def test_a_lookup_reads_one_block_of_the_segments_without_a_filter(
     tmp_path, monkeypatch, n_filters
@@ -115,6 +117,7 @@ def test_a_lookup_reads_one_block_of_the_segments_without_a_filter(
     assert max(sizes) <= segments.BLOCK_BYTES
 
 
+@pytest.mark.integration
 def test_a_cursor_sees_each_record_once_while_logs_are_sealed(tmp_path):
     requests, seen, cursor = make_requests(80), [], 0
     with open_writer(tmp_path, seal_bytes=1500) as writer:

@@ -23,6 +23,7 @@ def count_spans(requests):
     return sum(len(request.starts) for request in requests)
 
 
+@pytest.mark.integration
 def test_a_small_size_is_kept_and_mostly_used_over_several_runs(tmp_path):
     draw, requests = random.Random(1), []
     for _run in range(2):
@@ -91,6 +92,7 @@ def test_other_files_are_not_removed_and_large_findings_do_not_empty_the_store(t
     assert all(path.exists() for path in others)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("index_bytes", "findings_bytes", "n_left"), [(0, 0, 4), (3000, 0, 3), (0, 9000, 3)]
 )

@@ -196,6 +196,7 @@ def fill_and_empty_the_disk(disk):
     assert (usage.evicted_spans, usage.damage) == (sum(len(one.starts) for one in kept), [])
 
 
+@pytest.mark.integration
 def test_a_full_disk_loses_nothing_and_recovers_when_room_returns(tmp_path):
     code = (
         "import pathlib, runpy, sys\n"
@@ -205,6 +206,7 @@ def test_a_full_disk_loses_nothing_and_recovers_when_room_returns(tmp_path):
     subprocess.run(command, check=True, cwd=ROOT, timeout=3 * DEADLINE)
 
 
+@pytest.mark.integration
 def test_a_second_writer_is_refused_until_the_first_closes(tmp_path):
     with open_writer(tmp_path) as writer:
         with pytest.raises(UsageError, match="another server"), open_writer(tmp_path):
@@ -214,6 +216,7 @@ def test_a_second_writer_is_refused_until_the_first_closes(tmp_path):
         assert len(read_data(tmp_path)) == 1
 
 
+@pytest.mark.integration
 @posix
 def test_the_lock_ends_with_its_process_though_children_live_on(tmp_path):
     code = """

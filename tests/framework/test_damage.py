@@ -32,6 +32,7 @@ def damaged(spans):
             yield [*spans[:at], (node, name, *variant), *spans[at + 1 :]]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("code", FAILING)
 def test_damage_never_turns_a_failure_into_a_pass(code):
     for spans in damaged(FAILING[code]):

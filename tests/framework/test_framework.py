@@ -94,6 +94,7 @@ def test_a_traced_lock_is_written_once_and_other_things_are_refused(recorder, tr
         LockTracer(tracer).lock(asyncio.Semaphore())
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", [None, "run.jsonl", "run.pb"])
 def test_tasks_that_wait_for_each_other_are_a_deadlock(name, tmp_path):
     recorder = Recorder(path=name and tmp_path / name)
@@ -255,6 +256,7 @@ def by_error(error):
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("messages", "outcome", "decisions"),
     [
@@ -399,6 +401,7 @@ def test_links_in_a_cycle_are_a_violation(recorder, tracer):
     assert [violation.violation_type for violation in found] == [ViolationType.Cycle]
 
 
+@pytest.mark.integration
 def test_it_may_be_imported_when_locks_are_traced_already():
     program = """
 import asyncio, threading

@@ -364,6 +364,7 @@ def test_a_step_of_a_given_machine_still_returns_its_transition(tracer):
         machine.run()
 
 
+@pytest.mark.integration
 def test_a_function_has_finitely_many_states(tracer):
     def count_to(last):
         return lambda state, _: (str(min(int(state) + 1, last)), "_", "R")

@@ -58,6 +58,7 @@ def test_mcp_gives_the_advice(monkeypatch, capsys):
     assert capsys.readouterr().err.endswith(f"the extra mcp: {advise_installing(extra='mcp')}\n")
 
 
+@pytest.mark.integration
 def test_no_message_asks_an_index_for_spanproof():
     sources = (ROOT / "src").rglob("*.py")
     assert [path.name for path in sources if "spanproof[" in path.read_text("utf-8")] == []

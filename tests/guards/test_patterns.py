@@ -62,6 +62,7 @@ def test_a_huge_repeat_is_refused_before_it_takes_the_memory():
     assert Pattern("a{0,100000000}", "it").search("a")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "option",
     [

@@ -15,6 +15,8 @@ from spanproof.guards.repeats import repeat_possessively
 from spanproof.mcp import tags
 from spanproof.topics.processes.cspm import tokens
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize("body", ["ab?c", "a++|bc", "(?!ab).", "(a)|b|c"])
 @pytest.mark.parametrize("rest", ["", "a", "c$"])

@@ -74,6 +74,7 @@ def test_a_wait_ends_when_it_is_done(machine):
     assert machine.now == 101
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(not stopwatch.read_this_thread(), reason="the system does not tell")
 def test_a_family_has_its_children_and_no_other_process():
     with subprocess.Popen([sys.executable, "-c", "input()"], stdin=subprocess.PIPE) as child:

@@ -15,6 +15,8 @@ from spanproof.history.recorded.excerpts import Excerpt, RunExcerpts
 from spanproof.history.recorded.operations import operations
 from spanproof.history.recorded.places import Places
 
+pytestmark = pytest.mark.integration
+
 
 def shop(tmp_path, n_rounds, shape):
     shop_spans.write(tmp_path / "shop.pb", n_rounds * shop_spans.SPANS_PER_ROUND, shape)

@@ -20,6 +20,7 @@ KINDS = [*RULES, "deque", "semaphore"]
 N = 1500 if INTERPRETED else 3000
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("values", [0, 5])
 def test_the_order_of_effects_explains_all_answers(kind, values):
@@ -48,6 +49,7 @@ def test_processes_do_one_thing_at_a_time_and_nothing_after_one_without_an_end()
     assert 100 < (history.outcome == Outcome.INFO).sum() < 300
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", [*RULED, "kv"])
 def test_good_ones_are_accepted(kind):
     for clients in (1, 3, 16):
@@ -58,6 +60,7 @@ def test_good_ones_are_accepted(kind):
         assert found.order.size == N
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", [*RULED, "kv"])
 @pytest.mark.parametrize("fault", [*FAULTS, "split", "skew"])
 def test_faults_are_found_where_they_are(kind, fault):

@@ -94,6 +94,7 @@ def _observes(op: Operation) -> bool:
     return op.f in ("read", "get", "contains") or op.f.startswith("peek")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("path", sorted(FILES), ids=lambda path: f"{path.parent.name}-{path.name}")
 def test_a_history_written_as_spans_comes_back(path: Path) -> None:
     """All histories of a file in one trace, each under its id."""
@@ -255,6 +256,7 @@ ENDS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ENDS)
 def test_an_error_is_a_failure_only_if_it_proves_that_nothing_was_done(name: str) -> None:
     also, outcome = ENDS[name]

@@ -1,7 +1,10 @@
 """The daily loop: a finding, an edit, a restart, and "fixed"."""
 
+import pytest
 from tests.java.runs import Run
 from tests.java.shops import Shop, run_tool
+
+pytestmark = pytest.mark.extended
 
 LISTS = "stock/src/main/java/example/stock/Lists.java"
 SETTINGS = "web/src/main/resources/application.properties"

@@ -6,6 +6,8 @@ from tests.java.shops import choose_java, require
 from spanproof.errors import UsageError
 from spanproof.serve.dev.java.fetching import VERSION, fetch_agent, find_agent
 
+pytestmark = pytest.mark.extended
+
 REPOSITORIES = {
     "project": "allprojects { repositories.maven { url = uri('%s') } }",
     "settings": "beforeSettings { it.dependencyResolutionManagement.repositories"

@@ -14,6 +14,8 @@ from tests.support.paths import ROOT
 from spanproof.serve.dev.java import compiling
 from spanproof.serve.dev.java.fetching import find_agent
 
+pytestmark = pytest.mark.extended
+
 PROGRAM = Path(__file__).with_name("Frames.java")
 FORMATTER = "com.google.googlejavaformat:google-java-format:1.28.0:jar:all-deps"
 

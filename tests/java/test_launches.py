@@ -8,6 +8,8 @@ import pytest
 from tests.java.runs import Run, read_place, read_statement
 from tests.java.shops import Shop, require
 
+pytestmark = pytest.mark.extended
+
 OFF = "otel.instrumentation.spanproof.enabled=false"
 
 

@@ -15,6 +15,8 @@ from tests.java.runs import Run, read_place, read_statement
 from tests.java.shops import Shop, fetch_artifact, run_tool
 from tests.languages.programs import LOOP, TIMED
 
+pytestmark = pytest.mark.extended
+
 JAR = "-jar", "web/target/shop.jar"
 MAVEN_RUN = "-B", "-q", "compile", "spring-boot:run"
 

@@ -5,6 +5,8 @@ from tests.java.runs import Run
 from tests.java.shops import Shop, require
 from tests.languages.programs import LOOP, TIMED
 
+pytestmark = pytest.mark.extended
+
 
 @pytest.fixture(scope="module", params=["maven", "gradle"])
 def tool(request):

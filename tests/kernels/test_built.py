@@ -14,6 +14,8 @@ from tests.support.traces import LATE_CLOCK
 from spanproof.kernels import _jit, _library
 from spanproof.kernels.gather import gather_fixed
 
+pytestmark = pytest.mark.integration
+
 CHECK = ("-m", "spanproof", "check", str(LATE_CLOCK))
 built = pytest.mark.skipif(_jit.engine("gather") != "library", reason="another engine runs")
 
@@ -75,6 +77,7 @@ def installed(tmp_path):
     return copy_package(tmp_path)
 
 
+@pytest.mark.extended
 def test_in_a_checkout_a_changed_kernel_is_compiled_and_the_others_are_not(installed):
     (installed / "building").symlink_to(ROOT / "building")
     change(installed / KERNELS / "attributes.py", "count = 0", "count = 7")
@@ -89,6 +92,7 @@ def test_in_a_checkout_a_changed_kernel_is_compiled_and_the_others_are_not(insta
     assert python(installed, *CHECK, kernels="library").returncode == 2
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("damage", "said"),
     [
@@ -112,6 +116,7 @@ def test_a_changed_step_outdates_the_modules_that_use_steps_and_no_others(instal
     assert "has changed" in python(installed, "-c", "import spanproof.kernels.execution").stderr
 
 
+@pytest.mark.extended
 def test_numba_s_cache_notices_a_changed_step(installed):
     (installed / KERNELS / "tiny.py").write_text(
         "from spanproof.kernels._jit import i8, kernel\n"

@@ -34,6 +34,7 @@ NUMBA = dict.fromkeys(("_numba.py", "_numba_lanes.py"), frozenset({"numba", "llv
 GUARD = 64
 
 
+@pytest.mark.integration
 def test_every_file_has_kernels_and_only_those_that_declare_them_import_numba():
     assert [path.name for path in FILES if "\n@kernel(" not in path.read_text("utf-8")] == []
     for path in FOLDER.glob("*.py"):
@@ -50,6 +51,7 @@ def test_every_file_has_kernels_and_only_those_that_declare_them_import_numba():
                 assert own or package in allowed | sys.stdlib_module_names, f"{path.name}: {name}"
 
 
+@pytest.mark.integration
 def test_a_kernel_calls_only_functions_that_its_digest_covers():
     for path in FILES:
         tree = ast.parse(path.read_text("utf-8"))
@@ -182,6 +184,7 @@ def python_fault(data: bytes) -> int:
     return -1
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("data", "fault"),
     [

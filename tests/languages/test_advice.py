@@ -7,6 +7,8 @@ from tests.languages.programs import LIBRARY_WORDS, PROGRAMS, TIMED
 
 import spanproof
 
+pytestmark = pytest.mark.extended
+
 CASES = [(name, case) for name, program in PROGRAMS.items() for case in program.cases]
 
 

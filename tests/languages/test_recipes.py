@@ -10,6 +10,8 @@ from tests.support.paths import ROOT
 
 import spanproof
 
+pytestmark = pytest.mark.extended
+
 SERVER = 2
 MANUAL = ROOT / "docs/get-traces.md"
 

@@ -13,9 +13,12 @@ from tests.support.web import serving
 
 from spanproof.cli import main
 
+pytestmark = pytest.mark.integration
+
 TOOLS = ["check", "finding", "trace", "search", "wait", "compare"]
 
 
+@pytest.mark.extended
 def test_the_current_revision_lists_fixed_tools_and_goes_on_after_errors(tmp_path):
     from mcp import MCPError
 
@@ -55,6 +58,7 @@ def shake_hands(process, revision):
     tell(process, "notifications/initialized")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("revision", ["2024-11-05", "2025-03-26", "2025-06-18", "2025-11-25"])
 def test_an_older_revision_gets_answers_and_nothing_else(revision, tmp_path):
     (tmp_path / "a.jsonl").write_bytes(encode(make_request(1, 20)))
@@ -68,6 +72,7 @@ def test_an_older_revision_gets_answers_and_nothing_else(revision, tmp_path):
     assert process.returncode == 0
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("ending", ["input", signal.SIGINT])
 def test_it_answers_during_a_call_that_hangs_and_ends_without_waiting_for_it(ending, tmp_path):
     asked, done = Event(), Event()

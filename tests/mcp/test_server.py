@@ -18,6 +18,8 @@ from tests.support.web import serving
 from spanproof.cli import dev
 from spanproof.mcp.answers import CLOSING, OPENING
 
+pytestmark = pytest.mark.integration
+
 QUICK = ("--quiet-time", "0.1")
 DEMO = "examples/shop/recorded/demo.jsonl.gz"
 
@@ -34,6 +36,7 @@ def wait_until_checked(tools, **arguments):
     return "\n".join(texts)
 
 
+@pytest.mark.extended
 def test_the_sdk_s_client_finds_fixes_and_confirms_an_n_plus_one_under_dev(tmp_path):
     with connected(tmp_path, "--server", "dev") as (_client, _await, tools):
         assert f"`spanproof dev -- COMMAND` in {tmp_path}" in tools.fail("check")
@@ -113,6 +116,7 @@ def test_a_trace_and_the_findings_of_files_agree_with_those_of_the_server(shop):
     assert "no request in the window after" in tools.fail("compare", at="2026-12-26T18:08Z")
 
 
+@pytest.mark.extended
 def test_wait_reports_each_request_and_change_once_and_across_restarts(tmp_path):
     with running_server(tmp_path / "store", *QUICK) as server:
         address = ("--http", f"127.0.0.1:{server.http}")
@@ -135,6 +139,7 @@ def test_wait_reports_each_request_and_change_once_and_across_restarts(tmp_path)
         assert server.get_json("/api/status")["started"][:19] in tools.fail("compare")
 
 
+@pytest.mark.extended
 def test_wait_confirms_a_fix_that_needed_a_restart_of_dev(tmp_path):
     with connected(tmp_path, "--server", "dev") as (_client, _await, tools):
         with running_django(tmp_path) as (_port, open_books):
@@ -182,6 +187,7 @@ def test_only_the_given_server_is_asked_and_its_words_are_data(tmp_path):
         assert "not understood" in open_tools(tmp_path, other.url).fail("check")
 
 
+@pytest.mark.extended
 def test_the_dev_of_another_project_gives_no_answer(tmp_path):
     def choose_port(folder):
         folder.mkdir()

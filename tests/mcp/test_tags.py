@@ -7,6 +7,8 @@ import pytest
 
 from spanproof.mcp.answers import CLOSING, OPENING, Answer
 
+pytestmark = pytest.mark.integration
+
 
 def quote(line):
     answer = Answer()

@@ -50,6 +50,7 @@ def wait(server):
     return str(Watcher(server).wait(1, 50, "", threading.Event()))
 
 
+@pytest.mark.integration
 def test_under_steady_traffic_it_returns_and_names_the_spans_that_still_wait():
     server = Scripted(lambda n: Checking(True, 0, 0.0, 5 * n, 20, []))
     text = wait(server)
@@ -59,6 +60,7 @@ def test_under_steady_traffic_it_returns_and_names_the_spans_that_still_wait():
     assert "The next wait counts from" in text
 
 
+@pytest.mark.extended
 def test_a_server_that_checks_nothing_gives_no_pass():
     text = wait(Scripted(lambda _n: None))
     assert "the checks are not running" in text

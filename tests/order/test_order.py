@@ -221,6 +221,7 @@ def knots(order: Order, place: list[int]) -> set[frozenset[int]]:
     return {frozenset(group) for group in groups.values()}
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(sketches(), sketches(unique=True))
 def test_unrelated_spans_change_nothing(spans, others):
@@ -242,6 +243,7 @@ def test_unrelated_spans_change_nothing(spans, others):
     assert len(both.cycles) == len(alone.cycles) + len(far.cycles)
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(sketches(), st.sampled_from([1, 10**9, MODERN_NS]))
 def test_a_shifted_epoch_changes_nothing(spans, shift):
@@ -252,6 +254,7 @@ def test_a_shifted_epoch_changes_nothing(spans, shift):
     assert reversed_pairs(here) == reversed_pairs(there)
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(sketches(unique=True))
 def test_a_link_more_never_takes_order_away(spans):
@@ -279,6 +282,7 @@ def test_the_trace_to_hold_in_the_head():
     assert reversed_pairs(order) == (0, True)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("trace", "pairs"),
     [
@@ -343,6 +347,7 @@ def test_a_chain_of_20000_parents_is_walked():
     assert reversed_pairs(build(backwards)) == (20000 * 19999 // 2, True)
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_thousands_of_links_are_counted_as_bit_sets_count_them():
     table = read_file(str(GRAPHS / "links-many.jsonl.gz")).table

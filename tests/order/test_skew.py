@@ -80,6 +80,7 @@ def files(names: list[str]) -> list[object]:
     ]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("file", files([row["file"] for row in TRUTH]))
 def test_every_verdict_of_truth_csv(file):
     (row,) = [row for row in TRUTH if row["file"] == file]
@@ -115,6 +116,7 @@ def test_every_verdict_of_truth_csv(file):
         check_proofs(given, answer)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("file", files(sorted({row["file"] for row in OFFSETS})))
 def test_every_interval_of_offsets_csv(file):
     rows = [row for row in OFFSETS if row["file"] == file]
@@ -679,6 +681,7 @@ def never_impossible(seed: int) -> None:
             assert most is None or true <= most + coarse
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(60))
 def test_no_steady_clocks_are_called_impossible(seed):
     never_impossible(seed)
@@ -707,6 +710,7 @@ def test_an_impossible_parent_is_found(seed):
     assert (row, len(made.spans)) in rows
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(40))
 def test_an_impossible_call_is_found_across_hosts(seed):
     """Hosts call each other both ways, which bounds their offset by definite edges alone; a
@@ -727,6 +731,7 @@ def test_an_impossible_call_is_found_across_hosts(seed):
     check_proofs(table_of(made.spans), found)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(40))
 def test_one_step_of_one_clock_is_named(seed):
     chance = random.Random(seed)

@@ -17,7 +17,7 @@ from spanproof.order.skew import Model, Skew, solve
 from spanproof.order.skew.affine import Affine
 from spanproof.order.skew.drift import fit
 
-pytestmark = pytest.mark.kernels
+pytestmark = [pytest.mark.integration, pytest.mark.kernels]
 
 SEEDS = 100
 

@@ -45,6 +45,7 @@ def check_told(seed: int) -> Step | None:
     return step
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(SEEDS))
 def test_what_is_told_of_a_step_is_true(seed):
     check_told(seed)
@@ -75,6 +76,7 @@ def test_no_step_is_told_of_steady_clocks(seed):
     assert solve(table_of(made.spans)).step is None
 
 
+@pytest.mark.integration
 def test_of_two_clocks_that_talk_to_a_third_the_set_one_is_named():
     """A hub calls two others in turn; whichever of the three is set is told from the rest."""
     for host in "abh":

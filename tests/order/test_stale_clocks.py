@@ -156,6 +156,7 @@ def test_every_disagreement_is_found_and_no_other(spans):
         assert stale.how is How.MISSED or (stale.missed, stale.event) in of_node
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(clocked())
 def test_clocks_order_as_whole_vectors_do(spans):
@@ -186,6 +187,7 @@ def test_events_that_share_a_count_are_ordered_by_whole_vectors():
     assert [s.node for s in found(parse("a@x 0-9 |x1; b@x 2-3 <a |x1"))] == ["x"]
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(st.randoms(use_true_random=False), st.integers(1, 25))
 def test_nodes_that_start_anew_are_ordered_by_whole_vectors(chance, n_events):

@@ -20,6 +20,8 @@ from spanproof.table.identity import identify
 from spanproof.table.part import Part
 from spanproof.table.parts import compacted, take
 
+pytestmark = pytest.mark.integration
+
 RESOURCES = (
     {},
     {"process.pid": "1"},

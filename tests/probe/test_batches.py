@@ -7,6 +7,8 @@ import pytest
 from tests.support.fixes import Project
 from tests.support.spools import PROGRAMS
 
+pytestmark = pytest.mark.integration
+
 # By route without a diff: words of its advice, its queries afterwards, and old and new code.
 REWRITES = {
     "by_text": (

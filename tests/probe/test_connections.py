@@ -1,6 +1,9 @@
 """Each call names its database and its connection, and a transaction its mode."""
 
+import pytest
 from tests.support.spools import CLIENT
+
+pytestmark = pytest.mark.integration
 
 DJANGO = """
 import django.conf

@@ -14,6 +14,8 @@ import pytest
 from tests.support.fixes import Project
 from tests.support.spools import PROGRAMS, list_pythons
 
+pytestmark = pytest.mark.integration
+
 # By route: words of its advice, its queries afterwards if the finding predicts none, and pairs of
 # old and new code for its marked line. FIX is the finding's own code, whose … the last pair fills.
 DJANGO = {
@@ -195,6 +197,7 @@ def test_each_diff_saves_the_expected_queries_and_keeps_the_answer(project):
     assert not any("diff" in one.get("fix", ()) for one in project.list_loops()), "applied twice"
 
 
+@pytest.mark.extended
 def test_each_diff_works_as_the_first_request_of_a_process(project):
     """SQLAlchemy's are applied one at a time, so that none can rely on the imports of another."""
     diffs = {
@@ -214,6 +217,7 @@ def test_each_diff_works_as_the_first_request_of_a_process(project):
         assert after[route][0] < before[route][0], route
 
 
+@pytest.mark.extended
 @only_sqlalchemy
 def test_mappers_are_configured_only_for_a_backref_that_may_not_exist_yet(project):
     with_call = {"backref", "backref_with_options", "backref_below", "backref_awaited"}
@@ -226,6 +230,7 @@ def test_mappers_are_configured_only_for_a_backref_that_may_not_exist_yet(projec
         project.run("backref")
 
 
+@pytest.mark.extended
 @only_sqlalchemy
 @pytest.mark.parametrize(
     ("route", "words", "old", "new"),
@@ -249,6 +254,7 @@ def test_the_words_for_a_backref_work_as_the_first_request(project, route, words
     assert project.run(route) == {route: [2, project.before[route][1]]}
 
 
+@pytest.mark.extended
 @only_sqlalchemy
 def test_in_a_recording_without_declarations_any_relationship_may_be_a_backref(project):
     recorded = project.spans.read_text()
@@ -278,6 +284,7 @@ def test_each_other_advice_saves_the_expected_queries_and_keeps_the_answer(proje
         assert expected < project.before[route][0]
 
 
+@pytest.mark.extended
 @only_django
 def test_a_loop_that_writes_has_no_diff_since_that_would_change_its_answer(project):
     assert "goes stale" in find(project, "writing")["help"]
@@ -286,6 +293,7 @@ def test_a_loop_that_writes_has_no_diff_since_that_would_change_its_answer(proje
     assert after["writing"][1] != project.before["writing"][1]
 
 
+@pytest.mark.extended
 @only_django
 def test_a_count_below_a_relation_is_annotated_in_its_prefetch(project):
     finding = find(project, "count_below")
@@ -314,6 +322,7 @@ def test_routes_share_the_finding_of_their_origin(project):
     assert finding["help"].endswith("and would load more too: GET /shared_without_loop")
 
 
+@pytest.mark.extended
 @only_django
 def test_a_fetch_mode_is_offered_only_where_it_works(project):
     has_modes = subprocess.run(
@@ -327,6 +336,7 @@ def test_a_fetch_mode_is_offered_only_where_it_works(project):
         assert after["column"] == [2, project.before["column"][1]]
 
 
+@pytest.mark.extended
 @only_django
 @pytest.mark.parametrize("python", [sys.executable], ids=["locked"], indirect=True)
 def test_an_origin_keeps_its_identity_after_a_partial_fix(project, tmp_path):
@@ -357,6 +367,7 @@ print(json.dumps([*seen, [one() is None for one in gone]]))
 """
 
 
+@pytest.mark.extended
 def test_objects_are_stored_copied_and_freed_as_without_the_probe(python, probe, tmp_path):
     shutil.copy(PROGRAMS / "fixes/django_shelf.py", tmp_path)
     (tmp_path / "main.py").write_text(LOOKING_AT_OBJECTS)

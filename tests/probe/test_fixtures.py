@@ -1,6 +1,9 @@
 """The queries of fixtures and of a test's own lines are skipped before they get a span."""
 
+import pytest
 from tests.support.spools import CLIENT
+
+pytestmark = pytest.mark.integration
 
 APPLICATION = """
 import sqlite3

@@ -16,6 +16,8 @@ from spanproof.recording import Recording
 from spanproof.report.known import baseline_of
 from spanproof.report.run import follow_plan
 
+pytestmark = pytest.mark.integration
+
 needs_node = pytest.mark.skipif(not shutil.which("node"), reason="needs Node")
 
 STORE = """
@@ -231,6 +233,7 @@ def test_two_connections_of_one_helper_are_named_where_their_callers_differ(prob
     assert lines == [find_mark(POOLED, "outer"), find_mark(POOLED, "inner")]
 
 
+@pytest.mark.extended
 def test_a_second_connection_keeps_its_identity_when_its_helper_turns_out_to_be_a_funnel(probe):
     code = "pattern.second_connection"
     alone = check(record(probe, "nest_in_own", source=POOLED))[code]
@@ -327,6 +330,7 @@ def test_node_names_a_loop_whose_source_map_leads_to_no_file(tmp_path, padding, 
     assert (loop in found.details) == is_named
 
 
+@pytest.mark.extended
 @needs_node
 @pytest.mark.parametrize("is_one_loop", [True, False])
 def test_node_joins_the_steps_that_one_promise_all_awaits(tmp_path, is_one_loop):

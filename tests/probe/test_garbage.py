@@ -8,7 +8,10 @@ from importlib.util import find_spec
 import pytest
 from tests.support.spools import PROGRAMS, SERVER
 
+pytestmark = pytest.mark.integration
 
+
+@pytest.mark.extended
 def test_no_work_leaves_more_cyclic_garbage_than_without_the_probe(probe):
     runs = [probe.run(PROGRAMS / "leaving_garbage.py", is_probed=one) for one in (False, True)]
     assert [status for status, _out, _errors in runs] == [0, 0], runs

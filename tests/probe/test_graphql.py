@@ -6,6 +6,8 @@ import pytest
 from tests.support.fixes import check_spool
 from tests.support.spools import PROGRAMS, SERVER, WATCHED, PythonSpool, list_requests
 
+pytestmark = pytest.mark.integration
+
 pytest.importorskip("graphql")
 PROGRAM = PROGRAMS / "with_graphql.py"
 

@@ -9,6 +9,8 @@ from pathlib import Path
 import pytest
 from tests.support.spools import CLIENT, list_pythons
 
+pytestmark = pytest.mark.integration
+
 every_python = pytest.mark.parametrize("python", list_pythons("oldest", "newest"))
 QUERY = "import sqlite3\nsqlite3.connect(':memory:').execute('SELECT 1')\n"
 
@@ -123,6 +125,7 @@ os.kill(os.getpid(), signal.SIGKILL)
 """
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("start", ["", "from gevent import monkey; monkey.patch_all()"])
 def test_spans_survive_a_fork_gevent_a_frozen_clock_and_a_kill(probe, start, tmp_path):
     script = write(tmp_path, "main.py", start + SERVING)

@@ -14,6 +14,8 @@ from tests.support.spools import (
     list_requests,
 )
 
+pytestmark = pytest.mark.integration
+
 OLDEST = list_pythons("oldest")
 with_oldest = pytest.mark.parametrize("python", OLDEST)
 

@@ -17,6 +17,8 @@ from tests.support.spools import (
     list_pythons,
 )
 
+pytestmark = pytest.mark.integration
+
 LOCKED, OLDEST, NEWEST = list_pythons("oldest", "newest")
 with_each_library = pytest.mark.parametrize("library", ["rq", "dramatiq", "apscheduler"])
 with_both_releases = pytest.mark.parametrize("python", [OLDEST, NEWEST])
@@ -64,6 +66,7 @@ def test_a_job_has_its_sender_and_only_its_own_calls(probe, python, library, red
     assert not {"HSET", "EXPIRE", "EVALSHA"} & {call["name"] for call in calls}
 
 
+@pytest.mark.extended
 @with_each_library
 @with_both_releases
 def test_healthy_jobs_have_no_finding(dev, python, library, redis_socket):
@@ -71,6 +74,7 @@ def test_healthy_jobs_have_no_finding(dev, python, library, redis_socket):
     assert (done.returncode, found) == (0, {}), done.stderr
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("library", "advice"),
     [
@@ -95,6 +99,7 @@ def test_faults_are_found(dev, python, library, advice, redis_socket):
     assert all(words in found[key] for key, words in advice.items())
 
 
+@pytest.mark.extended
 @with_each_library
 @pytest.mark.parametrize("python", [NEWEST])
 def test_the_advice_ends_the_repetition(dev, python, library, redis_socket):
@@ -111,6 +116,7 @@ if sys.argv[1:]:
 """
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("python", [NEWEST])
 @pytest.mark.parametrize("works", [False, True])
 def test_a_queue_without_a_hook_is_named_and_its_worker_cannot_pass(dev, python, works):
@@ -158,6 +164,7 @@ with start_worker(app, perform_ping_check=False):
 """
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("protocol", [1, 2])
 @pytest.mark.parametrize("python", [LOCKED, OLDEST])
 def test_a_task_with_a_countdown_or_an_eta_is_delayed(probe, python, protocol):
@@ -183,6 +190,7 @@ ended.acquire() and ended.acquire()
 """
 
 
+@pytest.mark.extended
 @with_both_releases
 def test_a_missed_run_is_no_run(probe, dev, python):
     status, _output, errors = probe.run("-c", MISSED, python=python, **WATCHED)

@@ -7,6 +7,8 @@ import sys
 import pytest
 from tests.support.spools import SERVER, list_pythons
 
+pytestmark = pytest.mark.integration
+
 PROGRAM = """
 import logging, sys
 from flask import Flask

@@ -6,6 +6,8 @@ import pytest
 from tests.support.fixes import check_spool
 from tests.support.spools import CLIENT, list_pythons
 
+pytestmark = pytest.mark.integration
+
 # `ask(NAME)` must have the loop that is marked with that name, or none.
 PROGRAM = """
 import asyncio, contextlib, sqlite3

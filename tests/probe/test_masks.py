@@ -52,6 +52,7 @@ def draw_texts(seed):
         yield "".join(parts)
 
 
+@pytest.mark.integration
 @needs_node
 @pytest.mark.parametrize("seed", draw_seeds(3))
 def test_node_masks_as_python_does(seed):
@@ -96,6 +97,7 @@ def test_the_values_of_a_statement_are_masked_and_its_names_stay(statement, is_m
     assert (mask_attribute("db.query.text", text) != text) == is_masked
 
 
+@pytest.mark.integration
 def test_masked_spans_give_the_same_findings_and_identities(tmp_path):
     chance, world, web = random.Random(0), Script(), host("web")
     request = world.add(web, "GET /", SERVER, 0, 300, None, {"http.route": "/"})
@@ -114,6 +116,7 @@ def test_masked_spans_give_the_same_findings_and_identities(tmp_path):
     assert {"pattern.n_plus_one", "convention.credentials"} <= {code for code, _ in found[0]}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "command",
     [

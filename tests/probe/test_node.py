@@ -18,7 +18,7 @@ from tests.support.spools import CLIENT, SERVER, flatten, get_place
 from spanproof.serve.dev import node
 
 LISTEN = "const s = require('node:net').createServer().listen(0, '127.0.0.1', () => s.close());"
-pytestmark = needs_node
+pytestmark = [pytest.mark.integration, needs_node]
 
 
 @pytest.fixture

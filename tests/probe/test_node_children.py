@@ -21,7 +21,7 @@ from spanproof.serve.dev import node
 from spanproof.serve.dev.unprobed import describe_unprobed, names_process
 
 NODE = shutil.which("node")
-pytestmark = [pytest.mark.skipif(not NODE, reason="needs Node")]
+pytestmark = [pytest.mark.integration, pytest.mark.skipif(not NODE, reason="needs Node")]
 on_linux = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 
 CHILD = """console.log(JSON.stringify({ ...process.env, title: process.title,
@@ -51,6 +51,7 @@ def start(spool, *words):
         return json.loads(subprocess.check_output(words, env=environment, timeout=120))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "call",
     [
@@ -71,6 +72,7 @@ def test_a_child_with_its_own_environment_keeps_that_and_gets_the_probe(spool, c
     assert spool.read_unseen() == []
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "words",
     [
@@ -130,6 +132,7 @@ def confine(spool, *allowed):
     return ["node", "--no-warnings", model, *allowed, "child.js"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("through", [[], ["npm", "run", "--silent", "confined"]])
 @pytest.mark.parametrize("may_write", [False, True])
 def test_a_confined_application_starts_and_is_traced_or_named(spool, through, may_write):

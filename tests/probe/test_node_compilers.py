@@ -16,7 +16,7 @@ from tests.support.spools import CLIENT, INTERNAL, flatten, get_place
 
 from spanproof import cli
 
-pytestmark = [needs_node]
+pytestmark = [pytest.mark.integration, needs_node]
 CALL = 'import("./%s").then((typed) => (typed.listRows ?? typed.default.listRows)())'
 IN_VITE = """import { createServer } from "vite";
 const server = await createServer({ server: { middlewareMode: true, ws: false, watch: null } });
@@ -25,6 +25,7 @@ await server.close();"""
 BUNDLE = "typed.ts", "--bundle", "--platform=node", "--minify", "--sourcemap"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "command", ["node --test", "jest --no-watchman --detectOpenHandles", "vitest run --globals"]
 )
@@ -112,6 +113,7 @@ def test_next_has_lines_and_routes_and_follows_an_edit(node_probe, bundler, monk
     assert places == {pay, *((str(page), line) for line in (4, 8, 9))}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
 def test_the_example_shows_its_loop_and_then_its_fix(node_probe, monkeypatch, tmp_path):
     node_probe.require_node_22()

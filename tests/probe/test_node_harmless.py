@@ -7,7 +7,7 @@ from tests.support.node_packages import write_package
 from tests.support.node_runs import needs_node
 from tests.support.spools import CLIENT, SERVER, get_place
 
-pytestmark = [needs_node]
+pytestmark = [pytest.mark.integration, needs_node]
 LOADER = "data:text/javascript,export const load = (url, context, next) => next(url, context)"
 HOOKS = {
     "register": f"module.register({LOADER!r})",
@@ -25,6 +25,7 @@ def run_in_request(probe, source, **variables):
     return probe.compare("main.mjs", **variables)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("way", [*HOOKS, "--loader"])
 def test_es_modules_are_traced_beside_a_loader_of_the_application(node_probe, way):
     (node_probe.project / "own.mjs").write_text(
@@ -35,6 +36,7 @@ def test_es_modules_are_traced_beside_a_loader_of_the_application(node_probe, wa
     node_probe.check_calls("drivers/postgres.mjs")
 
 
+@pytest.mark.extended
 def test_a_script_that_runs_too_long_is_still_ended(node_probe):
     source = """const vm = await load("node:vm");
         for (let n = 0; n < 1000; n++)
@@ -43,6 +45,7 @@ def test_a_script_that_runs_too_long_is_still_ended(node_probe):
     assert run_in_request(node_probe, source) == '"ended"\n'
 
 
+@pytest.mark.extended
 def test_an_error_that_nobody_handles_stays_unhandled(node_probe, mysql_socket):
     source = """const next = (event) => new Promise((done) => process.once(event, done));
         new (await load("pg")).Pool({ ...POSTGRES, database: "absent" }).connect();
@@ -90,6 +93,7 @@ def test_a_response_that_is_dropped_after_its_client_has_left_ends_its_request(n
     assert ["spanproof.unfinished" in span for span in node_probe.read_spans(SERVER)] == [False]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("error", "status"), [("TypeError", 2), ("Error", 0)])
 def test_a_resolver_fails_its_request_by_a_bug_but_not_by_a_refusal(node_probe, error, status):
     source = """const { buildSchema, graphql } = await import("graphql");

@@ -13,7 +13,7 @@ from tests.support.spools import CLIENT, SERVER, flatten, get_place
 from spanproof import cli
 from spanproof.topics.requests.wording import PAGES
 
-pytestmark = [needs_node]
+pytestmark = [pytest.mark.integration, needs_node]
 KINDS = "select", "count", "insert", "update", "delete"
 
 
@@ -40,6 +40,7 @@ def test_a_query_has_its_line_its_rows_and_a_hash_of_its_values(node_probe, driv
     )
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("driver", ["better-sqlite3", "node:sqlite"])
 def test_each_sqlite_database_has_its_own_name(node_probe, driver):
     if node_probe.is_oldest:
@@ -51,6 +52,7 @@ def test_each_sqlite_database_has_its_own_name(node_probe, driver):
     assert node_probe.read_unseen() == []
 
 
+@pytest.mark.extended
 def test_an_http_call_has_its_line_and_continues_in_its_server(node_probe):
     node_probe.compare("drivers/http.mjs")
     calls = node_probe.check_calls("drivers/http.mjs")
@@ -59,6 +61,7 @@ def test_an_http_call_has_its_line_and_continues_in_its_server(node_probe):
     assert not any("spanproof.unfinished" in one for one in served)
 
 
+@pytest.mark.extended
 def test_the_official_instrumentations_join_the_request(node_probe, redis_socket):
     node_probe.compare("drivers/official.mjs", packages=APPS, REDIS_SOCKET=redis_socket)
     [request] = node_probe.read_spans(SERVER)
@@ -66,6 +69,7 @@ def test_the_official_instrumentations_join_the_request(node_probe, redis_socket
     node_probe.check_calls("drivers/official.mjs", calls)
 
 
+@pytest.mark.extended
 def test_requests_that_share_pools_keep_their_answers_and_their_queries(node_probe, mysql_socket):
     assert (
         len(json.loads(node_probe.compare("drivers/stress.mjs", MYSQL_SOCKET=mysql_socket))) == 100
@@ -171,6 +175,7 @@ def test_a_request_has_its_route_its_operation_and_its_exception(node_probe, fra
     assert "frameworks.mjs:10" in exception["exception.stacktrace"]
 
 
+@pytest.mark.extended
 def test_only_work_that_stops_the_event_loop_is_named(node_probe):
     program = "servers/blocking.cjs"
     with node_probe.serve("node", program) as (child, port):

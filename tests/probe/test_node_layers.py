@@ -7,7 +7,10 @@ import pytest
 from tests.support.node_runs import NodeSpool
 from tests.support.spools import CLIENT, INTERNAL, SERVER, get_place
 
-pytestmark = pytest.mark.skipif(not shutil.which("node"), reason="needs Node")
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.skipif(not shutil.which("node"), reason="needs Node"),
+]
 
 ASK = """const http = require("node:http");
 const ask = () => new Promise((done) => http.get("http://127.0.0.1:9").on("error", done));
@@ -20,6 +23,7 @@ async function listen(statusCode) {
 """
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
 @pytest.mark.parametrize("orm", ["bookshelf", "objection", "mikro-orm", "pg-promise"])
 def test_a_query_that_nobody_awaits_has_its_line_and_its_request(node_probe, orm):

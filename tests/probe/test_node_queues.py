@@ -5,7 +5,7 @@ from tests.support.node_packages import write_package
 from tests.support.node_runs import APPS, NodeSpool, needs_node
 from tests.support.spools import CLIENT, SERVER, flatten
 
-pytestmark = [needs_node]
+pytestmark = [pytest.mark.integration, needs_node]
 CONSUMER = 5
 HANDSHAKE = ("client", "hello", "info")  # of a connection to Redis
 OTHERS = {
@@ -43,6 +43,7 @@ def test_each_run_of_a_job_has_its_calls_and_its_exception(node_probe, redis_soc
     assert [call["traceId"] for call in node_probe.check_calls("queues.mjs", calls)] == traces[:3]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("queue", OTHERS)
 @pytest.mark.parametrize("works", [False, True])
 def test_another_queue_is_reported_only_if_it_runs_a_job(tmp_path, redis_socket, queue, works):

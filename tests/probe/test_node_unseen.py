@@ -5,7 +5,7 @@ from tests.support.node_packages import write_bundle, write_package
 from tests.support.node_runs import APPS, NodeSpool, needs_node
 from tests.support.spools import CLIENT
 
-pytestmark = [needs_node]
+pytestmark = [pytest.mark.integration, needs_node]
 REDIS = """require("redis").createClient({ socket: { path: process.env.REDIS_SOCKET } })
     .connect().then((cache) => cache.close())"""
 PG = """new (require("pg").Pool)({ host: process.env.DATABASE_FOLDER, user: "test",
@@ -21,6 +21,7 @@ def spool(tmp_path):
     return NodeSpool(tmp_path / "spool")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("driver", "method", "system"),
     [
@@ -54,6 +55,7 @@ def test_a_driver_in_a_bundle_is_traced_or_else_reported(
     ]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("packages", ["missing", "broken", "installed"])
 def test_redis_needs_the_official_packages_only_if_it_is_used(
     spool, redis_socket, tmp_path, packages

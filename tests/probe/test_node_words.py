@@ -11,7 +11,7 @@ from tests.support.spools import CLIENT, SERVER
 
 from spanproof.topics.requests.n_plus_one.node_advice import advise_in_node
 
-pytestmark = [needs_node]
+pytestmark = [pytest.mark.integration, needs_node]
 HASH = """const {{ inRequest }} = await import("./requests.mjs");
 const crypto = await import("node:crypto"), {{ promisify }} = await import("node:util");
 const hash = {};
@@ -22,6 +22,7 @@ await inRequest("/", async () => {{
 }})"""
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
 @pytest.mark.parametrize("orm", ["objection", "bookshelf", "lucid", "mikro-orm"])
 def test_the_advice_is_in_the_words_of_the_orm_that_is_called(node_probe, orm):

@@ -10,6 +10,8 @@ from tests.support.paths import ROOT
 
 from spanproof.probe.placeholders import HASHES, describe_placeholders
 
+pytestmark = pytest.mark.integration
+
 IN_NODE = """const [folder, statement, system, runs] = process.argv.slice(1);
 const { hashValues, readStatement } = require(`${folder}/statements.cjs`);
 const { hashPlaceholders } = require(`${folder}/placeholders.cjs`);

@@ -14,6 +14,8 @@ from spanproof.probe.checkouts import CHECKOUTS
 from spanproof.probe.hooks.pools import follow_sqlalchemy
 from spanproof.probe.spans import SERVER, Span, Work
 
+pytestmark = pytest.mark.integration
+
 RULES = ("held_connection", "second_connection", "pool_per_request", "pool_timeout")
 each_python = pytest.mark.parametrize("python", list_pythons("oldest"))
 
@@ -47,6 +49,7 @@ def test_the_capacity_of_a_pool_includes_its_overflow(size, overflow, capacity):
     assert (checkout["library"], checkout.get("capacity")) == ("sqlalchemy", capacity)
 
 
+@pytest.mark.extended
 @each_python
 def test_each_misuse_of_each_pool_is_found_and_nothing_else(
     probe, python, postgres_folder, tmp_path

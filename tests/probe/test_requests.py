@@ -22,6 +22,8 @@ from tests.support.spools import (
 
 from spanproof.serve.dev.environment import add_probe
 
+pytestmark = pytest.mark.integration
+
 PYTHONS = {one.id: one for one in list_pythons("oldest", "newest")}
 PYTHONS["readme"] = find_python("newest", pytest.mark.integration)  # it promises these
 ADDRESS = "127.0.0.1:{port}"
@@ -137,6 +139,7 @@ httpx.Client(transport=httpx.WSGITransport(shop.wsgi)).get('http://a' + URL)""",
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("python", "client"),
     spread(("newest" if name == "WebTest" else "locked oldest", name) for name in CLIENTS),
@@ -151,6 +154,7 @@ def test_a_test_may_read_a_streamed_body_or_leave_it(probe, python, client):
     assert [call["parentSpanId"] for call in calls] == [request["spanId"]] * n_calls
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("client", ["Django, unread", "Flask, unread"])
 @pytest.mark.parametrize(("then", "state"), [("", "running"), ("del r", "ended")])
 def test_a_request_ends_when_a_test_drops_its_unread_response(probe, client, then, state):
@@ -161,6 +165,7 @@ def test_a_request_ends_when_a_test_drops_its_unread_response(probe, client, the
     assert lines[-1]["state"] == state
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("client", ["Django", "Flask"])
 @pytest.mark.parametrize(
     ("ending", "error"),

@@ -10,6 +10,8 @@ from tests.support.spools import SERVER, flatten
 
 from spanproof.probe import routes
 
+pytestmark = pytest.mark.integration
+
 JSON, HTML = "application/json", "text/html; charset=utf-8"
 # The route with {} for its catch-all, that one's name, the path, the answer, and the name if any.
 CASES = [
@@ -106,6 +108,7 @@ get = django.test.Client().get""",
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("framework", "prefix", "rest"),
     [
@@ -125,6 +128,7 @@ def test_a_framework_of_python_has_the_names_below_its_catch_all(probe, framewor
     ] == [(f"GET /shops/{prefix}/books/{{id}}", route), (route, None)]
 
 
+@pytest.mark.extended
 @needs_node
 def test_routers_within_express_name_their_requests_and_their_exceptions(node_probe):
     program, rest = "servers/routers.mjs", "*" if node_probe.is_oldest else "*rest"

@@ -98,6 +98,7 @@ def run_node(module, function, calls, folder):
     return json.loads(subprocess.check_output(["node", "-e", program, json.dumps(calls)]))
 
 
+@pytest.mark.integration
 def test_node_splits_a_period_alike(tmp_path):
     def write(clock, running, waiting):
         return {"ticks": f"{clock * MS}n", "running": running * MS, "waiting": waiting * MS}
@@ -110,6 +111,7 @@ def test_node_splits_a_period_alike(tmp_path):
     assert [(one["lost"] / MS, one["unclear"] / MS) for one in found] == [p[4:] for p in PERIODS]
 
 
+@pytest.mark.integration
 def test_node_blocks_for_a_child_by_its_own_time(tmp_path):
     cases = {
         (150, 0, 2000, 500): [150],  # it ran
@@ -160,6 +162,7 @@ with subprocess.Popen([sys.executable, "-S", "-c", LOOP], stdout=subprocess.PIPE
 """
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux counts waits for a processor")
 def test_the_waits_that_the_kernel_counts_are_on_the_spans(probe):
     """The program computes beside a rival until the kernel says that it has waited for 200 ms."""

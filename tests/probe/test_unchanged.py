@@ -7,6 +7,8 @@ import sys
 import pytest
 from tests.support.spools import CLIENT, PROGRAMS, SERVER, WATCHED, list_pythons
 
+pytestmark = pytest.mark.integration
+
 every_python = pytest.mark.parametrize("python", list_pythons("oldest", "newest"))
 
 
@@ -184,6 +186,7 @@ def view():
 }
 
 
+@pytest.mark.extended
 @every_python
 @pytest.mark.parametrize("view", VIEWS)
 def test_a_view_cannot_tell(probe, python, view, tmp_path):

@@ -47,6 +47,7 @@ def swept(name, seeds):
     return noted
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", [*reversed(HOMES)])  # a sample takes the first; Raft is slow
 def test_no_alarm_under_random_faults(name):
     check_sweep(name, range(120 if name == "raft" else 40))
@@ -65,6 +66,7 @@ def test_no_alarm_in_ten_thousand_seeds(name):
     check_sweep(name, draw_seeds(10_000))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
 def test_a_mutant_is_caught_by_a_schedule_of_which_no_step_can_be_left_out(tmp_path, name, mutant):
     hunt = hunted(protocol(name), mutant, LATER_SEEDS.get(mutant, 0), 5000, lambda _what: None)
@@ -99,6 +101,7 @@ def test_a_restarted_leader_whose_removal_is_not_committed_campaigns():
     assert (len(replay.taken), judged(replay.world).violations) == (len(steps), [])
 
 
+@pytest.mark.integration
 def test_a_clock_that_is_set_back_breaks_a_lease_and_the_run_names_the_assumption(tmp_path):
     fault = '[[fault]]\nat = "500ms"\nnode = "leader"\nkind = '
     said = f'requests = 200\nduration = "1200ms"\n{fault}"jump"\namount = "-1s"\n'

@@ -121,6 +121,7 @@ def unexplained(name, cluster):
     return [each for each in differences(cluster) if (each.step, each.aspect) not in known]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ETCD | CCF)
 def test_our_raft_does_what_the_scenario_asserts(name):
     cluster = run(name)
@@ -152,6 +153,7 @@ def test_with_its_no_op_our_raft_takes_another_course_safely(name):
     assert judged(cluster.world).violations == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("mutant", "name"),
     [

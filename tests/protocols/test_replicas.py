@@ -41,6 +41,7 @@ def any_node(view):
     return view.one_of(view.nodes).id, view.one_of(asked)
 
 
+@pytest.mark.extended
 def test_servers_are_linearizable_whichever_is_asked():
     served = replace(protocol("raft"), node=Server, request=any_node)
     n_forwarded = n_swapped = 0

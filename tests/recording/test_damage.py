@@ -12,6 +12,8 @@ import spanproof
 from spanproof import UsageError, Verdict
 from spanproof.report.known import baseline_of
 
+pytestmark = pytest.mark.integration
+
 RACE = recorded_spans(
     ("touch", 1, 1, {"where": "x", "how": "write", "tid": 1}),
     ("touch", 2, 2, {"where": "x", "how": "write", "tid": 2}),
@@ -47,6 +49,7 @@ def check(tmp_path, monkeypatch):
     return run
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("table", "settings"), [(RACE, NAMES), (ORPHAN, SETTINGS)], ids=["map", "check"]
 )
@@ -73,6 +76,7 @@ def test_a_misspelt_word_of_a_history(check):
             assert wrong in str(report) or "[history.stock] matches no span" in str(report), damaged
 
 
+@pytest.mark.extended
 def test_a_damaged_baseline_hides_no_other_finding(check):
     other = check(table_of("c@web 1-9; d@mail 2-5 <lost"), "")
     text, n_known = baseline_of(other.findings)

@@ -67,6 +67,7 @@ OPEN = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("ended_first", [False, True])
 @pytest.mark.parametrize("form", OPEN)
 def test_the_ended_copy_in_another_file_is_the_span(tmp_path, form, ended_first):
@@ -147,6 +148,7 @@ copies = st.builds(
 )
 
 
+@pytest.mark.integration
 @given(st.lists(copies, min_size=6, max_size=25), st.booleans())
 @examples(150)
 def test_the_rule_agrees_with_comparing_all_pairs(spans, micro):

@@ -30,6 +30,7 @@ QUESTIONS = {
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("step", [1, -1])
 def test_every_question_is_answered_from_one_reading(step):
     paths = [

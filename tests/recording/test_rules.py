@@ -140,6 +140,7 @@ FILES = {
 }  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("file", FILES)
 def test_a_file_is_touched_by_these_rules_and_no_others(file: str) -> None:
     after, touched = normalise(read(file))
@@ -191,6 +192,7 @@ def test_no_message_is_too_strange(message: TracesData) -> None:
         assert t.rows.max(initial=0) < max(len(after), 1)
 
 
+@pytest.mark.integration
 @given(tables(modern=True), tables(modern=True, max_size=4))
 @examples(30)
 def test_spans_of_other_traces_change_nothing(one: Table, other: Table) -> None:
@@ -334,6 +336,7 @@ def test_the_first_of_equal_spans_stays(before: Table) -> None:
     assert change.count == kept.count(False)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "change",
     [

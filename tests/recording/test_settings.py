@@ -54,6 +54,7 @@ def test_the_table_is_found_from_a_subfolder_however_it_is_written(text):
     assert settings().tables == {"check": {"fail-on": "warning"}}
 
 
+@pytest.mark.integration
 def test_the_nearest_table_applies_alone_and_spanproof_toml_wins():
     assert spanproof.check(WARNS).verdict is Verdict.HOLDS
     write("../../pyproject.toml", STRICT)
@@ -168,6 +169,7 @@ UNREAD = (
 )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("files", "options", "status", "notes"),
     [
@@ -202,6 +204,7 @@ def test_broken_settings_do_not_stop_an_input_that_needs_none():
     assert cli.main(["history", str(ROOT / "examples/consistency/lost-update.jsonl")]) == 0
 
 
+@pytest.mark.integration
 def test_the_projects_mappings_do_not_apply_to_traces_that_spanproof_makes(capsys):
     cap = ["run", "cap", "--stores", "lww", "--rate", "20", "--pipeline", "none", "--json"]
     without = cli.main(cap), capsys.readouterr().out

@@ -13,6 +13,8 @@ from spanproof import Recording
 from spanproof.recording.rules import normalise, translate
 from spanproof.table.contents import span_contents
 
+pytestmark = pytest.mark.integration
+
 T0 = 1_700_000_000_000_123
 API = {"serviceName": "api", "ipv4": "10.0.0.2"}
 IDS = {"traceId": "a" * 32, "id": "b" * 16}

@@ -16,6 +16,7 @@ from spanproof.table import indexing
 RECORDED = sorted((ROOT / "examples/shop/recorded").glob("*.jsonl.gz"))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("path", RECORDED, ids=lambda path: path.name)
 def test_any_number_of_threads_gives_the_same_bytes(path, monkeypatch, capsys):
     def report():

@@ -61,6 +61,7 @@ def test_calls_share_an_allowance_also_in_another_process():
         pickle.loads(pickle.dumps(allowance)).spend(abs, -3)
 
 
+@pytest.mark.integration
 @pytest.mark.usefixtures("_ticking")
 @pytest.mark.parametrize(
     ("name", "run", "home"),
@@ -95,6 +96,7 @@ def test_the_other_checks_give_their_answers():
     assert "unknown: consistency: stopped after its budget of 40 s" in report.text()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("engine", ["memory", "local"])
 def test_a_large_budget_changes_nothing_and_a_tiny_one_passes_nothing(engine):
     path = SHOP / "one-clock.jsonl.gz"

@@ -63,6 +63,7 @@ def is_named_first(seed):
     )
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("n", [42, pytest.param(1000, marks=pytest.mark.extended)])
 def test_worlds_give_no_false_error_and_planted_faults_come_first(n):
     for seed in range(n):
@@ -89,6 +90,7 @@ def tangle(seed):
     return world
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("n", [40, pytest.param(3000, marks=pytest.mark.extended)])
 def test_any_tangle_is_explained_whole_whatever_is_assumed(n):
     for seed in range(n):
@@ -107,6 +109,7 @@ def test_any_tangle_is_explained_whole_whatever_is_assumed(n):
 # -- folding
 
 
+@pytest.mark.integration
 def test_a_cause_comes_first_in_every_format_and_counts_stay_exact():
     world = calls((host("web"), host("db", offset_ns=-S)), times=130)
     report = spanproof.check(world.table)
@@ -153,6 +156,7 @@ def test_a_deadlock_explains_what_else_is_found_of_its_locks():
     assert {finding.explained_by for finding in rest} == {"deadlock.actual"}
 
 
+@pytest.mark.integration
 def test_one_fault_does_not_hide_another():
     """Two named hosts contradict each other; a third is merely late."""
     a, b = host("a"), host("b")
@@ -221,6 +225,7 @@ def test_copies_that_differ_in_more_than_jaegers_warning_are_different_spans():
 # -- a report in Python
 
 
+@pytest.mark.integration
 def test_a_report_shows_itself_and_has_no_truth_value():
     world = calls((host("web"), host("<db>", offset_ns=-S)), times=30)
     report = spanproof.check(world.table)

@@ -19,6 +19,7 @@ SECRET = "made0up1value2abcdef"
 WEB, MAPS = host("web"), host("maps")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("key", "value", "name"),
     [
@@ -78,6 +79,7 @@ def test_all_cookies_of_a_printed_header_are_hidden():
     assert hide_credentials("Cookie: a=1; sid=hunter2\nHost: x") == "Cookie: REDACTED\nHost: x"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "unit",
     [
@@ -114,6 +116,7 @@ def encode(world):
     return b"".join(span.encoded() for span in world.spans)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "words",
     [
@@ -155,6 +158,7 @@ def test_convert_keeps_the_data(tmp_path, capfd):
     assert f"access_token={SECRET}" in capfd.readouterr().out
 
 
+@pytest.mark.integration
 def test_a_server_shows_no_credential_but_stores_it(tmp_path):
     world = make_world((time.time_ns() - T0) // 10**6 - 40_000)
     trace = world.spans[0].trace.hex()

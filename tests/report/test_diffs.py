@@ -55,6 +55,7 @@ def test_a_diff_keeps_the_style_of_its_file(marked, tmp_path):
     assert_inserts(tmp_path, marked)
 
 
+@pytest.mark.integration
 def test_git_applies_a_diff_whatever_the_line_endings(tmp_path):
     source = "\ufeffx = 1\r\n\x0c\r\n\r\ngröße = B.all()"
     diff = make_fix(tmp_path, source).diff
@@ -84,6 +85,7 @@ def test_only_a_file_that_python_can_parse_is_edited(tmp_path):
     assert make_fix(tmp_path, f"{PLAIN}print(") == Fix(SourceLine("views.py", 1), SUMMARY, 1, JOIN)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("n_bytes", "has_diff"), [(2**21 - 1, True), (2**21, False)])
 def test_only_a_file_below_two_megabytes_is_edited(n_bytes, has_diff, tmp_path):
     source = f"{PLAIN}\n\n".ljust(n_bytes, "#")

@@ -43,6 +43,7 @@ def list_findings(recording):
     return list(zip(report.findings, findings, strict=True))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "seed", [0, 1, *(pytest.param(k, marks=pytest.mark.extended) for k in range(2, 40))]
 )

@@ -70,6 +70,7 @@ def test_no_fence_is_longer_than_github_takes():
         assert "`" * 80 not in made
 
 
+@pytest.mark.integration
 def test_hostile_names_of_spans_and_files_stay_text(tmp_path):
     text = gzip.decompress((ROOT / SHOP / "deadlock.jsonl.gz").read_bytes()).decode()
     for name in ("checkout", "lock_acquire", "lamp"):
@@ -80,6 +81,7 @@ def test_hostile_names_of_spans_and_files_stay_text(tmp_path):
     assert "@a #1.jsonl" in seen.partition("left out: ")[0]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("every", [False, True])
 @pytest.mark.parametrize("filler", ["word ", "`" * 39 + " ", "\U000e0001"])
 def test_a_huge_report_fits_a_comment_and_says_what_is_left_out(filler, every):
@@ -103,6 +105,7 @@ def test_unknown_is_named_with_its_reason():
     assert "\n- unknown: mine: no tenant\n" in text
 
 
+@pytest.mark.extended
 def test_one_run_writes_several_formats_and_points_to_the_source(tmp_path):
     folder = Folder(tmp_path)
     check = f"spanproof check {SHOP}/deadlock.jsonl.gz --only deadlock"
@@ -161,6 +164,7 @@ def test_sarif_is_cut_at_the_size_that_github_takes(monkeypatch):
     assert len(run["results"]) + run["properties"]["resultsLeftOut"] == 60
 
 
+@pytest.mark.integration
 def test_why_has_its_headline_and_its_table(tmp_path):
     answer = Folder(tmp_path).run(f"spanproof why {SHOP}/crash.jsonl.gz --format markdown")
     assert answer.out.startswith("## spanproof why\n\nPOST web `/cart/<name>` began to fail")

@@ -105,6 +105,7 @@ def test_the_time_of_a_local_loop_counts_only_if_its_calls_are_slow(n_repeats, c
     assert weigh_fault(LOOP, Harm.TIME_LOST, impact, 2, is_local=True) == weight_ms * 10**6
 
 
+@pytest.mark.integration
 def test_all_forms_and_the_server_show_the_same_faults_worst_first(tmp_path):
     world = mixed()
     report = spanproof.check(world.table)
@@ -136,6 +137,7 @@ def test_all_forms_and_the_server_show_the_same_faults_worst_first(tmp_path):
         ]
 
 
+@pytest.mark.extended
 def test_the_server_decides_what_is_rare_from_all_its_windows(tmp_path, monkeypatch):
     for name in ("WEIGHT_MAX", "_BURST_WEIGHT_MAX"):
         monkeypatch.setattr(window, name, 8)
@@ -274,6 +276,7 @@ def test_a_rate_is_never_rounded_to_all_or_none(rate, words):
     assert str(Rate(*rate)) == words
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "name",
     [
@@ -290,6 +293,7 @@ def test_a_healthy_real_system_has_only_minor_findings(name):
     assert {finding.harm for finding in report.findings} <= {Harm.MINOR}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("package", ["report", "page", "serve", "cli"])
 def test_no_code_above_the_topics_names_a_code(package):
     named = {

@@ -4,6 +4,7 @@ import gzip
 import json
 
 import msgspec
+import pytest
 from tests.support.paths import ROOT
 from tests.support.viewer import FAILED, MS, T0, log, pairs, span, write_lines
 
@@ -13,6 +14,8 @@ from spanproof.page.documents.embedded import Details
 from spanproof.page.metrics import chart
 from spanproof.page.metrics import excerpt as charts
 from spanproof.page.trace import excerpt, logs
+
+pytestmark = pytest.mark.integration
 
 SHOP = ROOT / "examples/shop/recorded/demo.jsonl.gz"
 
@@ -63,6 +66,7 @@ def test_a_trace_that_is_too_large_for_the_sample_is_counted(monkeypatch):
     assert (one.endpoint.traffic.calls, one.sampled_requests) == (1, 0)
 
 
+@pytest.mark.extended
 def test_an_endpoint_has_the_findings_of_its_traces():
     documents, details = describe(SHOP)
     card = next(one for one in documents.findings.cards if one.code == "pattern.n_plus_one")

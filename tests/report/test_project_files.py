@@ -76,6 +76,7 @@ def project(tmp_path):
     return folder
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_absolute", [False, True])
 def test_only_the_source_of_the_project_and_of_installed_applications_is_shown(
     project, is_absolute
@@ -100,6 +101,7 @@ def test_a_fix_in_an_installed_application_has_the_path_of_its_excerpt(project, 
     assert (fix.place.path == name) != name.startswith("..")
 
 
+@pytest.mark.integration
 def test_check_reads_no_source(project, monkeypatch):
     monkeypatch.chdir(project)
     (project / "views.py").write_text(f"the_content  # {IGNORE}\n")
@@ -142,6 +144,7 @@ def test_other_code_stays_and_controls_become_text():
     assert clean_line("\ta\x1b[2J") == "    a\\x1b[2J"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "source", "is_accepted"),
     [

@@ -92,6 +92,7 @@ def world(keys, tmp_path, monkeypatch):
     return world
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "words",
     [
@@ -117,11 +118,13 @@ def test_no_command_shows_a_key(words, keys, world, tmp_path, capfd):
     assert keys.find_leaks(written) == {}
 
 
+@pytest.mark.integration
 def test_the_search_finds_every_key_in_the_data(keys, world, capfd):
     cli.main(["convert", "a.pb", "logs.json", "-o", "-", "--format", "otlp-jsonl"])
     assert len(keys.find_leaks(capfd.readouterr().out)) == 13
 
 
+@pytest.mark.integration
 def test_no_tool_shows_a_key(keys, world, tmp_path):
     pytest.importorskip("mcp")
     from tests.support.assistant import open_tools
@@ -140,6 +143,7 @@ def test_no_tool_shows_a_key(keys, world, tmp_path):
     assert keys.find_leaks("".join(texts)) == {}
 
 
+@pytest.mark.integration
 def test_a_server_shows_no_key(keys, tmp_path):
     world = make_world(keys, (time.time_ns() - T0) // 10**6 - 40_000)
     views = ["findings", "services", "search", "endpoints", "logs"]
@@ -240,6 +244,7 @@ def test_the_name_of_an_attribute_decides_on_a_random_value(key, is_hidden):
     assert hide_value(key, HEX) == ("REDACTED" if is_hidden else HEX)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "unit", ["/a", "?a=", "a.", "/a.b", "GET /", "%2F", "a-", "aB", "-----BEGIN "]
 )

@@ -83,6 +83,7 @@ def test_json_says_exactly_the_interface() -> None:
     assert told["findings"][-1]["evidence"] == {"name": samples.HOSTILE, "weight": "NaN"}
 
 
+@pytest.mark.extended
 def test_json_writes_what_json_cannot_say() -> None:
     value = {"a": b"\x01\xff", "b": (float("inf"), -float("inf")), "c": Verdict.HOLDS, "d": {2, 1}}
     value |= {"e": Severity.NOTE, "f": 2**64, "g": "\udcff", "h": None, 3: True}
@@ -107,6 +108,7 @@ for form in (json_report, sarif, junit, html, text):
 """
 
 
+@pytest.mark.integration
 def test_the_same_report_gives_the_same_bytes(pytestconfig: pytest.Config) -> None:
     """Two processes with two hash seeds."""
     told = [
@@ -123,6 +125,7 @@ def test_the_same_report_gives_the_same_bytes(pytestconfig: pytest.Config) -> No
     assert len(told[0]) > 10_000
 
 
+@pytest.mark.integration
 def test_json_and_pages_load_nothing_heavy() -> None:
     code = (
         "import sys; from spanproof.report import json_report, sarif, junit; "
@@ -171,6 +174,7 @@ def test_sarif() -> None:
     ]
 
 
+@pytest.mark.extended
 def test_sarif_is_cut_where_github_refuses() -> None:
     one = samples.FINDINGS[0]
     report = dataclasses.replace(

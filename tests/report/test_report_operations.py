@@ -17,6 +17,8 @@ from spanproof.report import json_report, junit, sarif
 from spanproof.topics.speed.critical import most_time
 from spanproof.vocabulary.otlp import SpanKind
 
+pytestmark = pytest.mark.integration
+
 MS = 10**6
 REQUEST = [
     Span(0, 10 * MS, {}, "list", SpanKind.SERVER),
@@ -84,6 +86,7 @@ def test_the_table_agrees_with_plain_counting():
         assert row.exclusive_ns == sum(lengths)
 
 
+@pytest.mark.extended
 def test_the_shares_are_those_of_critical_path():
     path = ROOT / "examples/shop/recorded/slow.jsonl.gz"
     rows = check(path, draw=True).overview.rows

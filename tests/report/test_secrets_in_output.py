@@ -18,6 +18,8 @@ from tests.support.web import serving
 import spanproof
 from spanproof import cli
 
+pytestmark = pytest.mark.integration
+
 WEB = host("web")
 TOKEN = "zebraQtXkPvBmWcJnRyLdFhGsAq7Zt0Xk"
 SECRETS = "plum|zebra|918273"

@@ -78,6 +78,7 @@ def describe(path, locations=()):
     return msgspec.json.decode(msgspec.json.encode(document), type=Services)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", draw_seeds(3))
 def test_the_figures_are_those_of_plain_counting_also_in_parts(tmp_path, seed):
     world = World(seed, "abcd", 40)
@@ -121,6 +122,7 @@ def test_colour_is_health_also_as_callers_saw_it_and_findings_are_only_counted()
     assert graph.wide.height <= WIDE.height
 
 
+@pytest.mark.integration
 def test_a_large_graph_keeps_the_findings_and_counts_the_rest(tmp_path):
     path = write(tmp_path, World(1, [f"service-{i}\x1b" for i in range(80)], 80).spans)
     plain = describe(path)

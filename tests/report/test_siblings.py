@@ -28,6 +28,7 @@ def counts(spans: list[Span], **options) -> list[int]:
     return [bar.repeats.n if bar.repeats else 1 for bar in drawing.bars]
 
 
+@pytest.mark.integration
 def test_groups_agree_with_the_plain_twin():
     draw, n_grouped = random.Random(29), 0
     for _ in range(300):
@@ -61,6 +62,7 @@ def test_the_bar_is_filled_where_a_span_runs():
     assert running == bytes([1] * 512 + [0] * 1024 + [1] * 512)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "odd",
     [

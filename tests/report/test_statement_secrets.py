@@ -105,6 +105,7 @@ def split(marked):
     return "".join(pieces), "REDACTED".join(pieces[::2])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("marked", STATEMENTS + MESSAGES)
 def test_only_the_secrets_are_hidden(marked):
     text, hidden = split(marked)
@@ -131,6 +132,7 @@ def test_the_probe_leaves_no_secret_in_a_statement():
             assert name_secret(recorded) == "", recorded
 
 
+@pytest.mark.integration
 def test_a_statement_may_be_cut_anywhere():
     for marked in STATEMENTS:
         text = split(marked)[0]
@@ -190,6 +192,7 @@ def test_a_column_is_judged_by_its_last_word(secrecy, names):
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "make",
     [
@@ -212,6 +215,7 @@ def test_a_random_string_has_at_least_32_characters():
     assert ({*find_random(RANDOM)}, {*find_random(RANDOM[1:])}) == ({(0, 32)}, set())
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "unit",
     [

@@ -27,6 +27,8 @@ from spanproof.order.names import Names
 from spanproof.page.trace import excerpt, texts
 from spanproof.report import html
 
+pytestmark = pytest.mark.integration
+
 
 def describe(spans, logs=()):
     return read_documents(spanproof.check(write_lines(spans, logs)).html()).excerpt.traces

@@ -143,6 +143,7 @@ def test_hostile_text_is_made_printable():
     assert not any(part in text for part in (r"\u001b", "\u202e"))
 
 
+@pytest.mark.integration
 def test_the_bytes_do_not_depend_on_the_order_of_links():
     diagnosis = with_services(40, 1)
     assert encode(diagnosis) == encode(replace(diagnosis, links=diagnosis.links[::-1]))
@@ -208,6 +209,7 @@ def compare(before, during):
     return spanproof.why(before=next(paths), during=next(paths), names=False)
 
 
+@pytest.mark.integration
 def test_a_repaired_run_has_no_suspect_and_says_what_vanished():
     why = describe_why(compare("demo", "healthy"))
     assert (why.suspects, why.worse) == ([], [])
@@ -219,12 +221,14 @@ def test_a_repaired_run_has_no_suspect_and_says_what_vanished():
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("fault", ["lost-context", "retry-storm"])
 def test_the_end_of_a_fault_is_green(fault):
     why = describe_why(compare(fault, "healthy"))
     assert (why.tone, why.outcome) == ("passed", "It got better")
 
 
+@pytest.mark.integration
 def test_a_broken_run_says_what_appeared_and_is_red_only_where_requests_fail():
     why = describe_why(compare("healthy", "demo"))
     assert {each.subject: each.tone for each in why.worse} == {
@@ -235,6 +239,7 @@ def test_a_broken_run_says_what_appeared_and_is_red_only_where_requests_fail():
     assert not why.better
 
 
+@pytest.mark.integration
 def test_a_slowdown_is_amber_and_its_end_green():
     slower, faster = (describe_why(compare(*p)) for p in permutations(("healthy", "slow")))
     assert (slower.tone, slower.suspects[0].tone, slower.better) == ("warning", "warning", [])
@@ -259,6 +264,7 @@ def test_nothing_is_praised_as_faster_while_more_requests_fail():
 # -- the service graph
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("room", [WIDE, NARROW], ids=["wide", "narrow"])
 @pytest.mark.parametrize("n", [0, 3, 20, 100])
 def test_the_graph_keeps_the_path_counts_the_rest_and_has_no_overlap(n, room):

@@ -13,6 +13,8 @@ from tests.support.transcript import Folder
 import spanproof
 from spanproof.topics.registry import add_checks
 
+pytestmark = pytest.mark.integration
+
 SHOP = "examples/shop/recorded/n-plus-one.jsonl.gz"
 RULE = (ROOT / "examples/rules/queries.py").read_text()
 

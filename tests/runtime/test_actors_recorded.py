@@ -140,6 +140,7 @@ async def expire(limit, n_turns):
     limit.reschedule(0)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("n_seeds", [20, pytest.param(1000, marks=pytest.mark.extended)])
 def test_whatever_actors_do_it_has_an_order_and_no_gap(n_seeds):
     ways = ["ask", "ask", "hurry", "wait", "tell", "send", "send", "stop", "fail"]

@@ -21,6 +21,8 @@ from spanproof.runtime.attach.sources import Sources
 from spanproof.runtime.attach.stacks import Frame, Stack
 from spanproof.runtime.processes import kernel
 
+pytestmark = pytest.mark.integration
+
 needs_ptrace = pytest.mark.skipif(
     os.geteuid() != 0 and kernel.read("sys/kernel/yama/ptrace_scope").strip() not in ("", "0"),
     reason="this system restricts ptrace",

@@ -164,6 +164,7 @@ def test_two_selects_meet():
     run(program)
 
 
+@pytest.mark.integration
 def test_a_select_is_fair_and_repeats_if_asked():
     async def program(choose):
         inbox, outbox, chosen = quiet(None), quiet(), []
@@ -366,6 +367,7 @@ def test_an_interrupt_never_leaves_the_lock_held():
     raise AssertionError("it never got to the end")
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork here")
 @pytest.mark.filterwarnings("ignore:This process")  # that it has threads, from Python 3.12 on
 def test_a_forked_child_can_use_channels_whatever_threads_did():
@@ -404,6 +406,7 @@ print(gc.collect())
 """
 
 
+@pytest.mark.integration
 def test_operations_leave_no_work_for_the_garbage_collector():
     """In a new process, where the garbage of other tests is not counted."""
     assert subprocess.check_output([sys.executable, "-c", COUNTS_GARBAGE], text=True) == "0\n"
@@ -446,6 +449,7 @@ async def exchange(capacity, n_tasks, n_each, seed):
     return sure, perhaps, received
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("capacity", [0, 1, 7, None])
 @pytest.mark.parametrize("seed", draw_seeds(5))
 def test_nothing_is_lost_or_doubled_whoever_is_cancelled(capacity, seed):
@@ -485,6 +489,7 @@ def hand_on(n_threads, n_messages, capacity, tracer=None):
     return received
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("capacity", [0, 3])
 def test_threads_lose_nothing_in_selects(capacity):
     received = hand_on(4, 2000, capacity)
@@ -505,6 +510,7 @@ def traced(n_threads, n_messages, capacity):
     return taken_s
 
 
+@pytest.mark.integration
 def test_messages_of_many_threads_are_told_once():
     traced(4, 500, 3)
 

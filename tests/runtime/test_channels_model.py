@@ -10,6 +10,8 @@ from tests.oracles.channels import Model, Way
 from spanproof.runtime.channels.rendezvous import Ask, Offer, Party
 from spanproof.runtime.channels.state import Message, Outlet, State
 
+pytestmark = pytest.mark.integration
+
 
 class Stepped(Party):
     """A party whose turn comes when the test says so."""

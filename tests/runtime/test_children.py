@@ -18,6 +18,8 @@ from spanproof.runtime.children.commands import find_pythons
 from spanproof.vocabulary.children import PROGRAM, REASON, UNRECORDED
 from spanproof.vocabulary.concurrency import CODE_PATH, LOCK_ACQUIRE, PROC
 
+pytestmark = pytest.mark.integration
+
 RECORD = ("-m", "spanproof", "record", "-q", "-o", "x.jsonl")
 PRELUDE = """
 import asyncio, multiprocessing, os, subprocess, sys
@@ -85,6 +87,7 @@ STARTS = {
 }
 
 
+@pytest.mark.extended
 @every_python
 @pytest.mark.parametrize("how", STARTS)
 def test_a_child_joins_the_recording(python, how, tmp_path):
@@ -97,6 +100,7 @@ def test_a_child_joins_the_recording(python, how, tmp_path):
     assert spanproof.check(tmp_path / "x.jsonl").verdict is Verdict.HOLDS
 
 
+@pytest.mark.extended
 @every_python
 def test_children_see_what_they_see_without_recording(python, tmp_path):
     (tmp_path / "own").mkdir()
@@ -198,6 +202,7 @@ async def asgi(scope, receive, send):
 """
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "command",
     [

@@ -10,6 +10,8 @@ from tests.support.pythons import SECONDS_MAX, every_python, started, wait_for_r
 
 import spanproof
 
+pytestmark = pytest.mark.integration
+
 RECORD = ("-m", "spanproof", "record", "-o", "x.jsonl", "--deadlock-after", "0.2")
 PROGRAM = str(ROOT / "tests/data/items/dead_workers.py")
 ADVICE = {
@@ -27,6 +29,7 @@ ADVICE = {
 }
 
 
+@pytest.mark.extended
 @every_python
 @pytest.mark.parametrize("case", ADVICE)
 def test_the_advice_ends_the_hang(python: str, case: str, tmp_path: Path) -> None:

@@ -124,6 +124,7 @@ WAYS = (
 )  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("way", WAYS, ids=lambda way: way.__name__)
 def test_what_is_handed_on_is_no_race(way: Callable[[Act, Act], object]) -> None:
     assert errors(way) == set()

@@ -22,6 +22,8 @@ from tests.support.transcript import Folder
 import spanproof
 from spanproof import Report, Verdict
 
+pytestmark = pytest.mark.integration
+
 PROGRAMS = ROOT / "tests/data/hanging"
 FAILED, UNKNOWN = Verdict.VIOLATED, Verdict.UNKNOWN
 CASES = {  # verdict, kind, and what the text says
@@ -59,6 +61,7 @@ def test_every_program_is_a_case() -> None:
     assert {path.stem for path in PROGRAMS.glob("*.py")} == set(CASES)
 
 
+@pytest.mark.extended
 @every_python
 @pytest.mark.parametrize("name", CASES)
 def test_the_cause_is_named(python: str, name: str, tmp_path: Path) -> None:

@@ -13,6 +13,8 @@ from spanproof import Report, Verdict
 from spanproof.recording import Recording
 from spanproof.topics.threads.race.judge import judge
 
+pytestmark = pytest.mark.integration
+
 # Each case is a value and what two threads do with its alias `x`.
 RACY = [
     ("{1: 1}", "x[2] = 1", "for k in x: pass"),
@@ -149,6 +151,7 @@ def test_each_race_is_found(python: str, is_swapped: bool, tmp_path: Path) -> No
     assert f"writes its items at program.py:{25 if is_swapped else 22}" in message
 
 
+@pytest.mark.extended
 @every_python
 @pytest.mark.parametrize(
     ("cases", "guard"), [(RACY, "lock"), (CORRECT, "nullcontext()")], ids=["locked", "independent"]
@@ -226,6 +229,7 @@ asyncio.run(main())
 """
 
 
+@pytest.mark.extended
 @every_python
 @pytest.mark.parametrize(
     ("source", "verdict"),
@@ -291,6 +295,7 @@ if __name__ == "__main__" and not sys.argv[1:]:
     """
 
 
+@pytest.mark.extended
 @every_python
 @pytest.mark.parametrize(
     ("main", "verdict"),

@@ -15,6 +15,8 @@ from tests.support.pythons import SECONDS_MAX, every_python, started, wait_for_r
 import spanproof
 from spanproof import Report, Verdict
 
+pytestmark = pytest.mark.integration
+
 PROGRAMS = ROOT / "tests/data/libraries"
 RECORD = ("-m", "spanproof", "record", "-o", "x.jsonl", "--deadlock-after", "0.2")
 ACTUAL, UNKNOWN = "deadlock.actual", "deadlock.standstill"
@@ -135,6 +137,7 @@ def assert_reported(
     assert b"secret" not in (folder / "x.jsonl").read_bytes()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", list_cases(POOLS))
 def test_a_pool_names_its_holders(name: str, tmp_path: Path) -> None:
     assert_reported(tmp_path, POOLS[name], "pools", name)
@@ -146,18 +149,21 @@ def test_psycopg_names_its_holders(name, postgres_folder, tmp_path, monkeypatch)
     assert_reported(tmp_path, PSYCOPG[name], "pools", name)
 
 
+@pytest.mark.extended
 @every_python
 @pytest.mark.parametrize("name", list_cases(FACTS))
 def test_a_fact_explains_the_hang(python: str, name: str, tmp_path: Path) -> None:
     assert_reported(tmp_path, FACTS[name], "facts", name, python=python)
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(sys.version_info >= (3, 12), reason="later versions may not hang")
 @pytest.mark.parametrize("name", BUGS_OF_PYTHON)
 def test_a_hang_in_the_standard_library_is_explained(name: str, tmp_path: Path) -> None:
     assert_reported(tmp_path, BUGS_OF_PYTHON[name], "facts", name)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("backend", ["asyncio", "trio"])
 @pytest.mark.parametrize("name", list_cases(STRUCTURED))
 def test_anyio_is_in_the_graph(name: str, backend: str, tmp_path: Path) -> None:
@@ -192,6 +198,7 @@ def test_trio_is_in_the_graph(tmp_path: Path) -> None:
     assert_reported(tmp_path, expected, "structured", "native", "trio")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("backend", ["asyncio", "trio"])
 def test_a_race_between_worker_threads_is_found(backend: str, tmp_path: Path) -> None:
     command = (*RECORD, "--memory", "total", str(PROGRAMS / "structured.py"), "racy", backend)

@@ -6,10 +6,13 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 from tests.support.pythons import started, wait_for_report
 
 import spanproof
 from spanproof import Verdict
+
+pytestmark = pytest.mark.integration
 
 RECORD = ("-m", "spanproof", "record", "-o", "x.jsonl", "--deadlock-after", "0.2")
 LIBRARY = """

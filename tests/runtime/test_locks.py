@@ -152,6 +152,7 @@ def test_a_lock_may_be_released_by_another_thread(world: World) -> None:
     assert world.told("T") == ["post a", "end"]  # so used it is a signal, and no lock
 
 
+@pytest.mark.integration
 def test_a_wait_gives_the_lock_up_and_names_its_notification(world: World) -> None:
     condition = world.make("Condition", "c")
     ready: list[int] = []
@@ -391,6 +392,7 @@ def hammered(n_threads: int, n_each: int, bare: Any = None) -> tuple[int, Record
     return count, recorder
 
 
+@pytest.mark.integration
 def test_under_load_every_operation_is_told_once() -> None:
     count, recorder = hammered(8, 250)
     assert count == 2000

@@ -61,6 +61,7 @@ def test_tasks_take_turns_at_a_lock(recorder: Recorder) -> None:
     assert waited.startswith("main#")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("kind", "arguments"), [("Lock", ()), ("Semaphore", (1,)), ("BoundedSemaphore", (1,))]
 )
@@ -237,6 +238,7 @@ def run_instrumented(main: Callable[[], Coroutine[None, None, None]]) -> Recorde
     return recorder
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("way", JOINS)
 def test_whoever_learns_of_a_task_s_end_has_joined_it(way: str) -> None:
     async def main() -> None:
@@ -382,6 +384,7 @@ WAYS = (
 )  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("way", WAYS, ids=lambda way: way.__name__)
 def test_what_is_handed_on_is_ordered(way: Callable[..., Awaitable[object]]) -> None:
     assert orders(way)

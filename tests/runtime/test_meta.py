@@ -172,6 +172,7 @@ def test_a_depth_is_bounded():
             meta_trace(trace.NoOpTracer(), depth=depth)
 
 
+@pytest.mark.integration
 def test_each_level_writes_what_it_is_said_to():
     assert [(cost.level, cost.spans) for cost in costs(3, 2)] == [(0, 1), (1, 3), (2, 6), (3, 12)]
 

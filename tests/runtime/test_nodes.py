@@ -34,6 +34,7 @@ def test_the_command_offers_the_protocols_that_are_stores():
     assert set(STORES) == {name for name in HOMES if protocol(name).serves}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", STORES)
 def test_every_message_and_record_comes_back_as_it_was(name):
     n = 0
@@ -223,6 +224,7 @@ class Cluster(ExitStack):
         return self.enter_context(Client(self.ports[node - 1], timeout=60))
 
 
+@pytest.mark.extended
 def test_raft_keeps_what_it_acknowledged_through_kills_and_snapshots(tmp_path):
     with Cluster(tmp_path, "raft", 3, "--set", "snapshot_every=50") as cluster:
         cluster.start(1, 2)
@@ -240,6 +242,7 @@ def test_raft_keeps_what_it_acknowledged_through_kills_and_snapshots(tmp_path):
         assert client.cas(7, {"a": "é", "b": None}, 1)
 
 
+@pytest.mark.integration
 def test_the_traces_of_real_nodes_are_judged_as_the_simulator_s(tmp_path):
     with Cluster(tmp_path, "raft", 3, "--traces", "{}.jsonl") as cluster:
         cluster.start(1, 2, 3)
@@ -251,6 +254,7 @@ def test_the_traces_of_real_nodes_are_judged_as_the_simulator_s(tmp_path):
     assert sum(check.verdict is spanproof.Verdict.HOLDS for check in report.checks) >= 10
 
 
+@pytest.mark.integration
 def test_a_node_without_a_majority_says_that_nobody_knows(tmp_path):
     with Cluster(tmp_path, "abd", 2, "--timeout", "2ms") as cluster:
         cluster.start(1)
@@ -260,6 +264,7 @@ def test_a_node_without_a_majority_says_that_nobody_knows(tmp_path):
             cluster.client(1).cas("x", 1, 2)
 
 
+@pytest.mark.integration
 def test_bad_requests_get_an_error_and_the_node_lives_on(tmp_path):
     def said(data):
         with socket.create_connection(("127.0.0.1", int(cluster.ports[0])), 60) as connection:
@@ -293,6 +298,7 @@ def tortured(folder, *options):
     return done.returncode, done.stdout + done.stderr
 
 
+@pytest.mark.extended
 def test_the_script_finds_stale_reads_through_a_proxy(tmp_path):
     status, said = tortured(tmp_path, "-p", "-n", "2", "--", "raft", "--mutant", "local-reads")
     assert status == 1, said

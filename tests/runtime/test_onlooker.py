@@ -80,6 +80,7 @@ def stage(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> St
     return Stage(monkeypatch, is_recorded=request.param)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("n_looks", [0, 2])
 @pytest.mark.parametrize("name", LOOPS)
 def test_ctrl_c_between_two_polls_keeps_the_wait(stage: Stage, name: str, n_looks: int) -> None:

@@ -64,6 +64,7 @@ def some(on: str, n: int):
 # -- what is told
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("on", ["threads", "processes", "asyncio"])
 def test_results_come_in_order_and_every_task_has_a_span(on):
     told = Exported()
@@ -90,6 +91,7 @@ def test_results_come_in_order_and_every_task_has_a_span(on):
     assert told.below("spanproof.sequential_execution") == [f"task_{i}" for i in range(5)]
 
 
+@pytest.mark.integration
 def test_spans_of_worker_processes_come_back():
     told = Exported()
     execute(some("processes", 2), on="processes", workers=2, tracer=told.tracer, baseline=None)
@@ -104,6 +106,7 @@ def test_spans_of_worker_processes_come_back():
     assert [event.name for event in inner.events] == ["doubled"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("on", ["threads", "processes"])
 def test_a_task_knows_its_span_and_the_callers_baggage(on):
     told, token = Exported(), attach(baggage.set_baggage("user", "ann"))
@@ -200,6 +203,7 @@ def test_merging_is_a_part_of_both():
 # -- what goes wrong
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("on", ["threads", "processes"])
 def test_a_task_that_fails_stops_no_other(on):
     told = Exported()
@@ -217,6 +221,7 @@ def test_a_task_that_fails_stops_no_other(on):
     assert "spanproof.sequential_execution" not in {span.name for span in told.all()}
 
 
+@pytest.mark.integration
 def test_a_worker_process_that_dies_takes_its_task_alone():
     given = [tasks.vanish, partial(tasks.double, 1), tasks.vanish, partial(tasks.double, 2)]
     execution = execute(given, on="processes", workers=1)
@@ -226,6 +231,7 @@ def test_a_worker_process_that_dies_takes_its_task_alone():
     assert not multiprocessing.active_children()
 
 
+@pytest.mark.integration
 def test_what_cannot_travel_is_told():
     with pytest.raises(UsageError, match="task 1 cannot be sent to another process"):
         execute([tasks.where, lambda: None], on="processes", workers=1)
@@ -263,6 +269,7 @@ def test_a_thread_that_is_given_up_may_come_back_late(monkeypatch):
     assert [type(error) for error in raised.value.exceptions] == [TimeoutError] * 2
 
 
+@pytest.mark.integration
 def test_a_process_that_is_given_up_ends():
     execution = execute([tasks.hang] * 3, on="processes", workers=2, timeout_s=0.01)
     assert [task.outcome for task in execution.tasks] == ["timeout", "timeout", "cancelled"]
@@ -306,6 +313,7 @@ def test_who_awaits_an_execution_may_be_cancelled():
     assert {span.name for span in told.all()} == {"parallel_execution", "task_0"}
 
 
+@pytest.mark.integration
 def test_an_interrupt_ends_the_command_and_keeps_the_traces(tmp_path):
     command = [
         *(sys.executable, "-m", "spanproof", "run", "parallel"),
@@ -352,6 +360,7 @@ def test_free_threads_are_not_claimed(monkeypatch):
     assert executor_of("threads") == executor_of("free-threads") == "free-threads"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", WORKLOADS)
 def test_every_workload_runs(name):
     for on in ("threads", "asyncio"):

@@ -16,7 +16,10 @@ from tests.support.transcript import Folder
 import spanproof
 from spanproof import Report, Verdict
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.skipif(sys.platform != "linux", reason="needs /proc"),
+]
 
 PROGRAM = ROOT / "tests/data/processes/programs.py"
 RECORD = ("-m", "spanproof", "record", "-o", "x.jsonl", "--deadlock-after", "0.2", str(PROGRAM))
@@ -103,6 +106,7 @@ def expect(folder: Path, name: str, method: str, python: str = sys.executable) -
         wait_for_report(process, folder / "x.jsonl", partial(matches, EXPECTED[name]))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "name", [*CASES, *(pytest.param(name, marks=pytest.mark.extended) for name in VARIANTS)]
 )

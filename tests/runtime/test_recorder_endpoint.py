@@ -17,6 +17,8 @@ from spanproof.errors import UsageError
 from spanproof.runtime.recorder import Recorder, endpoint, posting
 from spanproof.runtime.recorder.sinks import RefusedError
 
+pytestmark = pytest.mark.integration
+
 DROPPED = "spanproof.spans.dropped"
 KEY = {"X-Key": "secret"}
 

@@ -15,7 +15,10 @@ import pytest
 import spanproof
 from spanproof.table import Table
 
-pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork and signals")
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork and signals"),
+]
 
 BEGIN = """
 import os, signal, sys, threading
@@ -52,6 +55,7 @@ def names(table: Table, *, ended: bool) -> Counter[str]:
     return Counter(s["name"] for s in spans if (s["end_time_unix_nano"] > 0) == ended)
 
 
+@pytest.mark.extended
 @pytest.mark.compiled
 @pytest.mark.parametrize("name", ["a.jsonl", "a.pb"])
 def test_nothing_is_lost_at_exit(tmp_path: Path, name: str) -> None:

@@ -55,6 +55,7 @@ def test_a_crowded_store_is_emptied_before_it_is_full(tmp_path: Path) -> None:
     assert len(spanproof.read(tmp_path / "a.pb")) == 600
 
 
+@pytest.mark.integration
 def test_a_program_waits_for_its_file_but_not_in_vain(tmp_path: Path) -> None:
     with recording(path=tmp_path / "a.pb", spans_max=100, timeout=FOREVER) as recorder:
         tracer = recorder.get_tracer("a")

@@ -9,6 +9,8 @@ from tests.support.pythons import started, wait_for_report
 
 import spanproof
 
+pytestmark = pytest.mark.integration
+
 PROGRAMS = ROOT / "tests/data/reported"
 RECORD = ("-m", "spanproof", "record", "-o", "x.jsonl", "--deadlock-after", "0.3")
 CAUSES = {
@@ -36,6 +38,7 @@ ORDERED_BY_SLEEPS = {
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("name", "cause"),
     [

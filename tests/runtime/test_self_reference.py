@@ -53,6 +53,7 @@ def traced(refutation):
     return "contrary" in refutation.trace.spans.column("name").to_pylist()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "will_trace",
     [

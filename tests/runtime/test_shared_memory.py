@@ -72,6 +72,7 @@ def test_atomic_updates_are_ordered(world: World) -> None:
     assert (told.op == Op.TAKE).sum() == 7
 
 
+@pytest.mark.integration
 def test_the_keys_of_a_dictionary_are_places_of_their_own(world: World) -> None:
     shared = TracedDict({"a": 1}, name="d", tracer=world.tracer)
     assert world.told(lambda: shared["a"]) == ["read d['a']"]
@@ -264,5 +265,6 @@ print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 """
 
 
+@pytest.mark.integration
 def test_a_forked_child_does_not_wait_for_its_parent_s_threads() -> None:
     assert subprocess.check_output([sys.executable, "-c", FORK_DURING_UPDATE]) == b"2\n"

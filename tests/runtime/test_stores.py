@@ -21,6 +21,8 @@ from spanproof.runtime.stores.interleavings import INTERLEAVINGS
 from spanproof.topics.stores.workload import workload
 from spanproof.vocabulary.consistency import LEVELS, TRANSACTIONS
 
+pytestmark = pytest.mark.integration
+
 SMALL = {"clients": 4, "operations": 200}
 
 
@@ -122,6 +124,7 @@ PREVENTED = {  # PostgreSQL's documentation, table 13.1, and 13.2.2 on serializa
 }
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(
     not (shutil.which("initdb") or glob("/usr/lib/postgresql/*/bin/initdb")),  # noqa: PTH207
     reason="no PostgreSQL on this machine",

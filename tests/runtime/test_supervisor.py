@@ -27,6 +27,7 @@ def outcomes(path: Path) -> list[dict]:
     return [json.loads(line) for line in supervise(str(path))]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["golden", "golden_mixed"])
 def test_children_fare_as_under_the_real_otp(name):
     path = DATA / f"{name}.ndjson.gz"
@@ -226,6 +227,7 @@ def test_bad_scenarios_are_named_by_their_line(tmp_path, line, message):
     assert message in str(error.value)
 
 
+@pytest.mark.extended
 def test_a_scenario_without_end_is_cut(tmp_path):
     path = tmp_path / "scenarios"
     endless = ', "start_failures": [["a", 2000000000]], "reasons": ["boom"]}'

@@ -60,6 +60,7 @@ def test_a_nested_supervisor_waits_as_long_as_its_child_may_take(monkeypatch):
     assert saved == ["shutdown"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("on_error", [RULES, by_function])
 @pytest.mark.parametrize(
     ("error", "left", "counts"),
@@ -79,6 +80,7 @@ def test_the_nearest_class_of_the_error_decides(on_error, error, left, counts):
     assert judged(program).counts == counts
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("on_error", "left"),
     [({KeyError: "stop"}, 3), (lambda _: None, 3), (lambda _: 1 / 0, 0), (lambda _: "ignore", 0)],
@@ -121,6 +123,7 @@ def test_siblings_start_without_the_child_that_is_stopped_for_its_start():
     assert judged(program).counts == {}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("did", Verb)
 @pytest.mark.parametrize(("kind", "must"), RULES.items())
 def test_a_decision_against_the_rule_for_its_error_is_found(monkeypatch, kind, must, did):
@@ -136,6 +139,7 @@ def test_a_decision_against_the_rule_for_its_error_is_found(monkeypatch, kind, m
     assert [(e["expected"], e["recorded"]) for e in found] == [(must, did)] * (must is not did)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("n_seeds", [25, pytest.param(2000, marks=pytest.mark.extended)])
 def test_whatever_fails_when_the_judge_agrees_with_the_supervisor(n_seeds):
     errors = [OSError, OSError, OSError, KeyError, ValueError]

@@ -11,7 +11,10 @@ from pathlib import Path
 import pytest
 from tests.support.pythons import SECONDS_MAX, every_python, started
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs fork and LD_PRELOAD")
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.skipif(sys.platform != "linux", reason="needs fork and LD_PRELOAD"),
+]
 
 BEGIN = """
 import ctypes, faulthandler, itertools, os, signal, sys, threading

@@ -17,6 +17,8 @@ from spanproof import Verdict
 from spanproof.cli import main
 from spanproof.runtime import Recorder, TracedCell
 
+pytestmark = pytest.mark.integration
+
 UNCHANGED = ROOT / "tests/data/unchanged"
 
 ERRORS = """

@@ -551,6 +551,7 @@ def test_a_clock_too_long_stays_at_home_and_says_so(spans):
     assert {event.attributes["spanproof.baggage.key"] for event in events} == {"spanproof-vc"}
 
 
+@pytest.mark.integration
 def test_clocks_are_tracked_without_loading_opentelemetry():
     code = """
 import sys

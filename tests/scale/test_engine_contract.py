@@ -36,6 +36,7 @@ def test_it_says_what_it_has(engine):
     assert engine.task_bytes > 0
 
 
+@pytest.mark.integration
 def test_results_come_in_the_order_of_the_tasks(engine):
     assert list(engine.run(Stage("none", 0, works.tell_number))) == []
     assert list(engine.run(Stage("many", 7, works.tell_number))) == list(range(7))
@@ -46,6 +47,7 @@ def test_what_the_work_holds_reaches_every_task(engine):
     assert list(engine.run(Stage("broadcast", 2, work))) == ["value 0", "value 1"]
 
 
+@pytest.mark.integration
 def test_messages_come_by_sender_and_then_in_the_order_sent(engine):
     plan = works.plan_messages(["a", "b"], n_senders=3, n_receivers=4, n_messages=40)
     list(engine.run(Stage("send", 3, partial(works.send_planned, plan))))

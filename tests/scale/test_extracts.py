@@ -24,6 +24,8 @@ from spanproof.topics.machines.turing.line import parse
 from spanproof.topics.machines.turing.spans import trace_of
 from spanproof.vocabulary.consensus import CLUSTER
 
+pytestmark = pytest.mark.integration
+
 THREADS = "race,deadlock,lock,channel,actor"
 ALL = f"{THREADS},consistency,consensus,turing,pram,parallelism"
 FILES = [
@@ -83,6 +85,7 @@ def others() -> Table:
     return Recording(process(9, [("get", {"n": n}) for n in range(1500)], pid=99)).spans
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "path",
     [pytest.param(p, marks=() if p.endswith(QUICK) else pytest.mark.extended) for p in FILES],

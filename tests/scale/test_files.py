@@ -202,6 +202,7 @@ def write(tmp_path):
     return write
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", FILES)
 def test_pieces_are_the_whole(name, write):
     path = write(FILES[name]())
@@ -210,6 +211,7 @@ def test_pieces_are_the_whole(name, write):
     assert max(len(piece.table) for piece in pieces) <= sum(len(p.table) for p in pieces) / 2
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "pack"),
     [
@@ -223,6 +225,7 @@ def test_compressed_files_are_streamed(name, pack, write):
     assert read_in_pieces(path, PIECE, LIMIT) == read_whole(path)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["otlp-lines", "be32", "one-message", "parquet"])
 def test_several_tasks_read_one_file(name, write):
     assert len(make_feed(write(FILES[name]()), PIECE // 4, LIMIT).input_numbers) > 1
@@ -273,6 +276,7 @@ DAMAGE = [
 ]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("keep_going", [False, True])
 @pytest.mark.parametrize(("name", "damage"), DAMAGE, ids=[name for name, _ in DAMAGE])
 def test_errors_are_placed_in_the_file(name, damage, keep_going, write):
@@ -282,6 +286,7 @@ def test_errors_are_placed_in_the_file(name, damage, keep_going, write):
     assert read_in_pieces(path, PIECE, LIMIT, keep_going=keep_going) == whole
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(4))
 def test_the_outline_cuts_between_items(seed):
     rng = random.Random(seed)
@@ -309,6 +314,7 @@ def sample(top, step):
     return [str(path) for path in paths[::step]]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("top", ["ours", "otel", "field/traces"])
 def test_recordings_are_the_same_in_pieces(top):
     for path in sample(OURS / "otel", 12) if top == "ours" else sample(shared(top), 16):
@@ -332,6 +338,7 @@ HUGE_SPAN = lines(
 )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "content",
     [
@@ -375,6 +382,7 @@ def test_a_first_compressed_frame_may_be_longer_than_the_head(write, monkeypatch
     assert read_in_pieces(path, PIECE, LIMIT) == read_whole(path)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_json", [False, True])
 def test_a_small_file_of_compressed_frames_is_read_in_pieces(is_json, write):
     content = be32([zstd(document(REQUESTS[1]) if is_json else messages()[1])] * 8)
@@ -382,6 +390,7 @@ def test_a_small_file_of_compressed_frames_is_read_in_pieces(is_json, write):
     assert max(len(piece.table) for piece in pieces) <= sum(len(p.table) for p in pieces) / 2
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("values", "damage"),
     [(REQUESTS, cut), (TRACES, cut), (TRACES, replace_last(b"1000000000000002", b"tru"))],

@@ -33,6 +33,7 @@ def assert_same_spans(table: Table, whole: Table) -> None:
     assert (contents[len(whole) :] == contents[table.positions]).all()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("n_parts", [1, 3, 50])
 @pytest.mark.parametrize("read", [lambda: spanproof.read(SHOP), with_residue])
 def test_each_part_receives_its_spans_from_all_senders(read, n_parts):
@@ -69,6 +70,7 @@ def test_repeated_resources_are_kept_once(unknown):
     assert_same_spans(shared, whole)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("signal", ["logs", "metrics"])
 def test_logs_and_metrics_arrive_unchanged(signal):
     whole = getattr(spanproof.read_mixed(SHOP), signal)

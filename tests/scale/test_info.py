@@ -9,6 +9,8 @@ from tests.support.shared import shared
 
 from spanproof.scale.info import inputs
 
+pytestmark = pytest.mark.integration
+
 SIGNALS = [
     ROOT / "examples" / "metrics" / "shop.jsonl",
     OURS / "metrics" / "two-writers.json",

@@ -31,6 +31,8 @@ from spanproof.recording.steps import Sent, reduce_groups, scatter, together
 from spanproof.report.judging import apply_plan, judge
 from spanproof.scale import circles
 
+pytestmark = pytest.mark.integration
+
 SHOP = ROOT / "examples/shop/recorded"
 NOW_NS = 1_800_000_000 * 10**9
 
@@ -59,11 +61,13 @@ def assert_law(source, counts, **options):
         assert differences(source, n_parts, **options) == []
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("path", sorted(SHOP.glob("*.jsonl.gz")), ids=lambda path: path.name)
 def test_the_shop(path):
     assert differences(path, 3) == []
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("pattern", ["metrics/*.json", "otel/synthetic/logs/*.jsonl"])
 @pytest.mark.parametrize("limit", [1, None])
 def test_several_files_of_metrics_and_logs(pattern, limit):
@@ -105,6 +109,7 @@ def world(tmp_path_factory):
     return folder, bookings.write(folder, 8000, cycle=True)
 
 
+@pytest.mark.extended
 def test_planted_faults_are_found_in_parts_that_finish_in_any_order(world):
     class Backwards(InProcessEngine):
         def run(self, stage):
@@ -118,6 +123,7 @@ def test_planted_faults_are_found_in_parts_that_finish_in_any_order(world):
     assert "seats-2" in report.html()
 
 
+@pytest.mark.extended
 def test_findings_are_ignored_one_by_one_beyond_the_limit(world):
     options = {"ignore": "causality.reversed_edge:seats", "limit": 3}
     assert differences(world[0], 3, **options) == []
@@ -155,6 +161,7 @@ def jobs(n, failing):
     return document(*roots, *(span(k, 2 * k + 1, 2 * k) for k in range(1, n + 1)))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("n", [3, 6, 60])
 def test_a_failure_passes_through_any_number_of_links_in_a_few_passes(n):
     source, engine = jobs(n, failing=(1, n - 1)), InProcessEngine()
@@ -163,6 +170,7 @@ def test_a_failure_passes_through_any_number_of_links_in_a_few_passes(n):
     assert len(engine.collected) < 16
 
 
+@pytest.mark.extended
 def test_more_findings_than_fit_are_counted_but_not_listed():
     source = document(*(span(k, k, parent=k + 1000) for k in range(1, 301)))
     check = partial(check_in_parts, source, 3, only="structure")
@@ -222,6 +230,7 @@ def test_a_part_without_operations_does_not_make_a_store_a_consensus_protocol():
     assert differences(source, 7) == []
 
 
+@pytest.mark.extended
 def test_a_check_whose_spans_do_not_fit_is_unknown_and_the_others_answer():
     engine = InProcessEngine(task_bytes=900_000)
     report = check_in_parts(SHOP / "healthy.jsonl.gz", 9, engine=engine)

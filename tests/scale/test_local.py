@@ -48,6 +48,7 @@ def test_the_shares_stay_within_the_bound(n_cores):
     assert (counts[0], counts[2] > 1, counts[-1]) == (1, n_cores > 1, n_cores)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("n_cores", [1, 2, 3, 16])
 @pytest.mark.parametrize("need", [50 * MB, 128 * MB, 241 * MB, 700 * MB, 5000 * MB])
 def test_a_large_task_fits_in_every_bound_from_the_advised_one_on(need, n_cores):
@@ -60,6 +61,7 @@ def test_a_large_task_fits_in_every_bound_from_the_advised_one_on(need, n_cores)
         assert wide.n_workers * wide.task_bytes <= planned.n_workers * planned.task_bytes
 
 
+@pytest.mark.integration
 def test_fewer_workers_run_larger_tasks_and_receive_what_was_sent(spill):
     with LocalEngine(TWO, spill=str(spill)) as engine:
         list(engine.run(Stage("sending", 3, partial(works.send_planned, PLAN))))
@@ -142,6 +144,7 @@ def test_a_tmpfs_is_recognised(kind, tmp_path):
 # -- files
 
 
+@pytest.mark.extended
 def test_there_is_one_compressed_file_for_each_task_and_channel(spill):
     plan = [[("a", to, bytes(10_000)) for to in range(500)]] * 2
     progress = []
@@ -157,6 +160,7 @@ def test_there_is_one_compressed_file_for_each_task_and_channel(spill):
     assert list(spill.iterdir()) == []
 
 
+@pytest.mark.extended
 def test_an_index_in_many_runs_keeps_the_order_of_messages(spill, monkeypatch):
     monkeypatch.setattr(index, "_RUN_BYTES", 300)
     plan = works.plan_messages(["a"], n_senders=9, n_receivers=6, n_messages=5)
@@ -166,6 +170,7 @@ def test_an_index_in_many_runs_keeps_the_order_of_messages(spill, monkeypatch):
         assert [got for _size, got in received] == [works.expect(plan, "a", k) for k in range(7)]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("error", [ValueError, KeyboardInterrupt])
 def test_neither_files_nor_workers_are_left_after_an_error(error, spill):
     with suppress(error), LocalEngine(TWO, key="k", spill=str(spill)) as engine:
@@ -229,6 +234,7 @@ def test_only_old_directories_of_ended_runs_are_removed(spill):
 # -- workers
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("work", "error", "text"),
     [
@@ -242,6 +248,7 @@ def test_the_failure_of_a_worker_is_explained(work, error, text, spill):
         list(engine.run(Stage("s", 1, work)))
 
 
+@pytest.mark.integration
 def test_workers_end_with_a_driver_that_is_killed_and_its_work_is_resumed(spill):
     code = (
         "import sys\nfrom tests.support import engine_works as works\n"
@@ -288,6 +295,7 @@ def run_three_stages(spill, *, stop_after=None, key="k", last="c"):
     return results, log.read_text().split(), notes
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("n_finished", [1, 3, 5, 8])
 def test_finished_tasks_are_not_repeated(n_finished, spill):
     wanted, tasks, no_notes = run_three_stages(spill)

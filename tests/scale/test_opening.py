@@ -119,6 +119,7 @@ def hide_failure():
         return "unknown"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("analysis", [lambda: collect(fail_in_memory, keep_first), hide_failure])
 def test_work_is_repeated_on_the_local_engine_when_memory_runs_out(analysis):
     notes = []
@@ -149,6 +150,7 @@ def test_only_the_default_limit_on_size_leads_to_the_local_engine():
     assert not explain(at_default, max_bytes=2**30)
 
 
+@pytest.mark.extended
 def test_sources_in_memory_are_checked_on_a_named_engine():
     table = spanproof.read(LATE_CLOCK)
     for source in (table, Path(LATE_CLOCK).read_bytes(), Recording(LATE_CLOCK)):
@@ -167,6 +169,7 @@ def answer_for_trace(paths, trace, **scaling):
         return error.args
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("trace", ["165046E9", "165046e984ac5c404551f0ec6a0e15a6", "0", "xyz"])
 def test_one_trace_is_what_it_is_in_memory(trace):
     paths = [LATE_CLOCK, SHOP]
@@ -183,6 +186,7 @@ def test_one_trace_has_its_spans_whose_id_was_cut(tmp_path):
     assert (len(answer[1]), answer) == (2, answer_for_trace(tmp_path / "*.json", "ab"))
 
 
+@pytest.mark.integration
 def test_show_finds_one_trace_on_the_local_engine(capsys):
     def show(*more):
         return cli.main(["show", SHOP, *more]), capsys.readouterr().out.splitlines()
@@ -200,6 +204,7 @@ def test_one_trace_within_limits(monkeypatch):
         answer_for_trace(SHOP, "165046e9", **SMALL)
 
 
+@pytest.mark.extended
 def test_the_command_writes_the_same_files_on_the_local_engine(tmp_path, capsys):
     def write(option, name, *more):
         cli.main(["check", str(LATE_CLOCK), option, str(tmp_path / name), *more])

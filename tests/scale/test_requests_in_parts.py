@@ -22,7 +22,7 @@ from spanproof.table.grouping import rows_where
 from spanproof.table.hashes import hash_columns
 from spanproof.topics.registry import CHECKS
 
-pytestmark = pytest.mark.kernels
+pytestmark = [pytest.mark.integration, pytest.mark.kernels]
 
 NAMES = ("pattern", "propagation", "convention")
 WEB, CART = host("web"), host("cart")
@@ -57,12 +57,14 @@ def evidence_of(world, check, **values):
     return [finding.evidence for finding in findings]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", draw_seeds(24))
 def test_parts_give_the_judgements_of_the_whole(seed):
     limits = thresholds(LOW, stretch_spans=(100_000, 14, 5)[seed % 3])
     judge_lawfully(make_world(seed).table, (2, 3, 5, 1)[seed // 2 % 4], limits)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", draw_seeds(6))
 def test_traces_that_differ_only_in_their_trace_id_tie_as_in_the_whole(seed):
     world = make_world(seed)

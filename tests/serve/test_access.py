@@ -13,6 +13,8 @@ from tests.support.paths import ROOT
 from spanproof.errors import UsageError
 from spanproof.serve.access import LOOPBACK, Access, Address, Tls, parse_address
 
+pytestmark = pytest.mark.integration
+
 BODY = make_body()
 FOREIGN, FRIEND = "elsewhere.example", "http://friend.example:3000"  # only ever a header's text
 Code = grpc.StatusCode

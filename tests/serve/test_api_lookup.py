@@ -61,6 +61,7 @@ def compare_writers(seed, n_cases):
         compared += 1
 
 
+@pytest.mark.integration
 def test_both_writers_agree_on_mutated_messages():
     compare_writers(1, 15)
 
@@ -75,6 +76,7 @@ def test_both_writers_agree_on_the_shop():
     assert read_objects(data) == write_generally(data)
 
 
+@pytest.mark.integration
 def test_each_trace_of_the_shop_comes_back_unchanged(store):
     store.send(*read_shop("crash"))
     ids = {span.trace_id for *_, span in list_spans(*read_shop("crash"))}
@@ -157,6 +159,7 @@ def test_other_paths_and_methods(store):
     assert (refusal.status, refusal.headers) == (405, (("Allow", "GET, HEAD"),))
 
 
+@pytest.mark.integration
 def test_our_readers_read_the_answers_of_both_apis(store, tmp_path):
     sent = join(*read_shop("crash"))
     store.send(*read_shop("crash"))

@@ -4,6 +4,8 @@ import pytest
 from tests.support.queries import join, list_spans, make_span, read_shop
 from tests.support.server import PATIENCE_S, running_server
 
+pytestmark = pytest.mark.integration
+
 schemathesis = pytest.importorskip("schemathesis")
 START_A_PROCESS = (
     "/api/why",
@@ -128,6 +130,7 @@ def try_drawn_requests(server, schema, paths, n_examples):
             check()
 
 
+@pytest.mark.extended
 def test_drawn_requests_are_answered_as_the_document_says(server, schema):
     try_drawn_requests(server, schema, list_quick_paths(schema), 2)
 

@@ -154,6 +154,7 @@ def find_numbers(store, parameters):
     return [int(text, 16) >> 8 for text in find_ids(store, parameters)]
 
 
+@pytest.mark.integration
 def test_search_agrees_with_its_twin(store):
     compare_searches(store, ["crash"], 24)
 
@@ -212,6 +213,7 @@ def decoded(monkeypatch):
     return requests
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("query", "n_decoded"),
     [
@@ -289,6 +291,7 @@ def test_an_answer_that_ran_out_of_room_says_so(store, monkeypatch):
     assert find_numbers(store, {"limit": 1}) == [3]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("path", "parameters", "message"),
     [

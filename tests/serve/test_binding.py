@@ -24,6 +24,8 @@ from spanproof.serve.access import Access, parse_address
 from spanproof.serve.grpc import GrpcDoor
 from spanproof.serve.http import HttpDoor
 
+pytestmark = pytest.mark.integration
+
 BODY = make_body()
 
 

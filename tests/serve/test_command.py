@@ -19,6 +19,8 @@ from spanproof.formats.store.retention import Retention
 from spanproof.serve.access import Access, parse_address
 from spanproof.serve.command import exempt_from_proxy, is_insistent, point_exporters, run_command
 
+pytestmark = pytest.mark.integration
+
 RECORDED = Path(__file__).parents[2] / "examples/shop/recorded"
 EXPORTING = """
 from importlib import import_module
@@ -123,6 +125,7 @@ def test_a_baseline_of_one_run_serves_the_next():
         assert cli.main(line) == 0
 
 
+@pytest.mark.extended
 def test_a_terminated_command_still_gets_its_report():
     pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
     line = [*SERVE, "--json", *post([SPAN], "wait")]
@@ -176,6 +179,7 @@ assert server.getresponse().status == 405
     assert ("no span arrived" in report, "refused" in report) == (True, False)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("form", ["text", "json", "ndjson", "sarif", "junit", "html"])
 def test_every_form_of_the_report_names_a_rejected_span(form, tmp_path, capsys):
     script = """
@@ -218,6 +222,7 @@ def test_without_the_extra_one_line_says_how_to_install_it(monkeypatch, capsys):
     assert "uvicorn" in line.partition("serve needs the extra serve: run ")[2]
 
 
+@pytest.mark.extended
 def test_a_new_finding_is_printed_and_listed(tmp_path):
     lines = gzip.decompress((RECORDED / "n-plus-one.jsonl.gz").read_bytes()).splitlines()
     spans = [json.loads(line).get("resourceSpans", []) for line in lines]

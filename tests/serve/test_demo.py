@@ -9,6 +9,8 @@ from tests.support.server import clean_environment
 
 from spanproof.serve.faults.reading import read_findings
 
+pytestmark = pytest.mark.extended
+
 
 def run_shop(store, faults):
     """The codes of the new findings that the server printed."""
@@ -28,7 +30,6 @@ def run_shop(store, faults):
     return sorted(words[2].removesuffix(":") for words in new)
 
 
-@pytest.mark.extended
 def test_two_runs_into_one_store_give_the_findings_of_each(tmp_path):
     first = ["pattern.n_plus_one", "pattern.retry_storm", "propagation.lost", "status.origin"]
     assert run_shop(tmp_path, "n-plus-one,lost-context,retry-storm") == first

@@ -23,6 +23,8 @@ from tests.support.server import PATIENCE_S, clean_environment, running_server
 import spanproof
 from spanproof import cli
 
+pytestmark = pytest.mark.integration
+
 NODE = ROOT / "tests/probe/node"
 MANUAL = (ROOT / "docs/dev.md").read_text("utf-8")
 LOOP = """import sqlite3
@@ -74,6 +76,7 @@ def test_a_recipe_leads_to_the_line_and_its_fix(stack, address, line, fix, tmp_p
     assert "+++ b/" + line.partition(":")[0] in json.dumps(findings)
 
 
+@pytest.mark.extended
 def test_only_dev_shows_the_source_of_its_stored_findings(tmp_path):
     shutil.copytree(ROOT / "examples/dev", tmp_path, dirs_exist_ok=True)
     words = ["--data", "kept", *read_recipe("Flask"), f"--port={(port := reserve_port())}"]
@@ -131,6 +134,7 @@ def test_the_recipe_for_pytest_fails_on_a_loop_until_it_is_in_the_baseline(capfd
         assert cli.main(["dev", option, "known.json", *recipe]) == 0
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("words", "status", "text"),
     [
@@ -167,6 +171,7 @@ def test_a_report_of_nothing_is_unknown(capfd):
     assert capfd.readouterr().out == "own\n"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("library", "answer", "status"), [("pg", "y", 9), ("redis", "", 9), ("redis", "y", 2)]
 )
@@ -202,6 +207,7 @@ for _ in numbers:
 """
 
 
+@pytest.mark.extended
 def test_signals_for_dev_alone_reach_the_application():
     with running("--", "python", "-c", LOOP + WAITING) as process:
         for number in (signal.SIGHUP, signal.SIGUSR1, signal.SIGINT):
@@ -211,6 +217,7 @@ def test_signals_for_dev_alone_reach_the_application():
     assert process.returncode == 0
 
 
+@pytest.mark.extended
 def test_the_rules_use_what_the_probe_records(capfd):
     shutil.copy(ROOT / "tests/probe/programs/with_faults.py", "shop.py")
     assert cli.main(["dev", "--json", "--", "python", "shop.py"]) == 0
@@ -226,6 +233,7 @@ def test_the_rules_use_what_the_probe_records(capfd):
     } == marked
 
 
+@pytest.mark.extended
 def test_the_page_keeps_its_port_unless_that_is_taken():
     def visit(*options):
         with running(*options, "--", "python", "-c", "import signal; signal.pause()") as process:

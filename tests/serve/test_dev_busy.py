@@ -4,9 +4,12 @@ import json
 import sys
 from pathlib import Path
 
+import pytest
 from tests.support.dev_runs import running
 
 from spanproof.serve.faults.reading import read_findings
+
+pytestmark = pytest.mark.extended
 
 SHOP = """
 import asyncio, os, time

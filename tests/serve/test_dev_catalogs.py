@@ -22,6 +22,8 @@ from spanproof.serve.dev.catalogs import reading
 from spanproof.serve.dev.catalogs.logins import Login
 from spanproof.topics.requests.missing_index.advice import advise_index
 
+pytestmark = pytest.mark.integration
+
 TABLE = """CREATE TABLE "Order" (id integer PRIMARY KEY, up integer, mail varchar(9), "Body" text,
 paid boolean, made timestamp, UNIQUE (up, mail), FOREIGN KEY (up) REFERENCES "Order" (id))"""
 FOLDED = (
@@ -174,6 +176,7 @@ def test_the_password_is_used_and_not_kept(postgres, tmp_path, driver):
     assert b"hush-hush" not in b"".join([report.encode(), *kept])
 
 
+@pytest.mark.extended
 def test_an_unread_catalog_is_named_unless_its_rules_are_ignored(tmp_path):
     program = "import sqlite3; sqlite3.connect('').execute('CREATE TABLE t (a)')"
     program += ".execute('SELECT a FROM t')"
@@ -252,6 +255,7 @@ for url in ("/", "/", "/csv", "/events"):
 """
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("engine", ["sqlite3", "postgresql", "mysql"])
 def test_the_advice_for_django_can_be_pasted(request, tmp_path, engine):
     settings = {"ENGINE": f"django.db.backends.{engine}", "NAME": "journal_site", "USER": "test"}

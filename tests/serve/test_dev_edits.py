@@ -11,6 +11,8 @@ import pytest
 from tests.support.helpdesk import running_helpdesk
 from tests.support.paths import ROOT
 
+pytestmark = pytest.mark.integration
+
 JOIN = "manage.py", "Ticket.objects.all()", 'Ticket.objects.select_related("author")'
 LOAD_ALL = "manage.py", ".filter(", '.select_related().prefetch_related("notes").filter('
 UNRELATED = "manage.py", "warmed = []", "\nwarmed = []"
@@ -33,6 +35,7 @@ def test_fewer_rows_are_no_fix(dev):
     assert "1 finding to fix: N+1\n" in dev.finish()
 
 
+@pytest.mark.extended
 def test_a_restart_is_no_edit_and_repeats_are_folded(dev):
     dev.visit("/board")
     dev.send("/board", "/a.css", "/missing")
@@ -42,6 +45,7 @@ def test_a_restart_is_no_edit_and_repeats_are_folded(dev):
     assert "unchanged" not in dev.text
 
 
+@pytest.mark.extended
 def test_a_template_makes_it_worse_and_then_fixes_it(dev):
     dev.visit("/board")
     dev.edit("templates/board.html", "</li>", "{{ ticket.queue.name }}</li>")
@@ -64,6 +68,7 @@ def test_each_line_of_a_loop_has_its_count_and_one_less_is_better(dev):
     assert "better: 51 → 26 queries; one loop is left, at manage.py:" in dev.visit("/names")
 
 
+@pytest.mark.extended
 def test_a_finding_follows_its_line_when_other_edits_move_it(dev):
     line = int(dev.visit("/export").rpartition(":")[2])
     dev.edit(*UNRELATED)
@@ -72,6 +77,7 @@ def test_a_finding_follows_its_line_when_other_edits_move_it(dev):
     assert f'{line + 1} | return {{"csv"' in dev.finish()
 
 
+@pytest.mark.extended
 def test_a_mute_hides_no_other_query_with_the_same_loop(dev):
     other = "other = Ticket.objects.all()\n    [one.author for one in other]"
     dev.edit("manage.py", "return render(", f"{other}\n    return render(")
@@ -106,6 +112,7 @@ def test_a_crash_is_fixed_only_by_the_request_that_crashed(dev):
     assert dev.visit("/export") == "200 0 queries fixed: status 500 → 200"
 
 
+@pytest.mark.extended
 def test_a_slow_first_request_is_reported_only_if_the_second_is_slow_too(dev):
     assert (
         dev.visit("/warm")
@@ -117,6 +124,7 @@ def test_a_slow_first_request_is_reported_only_if_the_second_is_slow_too(dev):
     dev.read_until("^slow code: GET /warm spends .* mostly in warm_up")
 
 
+@pytest.mark.extended
 def test_the_report_has_the_newest_code_but_the_status_and_json_the_whole_run(tmp_path):
     with running_helpdesk(tmp_path, "--fail-on", "bug", "--also", "json=run.json") as dev:
         dev.send("/board")
@@ -134,6 +142,7 @@ def test_the_report_has_the_newest_code_but_the_status_and_json_the_whole_run(tm
     assert counts == {"pattern.n_plus_one": 2, "pattern.missing_index": 1}  # on note.ticket_id
 
 
+@pytest.mark.extended
 def test_a_comment_accepts_a_finding_for_the_gate_too(tmp_path):
     with running_helpdesk(tmp_path, "--fail-on", "bug") as dev:
         dev.visit("/board")
@@ -145,6 +154,7 @@ def test_a_comment_accepts_a_finding_for_the_gate_too(tmp_path):
     assert dev.process.returncode == 0
 
 
+@pytest.mark.extended
 def test_a_mute_lasts_until_it_is_undone_and_stays_out_of_the_project(tmp_path):
     lines = []
     for state in ("muted", "open", "open"):
@@ -160,6 +170,7 @@ def test_a_mute_lasts_until_it_is_undone_and_stays_out_of_the_project(tmp_path):
     assert ["N+1" in line for line in lines] == [True, False, True]
 
 
+@pytest.mark.extended
 def test_without_request_lines_a_change_has_its_own_and_all_fit_the_terminal(tmp_path):
     with running_helpdesk(tmp_path, "--no-requests", columns=60) as dev:
         dev.send("/board")
@@ -189,6 +200,7 @@ def test_other_lines_may_still_run_the_statement_of_a_fixed_loop(dev):
     assert dev.visit("/export?format=csv") == "200 5 queries fixed: 30 → 5 queries"
 
 
+@pytest.mark.extended
 def test_a_fix_in_an_installed_application_is_confirmed(tmp_path):
     script = "site-packages/desk/manage.py"
     shutil.copytree(ROOT / "tests/serve/helpdesk", (tmp_path / script).parent)

@@ -14,6 +14,8 @@ from tests.support.ports import reserve_port
 from spanproof import cli
 from spanproof.cli import check
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(autouse=True)
 def _isolate(tmp_path, monkeypatch):
@@ -36,6 +38,7 @@ def application(environ, start):
 """
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("n_queries", "status"), [(1, 3), (20, 1)])
 @pytest.mark.parametrize("ending", ["Ctrl-C", "a killed worker"])
 def test_a_request_that_never_ends_is_checked_and_named(ending, n_queries, status, capfd):
@@ -117,6 +120,7 @@ signal.pause()
 """
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux has subreapers")
 @pytest.mark.parametrize(
     ("send", "number", "at_sigterm"),

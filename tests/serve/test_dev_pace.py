@@ -11,6 +11,8 @@ from spanproof.serve.judge import window
 from spanproof.serve.judge.pending import Entry
 from spanproof.serve.judge.schedule import Schedule
 
+pytestmark = pytest.mark.integration
+
 FOUND = ["pattern.n_plus_one"]
 
 

@@ -37,6 +37,8 @@ from spanproof.formats.otlp.protobuf_reader import collect
 from spanproof.formats.otlp.wire import Wire
 from spanproof.serve.replies import JSON, PROTOBUF
 
+pytestmark = pytest.mark.integration
+
 RUNS = [
     (1, 80),
     pytest.param(2, 10_000, marks=pytest.mark.extended),

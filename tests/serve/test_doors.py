@@ -28,6 +28,8 @@ from tests.support.doors import (
 from spanproof.serve import batches
 from spanproof.serve.replies import JSON, PROTOBUF
 
+pytestmark = pytest.mark.integration
+
 BODY = make_body()
 Code = grpc.StatusCode
 

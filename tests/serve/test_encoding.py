@@ -34,6 +34,7 @@ def test_the_coding_is_one_that_the_client_allows(accepted, size, coding):
     assert body == plain.body
 
 
+@pytest.mark.integration
 def test_a_file_of_the_page_is_sent_only_if_the_client_lacks_it():
     with open_doors(site=None) as doors:
         plain = doors.ask("GET", "/static/style.css")

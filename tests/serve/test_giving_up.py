@@ -69,6 +69,7 @@ def test_a_users_check_that_waits_for_ever_is_still_stopped():
     assert judgement.stopped_by == "budget"
 
 
+@pytest.mark.integration
 def test_earlier_findings_stay_and_no_request_is_clean(store, monkeypatch):
     send(store, 1, "boom")
     with monkeypatch.context() as patch:
@@ -82,6 +83,7 @@ def test_earlier_findings_stay_and_no_request_is_clean(store, monkeypatch):
     assert [one.clean_requests > 0 for one in store.findings] == [True]
 
 
+@pytest.mark.integration
 def test_new_traces_are_checked_alone_if_their_window_is_too_much(store, monkeypatch):
     give_up_above(monkeypatch, 1)
     for trace in (1, 2, 3):

@@ -12,6 +12,8 @@ from spanproof.serve.faults.decisions import Decisions
 from spanproof.serve.faults.reading import StoredFaults
 from spanproof.serve.faults.states import Decision
 
+pytestmark = pytest.mark.integration
+
 WEATHER, PAYMENTS = ("/a", "weather"), ("/a", "payments")
 
 

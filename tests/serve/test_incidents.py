@@ -12,6 +12,8 @@ from spanproof.serve.faults.reading import StoredFaults
 from spanproof.serve.judge import incidents
 from spanproof.serve.judge.messages import NewState, Notice
 
+pytestmark = pytest.mark.integration
+
 CODE = "incident.detected"
 SLOW = {"orders_ns": 200 * MS}
 BEAT = 5  # seconds
@@ -73,6 +75,7 @@ def test_an_incident_of_the_first_minute_is_one_finding_from_start_to_end(store)
     assert (list_states(store), store.announced.count(CODE)) == (["not_seen", "regressed"], 1)
 
 
+@pytest.mark.extended
 def test_silence_ends_no_incident_and_another_fault_is_another(store):
     play(store, 30, **SLOW)
     play(store, 45, rates={"/orders": 0})
@@ -86,12 +89,14 @@ def test_silence_ends_no_incident_and_another_fault_is_another(store):
     assert store.announced.count(CODE) == 2
 
 
+@pytest.mark.extended
 def test_a_fault_that_begins_later_is_announced_while_the_first_goes_on(store):
     play(store, 45, **SLOW)
     play(store, 25, pricing="down", **SLOW)
     assert [one.services for one in list_incidents(store)] == [["pricing"], ["app"]]
 
 
+@pytest.mark.extended
 def test_an_incident_that_is_no_longer_followed_blocks_no_later_one(store):
     play(store, 30, **SLOW)
     store.now += 25 * 3600 * SECOND
@@ -103,6 +108,7 @@ def test_an_incident_that_is_no_longer_followed_blocks_no_later_one(store):
     ]
 
 
+@pytest.mark.extended
 def test_a_hiccup_a_small_slowdown_and_more_traffic_are_no_incidents(store):
     play(store, 5, database_ns=300 * MS)
     play(store, 30, orders_ns=10 * MS)
@@ -110,6 +116,7 @@ def test_a_hiccup_a_small_slowdown_and_more_traffic_are_no_incidents(store):
     assert CODE not in store.announced
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("fault", "unclear_share", "is_incident"),
     [(SLOW, 0.4, True), (SLOW, 0.6, False), ({"pricing": "down"}, 0.9, True)],
@@ -138,6 +145,7 @@ def test_a_failing_comparison_is_reported_once_and_the_checks_go_on(tmp_path, mo
         assert "status.origin" in store.announced
 
 
+@pytest.mark.extended
 def test_the_first_announcement_has_the_figures_since_the_onset(store):
     """Clients that wait send less, so most requests of the last half minute are still healthy."""
     play(store, 40, traffic=4)
@@ -146,6 +154,7 @@ def test_the_first_announcement_has_the_figures_since_the_onset(store):
     assert re.match(r"GET /orders went from [\d.]+ ms to 4\d\d ms;", incident.message)
 
 
+@pytest.mark.extended
 def test_an_incident_that_hurts_a_minority_says_how_slow_those_are(store):
     for _ in range(3):
         play(store, BEAT, orders_ns=400 * MS)

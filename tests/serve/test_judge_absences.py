@@ -5,6 +5,8 @@ from tests.support.field_worlds import INTERNAL
 from tests.support.judged_store import judged_store
 from tests.support.rule_scenes import API, WEB, Scene
 
+pytestmark = pytest.mark.integration
+
 SILENT, MINUTE = "propagation.silent_service", 60_000
 
 

@@ -19,6 +19,8 @@ from spanproof.formats.store.writer import StoreWriter
 from spanproof.serve.faults.reading import read_findings
 from spanproof.serve.judge import child, process
 
+pytestmark = pytest.mark.integration
+
 PATIENCE_S = 120
 OPTIONS = make_options(only="status", quiet=0.01)
 DYING = """
@@ -44,6 +46,7 @@ def send(tmp_path):
         yield send
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(os.name != "posix", reason="sends signals")
 def test_a_killed_child_is_replaced_and_repeats_nothing(tmp_path, send):
     findings, lines = Queue(), Queue()

@@ -11,6 +11,8 @@ import spanproof
 from spanproof.serve.faults.identities import identify_fault
 from spanproof.serve.judge import window
 
+pytestmark = pytest.mark.integration
+
 RUNS = sorted(path.name.removesuffix(".jsonl.gz") for path in RECORDED.glob("*.jsonl.gz"))
 PAIRS = ["healthy clock", "clock healthy", "healthy stale", "race lost", "healthy deadlock"]
 HISTORIES = "race,deadlock,lock,consistency"
@@ -42,6 +44,7 @@ def assert_agrees(directory, runs, beat):
         assert sorted(store.announced) == sorted(causes.values())
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("runs", ["race", "clock doubled"])
 def test_some_runs_with_a_few_windows(tmp_path, runs):
     assert_agrees(tmp_path, runs.split(), beat=50)

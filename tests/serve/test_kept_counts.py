@@ -20,6 +20,8 @@ from spanproof.serve.views.services.route import ServicesRoute
 from spanproof.serve.web import Request
 from spanproof.serve.why.task import Task
 
+pytestmark = pytest.mark.integration
+
 ALL, LATE = "lookback=all", f"start={(NOW + 12 * SECOND) // 1000}"
 FAULTS = SimpleNamespace(
     list_locations=lambda *_: [Location(str(t), "error", [], []) for t in range(1, 41, 4)],
@@ -50,6 +52,7 @@ def counted(monkeypatch):
     return calls
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_tight", [False, True])
 def test_kept_counts_follow_a_store_that_changes(tmp_path, monkeypatch, is_tight):
     """Traces straddle files, some spans and targets of links come late, and old files go."""
@@ -90,6 +93,7 @@ def make_requests(traces):
     return batch([make("a", t, 1, 0, "x y", SERVER, at=NOW + t * SECOND) for t in traces], 1)
 
 
+@pytest.mark.extended
 def test_a_late_span_moves_its_trace_and_a_lost_file_takes_its_spans_along(tmp_path):
     answer = open_site(make_store(tmp_path, make_requests(range(1, 6)), seal_bytes=1))[1]
     assert b'"calls":5' in answer(ALL)[1][1]
@@ -101,6 +105,7 @@ def test_a_late_span_moves_its_trace_and_a_lost_file_takes_its_spans_along(tmp_p
     assert b"Counted without a root span: 1 trace" in answer(ALL)[0][1]
 
 
+@pytest.mark.extended
 def test_a_server_at_rest_counts_the_closed_files_and_an_answer_the_rest(tmp_path, counted):
     with receiving(tmp_path, seal_bytes=1) as writer:
         writer.store(*make_requests(range(1, 9)))

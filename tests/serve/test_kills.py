@@ -29,7 +29,7 @@ import spanproof
 from spanproof.formats.store.directory import PARTIAL, list_names, parse_names
 from spanproof.formats.store.reader import StoreReader
 
-pytestmark = pytest.mark.skipif(os.name != "posix", reason="needs POSIX")
+pytestmark = [pytest.mark.integration, pytest.mark.skipif(os.name != "posix", reason="needs POSIX")]
 EXPORT = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
 DOORS = ("http", "grpc")
 MS = 10**6
@@ -238,6 +238,7 @@ def with_kills(n):
     return pytest.mark.parametrize("n_kills", cases)
 
 
+@pytest.mark.extended
 @pytest.mark.compiled
 @with_kills(2)
 def test_kills_while_sealing_change_neither_spans_nor_findings(tmp_path, n_kills):
@@ -278,6 +279,7 @@ def test_after_kills_under_queries_each_span_is_found_and_checked_once(tmp_path,
     assert len(load.assert_kept(store)) == len(load.acknowledged)
 
 
+@pytest.mark.extended
 @pytest.mark.compiled
 @with_kills(1)
 def test_kills_while_evicting_lose_only_what_is_counted_as_evicted(tmp_path, n_kills):
@@ -309,6 +311,7 @@ runpy.run_module("spanproof", run_name="__main__")
 """
 
 
+@pytest.mark.extended
 def test_no_answer_leaves_before_its_fsync(tmp_path, monkeypatch):
     """An answer that left early could not depend on how the fsync ends."""
     monkeypatch.setattr("tests.support.server.SERVE", [sys.executable, "-c", GATED_SERVER, "serve"])

@@ -54,6 +54,7 @@ SPANS = [
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("query", "rows"),
     [

@@ -1,10 +1,13 @@
 """A server finds the faults of queues, queries, agents and telemetry that `check` finds."""
 
+import pytest
 from tests.support.judged_store import judged_store, make_options
 from tests.support.rule_examples import write_examples
 
 import spanproof
 from spanproof.topics.requests.codes import LATER_CODES
+
+pytestmark = pytest.mark.integration
 
 
 def test_each_example_is_found_by_the_server(tmp_path):

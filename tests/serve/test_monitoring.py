@@ -82,6 +82,7 @@ def test_damage_is_printed_once_counted_and_leaves_no_backlog(tmp_path, monkeypa
     assert len(lines) == 1
 
 
+@pytest.mark.integration
 def test_damage_that_a_worker_meets_reaches_the_server(tmp_path, monkeypatch):
     heard = []
     monkeypatch.setattr(directory, "damage_listeners", [lambda *damage: heard.append(damage)])

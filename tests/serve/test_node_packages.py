@@ -51,6 +51,7 @@ def test_the_nearest_usable_packages_are_found(tmp_path, cache):
     assert node.find_packages(project) == project.parent
 
 
+@pytest.mark.integration
 def test_packages_are_installed_where_the_prompt_says(tmp_path, cache, fake_npm, capfd):
     fake_npm("")
     folder = node.install_packages()
@@ -63,6 +64,7 @@ def test_packages_are_installed_where_the_prompt_says(tmp_path, cache, fake_npm,
     assert installed["dependencies"].items() <= tested["dependencies"].items()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("command", "error", "message"),
     [

@@ -146,6 +146,7 @@ def draw_cases(signal, media_type, n):
     return [damage(draw, request) for _ in range(n)]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("n", [100, pytest.param(5000, marks=pytest.mark.extended)])
 @pytest.mark.parametrize("media_type", [PROTOBUF, JSON])
 @pytest.mark.parametrize("signal", REQUESTS)
@@ -168,6 +169,7 @@ def test_damaging_one_value_loses_at_most_its_item_and_the_answer_says_so(signal
     assert outcomes >= {"invalid_text", "left_out"}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("n", [15, pytest.param(1000, marks=pytest.mark.extended)])
 def test_all_that_was_stored_can_be_read_again(tmp_path, n):
     with open_store(tmp_path) as store:
@@ -182,6 +184,7 @@ def test_all_that_was_stored_can_be_read_again(tmp_path, n):
     assert (read.spans >= N_ITEMS, read.left_out) == (True, ())
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("signal", REQUESTS)
 def test_every_door_repairs_text_and_warns_once(signal):
     request = make_batch(signal)

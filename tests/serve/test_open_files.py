@@ -3,6 +3,7 @@
 import json
 import time
 
+import pytest
 from tests.support.paths import ROOT
 from tests.support.queries import make_span
 from tests.support.server import PATIENCE_S, running_server
@@ -10,6 +11,8 @@ from tests.support.server import PATIENCE_S, running_server
 import spanproof
 from spanproof.serve.open_files import FILES_MAX, FOLDER, SAMPLE
 from spanproof.serve.web import FILE_TYPE
+
+pytestmark = pytest.mark.integration
 
 JSON = "application/json"
 
@@ -73,6 +76,7 @@ def test_a_file_is_checked_viewed_and_removed_alone(tmp_path):
     assert not any(code in line for code in codes for line in server.lines)
 
 
+@pytest.mark.extended
 def test_files_are_bounded_and_none_outlasts_its_server(tmp_path):
     content = make_span("web", 1, 1).SerializeToString()
     with running_server(tmp_path, "--no-check") as server:

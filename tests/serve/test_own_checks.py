@@ -10,6 +10,8 @@ from tests.support.server import running_server
 
 from spanproof.serve.judge.messages import Notice
 
+pytestmark = pytest.mark.integration
+
 RULE = f"{ROOT}/examples/rules/queries.py:QUERIES"
 
 

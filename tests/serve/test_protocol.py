@@ -52,6 +52,7 @@ def parse(reply, media_type, kind):
     return json_format.Parse(data, kind()) if media_type != PROTOBUF else kind.FromString(data)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("compression", PACK)
 @pytest.mark.parametrize("media_type", [PROTOBUF, JSON])
 @pytest.mark.parametrize("signal", REQUESTS)
@@ -163,6 +164,7 @@ for name in sorted(PACK.keys() - {"identity"}):
     MALFORMED[f"not {name}"] = make_body(), PROTOBUF, name
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", MALFORMED)
 def test_bad_data_is_refused_for_good(name):
     reply, store, counts = send(*MALFORMED[name])
@@ -181,6 +183,7 @@ def test_the_limit_on_size_is_exact(compression):
     assert send(*packed, max_request_bytes=len(body) - 1)[0].reason is Reason.TOO_LARGE
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("compression", sorted(PACK.keys() - {"identity"}))
 def test_unpacking_stops_at_the_limit(compression):
     """It never reaches the damage at the end."""

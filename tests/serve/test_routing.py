@@ -58,6 +58,7 @@ def routes(tmp_path_factory):
         return server.site.routes
 
 
+@pytest.mark.integration
 def test_every_route_that_writes_is_guarded(routes):
     calls = []
 
@@ -95,6 +96,7 @@ def test_every_route_that_writes_is_guarded(routes):
         assert (doors.receiver.counts.refused, doors.lines) == ({}, [])
 
 
+@pytest.mark.integration
 def test_the_document_has_every_route_but_the_files_of_the_page(routes):
     document = json.loads(Site(routes).answer(Request("GET", "/api/openapi.json")).body)
     described = {(path, method) for path, own in document["paths"].items() for method in own}

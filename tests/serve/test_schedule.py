@@ -6,6 +6,8 @@ from tests.support.web_requests import make_requests
 
 from spanproof.serve.judge import inspection, schedule, window
 
+pytestmark = pytest.mark.integration
+
 BUG, FIXED = 12, 1
 
 
@@ -28,6 +30,7 @@ def checked(monkeypatch):
     return sizes, stores
 
 
+@pytest.mark.extended
 def test_a_closed_window_does_not_depend_on_how_it_was_checked(tmp_path, checked):
     sizes, stores = checked
 

@@ -29,6 +29,8 @@ from tests.support.ports import reserve_port
 from spanproof.serve.access import Access
 from spanproof.serve.replies import PROTOBUF, Reason
 
+pytestmark = pytest.mark.integration
+
 NODE = Path(__file__).with_name("node")
 TOKEN = "secret"
 
@@ -87,6 +89,7 @@ def test_python_delivers_metrics_and_logs(doors, protocol):
     assert doors.receiver.counts.received == {"metrics": 1, "logs": 1}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("protocol", ["http", "grpc"])
 def test_python_retries_what_was_not_stored(doors, protocol):
     doors.store.error = OSError("the disk is full")

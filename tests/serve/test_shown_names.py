@@ -21,6 +21,8 @@ from spanproof.serve.query.spans import StoredSpans
 from spanproof.serve.routing import Site
 from spanproof.serve.views.search.route import SearchRoute
 
+pytestmark = pytest.mark.integration
+
 NAMES_MAX = 50
 
 
@@ -81,6 +83,7 @@ def odd(tmp_path_factory):
         yield searches
 
 
+@pytest.mark.extended
 def test_each_kind_of_name_is_found(odd):
     odd.assert_law()
 
@@ -105,6 +108,7 @@ def test_a_late_answer_renames_its_call(tmp_path):
             assert len(Searches(store).find("kind=client name=GET*cart*")) == n
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("run", ["healthy", "crash"])
 def test_each_name_of_the_shop_is_found(tmp_path, run):
     data = gzip.decompress((ROOT / f"examples/shop/recorded/{run}.jsonl.gz").read_bytes())
@@ -112,6 +116,7 @@ def test_each_name_of_the_shop_is_found(tmp_path, run):
         searches.assert_law()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "name",
     [
@@ -128,6 +133,7 @@ def test_each_name_of_a_real_recording_is_found(tmp_path, name):
         own.assert_law()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("release", ["", "68f2152b", "ed165520"])
 def test_each_name_in_a_released_store_is_found(tmp_path, release):
     kept = shared(f"released/{release}/store") if release else OURS / "released/store-1"

@@ -123,6 +123,7 @@ def test_a_request_is_stored_when_it_ends_and_a_later_call_by_itself(followed, s
     assert bool(followed.spool.list_losses()) == (state == "stopped")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_answered", [False, True])
 @pytest.mark.parametrize("ending", ["exit", "exec"])
 def test_a_request_is_closed_when_its_process_has_ended(followed, ending, is_answered):

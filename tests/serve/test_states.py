@@ -24,6 +24,8 @@ from spanproof.serve.faults.routes import DecisionRoutes
 from spanproof.serve.routing import Site
 from spanproof.serve.web import Request
 
+pytestmark = pytest.mark.integration
+
 BUG, FIXED, NEW_WINDOW = 20, 1, 1000
 LOOPS = make_options(only="pattern.n_plus_one")
 

@@ -38,6 +38,7 @@ def list_findings(path):
     return sorted(one.code for one in spanproof.check(path, names=False).findings)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("form", ["shop", "std", "raft"])
 def test_the_store_gives_the_findings_of_the_file(tmp_path, monkeypatch, form):
     monkeypatch.setattr(import_conversion, "REQUEST_BYTES", 30_000)
@@ -142,6 +143,7 @@ def test_a_store_that_cannot_write_is_reported():
     assert "the disk is full" in body["error"]["message"]
 
 
+@pytest.mark.integration
 def test_the_door_guards_an_import_and_a_child_converts_it():
     def answer(request):
         assert doors.receiver.memory.used == len(request.body)

@@ -55,6 +55,7 @@ def test_records_are_listed_once_newest_first_and_safe_to_show(filled):
     assert (second["level"], second["trace_id"], third["level"]) == (None, None, "warn")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("parameters", "texts"),
     [
@@ -104,6 +105,7 @@ def test_a_live_view_gets_only_what_is_new(tmp_path):
         assert get("logs", after=page["latest"])["entries"] == []
 
 
+@pytest.mark.integration
 def test_steps_list_each_record_once(tmp_path, monkeypatch):
     monkeypatch.setattr(signals, "BATCH_BYTES", 3000)
     rng, times = random.Random(4), {}

@@ -112,6 +112,7 @@ def test_the_list_has_the_metrics_of_a_period(get):
     assert get("metrics", end=to_us(10)) == {"metrics": [], "notes": []}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("parameters", "measure", "lines", "note"),
     [

@@ -56,6 +56,7 @@ def page(tmp_path):
         yield opened
 
 
+@pytest.mark.extended
 def test_each_trace_is_listed_once_in_any_order_of_arrival(tmp_path):
     chance, traces = random.Random(1), range(1, 31)
 

@@ -149,6 +149,7 @@ BY_SPAN = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("query", BY_ROOT | BY_SPAN, ids=lambda query: query[:30])
 def test_any_steps_find_what_the_twin_finds(world, monkeypatch, query):
     store, spans = world
@@ -182,6 +183,7 @@ def test_a_duration_or_status_alone_is_about_the_trace(world, monkeypatch, query
     assert keep_longest(hit for step in steps for hit in step["hits"]) == expected
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("items_max", [0, 1000], ids=["counted in the index", "analysed whole"])
 def test_each_operation_of_the_services_finds_its_own_traces(store, monkeypatch, items_max):
     """No batch has enough spans to infer their labels, and all start after their roots ended."""
@@ -276,6 +278,7 @@ def test_one_trace_is_decoded_for_the_labels_of_equal_calls(tmp_path, monkeypatc
     assert ({hit["trace_id"]: hit["name"] for hit in hits}, len(fetched)) == (expected, 4)
 
 
+@pytest.mark.integration
 def test_summaries_count_each_span_once_and_admit_a_limit(world, monkeypatch):
     def summarize(*numbers):
         query = {"trace": [id_of(n).hex() for n in numbers]}

@@ -12,6 +12,8 @@ from spanproof.serve.announcing import format_line
 from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.webhook import Webhook
 
+pytestmark = pytest.mark.integration
+
 FINDING = StoredFinding("f", "status.origin", "note", "<!channel> & co", "", [], 1, 1, 1, [], False)
 
 

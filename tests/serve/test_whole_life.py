@@ -24,6 +24,8 @@ from spanproof.serve.faults.tables import locate_database
 from spanproof.serve.judge import window
 from spanproof.serve.judge.messages import Notice
 
+pytestmark = pytest.mark.integration
+
 BUG, NEW_WINDOW = 20, 1000
 
 

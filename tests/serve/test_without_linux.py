@@ -53,6 +53,7 @@ def test_a_parent_comes_before_its_descendants_however_they_are_found():
     assert [one.pid for one in select(table, 5, ())] == [4, 3, 2]
 
 
+@pytest.mark.integration
 @on_linux
 def test_under_emulation_an_orphan_is_found_by_its_mark():
     """QEMU lets no process be a subreaper. The orphan lives until its input is closed."""
@@ -93,6 +94,7 @@ ORPHANS = {
 }
 
 
+@pytest.mark.extended
 @on_linux
 @pytest.mark.usefixtures("run")
 @pytest.mark.parametrize(
@@ -126,6 +128,7 @@ wsgiref.handlers.CGIHandler().run(application)
 """
 
 
+@pytest.mark.integration
 @on_linux
 def test_dev_finds_a_loop(run, python, monkeypatch):
     monkeypatch.setenv("REQUEST_METHOD", "GET")
@@ -149,6 +152,7 @@ take(second, first)
 """
 
 
+@pytest.mark.extended
 @on_linux
 def test_record_explains_a_deadlock(run, python):
     Path("stuck.py").write_text(DEADLOCK)
@@ -163,6 +167,7 @@ def test_record_explains_a_deadlock(run, python):
     assert "stuck.py:7" in checked.stdout
 
 
+@pytest.mark.extended
 @on_linux
 def test_the_plugin_fails_a_test_with_a_loop(run):
     unused = "anyio", "schemathesis", "hypothesispytest", "cacheprovider"  # Trio needs kqueue

@@ -10,6 +10,8 @@ from tests.support.doors import PATIENCE, make_body, method_of, open_doors
 
 from spanproof.serve.replies import JSON, NDJSON, PROTOBUF
 
+pytestmark = pytest.mark.integration
+
 BODY = make_body()
 
 

@@ -32,6 +32,7 @@ def read_back(found, protocol, **changes):
     return Replay(*parse(saved, "", protocol, None, []))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("protocol", "timing", "verdict"),
     [
@@ -54,6 +55,7 @@ def test_a_lease_fails_exactly_when_its_margin_is_too_small(protocol, timing, ve
         assert judged(read_back(found, protocol).world).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "verdict"), [("lease", Verdict.VIOLATED), ("short_lease", Verdict.HOLDS)]
 )
@@ -105,6 +107,7 @@ def reader(*, late):
     return Protocol(name="reader", node=Reader, settings={"late": (late,)}, space=space)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("late", "drift_ppm", "verdict"),
     [(False, 0, Verdict.HOLDS), (True, 0, Verdict.VIOLATED), (False, 10_000, Verdict.VIOLATED)],
@@ -200,6 +203,7 @@ def compare_with_simulator(seeds):
     return n_compared
 
 
+@pytest.mark.integration
 def test_the_search_covers_what_the_simulator_does_with_drifting_clocks():
     assert compare_with_simulator(range(8)) >= 4
 

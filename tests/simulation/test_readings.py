@@ -35,6 +35,7 @@ def explore(is_free, is_held, **timing):
     return explored(setup, bounds, lambda _n: None)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("timing", [{}, {"tick_ns": 5 * MS}])
 @pytest.mark.parametrize(
     ("after", "free_ns", "before", "held_ns", "fails"),
@@ -55,6 +56,7 @@ def test_leases_that_overlap_between_two_ticks(after, free_ns, before, held_ns, 
         assert judged(replayed(found).world).first_of(["fenced"])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("held_ns", "verdict"), [(29_600_000, Verdict.VIOLATED), (29 * MS, Verdict.HOLDS)]
 )

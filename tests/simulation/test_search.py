@@ -111,6 +111,7 @@ COMPARISONS = {
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "compare",
     [

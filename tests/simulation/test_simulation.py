@@ -114,6 +114,7 @@ def test_a_lying_disk_loses_what_others_have_heard():
     assert world.hosts[3].disk.records == []
 
 
+@pytest.mark.integration
 def test_timing_models():
     assert MS <= min(d for _at, d in delays(ran())) < max(d for _at, d in delays(ran())) <= 10 * MS
     assert {at % (7 * MS) for at, _d in delays(ran("timing=lock-step,delay=7ms"))} == {0}
@@ -232,6 +233,7 @@ def test_an_exception_is_a_panic_of_that_node_and_a_wrong_address_the_caller_s()
         trial(Protocol(name="lost", node=Lost)).run(0)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["raft", "multi-paxos", "two-phase-commit"])
 def test_a_run_written_out_as_a_schedule_is_the_same_run(name):
     for seed in range(8):
@@ -253,6 +255,7 @@ def test_a_schedule_fires_no_timer_early_and_skips_what_cannot_happen():
     assert (replay.world.now, heard(replay.world, 2, 1)) == (12 * MS, [1, 1])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("strategy", ["pct:1", "pct:4", "delay:5"])
 def test_strategies_give_other_runs_of_a_correct_raft(strategy):
     def run(strategy, seed):
@@ -299,6 +302,7 @@ print(sha256(text_of(smallest(run.world, run.sought)).encode()).hexdigest())
 """
 
 
+@pytest.mark.integration
 def test_the_same_seed_gives_the_same_bytes_in_any_process_and_another_seed_others():
     first, second = (
         subprocess.check_output(

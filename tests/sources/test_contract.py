@@ -27,6 +27,8 @@ from tests.support.transcript import Folder
 import spanproof
 from spanproof import Filter, Verdict
 
+pytestmark = pytest.mark.integration
+
 TRAFFIC = make_traffic()
 LATER = END + 3600 * SECOND
 CROWD = [make_span(1000 + n, 1, "crowd", "at once", LATER, 10**6) for n in range(50)]
@@ -119,6 +121,7 @@ def assert_the_commands_read_it(source, folder):
     assert "reply" in folder.run(f"spanproof show --from {source} {expected[0][0]}").out
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", ["jaeger", "clickhouse", "serve", "tempo"])
 @pytest.mark.compiled
 def test_the_shop_gives_the_findings_of_its_files(kind):

@@ -33,6 +33,7 @@ def files(tmp_path):
     return tmp_path
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(8))
 def test_a_filter_selects_as_its_twin(seed, files):
     rng = random.Random(seed)
@@ -123,6 +124,7 @@ EARLY, LATE = (make_span(n, 1, "web", "get", BEGIN + (n - 1) * 3600 * SECOND, 5)
 YEAR_2090 = 3_800_000_000 * SECOND
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("unit_ns", [10**3, 10**6, 10**9])
 def test_times_in_another_unit_are_selected_as_the_checks_read_them(unit_ns):
     spans = [EARLY, LATE] + [
@@ -134,6 +136,7 @@ def test_times_in_another_unit_are_selected_as_the_checks_read_them(unit_ns):
     assert _select_traces(spans, until=BEGIN + 3000 * SECOND) == [1, 3]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("start_ns", [0, 5, YEAR_2090, 2**62 + 2**61, 2**64 - 2])
 def test_one_absurd_time_does_not_move_the_range(start_ns):
     spans = [EARLY, LATE, make_span(3, 1, "phone", "tap", start_ns, 1)]
@@ -180,6 +183,7 @@ def test_times_that_count_from_zero_are_not_taken_for_seconds():
     assert _select_traces(SIMULATED + later, since="10m") == [*range(1, 9), 11]
 
 
+@pytest.mark.integration
 def test_the_local_engine_reads_times_by_the_whole_input(tmp_path):
     legacy = make_span(12, 1, "legacy", "get", BEGIN // 1000, 1)
     later = [make_span(n, 1, "web", "get", BEGIN + n * 3600 * SECOND, 5) for n in (10, 11)]
@@ -212,6 +216,7 @@ def test_other_records_follow_their_trace_or_match_by_themselves():
     )
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", ["healthy", "slow", "page-load", "n-plus-one"])
 def test_no_selection_has_a_finding_that_the_whole_lacks(name):
     mixed = spanproof.read_mixed(SHOP / f"{name}.jsonl.gz")
@@ -225,6 +230,7 @@ def test_no_selection_has_a_finding_that_the_whole_lacks(name):
         assert f"the filter selects {report.n_traces} of {whole.n_traces} traces" in report.text()
 
 
+@pytest.mark.integration
 def test_a_filter_that_leaves_nothing_out_changes_nothing():
     path = SHOP / "lost.jsonl.gz"
     assert spanproof.check(path, where=Filter(since="1h")) == spanproof.check(path)
@@ -235,11 +241,13 @@ def test_the_spans_that_are_left_out_switch_no_check_on():
     assert "deadlock" not in {result.check for result in report.checks}
 
 
+@pytest.mark.integration
 def test_a_selection_still_reports_a_missing_parent():
     report = spanproof.check(SHOP / "sampling.jsonl.gz", where=Filter(service="catalogue"))
     assert report.counts["structure.missing_parent"]
 
 
+@pytest.mark.extended
 def test_the_local_engine_selects_the_same(files):
     for source, where in (
         (files, Filter(service="cart", since="100m")),
@@ -251,6 +259,7 @@ def test_the_local_engine_selects_the_same(files):
         spanproof.check(files, where=Filter(service="carts"), engine="local")
 
 
+@pytest.mark.integration
 def test_a_store_is_filtered_like_a_file(tmp_path):
     with running_server(tmp_path, "--no-check") as server:
         for n in range(3):

@@ -16,7 +16,7 @@ import spanproof
 from spanproof import Filter, Verdict
 from spanproof.sources import fetching, zipkin
 
-pytestmark = pytest.mark.compiled
+pytestmark = [pytest.mark.integration, pytest.mark.compiled]
 WHOLE = Filter(since=BEGIN, until=END)
 DAY = 86_400 * SECOND
 
@@ -67,6 +67,7 @@ def make_tempo(monkeypatch):
     return make
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "options",
     [{}, {"cutoff_s": 0}, {"cutoff_s": None}, {"cutoff_s": 55}, {"range_max_s": 0}],
@@ -174,6 +175,7 @@ def test_another_trace_than_the_one_asked_for_is_not_taken(other):
     assert_no_pass(recording, "1 trace that the search found cannot be fetched")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("api", ["/api/v3", "/api"])
 @pytest.mark.parametrize("store", ["memory", "clickhouse"])
 def test_the_search_depth_is_lowered_to_that_of_jaegers_store(store, api):
@@ -193,6 +195,7 @@ def _small_caps(monkeypatch):
     )
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("_small_caps")
 @pytest.mark.parametrize(
     ("store", "spans_max", "service"), [("elasticsearch", 100, ()), ("cassandra", 200, "db")]

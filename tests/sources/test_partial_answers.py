@@ -21,7 +21,7 @@ from spanproof.findings.durations import moment
 from spanproof.formats.timestamps import rfc3339_ns
 from spanproof.guards.http import Client
 
-pytestmark = pytest.mark.compiled
+pytestmark = [pytest.mark.integration, pytest.mark.compiled]
 TRAFFIC = make_traffic()
 WHOLE = Filter(since=BEGIN, until=END)
 SHOP = ROOT / "examples/shop/recorded"
@@ -37,6 +37,7 @@ def check(kind, answer, where=WHOLE):
         return spanproof.check(f"{kind}={site.url}", only="structure", where=where)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("kind", "cap"), [("tempo", 20), ("tempo", 77), ("zipkin", 10)])
 def test_a_cap_that_the_server_does_not_mention_is_found_out(kind, cap):
     short = [s for s in make_traffic() if s.span["name"] == "call"]
@@ -45,6 +46,7 @@ def test_a_cap_that_the_server_does_not_mention_is_found_out(kind, cap):
         assert (list_spans(recording.spans), recording.left_out) == (select_plainly(short), ())
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", ["tempo", "zipkin"])
 def test_a_silent_cap_within_one_instant_is_no_pass(kind):
     crowd = [make_span(1000 + n, 1, "crowd", "at once", BEGIN + SECOND, 1000) for n in range(60)]
@@ -55,6 +57,7 @@ def test_a_silent_cap_within_one_instant_is_no_pass(kind):
     assert "returns only 20 traces at a time" in report.text()
 
 
+@pytest.mark.extended
 def test_a_limit_that_counts_rows_of_an_index_is_found_out():
     """As in Jaeger on Cassandra: the larger the traces, the fewer of them come."""
     spans = [

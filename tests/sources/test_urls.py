@@ -24,6 +24,8 @@ import spanproof
 from spanproof.guards.http import Client
 from spanproof.guards.urls import parse_remote
 
+pytestmark = pytest.mark.integration
+
 ONE = (ROOT / "examples/shop/recorded/one.jsonl.gz").read_bytes()
 SECRET = "s3cr3t-Value"
 
@@ -45,6 +47,7 @@ def serve_repository(asked):
     return (ROOT / asked.path[1:]).read_bytes()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "command",
     [

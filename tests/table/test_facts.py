@@ -36,6 +36,7 @@ def test_every_file_of_the_table_is_here(rows) -> None:
     assert len(counted(rows())) > 50
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "row", counted(our_facts()) + shared_cases(lambda: counted(others_facts()))
 )
@@ -48,6 +49,7 @@ def test_the_facts_are_those_that_an_independent_reader_counted(row: dict[str, s
     assert len(wanted) == 20
 
 
+@pytest.mark.integration
 @given(tables())
 @examples(80)
 def test_the_facts_are_those_of_the_definitions(table: Table) -> None:
@@ -60,6 +62,7 @@ def test_a_file_without_spans_has_facts() -> None:
     assert list(facts) == [name for name in our_facts()[0] if name in facts]
 
 
+@pytest.mark.integration
 @given(st.lists(tables(max_size=6), min_size=1, max_size=3), st.integers(1, 3))
 @examples(30)
 def test_the_counts_of_parts_merge_to_the_facts_of_each_file(files: list[Table], n: int) -> None:

@@ -50,6 +50,7 @@ def test_every_row_has_the_parent_that_the_definition_gives(table: Table) -> Non
             assert earliest[i] == min(plain.spans[j].start for j in likely[i])
 
 
+@pytest.mark.integration
 @given(tables())
 @examples(40)
 def test_ids_are_equal_as_their_bytes_are(table: Table) -> None:
@@ -86,6 +87,7 @@ def test_cycles_are_the_rows_that_come_back(table: Table) -> None:
     }
 
 
+@pytest.mark.integration
 @given(traces_data(unknown=True))
 @examples(40)
 def test_whatever_a_message_holds_it_is_resolved_alike(message: TracesData) -> None:

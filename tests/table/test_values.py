@@ -44,6 +44,7 @@ def test_the_official_value(value):
     assert same(python_value(value.SerializeToString()), official(value))
 
 
+@pytest.mark.integration
 @examples(400)
 @given(any_values, any_values, st.data())
 def test_damaged_values_are_accepted_by_both_or_by_neither(value, other, data):

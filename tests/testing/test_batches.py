@@ -7,6 +7,8 @@ import re
 import pytest
 from tests.support.inner_pytest import Run, run_pytest
 
+pytestmark = pytest.mark.integration
+
 BATCH = ("--spanproof-batch", "batched.py")
 XDIST = ("-p", "xdist", "-n")
 EARLY = {"test_early[2]", "test_early[6]"}
@@ -39,6 +41,7 @@ def _read_results(run: Run) -> tuple:
     )
 
 
+@pytest.mark.extended
 def test_messages_summary_and_order_are_those_of_single_checks(tmp_path):
     files = "-v", "-p", "anyio", "batched.py", "marked.py", "asserting.py", "isolation.py"
     alone, batch = (run_pytest(tmp_path, one, *files) for one in ("--spanproof", BATCH[0]))
@@ -46,12 +49,14 @@ def test_messages_summary_and_order_are_those_of_single_checks(tmp_path):
     assert "ignored by a comment: 1 finding" in batch.output
 
 
+@pytest.mark.extended
 def test_so_are_those_of_the_probes_spans(tmp_path):
     given = "-v", "--spanproof-instrument", "instrumented.py"
     alone, batch = run_pytest(tmp_path, *given), run_pytest(tmp_path, BATCH[0], *given)
     assert _read_results(batch) == _read_results(alone)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("setting", "events"),
     [
@@ -70,6 +75,7 @@ def test_a_batch_is_bounded_and_only_failures_are_checked_alone(tmp_path, settin
     assert (set(run.problems), run.output.split()[-1]) == (EARLY, events.replace(" ", ""))
 
 
+@pytest.mark.extended
 def test_the_baseline_is_the_same_and_its_findings_are_counted(tmp_path):
     run_pytest(tmp_path, "batched.py", "--spanproof-write-baseline=alone.json")
     run_pytest(tmp_path, *BATCH, "--spanproof-write-baseline=batch.json")
@@ -78,6 +84,7 @@ def test_the_baseline_is_the_same_and_its_findings_are_counted(tmp_path):
     assert (run.status, "in the baseline: 6 findings" in run.output) == (0, True), run.output
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("option", ["-x", "--stepwise"])
 def test_a_run_stops_at_its_first_finding(tmp_path, option):
     run = run_pytest(tmp_path, *BATCH, option)
@@ -85,6 +92,7 @@ def test_a_run_stops_at_its_first_finding(tmp_path, option):
     assert f"checked each test alone, because of {option}" in run.output
 
 
+@pytest.mark.extended
 def test_workers_fail_the_same_tests_and_those_are_remembered(tmp_path):
     run = run_pytest(tmp_path, *BATCH, *XDIST, "2")
     assert (set(run.problems), len(run.passed)) == (FAULTY, N_TESTS - len(FAULTY)), run.output
@@ -92,6 +100,7 @@ def test_workers_fail_the_same_tests_and_those_are_remembered(tmp_path):
     assert (set(again.problems), again.passed) == (FAULTY - {"test_expected"}, set())
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("workers", ["0", "1"])
 @pytest.mark.parametrize("ending", ["ctrl-c", "exit", "teardown"])
 def test_an_interrupted_run_reports_the_held_tests(tmp_path, ending, workers):
@@ -101,6 +110,7 @@ def test_an_interrupted_run_reports_the_held_tests(tmp_path, ending, workers):
     assert ("n_plus_one" in run.problems.get("test_ending", "")) == (ending == "teardown")
 
 
+@pytest.mark.extended
 def test_the_tests_of_a_crashed_worker_run_again(tmp_path):
     run = run_pytest(tmp_path, *BATCH, *XDIST, "1", ENDING="crash")
     assert (set(run.problems), len(run.passed)) == (FAULTY, N_TESTS - len(FAULTY)), run.output

@@ -7,6 +7,8 @@ import json
 import pytest
 from tests.support.inner_pytest import run_pytest
 
+pytestmark = pytest.mark.integration
+
 N_PLUS_ONE = ["failure: spanproof: pattern.n_plus_one", "5 queries in one request", "shelf.py:12"]
 SECRETS = ["failure: spanproof: secrets.read", "it reads the secrets", "shelf.py:12"]
 WITHOUT_SDK = "import sys, pytest; sys.modules['opentelemetry.sdk'] = None; sys.exit(pytest.main())"
@@ -45,16 +47,19 @@ def test_the_marker_fails_exactly_the_faulty_tests_even_without_the_sdk(tmp_path
     assert "spanproof:" not in run.problems["test_own_failure"] + run.problems["test_unit_failure"]
 
 
+@pytest.mark.extended
 def test_a_forked_child_does_not_hang_in_the_sdks_fork_hook(tmp_path):
     assert run_pytest(tmp_path, "forking.py").passed == {"test_a_forked_child_ends"}
 
 
+@pytest.mark.extended
 def test_each_test_gets_its_own_spans_from_any_provider(tmp_path):
     run = run_pytest(tmp_path, "-p", "anyio", "providers.py", "isolation.py")
     run.expect({})
     assert (run.status, "test_tasks" in run.passed) == (0, True)
 
 
+@pytest.mark.extended
 def test_an_unused_plugin_loads_and_prints_nothing(tmp_path):
     run = run_pytest(tmp_path, "-q", "unused.py")
     run.expect({})
@@ -67,6 +72,7 @@ def test_spanproof_may_be_imported_before_pytest(tmp_path):
     assert (run.status, len(run.passed)) == (0, 2), run.output
 
 
+@pytest.mark.extended
 def test_a_baseline_from_xdist_leaves_only_new_findings(tmp_path):
     options = ("-p", "xdist", "-n", "2", "--spanproof-write-baseline", "known.json")
     run = run_pytest(tmp_path, *options, "unmarked.py")
@@ -115,6 +121,7 @@ def test_an_interrupted_run_keeps_the_baseline(tmp_path):
     assert "did not write known.json: the tests did not run to their end" in run.output
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("option", "message"),
     [

@@ -15,6 +15,8 @@ import spanproof
 from spanproof.probe.tests import is_test_code
 from spanproof.testing.repeats import shorten_repeats
 
+pytestmark = pytest.mark.integration
+
 DJANGO = "-m", "django", "test", "checks.shop_tests"
 PYTEST = "-p", "with_django", "checks/shop_tests.py"
 ONE_BUG = {
@@ -55,6 +57,7 @@ def run_dev(project, command, *options):
     )
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("command", "name"),
     [
@@ -83,6 +86,7 @@ def test_dev_explains_each_bug_once_and_names_its_tests(project, command, name):
     assert "requests" not in done.stdout + summary
 
 
+@pytest.mark.extended
 def test_an_engine_names_the_same_tests(project):
     run_dev(project, DJANGO, "--data", "data")
     options = {"names": str(project / "spanproof.toml"), "only": "pattern.n_plus_one"}
@@ -94,6 +98,7 @@ def test_an_engine_names_the_same_tests(project):
     assert sorted(map(len, whole.values())) == [1, 1, 1, 1, 7]
 
 
+@pytest.mark.extended
 def test_two_loads_pass_without_the_setting(project):
     (project / "spanproof.toml").unlink()
     assert run_dev(project, DJANGO).returncode == 0
@@ -152,6 +157,7 @@ def test_a_bug_is_explained_again_only_if_a_test_needs_more_of_its_fix():
     assert lines == ["load ab", "explained above, for first", "load bc"]
 
 
+@pytest.mark.extended
 def test_two_loads_are_enough_in_sqlalchemy(project):
     run_pytest(
         project, "checks/catalog_tests.py", "--spanproof-instrument", "--spanproof-batch"

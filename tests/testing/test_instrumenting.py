@@ -7,6 +7,8 @@ import pytest
 from tests.support.inner_pytest import run_pytest
 from tests.support.paths import ROOT
 
+pytestmark = pytest.mark.integration
+
 WARNING = "warning: spanproof saw no query of sqlite3, so it cannot find N+1 queries there; add"
 
 
@@ -32,6 +34,7 @@ def test_without_the_hooks_the_tests_pass_with_a_warning(tmp_path):
     assert (run.status, run.output.count(WARNING)) == (0, 1), run.output
 
 
+@pytest.mark.extended
 def test_the_official_instrumentations_get_no_second_spans(tmp_path):
     shutil.copytree(ROOT / "examples/pytest", tmp_path, dirs_exist_ok=True)
     plain = run_pytest(tmp_path, "--spanproof", "test_books.py")
@@ -43,6 +46,7 @@ def test_the_official_instrumentations_get_no_second_spans(tmp_path):
     assert re.search(r"\n  \+ .*options\(selectinload\(Book.author\)\)", text)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("option", ["--spanproof", "--spanproof-instrument"])
 def test_a_comment_accepts_a_loop(option, tmp_path):
     shutil.copytree(ROOT / "examples/pytest", tmp_path, dirs_exist_ok=True)

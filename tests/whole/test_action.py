@@ -18,7 +18,10 @@ from tests.support.server import clean_environment, running_server
 
 from spanproof.cli import serve
 
-pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="the action needs Bash")
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.skipif(sys.platform == "win32", reason="the action needs Bash"),
+]
 
 ACTION = yaml.safe_load((ROOT / "action.yml").read_text())
 STEPS = {step["id"]: step for step in ACTION["runs"]["steps"]}
@@ -119,6 +122,7 @@ def test_files_are_checked_and_their_text_is_no_workflow_command(tmp_path):
     assert not (tmp_path / "ran").exists()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("before", "paths", "status", "verdict"),
     [(JOINED, LOOP, 1, "failed"), (LOOP, JOINED, 0, "passed")],
@@ -133,6 +137,7 @@ def test_with_the_base_branch_only_counts_decide(tmp_path, before, paths, status
     assert "pattern.n_plus_one" in job.summary
 
 
+@pytest.mark.extended
 def test_a_command_keeps_its_status_and_its_python_path(tmp_path, monkeypatch):
     job = Job(tmp_path)
     (tmp_path / "numpy.py").write_text("raise ImportError('of another Python')")
@@ -170,6 +175,7 @@ def test_with_the_probe_the_summary_has_a_diff_that_fixes_the_build(tmp_path, mo
     assert job.run(**inputs).returncode == 0
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(not shutil.which("node"), reason="needs Node")
 def test_with_the_probe_node_keeps_the_variables_of_the_job(tmp_path, monkeypatch):
     (web := tmp_path / "web").mkdir()
@@ -183,6 +189,7 @@ def test_with_the_probe_node_keeps_the_variables_of_the_job(tmp_path, monkeypatc
     assert job.locate("pattern.n_plus_one") == ("web/app.cjs", 3)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("library", "is_needed"), [("mongodb", True), ("express", False)])
 def test_npm_runs_only_for_a_library_without_a_hook(tmp_path, monkeypatch, library, is_needed):
     (tmp_path / "package.json").write_text(json.dumps({"dependencies": {library: "*"}}))
@@ -194,6 +201,7 @@ def test_npm_runs_only_for_a_library_without_a_hook(tmp_path, monkeypatch, libra
     assert ("npm ended with status 9" in done.stdout) == is_needed
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("probe", "status", "advice"),
     [("false", 2, "set the input `probe: true`"), ("true", 3, "must not replace them")],

@@ -11,7 +11,10 @@ import sys
 from pathlib import Path
 from textwrap import indent
 
+import pytest
 from tests.support.paths import ROOT
+
+pytestmark = pytest.mark.extended
 
 STEP = re.compile(r"`([\w./-]+)`:\n\n```\w+\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 LINKED = ("benchmarks", "building", "examples", "running", "tests/data", "src/spanproof/kernels")

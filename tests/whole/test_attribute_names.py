@@ -15,6 +15,8 @@ from tests.support.paths import ROOT
 
 from spanproof.vocabulary import calls
 
+pytestmark = pytest.mark.integration
+
 SOURCE = ROOT / "src/spanproof"
 VOCABULARY = "spanproof.vocabulary"
 QUOTED = re.compile(r"""(?:["']|attr:)(\w+(?:\.\w+)+)(?=["'+])""")

@@ -11,7 +11,10 @@ import pytest
 import yaml
 from tests.support.paths import ROOT
 
-pytestmark = pytest.mark.skipif(not shutil.which("bash"), reason="needs bash")
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.skipif(not shutil.which("bash"), reason="needs bash"),
+]
 
 
 def run_ci(folder, *arguments, lint="true"):

@@ -50,6 +50,7 @@ def with_blocks(*languages: str) -> list[Any]:
     return [pytest.param(path, id=name_of(path)) for path in found]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("path", with_blocks("console"))
 def test_commands_on_a_page_say_what_stands_there(
     path: Path, tmp_path: Path, rewriting: Rewriting
@@ -57,6 +58,7 @@ def test_commands_on_a_page_say_what_stands_there(
     check(path, Folder(tmp_path), rewriting, renewed_page)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("path", with_blocks("pycon", "python"))
 def test_python_on_a_page_runs(path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(Folder(tmp_path).path)
@@ -69,6 +71,7 @@ def test_python_on_a_page_runs(path: Path, tmp_path: Path, monkeypatch: pytest.M
     assert doctest.DocTestRunner().run(test, out=told.append).failed == 0, "".join(told)
 
 
+@pytest.mark.integration
 def test_the_package_docstring_runs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(Folder(tmp_path).path)
     assert doctest.testmod(spanproof).attempted > 0
@@ -87,6 +90,7 @@ def test_check_is_the_function_whatever_was_imported_before() -> None:
 # -- the generated reference
 
 
+@pytest.mark.integration
 def test_generated_pages_are_fresh() -> None:
     generated = import_script("generate")
     for path, text in generated.texts():

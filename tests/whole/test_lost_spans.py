@@ -80,6 +80,7 @@ def false_errors(program: Callable[[World], None], way: Way, seed: int, n: int =
     return found
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("program", CORRECT)
 def test_a_correct_program_passes_whole_and_is_not_accused_in_part(program):
     way = TRACED[CORRECT.index(program) % 2]
@@ -114,6 +115,7 @@ def test_the_answer_says_what_is_missing():
         assert reason(thinned, check).startswith("1 operation of Thread-")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("program", "name"),
     [
@@ -136,6 +138,7 @@ def test_an_object_shows_what_its_task_does_not(program, name):
 # -- faults
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("program", "code"),
     [
@@ -166,6 +169,7 @@ def not_of_the_fault(table: Table) -> np.ndarray:
     return np.array([who not in guilty and not who.startswith("main") for who in task])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("program", FAULTS)
 def test_a_whole_fault_is_found_beside_losses_of_its_own_process(program):
     table = recorded(program, Way())
@@ -298,6 +302,7 @@ def test_a_closed_channel_may_have_been_drained_unseen():
     assert errors(table, complete=True) == {"channel.lost"}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("program", [worlds.ping_pong, worlds.rendezvous, worlds.topic])
 def test_a_wait_at_a_channel_that_is_ready_is_no_deadlock(program):
     table = recorded(program, Way(sdk=True, traced=False))
@@ -305,6 +310,7 @@ def test_a_wait_at_a_channel_that_is_ready_is_no_deadlock(program):
         assert errors(table.keep(without(table, end, len(table))), only="channel") == set()
 
 
+@pytest.mark.integration
 def test_questions_that_were_answered_are_no_cycle_when_their_ends_are_lost():
     table = recorded(worlds.actors, Way(sdk=True))
     ends = rows(table, names.ACTOR_ASK, LOGFIRE_SPAN_TYPE, None)

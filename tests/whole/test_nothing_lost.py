@@ -27,6 +27,7 @@ def folder(tmp_path):
     return Folder(shutil.copytree(SAMPLES, tmp_path / "library"), has_links=False)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("command", "kept"),
     [
@@ -47,6 +48,7 @@ def test_a_command_refuses_to_replace(folder, command, kept):
     assert (folder.path / kept).read_bytes() == before
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "words",
     [
@@ -88,6 +90,7 @@ def test_a_failure_or_a_stopped_suite_cuts_a_run_short(command, status, expected
     assert is_cut_short(command.split(), status) == expected
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("has_old", [True, False])
 def test_a_command_that_dies_replaces_no_baseline(folder, has_old):
     file = folder.path / ("dev.baseline" if has_old else "new.json")
@@ -106,6 +109,7 @@ def test_a_command_that_dies_replaces_no_baseline(folder, has_old):
     assert len(json.loads(file.read_bytes())["findings"]) == (4 if has_old else 1)
 
 
+@pytest.mark.integration
 def test_a_failed_test_replaces_no_baseline(folder):
     tests = folder.path / "library_tests.py"
     tests.write_text(f"{tests.read_text()}\n\ndef test_other():\n    assert False\n")
@@ -138,6 +142,7 @@ def test_a_store_without_limits_gets_only_those_that_are_asked_for(folder):
     assert choose_limits(folder.path / "server", Retention(None, 60)) == Retention(None, 60)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("first", [(), ("--max-age", "36500d")])
 def test_a_start_a_year_later_deletes_nothing_that_was_kept(folder, first):
     (folder.path / "sitecustomize.py").write_text(
@@ -154,6 +159,7 @@ def test_a_start_a_year_later_deletes_nothing_that_was_kept(folder, first):
     assert "64 spans" not in folder.run("spanproof info server").out
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(os.name != "posix" or not shutil.which("git"), reason="needs modes and git")
 @pytest.mark.parametrize("name", ["empty", "server"])
 def test_a_store_is_private_also_in_a_folder_that_existed(folder, name):

@@ -30,11 +30,13 @@ def python(code: str, **environment: str) -> str:
     ).stdout
 
 
+@pytest.mark.integration
 def test_the_root_loads_nothing_heavy():
     code = f"import sys, spanproof; print([name for name in {HEAVY} if name in sys.modules])"
     assert python(code) == "[]\n"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "arguments",
     [["--help"], ["check", "--help"], ["help", "formats"], ["a.json"], ["explain"], ["--version"]],
@@ -55,6 +57,7 @@ def test_every_exported_name_is_there():
         _ = spanproof.nothing
 
 
+@pytest.mark.extended
 def test_two_processes_give_the_same_bytes():
     paths = [str(EARLY_CONSUMERS), str(LATE_CLOCK), str(DATA / "synthetic/skew/no-skew.jsonl")]
     paths.append(str(DATA / "synthetic" / "graphs" / "duplicate-conflict.jsonl"))
@@ -68,6 +71,7 @@ def test_two_processes_give_the_same_bytes():
     assert len(outputs) == 1
 
 
+@pytest.mark.integration
 def test_files_are_judged_together(tmp_path):
     whole = DATA / "synthetic" / "skew" / "impossible-three-cycle.jsonl"
     lines = whole.read_text("utf-8").splitlines(keepends=True)
@@ -124,6 +128,7 @@ def test_nothing_is_left_of_an_output_that_was_interrupted(monkeypatch, tmp_path
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.extended
 @pytest.mark.compiled
 def test_a_limit_bounds_the_list_and_never_the_counts():
     path = DATA / "synthetic" / "skew" / "large-feasible.jsonl.gz"
@@ -146,6 +151,7 @@ def test_there_is_nothing_to_warm_up(capsys):
     assert "\n  warmup " in capsys.readouterr().out  # as released
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("suffix", ["pb", "jsonl", ""])
 @pytest.mark.parametrize("path", [LATE_CLOCK, EARLY_CONSUMERS], ids=["holds", "violated"])
 def test_a_check_loads_what_its_file_needs(path, suffix, tmp_path):
@@ -168,6 +174,7 @@ def test_a_check_loads_what_its_file_needs(path, suffix, tmp_path):
     assert not {*others, *(f"spanproof.{room}" for room in rooms)} & set(loaded)
 
 
+@pytest.mark.integration
 def test_checks_of_locks_and_stores_load_no_slow_library(tmp_path):
     path = ROOT / "examples/shop/recorded/healthy.jsonl.gz"
     (tmp_path / "pandas.py").write_text("raise SystemExit('Arrow has looked for pandas')")

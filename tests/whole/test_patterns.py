@@ -95,12 +95,14 @@ def read_candidates(*folders):
     return {path: source for path, source in sources.items() if sign.search(source)}
 
 
+@pytest.mark.extended
 def test_no_source_spells_a_possessive_repeat_of_a_group():
     sources = read_candidates(*FOLDERS)
     assert ROOT / "src/spanproof/findings/credentials.py" in sources
     assert [f"{path}:{n}" for path, text in sources.items() for n in find_in_source(text)] == []
 
 
+@pytest.mark.integration
 def test_no_module_holds_a_possessive_repeat_of_a_group():
     for path in read_candidates("src"):
         name = ".".join(path.relative_to(ROOT / "src").with_suffix("").parts)

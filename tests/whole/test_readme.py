@@ -26,6 +26,7 @@ def test_the_speed_figures_are_those_of_the_benchmarks():
     assert seconds.findall(section) == seconds.findall(measured)
 
 
+@pytest.mark.integration
 def test_the_program_that_hangs_gives_the_finding_shown(tmp_path):
     record, check, shown = re.search(r"```text\n\$ (.+)\n\$ (.+)\n((?:[^`]*\n)+)```", FAQ).groups()
     folder = Folder(tmp_path)

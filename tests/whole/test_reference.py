@@ -8,8 +8,11 @@ from collections.abc import Iterator
 from importlib import import_module
 from types import ModuleType
 
+import pytest
 from tests.support.docs import import_script
 from tests.support.paths import ROOT
+
+pytestmark = pytest.mark.integration
 
 public = import_script("public")
 

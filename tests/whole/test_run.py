@@ -16,7 +16,10 @@ import pytest
 from running import demos
 from tests.support.paths import ROOT
 
-pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="the stubs are scripts for sh")
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.skipif(sys.platform == "win32", reason="the stubs are scripts for sh"),
+]
 
 OLD_FILES = ("run", "running/__init__.py", "running/system.py", "running/usage.py")
 STUB = """#!/bin/sh
@@ -198,6 +201,7 @@ def test_outside_linux_the_race_is_shown_as_a_recording(monkeypatch, capsys):
     assert commands == ["dev", "check", "check"]
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(sys.platform != "linux", reason="replays need Linux")
 def test_the_recorded_race_is_what_the_example_gives_now(tmp_path):
     """If not: `examples/races/record.sh`."""

@@ -40,6 +40,7 @@ def test_what_a_folder_that_is_there_lacks_is_a_failure(tmp_path, monkeypatch):
         shared.shared_cases(lambda: tmp_path.glob("*.json"))
 
 
+@pytest.mark.integration
 def test_a_clone_alone_counts_and_names_what_it_skips(tmp_path):
     tests = tmp_path / "clone" / "tests"
     (tests / "support").mkdir(parents=True)

@@ -29,12 +29,14 @@ def run(name):
     return Run(RECORDED / name)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("fault", CODE)
 def test_the_fault_is_named(fault):
     assert_named(run(fault), fault)
     assert run(fault).report.findings[0].code == CODE[fault]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("fault", OF_REQUESTS)
 def test_a_fault_of_requests_is_found_once_and_in_no_other_recording(fault):
     codes = [finding.code for finding in run(fault).report.findings]
@@ -45,6 +47,7 @@ def test_a_fault_of_requests_is_found_once_and_in_no_other_recording(fault):
     assert CODE[fault] not in others
 
 
+@pytest.mark.integration
 def test_the_demo_names_its_three_faults_in_one_screen():
     demo = run("demo")
     assert ",".join(demo.faults) == USUAL_FAULTS
@@ -64,6 +67,7 @@ def test_nothing_else_is_an_error(fault):
     assert run(fault).other_errors() == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name",
     [
@@ -174,6 +178,7 @@ def test_only_javascript_rounds_its_starts():
     assert {span["service"] for span in spans} - exact == {"payment"}
 
 
+@pytest.mark.integration
 def test_every_exporter_wrote_the_same_spans():
     ids = sorted(span["spanId"] for span in run("healthy").spans)
     text = {
@@ -189,6 +194,7 @@ def test_every_exporter_wrote_the_same_spans():
         assert found.verdict == "same"
 
 
+@pytest.mark.integration
 def test_recordings_are_small_and_name_no_folder_of_a_machine():
     paths = list(RECORDED.glob("*.gz"))
     assert len(paths) > len(FAULTS)

@@ -14,6 +14,8 @@ from examples.shop.options import parser
 from tests.support.paths import ROOT
 from tests.support.shop_runs import OF_REQUESTS, Run, assert_named, attribute
 
+pytestmark = pytest.mark.integration
+
 SHOP = [sys.executable, "-m", "examples.shop"]
 
 
@@ -23,6 +25,7 @@ def shop(*arguments, **variables):
     return subprocess.run(command, cwd=ROOT, env=env, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.extended
 def test_without_node_the_rest_is_recorded_and_its_faults_are_found(tmp_path):
     faults = "doubled,race,deadlock"
     hostile = {"PATH": "", "OTEL_SDK_DISABLED": "true"}  # the user's settings are not the shop's
@@ -38,6 +41,7 @@ def test_without_node_the_rest_is_recorded_and_its_faults_are_found(tmp_path):
     assert {"log", "metric"} <= {result.check for result in run.report.checks}
 
 
+@pytest.mark.extended
 def test_the_faults_of_requests_are_found_together(tmp_path):
     done = shop("--faults", ",".join(OF_REQUESTS), "--visits", 3, "-o", tmp_path / "a", PATH="")
     assert done.returncode == 0, done.stderr
@@ -47,6 +51,7 @@ def test_the_faults_of_requests_are_found_together(tmp_path):
     assert run.other_errors() == []
 
 
+@pytest.mark.extended
 def test_ctrl_c_ends_every_process_and_keeps_the_old_recording(tmp_path):
     old = tmp_path / "a.jsonl.gz"
     old.write_text("old")

@@ -17,6 +17,8 @@ from tests.support.browser import CHROMIUM, open_page, running_browser
 from tests.support.docs import import_script
 from tests.support.paths import ROOT
 
+pytestmark = pytest.mark.extended
+
 bs4 = pytest.importorskip("bs4", reason="install the site's libraries with ./run install docs")
 pytest.importorskip("sphinx", reason="install the site's libraries with ./run install docs")
 

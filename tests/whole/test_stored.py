@@ -20,6 +20,8 @@ from spanproof.machines.deciders import proves
 from spanproof.machines.deciders.certificates import TranslatedCycle
 from spanproof.machines.turing import parse
 
+pytestmark = pytest.mark.integration
+
 SAMPLES = ROOT / "tests/data/released/7cdb52b9"
 LOOP, INDEX, RACE, CRASH = CODES = (
     "pattern.n_plus_one",

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import tomllib
 
+import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 from tests.support.paths import ROOT, list_python_files
@@ -22,6 +23,7 @@ OF_NO_PACKAGE = {
 }
 
 
+@pytest.mark.integration
 def test_tests_lie_as_the_source_does_and_import_no_test():
     files = list_python_files(TESTS)
     tests = [path for path in files if path.name.startswith("test_")]

@@ -25,6 +25,7 @@ from spanproof.topics.registry import CODES
 TRANSCRIPTS = sorted((ROOT / "tests/transcripts").glob("*.txt"))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
 def test_every_answer_is_what_stands_there(
     path: Path, tmp_path: Path, rewriting: Rewriting
@@ -34,12 +35,14 @@ def test_every_answer_is_what_stands_there(
     check(path, Folder(tmp_path), rewriting, renewed_transcript)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("code", CODES)
 def test_every_code_has_a_transcript_that_finds_it(code: str) -> None:
     text = (ROOT / f"tests/transcripts/code-{code}.txt").read_text("utf-8")
     assert any(f" {code}: " in m["told"] for m in TRANSCRIPT.finditer(text))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("code", CODES)
 def test_every_code_is_explained(code: str, tmp_path: Path) -> None:
     answer = Folder(tmp_path).run(f"spanproof explain {code}")
@@ -105,6 +108,7 @@ def test_a_block_that_shows_a_fence_is_refused(folder: Folder) -> None:
         check(path, folder, Rewriting(asked=False), renewed_page)
 
 
+@pytest.mark.integration
 def test_errors_statuses_and_blank_lines_are_told(folder: Folder) -> None:
     told = folder.run("spanproof chekc").transcript
     assert told.startswith("! spanproof: there is no command 'chekc'\n")

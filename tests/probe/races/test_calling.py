@@ -10,6 +10,8 @@ import sqlalchemy
 from tests.support.provider import LARGE_BYTES, RECEIPT, TOKEN, providing
 from tests.support.race_sessions import PROGRAMS
 
+pytestmark = pytest.mark.integration
+
 FLASK = "-m", "flask", "run", "--port"
 OUTPUTS = "--data", "run", "--also", "html=report.html"
 BEFORE = ["GET /v1/silent", "GET /v1/large", "GET /v1/moved", "GET /v1/rates"]
@@ -94,6 +96,7 @@ def test_each_client_proves_a_double_charge_and_nothing_leaves(
     assert_no_token(session, tmp_path)
 
 
+@pytest.mark.extended
 def test_clients_of_the_lifespan_work_on_the_loop_of_a_replay(dev, provider):
     (calls, variables), routes = provider, ["by_aiohttp", "by_async_httpx"]
     command = sys.executable, "-m", "uvicorn", "served_payments:api", "--port"
@@ -106,6 +109,7 @@ def test_clients_of_the_lifespan_work_on_the_loop_of_a_replay(dev, provider):
     assert re.search(rf"POST localhost/v1/async.*served_payments.py:{line}", session.out)
 
 
+@pytest.mark.extended
 def test_keys_telemetry_and_what_cannot_be_answered(dev, provider, tmp_path):
     calls, variables = provider
     with dev(sys.executable, *FLASK, options=OUTPUTS, **variables) as session:
@@ -127,6 +131,7 @@ def test_keys_telemetry_and_what_cannot_be_answered(dev, provider, tmp_path):
     assert_no_token(session, tmp_path)
 
 
+@pytest.mark.extended
 def test_the_mocks_of_a_suite_go_on_working(dev, provider):
     calls, variables = provider
     command = sys.executable, "-m", "pytest", "served_payments.py"
@@ -136,6 +141,7 @@ def test_the_mocks_of_a_suite_go_on_working(dev, provider):
     assert "/v1/mocks" in finding["message"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("client", ["httpx", "aiohttp", "urllib3", "celery.app.base"])
 def test_a_client_may_be_the_first_import_of_the_program(dev, client):
     """Each imports `http.client` or another hooked module before its own classes exist."""

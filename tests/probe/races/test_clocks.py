@@ -44,6 +44,7 @@ print(json.dumps([round((one - real) / {100 * DAY_S}) for one in readings]))
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "age", ["", *(pytest.param(age, marks=pytest.mark.extended) for age in ("OLDEST", "NEWEST"))]
 )
@@ -69,6 +70,7 @@ def test_so_is_the_clock_of_sqlite(now):
     assert (count_days(moment), texts) == (-400, ["now", "CURRENT_DATE"])
 
 
+@pytest.mark.integration
 def test_so_is_the_clock_of_postgres(postgres_folder):
     import psycopg
 
@@ -165,6 +167,7 @@ def test_a_run_is_ended_by_its_own_time(monkeypatch, worker, n_ticks):
     assert count_ticks(monkeypatch, **worker) == n_ticks
 
 
+@pytest.mark.integration
 def test_a_process_is_asleep_while_it_waits_and_after_its_end():
     program = "import signal; signal.alarm(60); print(flush=True); input(); print(flush=True)"
     words = [sys.executable, "-c", f"{program}\nwhile True: pass"]

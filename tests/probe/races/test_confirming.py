@@ -6,6 +6,8 @@ import pytest
 from tests.support.dev_runs import read_until
 from tests.support.race_sessions import CLUB, apply_fixes
 
+pytestmark = pytest.mark.integration
+
 INDEX = "CREATE UNIQUE INDEX u ON club_locker (name)"
 COLUMN = "ALTER TABLE club_seat ADD COLUMN price integer"
 
@@ -51,6 +53,7 @@ def test_an_edit_that_drops_a_write_is_no_fix(dev):
     assert "nothing left to fix; 1 fixed" in session.out
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
 @pytest.mark.parametrize("do_rows_fit", [True, False])
 def test_a_new_constraint_is_tried_on_the_rows_of_the_proof(dev, driver, do_rows_fit):
@@ -64,6 +67,7 @@ def test_a_new_constraint_is_tried_on_the_rows_of_the_proof(dev, driver, do_rows
         session.end()
 
 
+@pytest.mark.extended
 def test_any_request_confirms_a_get_that_writes_only_once(dev):
     file = Path("served_club.py")
     file.write_text(
@@ -79,6 +83,7 @@ def test_any_request_confirms_a_get_that_writes_only_once(dev):
     assert "fixed: replay.lasting_damage" in session.out
 
 
+@pytest.mark.extended
 def test_a_new_column_is_tried_on_the_new_data(dev):
     with dev(*CLUB) as session:
         session.send("/lockers", name="blue")

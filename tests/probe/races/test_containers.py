@@ -76,6 +76,7 @@ def click(hosts, folder, variables):
                 os.killpg(dev.pid, signal.SIGKILL)
 
 
+@pytest.mark.extended
 def test_the_recipe_proves_the_race_and_leaves_nothing(hosts, tmp_path):
     output = click(hosts, tmp_path, VARIABLES)
     assert "replay.guard_passed_twice: POST /cards/<int:number>/redeem twice at once" in output
@@ -87,6 +88,7 @@ def test_the_recipe_proves_the_race_and_leaves_nothing(hosts, tmp_path):
     assert not hosts.list_copies()
 
 
+@pytest.mark.extended
 def test_the_host_is_refused_unless_it_is_allowed(hosts, tmp_path):
     output = click(hosts, tmp_path, VARIABLES | {HOSTS: ""})
     refusal = (
@@ -133,6 +135,7 @@ def test_the_dev_container_is_the_same_service():
     assert f"WORKDIR {settings['workspaceFolder']}\n" in (EXAMPLE / "Dockerfile").read_text()
 
 
+@pytest.mark.integration
 def test_the_manual_quotes_the_recipe():
     page = Path(ROOT, "docs/races-in-a-container.md").read_text()
     [quoted] = re.findall(r"(?s)```yaml\n(.*?)```", page)

@@ -14,6 +14,8 @@ from spanproof.probe.races.copies.shelf import Shelf
 from spanproof.probe.races.heap import Heap
 from spanproof.probe.races.hooks.files import find_aliases
 
+pytestmark = pytest.mark.integration
+
 BY_ADDRESS = """
 import ctypes, struct
 from spanproof.probe.races.addresses import find_objects
@@ -66,6 +68,7 @@ def test_the_first_instance_of_a_class_is_found(look):
     assert look() == ({id(handler)}, True)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_young", [False, True])
 def test_an_instance_that_has_replaced_another_is_found(look, is_young):
     kept, replaced = Handler(), Handler()

@@ -7,6 +7,8 @@ import sys
 import pytest
 from tests.support.ports import reserve_port
 
+pytestmark = pytest.mark.integration
+
 WITH_REDIS = """redis-server --bind 127.0.0.1 --port $REDIS --save '' >/dev/null &
     until redis-cli -p $REDIS ping; do :; done >/dev/null 2>&1
     exec "$@" """
@@ -66,6 +68,7 @@ def test_the_advice_ends_each_race(dev):
     assert session.check["verdict"] == "holds"
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="it needs redis-server")
 def test_the_same_in_redis(dev):
     command = "sh", "-c", WITH_REDIS, "sh", sys.executable, "served_hostel.py"

@@ -32,11 +32,13 @@ def names(monkeypatch):
         monkeypatch.delenv(name, raising=False)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("host", ["", "/run/postgresql", "@name", "localhost", "127.0.0.2", "::1"])
 def test_this_machine_needs_no_permission(host):
     check_host(POSTGRESQL, host)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("allowed", "host"),
     [
@@ -52,6 +54,7 @@ def test_an_allowed_host_and_its_addresses(allowed, host, monkeypatch):
     check_host(POSTGRESQL, host)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("allowed", "host"),
     [
@@ -92,6 +95,7 @@ def test_a_worker_gets_one_address():
         assert aim("psycopg", parameters, ("203.0.113.7", 5432)) == {"host": host, **address}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("system", [POSTGRESQL, CACHE])
 def test_stores_on_two_machines_are_two(system):
     def identify(host):
@@ -102,6 +106,7 @@ def test_stores_on_two_machines_are_two(system):
     assert len({*map(identify, ("localhost", "db", "other"))}) == 3
 
 
+@pytest.mark.integration
 def test_a_list_of_hosts_means_the_one_that_the_application_has_reached():
     def identify(known=(), **parameters):
         return identify_store(Store(POSTGRESQL, "", {"dbname": "shop", **parameters}), known)

@@ -13,6 +13,8 @@ import redis
 from tests.support.ports import reserve_port
 from tests.support.race_sessions import PROGRAMS
 
+pytestmark = pytest.mark.integration
+
 STATUSES = {"ship": 202, "ship_new": 201, "ship_locked": 202, "count": 202, "announce": 200}
 
 
@@ -83,6 +85,7 @@ def test_a_job_is_raced_against_itself(dev, broker, age, driver, queues):
     assert "an-argument" not in json.dumps(session.report) + session.out + session.err
 
 
+@pytest.mark.extended
 def test_tasks_that_only_the_worker_imports_on_flask_and_sqlalchemy(dev):
     command = sys.executable, "-m", "flask", "--app", "served_gifts", "run", "--debugger", "--port"
     with dev(*command) as session:

@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 from tests.support.shared import shared
 
+pytestmark = pytest.mark.extended
+
 KINDS = {
     "lost_update": "lost update",
     "check_then_update": "check, then update",
@@ -20,7 +22,6 @@ KINDS = {
 }
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("is_fixed", [False, True])
 @pytest.mark.parametrize("database", ["sqlite", "postgresql"])
 @pytest.mark.parametrize("app", ["django_shop", "flask_tickets", "fastapi_wallet"])

@@ -12,6 +12,8 @@ import sqlalchemy
 from tests.support.paths import ROOT
 from tests.support.race_sessions import PROGRAMS
 
+pytestmark = pytest.mark.integration
+
 LOCKED = ["defaultdict", "setdefault", "weak values", "cache", "attribute", "condition", "asyncio"]
 LOCKED += ["forgotten afterwards", "not waiting", "read again", "two functions"]
 LOCKED += ["another race outside"]
@@ -27,10 +29,12 @@ def replay(python, cases, folder, **variables):
     return json.loads(subprocess.check_output(command, cwd=folder, env=variables))
 
 
+@pytest.mark.extended
 def test_only_a_common_lock_around_the_whole_race_counts(tmp_path):
     assert replay(sys.executable, FLAGS, tmp_path, DRIVER="sqlite") == FLAGS
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("age", ["OLDEST", "NEWEST"])
 def test_other_pythons(age, tmp_path, request):
     if not (python := os.environ.get(f"SPANPROOF_{age}_LIBRARIES")):

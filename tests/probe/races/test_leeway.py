@@ -80,6 +80,7 @@ def test_it_asks_once_its_leeway_is_withdrawn(talk):
     assert not does_ask(talk)
 
 
+@pytest.mark.extended
 def test_no_step_is_lost_if_it_is_too_large_or_the_mailbox_is_full(talk):
     talk.leeway = Leeway(10**6)
     does_ask(talk)

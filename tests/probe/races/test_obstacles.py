@@ -79,6 +79,7 @@ def test_each_cause_has_its_remedy(number, facts, cause, remedy, kind):
     assert (cause in found.text, remedy in found.hint, found.kind) == (True, True, kind)
 
 
+@pytest.mark.integration
 def test_this_system_has_none():
     assert try_sandbox() is None
 
@@ -116,17 +117,20 @@ def find_start(cause):
     return [QEMU, sys.executable]
 
 
+@pytest.mark.extended
 def test_outside_linux_dev_goes_on(tmp_path):
     result = run_dev(tmp_path, [sys.executable, "-c", ELSEWHERE], [sys.executable])
     assert_said_once(result, "only Linux", "docs/races-in-a-container.md")
     assert (ROOT / "docs/races-in-a-container.md").exists()
 
 
+@pytest.mark.extended
 def test_below_a_listener_dev_goes_on(tmp_path):
     result = run_dev(tmp_path, [*find_start("listener"), "-m", "spanproof"], [sys.executable])
     assert_said_once(result, "WSL's mirrored network", "networkingMode=nat")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("cause", "words"),
     [
@@ -139,6 +143,7 @@ def test_only_the_application_has_the_obstacle(cause, words, tmp_path):
     assert_said_once(result, words)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("orm", ["Django", "SQLAlchemy"])
 def test_an_old_python_with_sqlite(orm, tmp_path):
     if not (python := os.environ.get("SPANPROOF_OLDEST_LIBRARIES")):
@@ -148,6 +153,7 @@ def test_an_old_python_with_sqlite(orm, tmp_path):
     assert run_dev(tmp_path, dev, [python], program)[0].startswith(WARNING + OLD_SQLITE)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("cause", "words"),
     [

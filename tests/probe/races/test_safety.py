@@ -34,7 +34,10 @@ def prepare_for_nobody(folder):
     return python
 
 
-@pytest.mark.parametrize(("driver", "cases"), [("sqlite", ""), ("psycopg", "redis or removed")])
+@pytest.mark.parametrize(
+    ("driver", "cases"),
+    [("sqlite", ""), pytest.param("psycopg", "redis or removed", marks=pytest.mark.extended)],
+)
 def test_nothing_leaves_a_replay(driver, cases, request):
     variables = {} if driver == "sqlite" else request.getfixturevalue("postgres")
     with tempfile.TemporaryDirectory(dir="/tmp") as folder:
@@ -56,6 +59,7 @@ def test_nothing_leaves_a_replay(driver, cases, request):
     assert result.returncode == 0, result.stdout + result.stderr
 
 
+@pytest.mark.extended
 def test_datagrams_are_dropped(run_suite, monkeypatch):
     apart = "unshare", "--map-root-user", "--mount", "--net"
     if not shutil.which("unshare") or subprocess.run([*apart, "true"], check=False).returncode:

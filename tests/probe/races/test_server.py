@@ -18,6 +18,8 @@ from spanproof.probe.races.copies.postgres_server import Original
 from spanproof.probe.races.copies.snapshots import ask_nobody
 from spanproof.probe.races.model import POSTGRESQL, Store
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture
 def admin(postgres):
@@ -42,6 +44,7 @@ def grant(admin, postgres, monkeypatch):
     return grant
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("rights", "driver"),
     [("SUPERUSER", "psycopg"), ("CREATEROLE", "psycopg2"), ("CREATEDB", "psycopg2")],
@@ -51,6 +54,7 @@ def test_a_replay_cannot_change_the_server(run_suite, grant, rights, driver):
     run_suite("beside_others.py", driver)
 
 
+@pytest.mark.extended
 def test_a_superuser_whose_server_refuses_new_roles(run_suite, grant, admin, monkeypatch):
     """So it is with the method `peer`."""
     grant("SUPERUSER")
@@ -66,12 +70,14 @@ def test_a_superuser_whose_server_refuses_new_roles(run_suite, grant, admin, mon
         admin.execute("SELECT pg_reload_conf()")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("rights", ["CREATEDB", "CREATEROLE NOINHERIT"])
 def test_odd_objects(run_suite, grant, rights):
     grant(rights)
     run_suite("with_odd_objects.py", "psycopg", "-k", "" if rights == "CREATEDB" else "catalogue")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("locale", "version"), [("icu ICU_LOCALE 'en'", 15), ("builtin BUILTIN_LOCALE 'C.UTF-8'", 17)]
 )
@@ -91,6 +97,7 @@ def test_a_copy_has_the_provider_of_the_locale(run_suite, postgres, monkeypatch,
     run_suite("with_odd_objects.py", "psycopg", "-k", "locale and catalogue")
 
 
+@pytest.mark.extended
 def test_the_temporary_role_copies_every_kind_of_schema(run_suite, grant):
     grant("SUPERUSER")
     run_suite("with_schemas.py", "psycopg2")
@@ -241,6 +248,7 @@ def pooler(login):
                 own.kill()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "asyncpg"])
 def test_nothing_stays_on_a_pooled_connection(login, application, pooler, driver):
     def read_session():

@@ -18,6 +18,8 @@ from tests.support.planted_keys import Keys
 from tests.support.ports import reserve_port
 from tests.support.race_sessions import CLUB, PROGRAMS, apply_fixes
 
+pytestmark = pytest.mark.integration
+
 
 def find_line(text):
     lines = (PROGRAMS / "served_club.py").read_text().splitlines()
@@ -60,6 +62,7 @@ def test_one_use_proves_a_race_of_each_rank(dev, driver):
     assert session.check["verdict"] == "violated"
 
 
+@pytest.mark.extended
 def test_the_last_place_is_found_by_repeating_and_by_a_refused_request(dev):
     with dev(*CLUB) as session:
         assert session.send("/seats") == 201
@@ -70,6 +73,7 @@ def test_the_last_place_is_found_by_repeating_and_by_a_refused_request(dev):
     assert "for _ in range(3):" in test
 
 
+@pytest.mark.extended
 def test_a_baseline_and_a_comment_accept_a_race(dev):
     def visit(*options):
         with dev(*CLUB, options=["--fail-on", "bug", *options]) as session:
@@ -102,12 +106,14 @@ def test_what_was_not_raced_is_named_and_no_pass(dev):
     assert "raced: 1 different request," in session.out
 
 
+@pytest.mark.extended
 def test_a_run_without_writes_is_no_pass(dev):
     with dev(*CLUB) as session:
         session.end()
     assert session.check["reason"].startswith("nothing was raced")
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="it needs redis-server")
 def test_replays_outlive_the_application_and_its_redis(dev):
     script = f"""redis-server --bind 127.0.0.1 --port $REDIS --save '' >/dev/null &
@@ -119,6 +125,7 @@ def test_replays_outlive_the_application_and_its_redis(dev):
     assert [*found] == [("wrong_rows", "POST /discounts")]
 
 
+@pytest.mark.extended
 def test_ctrl_c_skips_the_rest_and_leaves_no_copy(dev):
     """The fixture `postgres` checks the databases."""
     with dev(*CLUB, "--noreload", driver="psycopg") as session:
@@ -131,6 +138,7 @@ def test_ctrl_c_skips_the_rest_and_leaves_no_copy(dev):
     assert "not raced: you skipped it" in session.check["reason"]
 
 
+@pytest.mark.extended
 def test_sigkill_leaves_no_copy_even_if_dropping_it_takes_long(dev, postgres):
     """The fixtures check the folders, the databases and the roles."""
     copies = "SELECT datname::bytea FROM pg_database WHERE datname ~ '^spanproof' AND datallowconn"
@@ -150,6 +158,7 @@ def test_sigkill_leaves_no_copy_even_if_dropping_it_takes_long(dev, postgres):
             assert "Traceback" not in session.process.communicate()[1]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("can_log_in", [True, False])
 def test_a_copy_that_cannot_be_dropped_is_named(dev, postgres, can_log_in):
     login = {"host": postgres["PGHOST"], "user": "test", "dbname": "postgres"}
@@ -187,6 +196,7 @@ def test_no_key_of_a_request_is_in_its_proof_or_its_test(dev):
     assert keys.find_leaks("".join((*texts, *files))) == {}
 
 
+@pytest.mark.extended
 def test_a_later_request_that_changes_a_column_replaces_the_constraint_by_a_lock(dev):
     with dev(*CLUB) as session:
         session.send("/lockers", name="blue")
@@ -196,6 +206,7 @@ def test_a_later_request_that_changes_a_column_replaces_the_constraint_by_a_lock
     assert "IMMEDIATE" in found["lasting_damage", "POST /lockers"]["help"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("driver", "command"),
     [
@@ -214,6 +225,7 @@ def test_servers_of_sqlalchemy(dev, driver, command):
     assert 'client.post("/cards/1", json={"euros": 7})' in finding["evidence"]["regression_test"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("age", ["OLDEST", "NEWEST"])
 def test_other_pythons(dev, age):
     """Python 3.9 cannot copy SQLite. The newest has Django behind an ASGI server."""
@@ -231,6 +243,7 @@ def test_other_pythons(dev, age):
         assert [*session.end()] == [("guard_passed_twice", "POST /vouchers/<int:pk>/redeem")]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("test", ["test_flask", "test_fastapi"])
 def test_suites_of_sqlalchemy(dev, test):
     command = sys.executable, "-m", "pytest", f"served_cards.py::{test}"
@@ -240,6 +253,7 @@ def test_suites_of_sqlalchemy(dev, test):
     assert f"the set-up of served_cards.py::{test}" in finding["evidence"]["regression_test"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
 def test_a_suite_that_never_commits_and_drops_its_database(dev, driver):
     with dev(sys.executable, "club_suite.py", driver=driver, is_server=False) as session:

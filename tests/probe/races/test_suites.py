@@ -7,10 +7,13 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.integration
+
 OLDEST = os.environ.get("SPANPROOF_OLDEST_LIBRARIES")
 NEWEST = os.environ.get("SPANPROOF_NEWEST_LIBRARIES")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("driver", "cases"),
     [
@@ -23,11 +26,13 @@ def test_django(run_suite, driver, cases):
     run_suite("with_django.py", driver, "-k", cases)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("driver", ["sqlite", "psycopg2"])
 def test_sqlalchemy(run_suite, driver):
     run_suite("with_sqlalchemy.py", driver)
 
 
+@pytest.mark.extended
 def test_against_a_simple_twin(run_suite):
     run_suite("with_a_twin.py", "sqlite")
 
@@ -38,12 +43,14 @@ def start_pytest(python, first=""):
     return [python, "-c", f"import sys; {paths}; import pytest; sys.exit(pytest.main())"]
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(not NEWEST, reason="`.ci/run` installs the newest Python and Django")
 def test_the_newest_python(run_suite):
     cases = "asynchronous or upload or for_update"
     run_suite("with_django.py", "sqlite", "-k", cases, start=start_pytest(NEWEST))
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(not (OLDEST and NEWEST), reason="`.ci/run` installs these libraries")
 @pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
 @pytest.mark.parametrize("age", ["oldest", "newest"])
@@ -59,6 +66,7 @@ def test_the_advice_works_as_it_is_worded(run_suite, tmp_path, monkeypatch, driv
     run_suite("following_advice.py", driver, start=start_pytest(python, str(borrowed)))
 
 
+@pytest.mark.extended
 def test_schemas(run_suite):
     run_suite("with_schemas.py", "psycopg")
 

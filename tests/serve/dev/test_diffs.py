@@ -12,6 +12,8 @@ from tests.support.paths import ROOT
 
 from spanproof.findings.fixes import list_changes
 
+pytestmark = pytest.mark.integration
+
 pytest.importorskip("fastapi")
 pytest.importorskip("sqlalchemy")
 ROUTES = "/stories", "/credits", "/search", "/search?after=9", "/newest", "/count"

@@ -97,6 +97,7 @@ def test_a_query_counts_once_and_only_requests_and_tasks_get_a_line(shop):
     assert {one.name: one.n_queries for one in lines} == {"GET /books": 1, "process mail": 0}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("edited", "restarts", "expected"),
     [
@@ -120,6 +121,7 @@ def test_a_fix_needs_an_edit_and_a_restart(shop, edited, restarts, expected):
     assert (line.change, line.remark) == expected
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("keys", "change"), [("in (?)", "fixed"), ("= any (?)", "fixed"), ("=?", "same")]
 )
@@ -139,6 +141,7 @@ def test_a_relation_that_hibernate_now_loads_in_a_batch_is_fixed(shop, keys, cha
     assert line.change == change
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("restarts", "change"), [(True, "fixed"), (False, "")])
 def test_a_start_that_the_spans_name_needs_no_new_process(shop, restarts, change):
     def serve(statements, start_ns):
@@ -182,6 +185,7 @@ with socket.create_server(("127.0.0.1", 0)):
 """
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux shows the processes")
 @pytest.mark.parametrize(("status", "has_failed"), [(1, False), (2, True)])
 def test_a_server_without_an_sdk_is_told_so_and_may_be_interrupted(

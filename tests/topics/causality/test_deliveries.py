@@ -29,6 +29,7 @@ def test_a_message_that_overtakes_its_cause_fails_the_check(overtakes):
     assert (report.verdict is spanproof.Verdict.VIOLATED) == overtakes
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("prefix", ["", "spanproof."])
 @pytest.mark.parametrize("missing", [b"\xff", 7, [1], "a>b 1"])
 def test_it_is_read_as_an_event_or_an_attribute_and_once_a_span(prefix, missing):

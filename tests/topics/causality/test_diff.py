@@ -230,6 +230,7 @@ def by_place(a: str, b: str) -> tuple[Comparison, set[tuple[str, str]]]:
     return got, {(spans_a[i].id[1], spans_b[k].id[1][:-1]) for i, k in partners if k >= 0}
 
 
+@pytest.mark.integration
 def test_one_missing_of_ten_calls_is_one_missing_whichever_it_was():
     calls = [
         f"get=g{i}@web {10 * i}-{10 * i + 5} <r; op{i}=o{i}@db {10 * i + 1}-{10 * i + 2} <g{i}"
@@ -298,6 +299,7 @@ def test_traces_are_chosen_by_number_id_and_name():
         told("", "a@x 1-9")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("path", sorted(GRAPHS.glob("*.jsonl")), ids=lambda path: path.stem)
 def test_strange_traces_differ_in_nothing_from_themselves(path):
     for match in ("auto", "place"):

@@ -221,6 +221,7 @@ CASES = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("trace", CASES)
 def test_exactly_these_are_found(trace):
     assert counts(trace) == CASES[trace]
@@ -257,6 +258,7 @@ CORPUS = {
 LARGE = {"deep-chain-20000", "links-many"}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name", [pytest.param(n, marks=[pytest.mark.compiled] if n in LARGE else []) for n in CORPUS]
 )
@@ -354,6 +356,7 @@ def test_a_large_cycle_names_some_and_holds_all():
         assert len(found.message) < 200
 
 
+@pytest.mark.integration
 def test_thousands_of_cycles_are_counted_and_some_told():
     n = 300 if INTERPRETED else 5000
     trace = "; ".join(f"a{i}@x 1-2 <b{i}; b{i}@x 1-2 <a{i}" for i in range(n))
@@ -515,6 +518,7 @@ def test_structure_is_what_the_definition_counts(spans):
     }
 
 
+@pytest.mark.integration
 @examples(EXAMPLES // 2)
 @given(sketches())
 def test_a_witness_alone_still_violates(spans):
@@ -527,6 +531,7 @@ def test_a_witness_alone_still_violates(spans):
             assert counts(only(table, finding.rows))[finding.code] >= 1
 
 
+@pytest.mark.integration
 @examples(EXAMPLES // 2)
 @given(sketches(unique=True, n_max=6))
 @example(parse("a@x 0- <a ~b ~c; b@y 0- <c; c@x 1-"))  # a witness within another's spans
@@ -568,6 +573,7 @@ def only(table: Table, rows: tuple[int, ...] | list[int]) -> Table:
     return table.keep(mask)
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(sketches(unique=True))
 @example(parse("a@x 1- <a; b@x 0- <c ~e; c@y 0- <a; d@x 0- <a; e@z 0- <a"))
@@ -608,6 +614,7 @@ def test_early_consumers_are_violations_on_one_clock(name):
     assert sum(f.evidence["one_clock"] for f in found) >= 3
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("rows", [our_facts, others_facts])
 def test_files_have_as_many_early_children_as_a_plain_reader_counts(rows):
     """FACTS.csv, `child_starts_before_parent`, where no id is given twice."""

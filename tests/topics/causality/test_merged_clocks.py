@@ -7,6 +7,8 @@ from tests.support.parts import as_data
 import spanproof
 from spanproof import Verdict
 
+pytestmark = pytest.mark.integration
+
 
 def receive(trace, remote, merged):
     held = make_span(trace, 1, "n2", "receive", 1_700_000_000 * 10**9, 5)

@@ -27,6 +27,7 @@ def orphan_finding(*parts):
     return finding
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("others", "usual"),
     [
@@ -76,6 +77,7 @@ def traces(draw):
     ]
 
 
+@pytest.mark.integration
 @given(traces().flatmap(st.permutations))
 @examples(150)
 def test_it_agrees_with_its_definition_in_any_order(spans):
@@ -95,6 +97,7 @@ def counts(spans):
     return count_parents(identify(table_of(spans)), operations)
 
 
+@pytest.mark.integration
 @given(traces())
 @examples(100)
 def test_the_counts_of_parts_add_up(spans):

@@ -26,6 +26,7 @@ def skew_counts(source, **options):
     return spanproof.check(source, only="skew", **options).counts
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("spans", "at", "counts"),
     [
@@ -104,6 +105,7 @@ def two_programs(name, kinds, *, versions=("1", "1"), flags=0):
 INTERNAL, SERVER, CLIENT, PRODUCER, CONSUMER = range(1, 6)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["unknown_service", "unknown_service:node"])
 @pytest.mark.parametrize(
     ("kinds", "more", "code"),

@@ -22,6 +22,8 @@ from tests.support.request_worlds import Script
 import spanproof
 from spanproof import Harm, Severity, Verdict
 
+pytestmark = pytest.mark.integration
+
 CHECKS = "causality,structure,skew"
 
 
@@ -37,6 +39,7 @@ def calls(callee, seed=0, caller=None, n=60):
     return world
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("late_ms", [3, 200])
 @pytest.mark.parametrize("callee", [{"host.name": "api-1"}, {"host.name": "web-1"}, {}])
 @pytest.mark.parametrize("seed", draw_seeds(3))
@@ -54,6 +57,7 @@ def test_trust_and_the_skew_command_still_count_late_ends():
     assert "skew.contradiction" in {one.code for one in spanproof.skew(world.table).findings}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("offset_ms", [-80, 30, 400])
 @pytest.mark.parametrize("n", [3, 60])
 def test_a_clock_that_is_off_is_found_and_named_by_its_service(offset_ms, n):
@@ -67,6 +71,7 @@ def test_a_clock_that_is_off_is_found_and_named_by_its_service(offset_ms, n):
     assert " api (3d3b8252)" in first.message
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("name", "n_findings"),
     [
@@ -117,6 +122,7 @@ def test_a_missing_parent_is_listed_before_any_number_of_minor_ones():
     assert check(world, limit=2, fail_on="bug").verdict is Verdict.HOLDS
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("first", "second", "n_clocks"),
     [
@@ -150,6 +156,7 @@ def test_late_ends_do_not_hide_a_clock_that_is_seconds_ahead():
     assert check(world, fail_on=Severity.WARNING).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("kind", "lead_us", "length_ms", "is_habit"),
     [

@@ -73,6 +73,7 @@ def rules_of(spans: list[Sketch]) -> list[oracle.Rule]:
     return [r for r in wrong if r.kind != "link_start" or (r.cause, r.effect) not in ends]
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(systems())
 def test_findings_are_those_of_the_definition(spans):
@@ -366,6 +367,7 @@ def test_a_cluster_whose_clocks_differ_is_feasible(name):
     assert (apart["explained"], apart["resolution"]) in {(14, 0), (0, 1)}
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize(
     "file", ["synthetic/skew/impossible-two-hosts.jsonl", "otel-demo/otel-demo.jsonl.gz"]

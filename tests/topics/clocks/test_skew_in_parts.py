@@ -42,6 +42,8 @@ from spanproof.topics.clocks.narrowing import SPAN_KEYS
 from spanproof.topics.clocks.restarts import Restarts, prove_one_run
 from spanproof.vocabulary.attributes import SEQ, SKEW_OFFSET_NS
 
+pytestmark = pytest.mark.integration
+
 OPTIONS = (
     {},
     {},
@@ -138,11 +140,13 @@ def stepped(seed):
     return table_of(skew_worlds.stepped(seed, drift=seed % 2 == 1).world.spans, hosts=True)
 
 
+@pytest.mark.extended
 @seeds(2)
 def test_stepped_clocks(seed):
     assert_law(stepped(seed), 3)
 
 
+@pytest.mark.extended
 def test_a_step_among_too_many_constraints_is_not_searched(monkeypatch):
     made = {"a": skew_worlds.Clock(), "b": skew_worlds.Clock(0, 0, skew_worlds.MODERN_NS + S, S)}
     table = table_of(skew_worlds.world(1, made, traces=30).spans, hosts=True)
@@ -226,6 +230,7 @@ def restarted(*, joined, padding=0):
     return world.table
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("joined", [False, True])
 def test_restarts(joined):
     assert ("skew.impossible" in assert_law(restarted(joined=joined), 3).counts) == joined
@@ -243,6 +248,7 @@ def test_runs_that_cannot_be_found_prove_no_error(monkeypatch):
     assert "may hold several runs" in found.lacking
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("joined", [False, True])
 def test_steps_and_runs_are_found_among_spans_whose_attributes_do_not_fit(joined):
     found = assert_law(restarted(joined=joined, padding=10_000), 8, task_bytes=600_000)
@@ -279,6 +285,7 @@ def test_workers_that_live_at_the_same_time_are_one_run(monkeypatch, numbered):
     assert "skew.contradiction" in assert_law(world.table, 3).counts
 
 
+@pytest.mark.extended
 @seeds(4)
 def test_one_run_is_proved_only_if_the_whole_has_one(seed):
     for world in map(World, range(10 * seed, 10 * seed + 10)):

@@ -270,6 +270,7 @@ def test_answers_that_overtook_each_other_break_no_promise(tmp_path):
 # -- others' data
 
 
+@pytest.mark.extended
 def test_etcd_under_faults_fails_first_where_the_table_says():
     folder = shared("distributed/raft-faults")
     rows = rows_in(folder / "verdicts.csv")
@@ -281,6 +282,7 @@ def test_etcd_under_faults_fails_first_where_the_table_says():
         assert report.verdict is (Verdict.VIOLATED if any(table.values()) else Verdict.HOLDS)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", ["raft-faults/ok_11.ndjson.gz", "raft-etcd/example.ndjson.gz"])
 def test_no_prefix_of_etcd_s_correct_runs_fails_nor_do_its_spans(tmp_path, name):
     lines = gzip.decompress(shared(f"distributed/{name}").read_bytes()).decode().splitlines()
@@ -290,6 +292,7 @@ def test_no_prefix_of_etcd_s_correct_runs_fails_nor_do_its_spans(tmp_path, name)
     assert verdicts(spanproof.read(path := written(tmp_path, lines))) == verdicts(path)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "wrong"), [("ok_11", set()), ("al_4", {"leader_completeness", "state_machine_safety"})]
 )
@@ -309,6 +312,7 @@ def test_ccf_s_runs_are_correct():
         assert (report.findings, report.inputs[0].facts["leaders"]) == ((), int(row["leaders"]))
 
 
+@pytest.mark.extended
 def test_recorded_paxos_and_its_mutants(tmp_path):
     folder = shared("distributed/paxos")
     for line in (

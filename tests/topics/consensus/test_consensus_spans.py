@@ -27,6 +27,7 @@ def short(name, seed=3, **more):
 # -- our own traces
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("name", "mutant"),
     [*((name, "") for name in HOMES), ("raft", "half-quorum"), ("paxos", "own-value")],
@@ -41,6 +42,7 @@ def test_the_trace_gets_the_verdict_of_the_run(name, mutant):
     assert Verdict.of(verdicts) is run.outcome.verdict
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", HOMES)
 def test_no_prefix_of_a_correct_run_fails(name):
     journal = journal_of(short(name).world)
@@ -49,6 +51,7 @@ def test_no_prefix_of_a_correct_run_fails(name):
         assert [(one.code, one.breaches) for one in found if one.n] == []
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", HOMES)
 def test_lost_spans_accuse_nobody(name):
     table = table_of(short(name).world, "")
@@ -129,6 +132,7 @@ def sdk(tmp_path):
     return provider.get_tracer("test"), file
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "mutant"), [("raft", ""), ("raft", "no-up-to-date-check"), ("paxos", "own-value")]
 )

@@ -43,6 +43,7 @@ def test_the_kernel_s_numbers_are_the_vocabulary_s():
     assert [getattr(kernel, grade.name) for grade in Grade] == list(Grade)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("mutant", "expected"),
     [
@@ -111,6 +112,7 @@ def events(draw):
     return kind, draw(st.sampled_from("abc")), said
 
 
+@pytest.mark.integration
 @examples(300)
 @given(st.lists(events(), max_size=40), st.sampled_from(list(Answers)), st.integers(0, 40))
 def test_laws_of_any_events(listed, answers, cut):

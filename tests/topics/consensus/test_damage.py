@@ -23,6 +23,8 @@ from tests.support.raft_logs import (
 import spanproof
 from spanproof import Severity, TraceError, Verdict
 
+pytestmark = pytest.mark.integration
+
 MAP = str(ROOT / "examples/consensus/mine.toml")
 VOTE = "[logterm: 1, index: 1, vote: 0] cast {} for {} [logterm: 1, index: 1] at term 4"
 _WORD = re.compile(r"[A-Za-z_]{4,}")

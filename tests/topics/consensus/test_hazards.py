@@ -34,6 +34,7 @@ REMOVED = "the member has been permanently removed from the cluster"
 NO_QUORUM = "b2 stepped down to follower since quorum is not active"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("later", "expected"),
     [
@@ -168,6 +169,7 @@ def isolate(error):
     return [*follow("a1"), *repeated(8, "a1 became pre-candidate at term 2", *misses, start=10)]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("error", "others", "advice"),
     [
@@ -283,6 +285,7 @@ def test_a_node_that_has_started_blank_too_does_not_prove_a_loss():
     assert (LOST, "error") not in grave(judge(a=[WINS, *start(60, "a1", 2, "abc")], b=b))
 
 
+@pytest.mark.integration
 def test_many_notes_on_new_runs_fail_nothing():
     lives = (
         [*start(9 * n, "a1", 0, "a"), (9 * n, "a1 became leader at term 2")] for n in range(110)

@@ -46,6 +46,7 @@ def test_a_replaced_member_hides_no_second_leader(files):
     assert (finding.code, finding.evidence["nodes"]) == (LEADERS, ["d4", "b2"])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("older", ["a.log.1", "previous.log", "z/a.log"])
 @pytest.mark.parametrize("has_times", [True, False])
 def test_an_older_file_hides_none_and_keeps_its_name_in_the_finding(files, older, has_times):

@@ -10,6 +10,8 @@ from tests.support.raft_logs import election, hclog_json, old_election, tikv, za
 import spanproof
 from spanproof import TraceError
 
+pytestmark = pytest.mark.integration
+
 LARGEST = 2**64 - 1
 
 

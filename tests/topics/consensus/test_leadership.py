@@ -42,6 +42,7 @@ STAGES = {
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("name", "n_won"),
     [("etcd-3.4-capnslog", 11), ("etcd-3.4-zap-prevote", 11), ("consul-1.7", 11), ("vault-2.0", 9)],
@@ -82,6 +83,7 @@ FORMS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("form", FORMS)
 def test_endless_pre_votes_in_every_form(form):
     asked = "a1 [logterm: 4, index: 9] sent MsgPreVote request to {} at term 4"
@@ -202,6 +204,7 @@ EXCERPTS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", EXCERPTS)
 def test_excerpts(name):
     messages, code, cause = EXCERPTS[name]
@@ -252,6 +255,7 @@ QUIET = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", QUIET)
 def test_ordinary_life_has_no_note(name):
     report = check(timed(QUIET[name]))

@@ -27,6 +27,7 @@ TIMES_OUT = "c3 is starting a new election at term 4"
 NEWER = 'peer has newer term, stopping replication: peer="{Voter n2 h:2}"'
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("lines", "cause", "words"),
     [
@@ -116,6 +117,7 @@ REFUSES = "installSnapshot rejected to: peer=n2 id=1-2-3"
 INSTALLED, PIPELINES = "Installed remote snapshot", 'pipelining replication: peer="{Voter n2 h:2}"'
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("line", "node", "words"),
     [
@@ -165,6 +167,7 @@ def test_a_node_that_does_not_catch_up(line, node, words):
     assert check(lines[:1]).counts == {}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("prefix", PREFIXES)
 def test_each_lagging_node_is_named(prefix):
     lines = timed(repeated(2, COPY))

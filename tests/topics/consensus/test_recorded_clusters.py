@@ -11,6 +11,8 @@ from tests.support.properties import draw_seeds
 
 import spanproof
 
+pytestmark = pytest.mark.integration
+
 CLUSTERS = ROOT / "tests/data/clusters"
 SPLIT, LOST = "raft.split_cluster", "raft.lost_state"
 TWO_LEADERS = ("raft.election_safety", "error")
@@ -35,6 +37,7 @@ def test_only_unsafe_runs_are_accused(run):
     assert advises_recovery(report) == run.endswith("quorum-lost")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("run", [run for run in RUNS if run.startswith("etcd/")])
 def test_the_cause_is_the_injected_one(run):
     truth = Truth(**json.loads((CLUSTERS / run / "truth.json").read_text()))
@@ -59,6 +62,7 @@ def test_the_causes_in_hashicorp_raft(form, fault, causes, n_cut_off, n_leaders)
     assert "no election and no term" not in report.text()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("layout", LAYOUTS)
 @pytest.mark.parametrize("run", RUNS)
 def test_the_layout_changes_no_verdict_unless_the_report_says_so(run, layout, tmp_path):
@@ -75,6 +79,7 @@ def test_the_layout_changes_no_verdict_unless_the_report_says_so(run, layout, tm
             assert sum_up(report) == expected, seed
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("run", [run for run in RUNS if run.partition("/")[2] not in GRAVE])
 def test_a_safe_run_does_not_fail_if_its_lines_are_sorted_or_a_log_is_missing(run):
     logs = read_logs(CLUSTERS / run)

@@ -46,6 +46,7 @@ def start(node, term, peers=""):
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "lines",
     [
@@ -96,6 +97,7 @@ def test_no_panic_is_a_pass_only_where_one_would_show(log):
     assert verdicts(log([FOLLOWS]))[PANIC] == "holds"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("prefix", PREFIXES.values(), ids=PREFIXES)
 @pytest.mark.parametrize(
     "elect", [election, old_election, lambda host, term: election(host, term, hclog_json)]
@@ -110,6 +112,7 @@ def test_servers_in_one_file_are_told_apart_by_their_prefix(log, prefix, elect):
     assert failed(interleaved((1, 7), (2, 7))) == {LEADERS}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("elect", [election, old_election])
 def test_servers_without_a_prefix_are_told_apart_by_their_address(log, elect):
     found = verdicts(log(chain(*zip(elect("h1", 8), elect("h2", 3), strict=True))))
@@ -125,6 +128,7 @@ def test_a_single_node_and_a_leader_without_a_term_leave_elections_unknown(log):
     assert "b.log: line 1 shows a new leader" in reason(files, LEADERS)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("line", "is_wrong"),
     [
@@ -154,6 +158,7 @@ def cast(candidate):
     return f"[{logs}, vote: 0] cast vote for {candidate} [{logs}] at term 4"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("vote", "pre_vote"),
     [
@@ -196,6 +201,7 @@ def test_two_votes_are_found_and_pre_votes_and_refusals_are_none(log, vote, pre_
     assert verdicts(log([vote(1), pre_vote(2)]))[VOTES] == "holds"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "leads",
     [
@@ -258,11 +264,13 @@ def test_a_line_that_cannot_be_read_is_counted_and_named(log):
     assert reason(path, LEADERS).startswith("2 lines could not be read: line 3: b2 became leader")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("other", ["listening", zap("listening", trace_id="1")])
 def test_the_first_line_of_raft_may_come_late(log, other):
     assert failed(log([*[other] * 7000, f"panic: {TO_COMMIT}"])) == {PANIC}
 
 
+@pytest.mark.integration
 def test_spans_of_a_log_keep_its_doubts(log, tmp_path):
     for lines in (
         HASHICORP,

@@ -29,6 +29,7 @@ from spanproof.topics.consensus.properties import _signature
 from spanproof.vocabulary.consensus import SUMMARIES
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("code", FAILING)
 def test_spans_of_the_plain_sdk_fail_without_a_flag(code):
     assert code in spanproof.check(written(FAILING[code])).counts
@@ -142,6 +143,7 @@ def test_the_tracers_write_the_documents_names():
     assert {found[f"raft.{name}"] for name in ("votes_suffice", "commit_rule")} == {"holds"}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("obeys", [True, False])
 def test_paxos_fails_if_and_only_if_the_proposers_break_its_rule(obeys):
     found = set()

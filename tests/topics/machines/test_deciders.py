@@ -222,6 +222,7 @@ def test_all_machines_of_a_size_are_enumerated(size):
     assert found == oracle.leaves(*size, 30)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("size", "halting", "never", "steps", "nonzeros"),
     [
@@ -240,6 +241,7 @@ def test_every_small_machine_halts_or_is_proved_never_to(size, halting, never, s
     assert resume(parse(census.longest.machine).arrays, BLANK, steps).result is Result.HALT
 
 
+@pytest.mark.extended
 @pytest.mark.compiled
 def test_certificates_of_small_machines_are_accepted():
     """All of 2 states, a tenth of 3."""
@@ -260,6 +262,7 @@ def test_a_size_beyond_reach_is_refused():
         take(5, 2)
 
 
+@pytest.mark.extended
 @pytest.mark.compiled
 @pytest.mark.parametrize("verdict", ["halts", "undefined", "cycles", "translated_cycle", "unknown"])
 def test_random_machines_with_verdicts(verdict):
@@ -271,6 +274,7 @@ def test_random_machines_with_verdicts(verdict):
             assert isinstance(found, kinds.get(verdict, object)), row
 
 
+@pytest.mark.extended
 @pytest.mark.compiled
 @pytest.mark.parametrize(
     "row",

@@ -73,6 +73,7 @@ def taken(program, given, n, model, *, alone=False, seed=0):
     return list(steps), program.answer(memory, n)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_a_program_is_right_in_as_many_steps_as_it_claims(name):
     program = PROGRAMS[name]
@@ -88,6 +89,7 @@ def test_a_program_is_right_in_as_many_steps_as_it_claims(name):
             assert len(alone) <= sum(map(len, steps))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_a_program_is_legal_where_it_claims_and_reported_on_every_weaker_model(name):
     program = PROGRAMS[name]
@@ -197,6 +199,7 @@ def test_what_no_step_has_room_for():
 # -- traces
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_a_legal_run_passes_every_check(name, tmp_path):
     write_traces(played(PROGRAMS[name], [1, 3])[0], str(tmp_path / "run.json"))
@@ -319,6 +322,7 @@ def test_a_picture_has_every_cell_that_was_touched_and_what_was_forbidden_in_red
     assert squares(svg(runs)) == [*read, ("step 1, cell 4: written by 2", "x")]
 
 
+@pytest.mark.extended
 def test_pictures_end_somewhere():
     runs = played(PROGRAMS["prefix-sum"], [2, 1000])[1]
     assert len(squares(svg(runs))) == len(runs[0].cells)

@@ -44,6 +44,7 @@ EVEN = Machine(  # accepts an even number of ones
 )
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "line",
     [

@@ -47,6 +47,7 @@ def judged(spans, *, without=(), **changes):
     return judge(Recording(recorder.table()))
 
 
+@pytest.mark.integration
 @given(machines_with_inputs())
 @examples(21)
 def test_only_the_true_result_and_count_pass(world):
@@ -102,6 +103,7 @@ def test_a_machine_does_not_halt_where_it_has_a_transition():
         assert "has a transition for state A, reading '0'" in finding.message
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("state", "wrong"), [("q_accept", {"reject"}), ("Rej", {"accept"}), ("accumulate", set())]
 )

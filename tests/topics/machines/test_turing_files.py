@@ -24,6 +24,7 @@ def read(tmp_path, text, encoding="utf-8", name="m.yaml"):
     return [machine for _, machine in machines(str(tmp_path / name))]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 @pytest.mark.parametrize(
     "text",

@@ -25,6 +25,7 @@ MACHINES = {  # time, and T(n); space
 }
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize("name", MACHINES)
 def test_shipped_machines_grow_as_is_known(name):
@@ -58,6 +59,7 @@ def test_what_does_not_grow_is_constant():
     assert found.best[0].at(100) == pytest.approx(7)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "value",
     [lambda n: 2 * n * n + 4 * n + 3, lambda n: 2 * n, lambda _: 3, lambda n: 10 + n % 2],

@@ -95,6 +95,7 @@ def test_champions_end_as_they_do_themselves_and_cost_what_is_said(line):
 LIBRARY = [path for path in sorted(EXAMPLES.glob("*.yaml")) if path.stem != "universal"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("path", LIBRARY, ids=lambda path: path.stem)
 def test_example_machines(path):
     machine = yaml_table.parse(path.read_text("utf-8"))
@@ -116,6 +117,7 @@ def on_itself(line):
     return found.result, found.steps
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_the_universal_machine_runs_itself():
     assert on_itself("1RZ---") == ("halt", 274)

@@ -122,6 +122,7 @@ def limit(by):
     return init
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("mistake", "strategy", "n_ends", "told"),
     [
@@ -264,6 +265,7 @@ def test_a_restart_cut_short_by_the_end_of_all_is_no_mistake(strategy):
     assert judged(program)[0].counts == {}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("strategy", ["one_for_one", "one_for_all", "rest_for_one"])
 def test_starts_that_fail_are_no_mistake(strategy):
     n_failures = 0
@@ -303,6 +305,7 @@ def crash(system: ActorSystem, clock: Clock, every_ms: float, times: int):
     return crashing()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("intensity", "every_ms", "times", "why"),
     [
@@ -407,6 +410,7 @@ class Asker(Actor[object]):
         return await self.next.ask(message, timeout_s=self.patience_s)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("n_actors", [1, 2, 3])
 @pytest.mark.parametrize("closed", [True, False])
 def test_actors_that_ask_in_a_circle_are_found(n_actors, closed):
@@ -525,6 +529,7 @@ def test_a_message_to_nobody_is_a_dead_letter():
     assert table.numbers("spans", "status_code")[list(finding.rows)].tolist() == [2, 2, 2]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("n_come", "grows"), [(2, True), (1, False), (0, False)])
 def test_a_mailbox_that_fills_faster_than_it_is_emptied_is_found(n_come, grows):
     async def program(system, clock):
@@ -637,6 +642,7 @@ EVENTS = st.sampled_from(
 TIMES = st.sampled_from([0, 1, 10**18, 10**18 + 10**9, 2**63 - 1, 2**64 - 1])
 
 
+@pytest.mark.integration
 @examples(50)
 @given(
     st.lists(
@@ -663,6 +669,7 @@ def test_whatever_stands_in_a_trace_there_is_an_answer(spans):
     json.dumps([finding.evidence for finding in judgement.findings])
 
 
+@pytest.mark.integration
 def test_the_order_of_the_spans_does_not_matter():
     async def program(system, clock):
         await system.supervise("shop", shop("a", "b", "c", intensity=50))

@@ -14,6 +14,8 @@ from spanproof.report.pages import page
 from spanproof.topics.messages.actor.judge import judge
 from spanproof.topics.registry import CODES
 
+pytestmark = pytest.mark.integration
+
 ALSO = {  # what comes with it
     "actor.mailbox_growth": {"actor.dead_letter"},
     "actor.restart_storm": {"actor.never_recovers"},

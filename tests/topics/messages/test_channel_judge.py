@@ -209,6 +209,7 @@ PLANTED = {
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("world", [Own, Sdk])
 @pytest.mark.parametrize(("code", "planted", "clean"), PLANTED.values(), ids=PLANTED)
 def test_a_planted_fault_is_found_and_its_twin_is_clean(code, planted, clean, world):
@@ -489,6 +490,7 @@ KEYS = [
 NAMES = ["channel_send", "channel_recv", "channel_select", "task_run", "task_join"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(150))
 def test_whatever_a_trace_says_it_is_judged(seed):
     chance, world = random.Random(seed), Own()

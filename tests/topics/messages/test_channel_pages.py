@@ -12,6 +12,8 @@ from spanproof.report.pages import page
 from spanproof.topics.messages.channel.judge import judge
 from spanproof.topics.registry import CODES
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize("code", [code for code in CODES if code.startswith("channel.")])
 def test_the_program_offends_and_is_mended(code, capsys):

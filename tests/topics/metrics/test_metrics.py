@@ -36,6 +36,7 @@ def shop(tmp_path, lines, name="shop.jsonl"):
     return path
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(4))
 def test_late_reordered_and_repeated_points_converge(tmp_path, seed):
     """Lines as several collectors may bring them, in files that are read in another order."""

@@ -52,6 +52,7 @@ def damaged_lines(line, rng):
     yield f"# {line}"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("monitor", FAILING)
 def test_a_damaged_line(check, monitor):
     lines, rng = FAILING[monitor], random.Random(0)
@@ -64,6 +65,7 @@ def test_a_damaged_line(check, monitor):
             assert report.verdict is not Verdict.HOLDS or f"line {k + 1}:" in str(report), damaged
 
 
+@pytest.mark.integration
 def test_a_damaged_pattern(check):
     lines = ["order 1 paid", "order 2 lost"]
     assert check(ORDERS, lines).verdict is Verdict.VIOLATED

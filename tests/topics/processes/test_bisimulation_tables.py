@@ -7,6 +7,7 @@ from spanproof.topics.processes.bisimulation.quotients import quotient
 from spanproof.topics.processes.lts.aut import read_aut
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("relation", ["strong", "branching", "dp-branching", "weak"])
 def test_large_systems_have_the_stated_classes(relation):
     for row in rows_in(shared("algebra/aut/classes.csv")):

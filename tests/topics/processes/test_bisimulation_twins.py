@@ -76,6 +76,7 @@ def formula_of(answer):
     return parse(Source("formula", answer.formula)).formula
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("relation", RELATIONS)
 @examples(60)
 @given(lts=systems(7))
@@ -97,6 +98,7 @@ def test_classes_verdicts_and_formulas_follow_the_definition(relation, lts):
                 assert {part.kind for part in subformulas(formula)} <= {"and", "may"}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("relation", RELATIONS)
 @examples(30)
 @given(lts=systems(6))
@@ -121,6 +123,7 @@ def test_finer_relations_imply_coarser_ones(lts):
     assert all(equal[fine] <= equal[coarse] for way in LATTICE for fine, coarse in pairwise(way))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("left", "right", "coarse", "fine"), SEPARATIONS)
 def test_the_implications_are_strict(left, right, coarse, fine):
     for sides in ((written(left), written(right)), (written(right), written(left))):
@@ -150,6 +153,7 @@ def test_a_strong_formula_has_the_least_depth(lts):
         assert formula_of(answer).depth == len(rounds) - 1
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("relation", [r for r in RELATIONS if r != "observation-congruence"])
 def test_a_relation_that_is_too_large_fails_its_check(relation):
     for seed in range(6):
@@ -174,6 +178,7 @@ def chain(n, *labels):
     return Lts.listed((i, a, i + 1) for i in range(n) for a in labels)
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize("relation", ["strong", "branching"])
 def test_a_deep_system_with_hubs_is_minimised(relation):
@@ -189,6 +194,7 @@ def test_weak_moves_outgrow_their_first_tables():
     assert quotient(Lts.listed([*steps, (0, "a30", 60)]), "weak")[0].n_transitions == len(steps)
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize("relation", ["strong", "branching", "simulation"])
 def test_a_formula_may_be_deeper_than_the_stack(relation):

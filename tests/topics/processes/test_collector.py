@@ -74,6 +74,7 @@ def wide(n):
     return BASE.replace("otlp: {endpoint: a}", f"{{{bodies}}}").replace("[otlp]}", f"[{names}]}}")
 
 
+@pytest.mark.integration
 def test_the_labelled_configurations(ask):
     folder = shared("algebra/collector")
     for row in rows_in(folder / "answers.csv"):
@@ -114,6 +115,7 @@ FORMS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("text", "line"), FORMS.values(), ids=FORMS)
 def test_the_form_of_a_file_changes_only_the_line(ask, text, line):
     got = ask(text)
@@ -130,6 +132,7 @@ def test_helm_values_lie_over_the_charts_defaults(ask):
     assert (got["lost"], got["refused"]) == (["batch.crash"], ["otlp.limiter"])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("head", "processors", "verdict", "well_formed"),
     [
@@ -156,6 +159,7 @@ def test_one_of_several_is_picked_by_name(ask, tmp_path):
     assert isinstance(ask(f"{tmp_path}/0.yaml:two", "-o", tmp_path / "0.yaml"), str)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("limit", "safe"),
     [("0s", True), ("0h0.0m", True), ("'${env:T:-0}'", True), ("1h30m", False), ("null", False)],
@@ -198,6 +202,7 @@ MISTAKES = [
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("kind", "name", "text"), MISTAKES, ids=[m[0] for m in MISTAKES])
 def test_mistakes_are_named(ask, kind, name, text):
     got = ask(text)
@@ -226,6 +231,7 @@ REFUSED = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("message", REFUSED)
 def test_bad_input_is_refused_with_its_cause(ask, message):
     assert message in ask(REFUSED[message])
@@ -270,6 +276,7 @@ def test_a_renamed_type_is_the_same_component_and_another_signal_is_not(ask):
     assert ask(BASE, "--against", BASE.replace("traces", "logs"))["verdict"] == "violated"
 
 
+@pytest.mark.integration
 def test_a_gateway_that_refuses_in_part_gets_duplicates(ask):
     assert ask(BASE, "--gateway", wide(2))["duplicates"]
     assert not ask(exporting("{retry_on_failure::enabled: false}"), "--gateway", wide(2))[
@@ -280,6 +287,7 @@ def test_a_gateway_that_refuses_in_part_gets_duplicates(ask):
     assert "otlp/1 can never deliver" in got["notes"][0]["message"]
 
 
+@pytest.mark.integration
 def test_many_exporters_do_not_multiply(ask):
     endless = wide(12) + "exporters::otlp/3::retry_on_failure::max_elapsed_time: 0"
     assert len(ask(endless)["lost"]) == 35

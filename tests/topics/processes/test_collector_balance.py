@@ -284,6 +284,7 @@ def test_what_was_not_seen_does_not_pass(check):
     assert broken.document["not_shown"][0]["uncertain"]
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(not RECORDINGS.is_dir(), reason="needs the recordings of a real Collector")
 @pytest.mark.parametrize(
     ("folder", "row"),

@@ -115,6 +115,7 @@ WRAPPINGS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("wrap", WRAPPINGS.values(), ids=WRAPPINGS)
 @pytest.mark.parametrize("encode", ENCODINGS.values(), ids=ENCODINGS)
 def test_a_log_in_any_form(check, encode, wrap):
@@ -123,6 +124,7 @@ def test_a_log_in_any_form(check, encode, wrap):
         assert losses(check(*files)) == (1, [("otlp_grpc", "traces", 12, "exactly")])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "respell",
     [
@@ -192,6 +194,7 @@ def test_a_log_that_only_names_traces_is_never_read_whole(check, monkeypatch, li
     assert losses(check(f"{log(*MESSAGES)}{line}\n"))[0] == 1
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "span",
     [
@@ -262,6 +265,7 @@ def test_pipes_alone_give_the_answer_of_files(check, pack):
             assert losses(check(words=[*pipes, "--format", "json"])) == losses(check(*some))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("before", ["", log(*MESSAGES)], ids=["traces", "log"])
 @pytest.mark.parametrize("engine", ["memory", "local"])
 def test_a_pipe_of_spans_loses_none_to_the_look_at_its_beginning(check, before, engine):
@@ -279,6 +283,7 @@ def test_an_error_stays_text(check):
     assert len(re.findall("(?m)^failed", text)) == 1
 
 
+@pytest.mark.extended
 def test_memory_does_not_grow_with_the_log():
     def measure(n_processes):
         reader = LogReader({})

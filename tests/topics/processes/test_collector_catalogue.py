@@ -68,6 +68,7 @@ DOES_NOT_START = [
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("kind", "words", "text"), DOES_NOT_START, ids=lambda x: x[:20])
 def test_what_no_release_starts_with_is_a_mistake(ask, kind, words, text):
     error = ask(text)["error"]
@@ -94,6 +95,7 @@ MAY_NOT_START = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("words", MAY_NOT_START)
 def test_what_only_some_collectors_start_with_is_unknown(ask, words):
     got = ask(MAY_NOT_START[words])
@@ -152,6 +154,7 @@ def test_a_loss_that_rests_on_an_unread_variable_is_not_proven(ask):
     assert ask(exporting("retry_on_failure::max_elapsed_time: '${env:T}'"))["verdict"] == "unknown"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("receiver", "signal", "lost"),
     [
@@ -176,6 +179,7 @@ def test_when_receivers_acknowledge(ask, receiver, signal, lost):
     assert [name.partition(".")[2] for name in got["lost"]] == lost.split()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("batch", "queue", "verdict"),
     [
@@ -248,6 +252,7 @@ def minimal(facts):
 EXPORTERS = [row for row in catalogue.ROWS if row.role == "exporter" and row.behaviour]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("facts", EXPORTERS, ids=lambda facts: facts.type)
 def test_advice_names_only_keys_that_the_exporter_has(ask, facts):
     got = ask(config(processors="batch: ", exporter=minimal(facts), signal=facts.signals[0]))

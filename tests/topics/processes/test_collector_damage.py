@@ -16,6 +16,8 @@ from spanproof.topics.processes.collector.model import Model
 from spanproof.topics.processes.collector.nodes import Place, documents, resolved
 from spanproof.topics.processes.collector.reading import configuration
 
+pytestmark = pytest.mark.integration
+
 OTLP = "otlp: {protocols: {grpc: {}}}"
 LIMITER = "memory_limiter: {check_interval: 1s, limit_mib: 99}"
 ENDLESS = "endpoint: a, retry_on_failure: {max_elapsed_time: 0}"

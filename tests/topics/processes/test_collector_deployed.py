@@ -114,6 +114,7 @@ COUNTS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("text", "words"), COUNTS.values(), ids=COUNTS)
 def test_replicas_are_read_or_assumed(ask, text, words):
     got = ask(text)
@@ -133,6 +134,7 @@ LATE = "{service: {pipelines: {logs: {processors: [batch, k8sattributes]}}}}"
 ALLOCATED = "replicas: 3\ntargetAllocator: {enabled: true}"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("receiver", "spec", "found"),
     [
@@ -157,6 +159,7 @@ def test_receivers_that_must_run_once(ask, receiver, spec, found):
     assert kinds(ask(text, "--env", "NODE_NAME=n1")) == found
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("head", "preset", "found"),
     [
@@ -223,6 +226,7 @@ STATEFUL = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("text", "spec", "found"), STATEFUL.values(), ids=STATEFUL)
 def test_components_that_keep_state(ask, text, spec, found):
     assert kinds(ask(resource(text, spec))) == found
@@ -272,6 +276,7 @@ TIERS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("processors", "exporter", "gateway", "found"), TIERS.values(), ids=TIERS)
 def test_two_tiers_in_two_files_or_in_one(ask, processors, exporter, gateway, found):
     agent = resource(config(processors, OTLP, exporter), "mode: daemonset", "a")
@@ -371,6 +376,7 @@ CONTEXT = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("text", "found"), CONTEXT.values(), ids=CONTEXT)
 def test_the_requests_context(ask, text, found):
     assert kinds(ask(text)) == found

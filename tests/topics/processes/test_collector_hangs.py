@@ -98,6 +98,7 @@ KINDS = [
 ]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("stages", "exporters", "holders"), KINDS)
 def test_who_is_stuck_at_a_shutdown(ask, stages, exporters, holders):
     got = ask(chain(stages, exporters), "--shutdown")
@@ -106,6 +107,7 @@ def test_who_is_stuck_at_a_shutdown(ask, stages, exporters, holders):
     assert got["deadlock_free"] == (holders in ("", "servicegraph", "groupbytrace"))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("queue", [BLOCKS, BLOCKS | STORED])
 @pytest.mark.parametrize("more", [(), ("--explore", "--capacity", "1")])
 def test_the_report_explains_the_hang_and_fails_only_when_asked(ask, queue, more):
@@ -134,6 +136,7 @@ def test_a_second_level_hangs_only_if_the_first_can_fail(ask, first, holders):
     assert stuck(ask(config)) == holders
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("stages", "exporters", "release", "hangs"),
     [
@@ -195,6 +198,7 @@ QUEUES = [
 SOURCES = [("otlp", "traces"), ("filelog", "logs"), ("statsd", "metrics")]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("queue", QUEUES)
 @pytest.mark.parametrize("stages", ["batch", "batch forward queue_batch"])
 @pytest.mark.parametrize("source", SOURCES)
@@ -240,6 +244,7 @@ EXPORTERS = [
 ]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("exporters", EXPORTERS)
 @pytest.mark.parametrize("stages", ["batch", "interval", "batch forward interval"])
 def test_no_two_helps_in_turn_lead_to_a_hang(ask, stages, exporters):

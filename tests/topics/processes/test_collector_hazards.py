@@ -133,6 +133,7 @@ CASES = [
 ]  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("case", CASES, ids=lambda case: f"{case[0]}-{case[1]}")
 def test_a_note_has_its_run_and_spares_its_twin(ask, case):
     cause, component, words, end, text, twin = case
@@ -183,6 +184,7 @@ LEVELS = itertools.product(
 )
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("settings", list(map(" ".join, LEVELS)))
 @pytest.mark.parametrize("resolver", [TWO, "resolver::k8s::service: a"])
 def test_advice_for_a_balancer_ends_its_losses_and_names_its_cost(ask, resolver, settings):
@@ -254,6 +256,7 @@ def test_errors_are_named_or_assumed(ask):
     assert "errors are not known" in assumption["message"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "value", ["'${env:N}'", "0", "-1", "inf", "1e400", "[1]", "{a: b}", "4MiB"]
 )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import json
 
+import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 from tests.oracles import collector as twin
@@ -116,6 +117,7 @@ def small(config):
     return model
 
 
+@pytest.mark.integration
 @examples(120)
 @given(configurations(), st.booleans())
 def test_fates_and_findings_are_the_twins(config, shutdown):
@@ -162,6 +164,7 @@ def test_differences_are_the_twins(config, queue):
     assert (found.verdict is Verdict.HOLDS) == (left == right)
 
 
+@pytest.mark.integration
 @examples(24)
 @given(configurations(size=2, receivers=["otlp"]))
 def test_a_search_of_all_states_finds_the_same_stalls_and_no_deadlock(config):
@@ -250,6 +253,7 @@ def test_a_filter_commutes_with_batch_and_limiter(config, processor):
     assert compare(*models).verdict is Verdict.HOLDS
 
 
+@pytest.mark.integration
 @examples(30)
 @given(configurations(size=1, receivers=["otlp"]), configurations(size=2, receivers=["otlp"]))
 def test_two_tiers_have_the_loss_paths_of_both(agent, gateway):

@@ -84,6 +84,7 @@ REMOVED = {  # the successor: the file, and the last release that starts with it
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("successor", REMOVED)
 def test_what_was_removed(ask, successor):
     text, last = REMOVED[successor]
@@ -108,6 +109,7 @@ ADDED = {  # the file, the first release that starts with it, and the help for e
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ADDED)
 def test_what_was_added(ask, name):
     text, first, hint = ADDED[name]
@@ -210,6 +212,7 @@ def test_whether_an_oversized_record_takes_others_along(tmp_path, signal, releas
     assert ("rest of its batch" in hazard.what) is with_others
 
 
+@pytest.mark.integration
 def test_advice_says_if_it_needs_a_newer_release(ask):
     text = config(processors="batch: ", exporter="otlp: {endpoint: a}")
     assert "do its work (since v0.138.0);" in helps(ask(text))
@@ -256,6 +259,7 @@ BOUNDARIES = [  # settings with a gap, a value that v0.165.0 accepts there, and 
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("build", "settings", "accepted", "refused"), BOUNDARIES)
 def test_sizes_that_contradict_each_other(ask, build, settings, accepted, refused):
     assert ask(build(settings % accepted))["well_formed"]

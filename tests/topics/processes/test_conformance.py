@@ -61,6 +61,7 @@ def verdicts(answers):
     return answer["exists"], answer["forall"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("spans", "trace", "expected"),
     [
@@ -116,6 +117,7 @@ def test_span_events_carry_numbered_data(conform):
     assert found["reason"] == "a span of the rule take has no attr:user"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("spec", ["s.csp:COUNT(0)", "c.ccs"])
 def test_infinite_specifications(conform, spec):
     Path("c.ccs").write_text("Spec = a.(Spec | b.0);")
@@ -157,6 +159,7 @@ def test_a_simulated_run_conforms_to_its_process(conform, capsys):
     assert verdicts(conform(Path("run.json"), spec=spec)) == ALWAYS
 
 
+@pytest.mark.integration
 def test_a_stream_gives_the_answers_of_the_file(conform):
     order, path = EXAMPLES / "conformance/order", EXAMPLES / "shop/recorded/doubled.jsonl.gz"
     how = {"spec": f"{order}.csp", "toml": order.with_suffix(".toml").read_text()}
@@ -170,6 +173,7 @@ def test_a_trace_leaves_memory_after_a_window_without_it():
     assert list(map(len, settled(windows))) == [1, 2, 2]
 
 
+@pytest.mark.integration
 def test_the_monitor_forgets_what_every_chain_has_heard_of():
     monitor = Monitor(Judges().named(f"{EXAMPLES}/conformance/lock.csp").spec, ["p", "q"], DEFAULT)
     for k in range(2500):
@@ -195,6 +199,7 @@ def test_mistakes_in_a_map(conform, toml, said):
     assert said in conform(case("a"), toml=toml)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("given", "said"),
     [
@@ -212,6 +217,7 @@ def test_mistakes_in_cases(conform, given, said):
     assert said in conform(given, "--stream")
 
 
+@pytest.mark.integration
 def test_the_shared_cases(capsys):
     path = shared("algebra/conformance/cases.json")
     main(["conform", str(path), "--format=ndjson"])

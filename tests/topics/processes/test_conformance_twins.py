@@ -87,6 +87,7 @@ def agree(seed):
         assert monitor.judged(0).outcome[:2] == verdicts
 
 
+@pytest.mark.integration
 @examples(120)
 @given(st.integers(0, 2**32))
 def test_verdicts_and_evidence_are_those_of_all_linearisations(seed):

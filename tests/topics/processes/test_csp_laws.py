@@ -18,6 +18,8 @@ from spanproof.topics.processes.lts.process import explore
 from spanproof.topics.processes.lts.sources import Source
 from spanproof.topics.processes.refinement import checks
 
+pytestmark = pytest.mark.integration
+
 FUNCTIONS = [
     "normal", "lazynorm", "sbisim", "wbisim", "dbisim", "diamond", "sbdia", "explicate",
     "lazyenumerate", "model_compress", "tau_loop_factor",
@@ -139,6 +141,7 @@ LAWS = [
 ]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("law", LAWS)
 @examples(9)
 @given(draw=DRAWS)

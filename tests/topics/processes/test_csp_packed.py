@@ -97,12 +97,14 @@ def compare_with_the_interpreter(seed: int, monkeypatch) -> bool:
     return True
 
 
+@pytest.mark.integration
 @pytest.mark.kernels
 @pytest.mark.parametrize("seed", [3, 8, 21])
 def test_formats_and_lazy_components_run_on_every_engine(seed, monkeypatch):
     assert compare_with_the_interpreter(seed, monkeypatch)
 
 
+@pytest.mark.integration
 def test_random_processes_have_the_interpreters_sizes_verdicts_and_shortest_traces(monkeypatch):
     seeds = draw_seeds(100)
     n_compared = sum(compare_with_the_interpreter(seed, monkeypatch) for seed in seeds)
@@ -140,6 +142,7 @@ def evaluated(monkeypatch):
     return calls
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize(
     ("process", "n_states"),
@@ -161,6 +164,7 @@ def test_no_operator_has_a_network_interpreted(process, n_states, evaluated):
     assert len(evaluated) < 4000
 
 
+@pytest.mark.integration
 def test_an_input_is_evaluated_only_as_far_as_its_context_allows_even_in_a_counterexample(
     evaluated,
 ):
@@ -179,11 +183,13 @@ def test_an_error_counts_only_if_the_context_reaches_it():
         Checker().check(SCRIPT.assertion("Wrong(0) [| {up} |] Halting(0) :[divergence free]"))
 
 
+@pytest.mark.integration
 def test_many_small_formats_give_way_to_the_interpreter():
     result = Checker().check(SCRIPT.assertion("Forks(0) :[deadlock free]"))
     assert (result.verdict, result.visited[0]) == (Verdict.HOLDS, 300 * 9)
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize("bounds", [Bounds(), Bounds(states=9000)])
 def test_a_large_component_is_compressed_once_the_search_has_paid_for_it(bounds):
@@ -223,6 +229,7 @@ def test_a_network_that_starts_inside_another_is_compressed(monkeypatch):
     assert (result.verdict, result.visited[0]) == (Verdict.HOLDS, 5 * 5)
 
 
+@pytest.mark.integration
 def test_choices_that_double_are_not_copied_into_a_format():
     script = Script.of(r"""
     channel a, b
@@ -235,6 +242,7 @@ def test_choices_that_double_are_not_copied_into_a_format():
     assert checker.check(assertion).visited[0] == 2
 
 
+@pytest.mark.extended
 def test_an_infinite_process_is_searched_until_it_has_outrun_a_finite_specification():
     script = Script.of("""
     channel up

@@ -179,6 +179,7 @@ def use(script, values=(), processes=("P",)):
     return [*map(script.evaluate, values), *(states(script, each) for each in processes)]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("expression", "value"), table(VALUES))
 def test_values(expression, value):
     assert SCRIPT.evaluate(expression) == value
@@ -196,6 +197,7 @@ def test_complete_runs(expression, expected):
     assert ", ".join(sorted(map(" ".join, runs(process, process.initial)))) == expected
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("text", "said"), table(MISTAKES))
 def test_a_mistake_has_a_place_and_a_hint(text, said):
     with pytest.raises(ModelError, match=re.escape(said)) as caught:
@@ -250,6 +252,7 @@ def test_includes_start_at_the_including_file(tmp_path):
         load(str(main))
 
 
+@pytest.mark.integration
 def test_endless_evaluation_is_refused_and_leaves_the_script_usable(monkeypatch):
     monkeypatch.setattr(limits, "FRAMES_MAX", 10_000)
     monkeypatch.setattr(limits, "STEPS_MAX", 20_000)
@@ -308,6 +311,7 @@ def _outcome(row, source):
     return "accept"
 
 
+@pytest.mark.integration
 def test_the_tests_of_libcspm():
     folder = shared("algebra/cspm/conformance")
     for row in rows_in(folder / "verdicts.csv"):

@@ -67,6 +67,7 @@ def conform(tmp_path, monkeypatch, capsys):
     return run
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_misspelt_word_of_a_map(conform, fault):
     status, usual = conform(FAULTS[fault], RULES)
@@ -76,6 +77,7 @@ def test_a_misspelt_word_of_a_map(conform, fault):
         assert status or notes - usual, rules
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_cut_map(conform, fault):
     usual, lines = conform(FAULTS[fault], RULES)[1], RULES.splitlines(keepends=True)
@@ -102,6 +104,7 @@ def test_a_default_that_every_span_takes_can_pass(conform):
     assert "note: 1 event without attr:status (rule reply) used the default value" in notes
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("text", "options"), [(CASE, []), (STREAM, ["--stream"])], ids=["", "s"])
 def test_a_misspelt_word_of_a_case(conform, text, options):
     assert conform(text, None, *options) == (1, set())

@@ -19,6 +19,8 @@ from spanproof.topics.processes.lts.sources import ModelError
 from spanproof.topics.processes.refinement.ancestry import Ancestry
 from spanproof.topics.processes.refinement.prefixes import Unfolding
 
+pytestmark = pytest.mark.integration
+
 COMMON = """
 channel up, down, a, b
 channel put, get : {0..2}

@@ -99,6 +99,7 @@ def test_a_printed_formula_reads_back(rng):
     assert parse(Source("", formulas.text(made))).formula is made
 
 
+@pytest.mark.integration
 def test_a_deep_formula_with_shared_parts_is_printed_in_linear_size():
     made = formulas.must("a", formulas.FALSE)
     for _ in range(400):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from tests.oracles import pi as twin
@@ -69,6 +70,7 @@ def holds(left, right, relation, source=None):
     return False
 
 
+@pytest.mark.integration
 @examples(90)
 @given(dice)
 def test_every_relation_agrees_with_the_twin(die):
@@ -78,6 +80,7 @@ def test_every_relation_agrees_with_the_twin(die):
         assert holds(*texts, relation) == twin.bisimilar(p, q, relation), (*texts, relation)
 
 
+@pytest.mark.integration
 @examples(60)
 @given(dice)
 def test_open_implies_late_implies_early_and_strong_implies_weak(die):

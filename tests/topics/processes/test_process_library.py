@@ -11,6 +11,8 @@ import spanproof
 from spanproof.cli import main
 from spanproof.topics.processes import api
 
+pytestmark = pytest.mark.integration
+
 MODELS = Path(api.__file__).with_name("models")
 ASSERTION = re.compile(r"(?m)^(?:\*|--) assert (not )?(\S+) (\S+) (.+)$")
 

@@ -12,6 +12,7 @@ from spanproof.topics.processes.lts.sources import ModelError
 HEAD = "channel a\nchannel c : {0}\nP = a -> P\nBad(s) = c!head(s) -> Bad(tail(s))\n"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "wrong",
     [

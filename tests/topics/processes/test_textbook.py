@@ -50,6 +50,7 @@ größe⟨α⟩ ⇒ größe<α>
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("language", "relation", "typeset", "plain"),
     [("ccs", "strong", *row) for row in rows(CCS)] + [("pi", "early", *row) for row in rows(PI)],

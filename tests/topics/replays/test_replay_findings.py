@@ -67,6 +67,7 @@ def test_what_a_fix_leaves_of_a_race_does_not_hide_it(tmp_path, version, n_findi
         assert (*(one.code for one in check(tmp_path, *order).findings),) == codes[:n_findings]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("code", BY_HARM)
 def test_all_but_the_harmless_fail_a_build_on_request(tmp_path, code):
     record = Record("POST /a", 1, PROOFS[code])

@@ -36,6 +36,7 @@ def check(scene, only="status"):
     return spanproof.check(scene.table, only=only).findings
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("protocol", [HTTP, RPC, QUERY, SEND])
 @pytest.mark.parametrize(("status", "harm"), [(200, Harm.HYGIENE), (500, Harm.FAILURE)])
 def test_the_error_begins_at_the_call(protocol, status, harm):
@@ -160,6 +161,7 @@ def test_older_baselines_excuse_the_retries_of_such_calls(code, error, revision)
     assert scene.find().impact.revision == revision
 
 
+@pytest.mark.integration
 def test_such_a_timeout_abandons_work_and_says_nothing_of_the_clocks():
     scene = Scene("")
     for start in (0, 5000, 10_000):
@@ -170,6 +172,7 @@ def test_such_a_timeout_abandons_work_and_says_nothing_of_the_clocks():
     assert differences(scene.table, 3) == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("system", "has_plan"),
     [("postgresql", True), ("mongodb", True), ("etcd", False), ("redis", False), ("new", False)],

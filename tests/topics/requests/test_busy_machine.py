@@ -56,6 +56,7 @@ def test_a_query_is_slow_by_its_own_time(length, lost, unclear, expected):
     assert are_minor(world, "slow_query") == expected
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_sampled", [False, True])
 @pytest.mark.parametrize(("length", "lost", "unclear", "expected"), LENGTHS)
 def test_a_gap_is_long_by_its_own_time(length, lost, unclear, expected, is_sampled):
@@ -109,6 +110,7 @@ def test_reads_in_turn_are_slow_by_their_own_time(lost, unclear, expected):
     assert are_minor(world, "serial_calls") == expected
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("rule", ["n_plus_one", "duplicate_query"])
 @pytest.mark.parametrize(
     ("times", "expected"),

@@ -342,6 +342,7 @@ def test_an_expected_error_affects_no_request():
     assert (impact.harm, impact.requests, impact.rare_below) == (Harm.MINOR, (), 0)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("message", "status", "callee_ms", "names"),
     [

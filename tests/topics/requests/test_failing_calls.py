@@ -56,6 +56,7 @@ def quotes(limit=100, work=150, pauses=(), error="timed out", lag=1, seed=0):
     return world
 
 
+@pytest.mark.integration
 def test_a_timeout_has_its_path_limit_callee_and_attempts():
     world = quotes(pauses=(20, 40, 80))
     finding = origin(world)
@@ -76,6 +77,7 @@ def test_a_timeout_has_its_path_limit_callee_and_attempts():
     assert origin(moved(world, {"api": 7000 * MS})).details == finding.details
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("fault", "advice"),
     [
@@ -122,6 +124,7 @@ def test_a_pool_of_tasks_matters_only_if_it_costs_time(length, harm):
     assert [one.harm for one in world.findings("pattern.queue")] == [harm]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("spread", "usual_status", "is_found"), [(0, 200, True), (40, 200, False), (0, 0, False)]
 )
@@ -229,6 +232,7 @@ def replies(shape, work, *, send_waits, seed=0, queue="_INBOX.x{}y"):
     return world
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("shape", "send_waits"), [*((shape, True) for shape in SHAPES[:3]), ("parent", False)]
 )
@@ -259,6 +263,7 @@ def mails(shape, consumer_of, lag=3, seed=0, queue="mails"):
     return world
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("queue", "revision"), [("mails", 2), ("survey.responses", 3)])
 @pytest.mark.parametrize("shape", SHAPES)
 def test_a_consumer_that_stops_is_named(shape, queue, revision):
@@ -273,6 +278,7 @@ def test_a_consumer_that_stops_is_named(shape, queue, revision):
     assert f"no span processes the 60 messages to {queue}" in render(spanproof.check(dead.table))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("queue", "kind", "has_sender", "mark", "is_reply"),
     [
@@ -297,6 +303,7 @@ def test_a_usual_name_of_replies_needs_a_second_sign(queue, kind, has_sender, ma
     assert (f"messages to {queue}" not in text) == is_reply
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("key", "counts"),
     [
@@ -377,6 +384,7 @@ def fallbacks(has_error, error="bad template", status=0):
     return world
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("world", "harm"),
     [

@@ -56,6 +56,7 @@ def test_the_wait_for_a_connection_makes_no_slow_query():
     assert list_codes(world) == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("statement", "values", "step", "between", "is_found"),
     [
@@ -129,6 +130,7 @@ def test_duplicates_and_slow_queries_of_a_loop_are_its_effects():
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("system", "steps", "is_found"),
     [

@@ -109,6 +109,7 @@ NEEDS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("text", NEEDS)
 def test_the_index_that_a_statement_needs(text):
     catalog = record_catalog(SCHEMA).replace("sqlite", "postgresql")
@@ -116,6 +117,7 @@ def test_the_index_that_a_statement_needs(text):
     assert sorted(f"{one['table']}.{one['column']}" for one in found) == NEEDS[text].split()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(150))
 def test_an_index_is_missing_exactly_if_sqlite_scans_and_the_advice_ends_that(seed):
     draw, keys = random.Random(seed), ("a", "b", "c", "d", "lower(a)")
@@ -177,6 +179,7 @@ PRODUCTS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("text", PRODUCTS)
 def test_which_joins_multiply(text):
     assert [one.harm.label for one in find("multiplied_rows", f"SELECT {text}")] == PRODUCTS[text]
@@ -251,6 +254,7 @@ def test_a_stream_that_polls_in_short_transactions_has_no_loop(commit_ms, n_loop
     assert len(world.findings("pattern.n_plus_one")) == n_loops
 
 
+@pytest.mark.integration
 def test_traces_without_a_catalog_load_no_parser():
     code = (
         "import spanproof, sys; spanproof.check(sys.argv[1]); assert 'sqlglot' not in sys.modules"

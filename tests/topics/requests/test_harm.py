@@ -35,6 +35,7 @@ def harms(world, only="status"):
     return [one.harm for one in world.findings(only) if not one.explained_by]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("route", "answered", "passed_on", "harm"),
     [
@@ -63,6 +64,7 @@ def test_a_failed_call_is_as_bad_as_what_its_request_answers(route, answered, pa
     assert harms(world) == [harm]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("status", "harm"), [(5, Harm.MINOR), ("NOT_FOUND", Harm.MINOR), (13, Harm.FAILURE)]
 )
@@ -73,6 +75,7 @@ def test_a_refused_rpc_is_expected(status, harm):
     assert harms(world) == [harm]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "message", "harm"),
     [
@@ -98,6 +101,7 @@ def test_a_job_that_fails_is_not_handled_by_the_request_that_queued_it():
     assert harms(world) == [Harm.FAILURE]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("n_cases", "n_requests", "harm"),
     [(2, 30, Harm.MINOR), (3, 30, Harm.HYGIENE), (2, 17, Harm.HYGIENE), (2, 18, Harm.MINOR)],
@@ -112,6 +116,7 @@ def test_a_handled_error_is_rare_only_among_twenty_requests(n_cases, n_requests,
     assert harms(world) == [harm]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("n", "harm"), [(1, Harm.MINOR), (2, Harm.FAILURE)])
 def test_a_single_failed_call_outside_any_request_is_rare(n, harm):
     world = busy()
@@ -186,6 +191,7 @@ def add_gap(world, on, at, route="/report", name=None):
     world.add(on, "SELECT", CLIENT, at + 900, 50, parent, {"db.statement": "SELECT 1 FROM t"})
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("n_cases", "harm"), [(2, Harm.MINOR), (3, Harm.TIME_LOST)])
 def test_a_gap_is_rare_below_three_cases(n_cases, harm):
     world = busy()
@@ -195,6 +201,7 @@ def test_a_gap_is_rare_below_three_cases(n_cases, harm):
     assert harms(world, "pattern") == [harm]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("later", "harm"), [(5000, Harm.MINOR), (-5000, Harm.TIME_LOST), (None, Harm.TIME_LOST)]
 )

@@ -86,6 +86,7 @@ def test_a_response_that_a_proxy_aborts_is_no_crash():
     assert not scene.is_found()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("severity", "status", "n_findings"), [(ERROR, None, 1), (WARN, None, 0), (ERROR, 200, 0)]
 )
@@ -198,6 +199,7 @@ def test_work_that_is_always_cancelled_fails_while_its_requests_succeed():
     assert "background tasks fail in calls to mail, in 5 of 5 requests" in first_line
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("start", "length", "n_cancelled", "n_done", "harm"),
     [
@@ -275,6 +277,7 @@ def consume(scene, n):
     return [scene.add(GO, "orders process", CONSUMER, 10 * nth, 5) for nth in range(n)]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("n_logged", "n_all", "severity", "attributes", "harms"),
     [
@@ -306,6 +309,7 @@ def test_different_exceptions_and_events_without_a_level_fail_no_consumer():
     assert not check(add_logs(scene, *records))
 
 
+@pytest.mark.integration
 def test_the_call_whose_error_a_consumer_logs_is_the_origin():
     scene = Scene(CODE)
     spans = consume(scene, 3)

@@ -19,6 +19,8 @@ from spanproof.probe import statements
 from spanproof.topics.requests.growth import read_statement
 from spanproof.topics.requests.missing_index import find_unserved
 
+pytestmark = pytest.mark.integration
+
 N_TABLES = 100
 N_QUERIES = 25  # for each table
 CONDITIONS = ("=", "in", "range")
@@ -208,6 +210,7 @@ def test_the_rule_agrees_with_the_planner(planner, seed):
     assert list_wrong(compare(planner, f"one {seed}")) == []
 
 
+@pytest.mark.extended
 def test_it_agrees_on_both_verdicts_for_each_kind_of_index_and_query(planner):
     cases = [case for seed in range(N_TABLES) for case in compare(planner, seed)]
     outcomes = Counter(outcome for outcome, _kinds, _shown in cases)

@@ -48,6 +48,7 @@ def test_the_worlds_give_the_laws_findings_of_most_rules():
     assert len(found) > len(CODES) / 2
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(24))
 def test_permuted_rows_change_no_finding(seed):
     world, shuffled = world_of(seed), World()
@@ -55,6 +56,7 @@ def test_permuted_rows_change_no_finding(seed):
     assert findings(shuffled) == findings(world)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(24))
 def test_traces_of_other_services_change_no_finding(seed):
     world, other = world_of(seed), make_world(seed + 1000, ("mail", "auth", "jobs"))
@@ -69,6 +71,7 @@ def test_traces_of_other_services_change_no_finding(seed):
     assert [one for one in together if one not in of_other] == findings(world)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(24))
 def test_a_shifted_clock_changes_no_finding_but_those_between_services(seed):
     world, offset = world_of(seed), random.Random(seed).choice((-3 * S, -7 * MS, 2 * MS, 3600 * S))
@@ -104,6 +107,7 @@ def summarise(world, *, with_spans=True):
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("share", [0.5, 1])
 @pytest.mark.parametrize("seed", draw_seeds(24))
 def test_respelling_attributes_changes_no_finding(seed, share):
@@ -113,6 +117,7 @@ def test_respelling_attributes_changes_no_finding(seed, share):
     assert summarise(world) == summarise(world_of(seed))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(48))
 def test_wrapping_each_call_changes_no_finding(seed):
     world = make_world(seed)
@@ -129,6 +134,7 @@ def test_wrapping_each_call_changes_no_finding(seed):
     assert after == before
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_rounded", [False, True])
 @pytest.mark.parametrize("seed", draw_seeds(24))
 def test_a_hundred_times_faster_loses_no_loop_of_ten_queries(seed, is_rounded):

@@ -58,6 +58,7 @@ def test_a_timer_is_named_with_the_request_that_started_it():
     assert (finding.harm, finding.impact.revision) == (Harm.BROKEN_TRACE, 3)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("n", "period", "harm"),
     [
@@ -100,6 +101,7 @@ def test_each_timer_of_a_service_is_a_finding():
     assert sorted(one.evidence["operation"] for one in check(scene)) == ["refresh", "sweep"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(3))
 def test_a_consumer_needs_no_steady_beat(seed):
     scene, draw = Scene(CODE), random.Random(seed)
@@ -110,6 +112,7 @@ def test_a_consumer_needs_no_steady_beat(seed):
     assert finding.evidence["spans"] == 40
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "kind", "is_linked", "is_leak"),
     [
@@ -141,6 +144,7 @@ def test_a_job_with_a_span_of_its_own_is_no_leak():
     assert check(scene) == ()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("how", ["child", "sibling", "fetched", "other process", "remote parent"])
 def test_messages_that_the_request_has_sent_or_fetched_are_its_own(how):
     on = host("web", flags=True)
@@ -165,6 +169,7 @@ def test_a_job_that_queues_itself_again_is_a_timer_unless_it_retries(error, is_l
     assert ["queue the next run" in one.advice for one in check(scene)] == [True] * is_leak
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "more",
     [
@@ -184,6 +189,7 @@ def test_retries_workflows_and_the_work_of_others_are_meant(more):
     assert check(timer(**more)) == ()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("path", "more", "is_leak"),
     [
@@ -202,6 +208,7 @@ def test_a_stream_goes_on_after_its_response(path, more, is_leak):
     assert bool(check(scene)) == is_leak
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("starts", "is_leak"),
     [
@@ -219,6 +226,7 @@ def test_the_runs_must_fill_seven_tenths_of_their_time(starts, is_leak):
     assert bool(check(scene)) == is_leak
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("n", "period", "later", "on", "is_leak"),
     [

@@ -40,6 +40,7 @@ def test_an_error_of_the_start_is_minor_and_keeps_its_identity():
     assert (finding.identity, finding.subject) == (alone.identity, alone.subject)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("errors", "first_request", "n_requests", "expected"),
     [
@@ -108,6 +109,7 @@ def test_a_start_may_have_broken_the_requests(message, n_failed, expected):
     assert (finding.impact.harm is Harm.MINOR) == expected
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("message", "end", "last_span", "expected"),
     [
@@ -145,6 +147,7 @@ def test_the_edge_of_a_window_is_no_start_or_end(missing, minor):
     assert {one.evidence["groups"][0]["operation"] for one in found} == minor
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("code", ["pattern.n_plus_one", "pattern.slow_query", "pattern.gap"])
 @pytest.mark.parametrize(("first_request", "expected"), [(5 * S, True), (3 * S, False)])
 def test_time_that_is_lost_at_the_start_is_minor(code, first_request, expected):

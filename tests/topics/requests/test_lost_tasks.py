@@ -275,6 +275,7 @@ def test_a_callee_with_the_middleware_of_tower_is_told_to_read_the_header(is_tow
     assert ("TraceLayer" in advice, "set_text_map_propagator" in advice) == (is_tower, not is_tower)
 
 
+@pytest.mark.integration
 def test_parts_give_the_findings_of_the_whole(tmp_path):
     world = Spelled("go")
     for nth, start in enumerate(arrivals(24)):

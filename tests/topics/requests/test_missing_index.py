@@ -80,6 +80,7 @@ def test_no_index_is_advised_for_an_or_with_a_collation_in_sqlite():
     assert not find("SELECT * FROM t WHERE a = 'x' COLLATE NOCASE OR id = 1", catalog)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "key", ["made", "a DESC", "a COLLATE NOCASE", "a COLLATE BINARY", "lower([a])"]
 )
@@ -216,6 +217,7 @@ IN_POSTGRESQL = (
 )  # fmt: skip
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("collation", "index"),
     [
@@ -232,12 +234,14 @@ def test_methods_collations_and_orders_count_as_in_postgresql(postgres, collatio
         )
 
 
+@pytest.mark.integration
 def test_the_index_for_a_range_gives_its_order_too(postgres):
     postgres.create("int")
     statement = "SELECT * FROM t WHERE a < 9 ORDER BY a DESC NULLS LAST LIMIT 5"
     assert compare(statement, postgres.read_catalog, postgres.scans, postgres.execute)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("column", "test"),
     [
@@ -258,6 +262,7 @@ def test_an_equality_on_long_values_gets_a_hash_index(postgres, column, test):
         postgres.execute("CREATE INDEX ON t (a)")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("column", "index", "is_hash"),
     [("varchar(673)", "", False), ("varchar(674)", "", True), ("word", "", False),
@@ -273,6 +278,7 @@ def test_the_advice_is_plain_if_no_row_could_be_refused(postgres, column, index,
         postgres.execute("INSERT INTO t (a) VALUES (%s)", ["".join(widest)])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("column", ["text", "bytea"])
 @pytest.mark.parametrize(
     ("clause", "changed"),
@@ -335,6 +341,7 @@ for line in lines:
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("python", list_pythons("oldest", "newest"))
 @pytest.mark.parametrize("orm", ADDING_INDEXES)
 @pytest.mark.parametrize(
@@ -362,6 +369,7 @@ def test_the_line_for_a_model_ends_the_scan(postgres, python, orm, column, claus
         postgres.insert_long_value(column)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("column", "index", "clause", "is_missing"),
     [

@@ -39,6 +39,7 @@ def test_n_plus_one_begins_at_its_thresholds(n, length, request_ms, is_found):
     assert costs == ([n * length * MS] if is_found else [])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "statement",
     [
@@ -74,6 +75,7 @@ def test_pages_batches_and_bookkeeping_are_no_n_plus_one(statement):
     assert queries(40, statement=statement).findings("pattern") == ()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "statement",
     [
@@ -142,6 +144,7 @@ def test_queries_at_once_count(statement, n, is_found):
     assert len(list_loops(request(Script(), "/", [statement], n=n, step=0, length=5))) == is_found
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("attributes", "call"),
     [
@@ -227,6 +230,7 @@ def at_line(statement, line):
     return {"db.statement": statement, "code.file.path": "views.py", "code.line.number": line}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("first", "second", "n_findings"),
     [
@@ -470,6 +474,7 @@ def test_the_slow_pages_of_wagtail_on_sqlite_have_one_loop_each(version, pages):
     assert sorted(one.evidence["operation"] for one in found) == [f"GET admin/{p}" for p in pages]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["mlflow-3.9-keep-alive", "wagtail-5.0-sqlite"])
 def test_parts_of_a_real_recording_give_the_report_of_the_whole(name):
     assert differences(shared(f"field/real-python/{name}.pb.gz"), 7, only="pattern") == []

@@ -30,6 +30,7 @@ def list_calls(world):
     return [one.evidence["call"] for loop in found for one in loop.series or [loop]]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "kind", "attributes", "least"),
     [

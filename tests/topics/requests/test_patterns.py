@@ -95,6 +95,7 @@ def test_the_size_of_a_saturated_pool_is_found(servers):
     assert finding.evidence["servers"] == (servers if servers < 20 else None)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("gap_ms", [1, 10, 50])
 @pytest.mark.parametrize(
     "draw_length",

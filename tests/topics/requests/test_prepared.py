@@ -79,6 +79,7 @@ def test_a_slow_query_has_its_statement_and_its_whole_time(query):
     assert (found.evidence["call"], found.evidence["query_ns"]) == (A, 900 * MS)
 
 
+@pytest.mark.integration
 @shapes
 @pytest.mark.parametrize(
     ("n", "pause", "is_loop"), [(12, 0, True), (9, 0, False), (12, 150, False)]

@@ -48,6 +48,7 @@ def list_revisions(queries, step=1, **limits):
     return find_revisions(recording.requests, series, keys, recording.thresholds).tolist()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("statement", "fill"),
     [

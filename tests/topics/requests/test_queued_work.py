@@ -73,6 +73,7 @@ def test_a_delivery_may_fail_without_an_error_status(sign):
     assert list_codes(world) == ["pattern.poison_message"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("second", "delay", "first_more", "second_more", "how"),
     [
@@ -202,6 +203,7 @@ def test_a_backlog_is_a_growing_wait_for_a_busy_consumer(start, work, offset, is
     assert found == [(5800 * MS, 1)] * is_found
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("place", ["consumer", "parent", "link", "sender of the id"])
 @pytest.mark.parametrize(
     ("mark", "is_found"),

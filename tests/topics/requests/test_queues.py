@@ -45,6 +45,7 @@ def test_at_most_one_of_a_thousand_independent_bursts_is_a_queue():
     assert len(list_queues(world)) <= 1
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize("spread", [0.03, 0.1, 0.25])
 @pytest.mark.parametrize("load", ["open", "closed"])
@@ -64,6 +65,7 @@ def test_most_queues_are_found_and_a_size_is_right_or_not_given(load, spread):
     assert sum(k not in (None, sizes[service]) for service, k in found.items()) <= 2
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("waits_in_callee", "side"), [(False, "caller"), (True, "inside")])
 def test_the_size_is_the_overlap_of_the_queries_and_the_side_is_named(waits_in_callee, side):
     world, draw, free = Script(), random.Random(1), [0] * 3

@@ -63,6 +63,7 @@ def test_the_service_is_named_and_its_requests_count_as_not_checked():
     assert any(line.startswith("partly checked: propagation, pattern") for line in text)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("pattern", "period", "expected"),
     [
@@ -88,6 +89,7 @@ def test_spans_that_come_back_are_said_to():
     assert finding.details[0].endswith("They come back after 31 s.")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("share", [0.05, 0.3, 0.5, 0.9])
 @pytest.mark.parametrize("seed", draw_seeds(2))
 def test_a_sampler_is_no_silence(share, seed):
@@ -110,6 +112,7 @@ def test_the_calls_of_one_trace_count_once_if_they_fare_alike(n_served, expected
     assert count(scene) == expected
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("later", "is_silent"),
     [
@@ -155,6 +158,7 @@ def test_calls_of_rpc_and_those_with_children_of_their_own_count():
     assert count(scene) == [30]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kinds", [(SERVER, SERVER), (0, 0)])
 def test_the_caller_may_be_a_proxy_or_have_no_kind(kinds):
     scene = Scene(CODE)
@@ -195,6 +199,7 @@ def test_a_gateway_has_a_finding_for_each_silent_service_whoever_calls():
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("offset_s", [-3600, 3600])
 def test_the_clock_of_the_service_does_not_matter(offset_s):
     assert count(moved(calling(STOPS), {"api": offset_s * 10**9})) == [30]

@@ -28,6 +28,7 @@ def find(world, rule):
     return spanproof.check(world.table, only=f"pattern.{rule}", limit=None).findings
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("load", LOADS)
 @pytest.mark.parametrize("shape", SHAPES)
 def test_each_limit_is_found_with_its_size(shape, load):
@@ -41,6 +42,7 @@ def test_each_limit_is_found_with_its_size(shape, load):
     assert len(by_slots) == len(set(by_slots))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("load", LOADS)
 @pytest.mark.parametrize("shape", ["span", "gap", "workers"])
 def test_a_slow_step_without_a_limit_is_no_queue(shape, load):
@@ -51,6 +53,7 @@ def test_a_slow_step_without_a_limit_is_no_queue(shape, load):
     assert not find(world, "queue")
 
 
+@pytest.mark.integration
 def test_parts_give_the_findings_of_the_whole():
     world = Servers()
     for seed, shape in enumerate(SHAPES):
@@ -60,6 +63,7 @@ def test_parts_give_the_findings_of_the_whole():
     assert differences(world.table, 3, only="pattern") == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("shape", ["span", "gap", "shared pool"])
 def test_why_names_a_limit_that_fell(shape):
     before, during = Servers(1), Servers(2)
@@ -77,6 +81,7 @@ def test_why_blames_slower_work_for_the_queue_that_it_causes():
     assert (suspect.operation, "wait for a slot" in str(suspect.consequences)) == ("work", True)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("clients", INDEPENDENT)
 def test_most_blocked_loops_are_found_without_traced_clients(clients):
     world = Servers()
@@ -86,6 +91,7 @@ def test_most_blocked_loops_are_found_without_traced_clients(clients):
     assert (set(routes), len(routes) >= 7) == ({"GET /slow"}, True)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("blocker", [None, "timer"])
 @pytest.mark.parametrize("clients", INDEPENDENT + HABITS)
 def test_a_request_that_only_awaits_blocks_nothing(clients, blocker):

@@ -193,6 +193,7 @@ def test_the_span_that_sends_an_asgi_response_is_not_an_origin(key, calls, origi
     assert [span.name for span in finding.spans] == [origin]
 
 
+@pytest.mark.integration
 def test_an_exception_in_a_log_record_counts_as_one_in_an_event():
     stack = 'Traceback (most recent call last):\n  File "/app/prices.py", line 42, in convert\n'
     exception = {"exception.message": "no price", "exception.stacktrace": stack}

@@ -54,6 +54,7 @@ def play(steps, more=None, step_ms=10):
     return world
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "steps",
     [
@@ -75,6 +76,7 @@ def test_a_send_between_a_write_and_its_commit_is_found(steps):
     assert [(one.code, one.harm.label) for one in list_faults(play(steps))] == [(EARLY, "damage")]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "steps",
     [
@@ -170,6 +172,7 @@ def list_parties(world):
     return [one["operation"] for one in finding.evidence["parties"]]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("error", "more", "code"),
     [
@@ -205,6 +208,7 @@ def test_a_deadlock_is_one_finding_with_both_orders(on, status, harm):
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("tables", "wait", "more"),
     [
@@ -261,6 +265,7 @@ def test_a_deadlock_does_not_hide_another_error_of_its_statement():
     assert list_codes(world) == [DEADLOCK, ORIGIN]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("status", [200, 409, 500])
 @pytest.mark.parametrize(
     "error", [DUPLICATE, "UNIQUE constraint failed: tag.name", "(1062, \"Duplicate entry 'a'\")"]
@@ -282,6 +287,7 @@ def test_a_script_has_handled_an_integrity_error_if_it_goes_on(then, codes):
     assert list_codes(world) == codes
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("knows_crash", [True, False])
 def test_an_older_baseline_fails_only_for_a_new_crash_and_shows_it(knows_crash, tmp_path, capsys):
     check = ["check", str(ROOT / "tests/data/transactions/club.jsonl.gz"), "--fail-on", "bug"]
@@ -295,6 +301,7 @@ def test_an_older_baseline_fails_only_for_a_new_crash_and_shows_it(knows_crash, 
     assert ("crashed with status 500" in capsys.readouterr().out) == (not knows_crash)
 
 
+@pytest.mark.integration
 def test_dev_names_the_lines_in_django(postgres_folder, redis_socket, tmp_path, monkeypatch, capfd):
     monkeypatch.chdir(tmp_path)
     shutil.copy(program := ROOT / "tests/probe/programs/with_transactions.py", "club.py")

@@ -66,6 +66,7 @@ def operations(identity) -> dict[str, int]:
 # -- published and made cases, exactly
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("file", shared_cases(lambda: published("totals.csv")))
 def test_crisp(file):
     identity = identify(read(shared(f"otel/crisp/{file}")))
@@ -90,6 +91,7 @@ def test_crisp(file):
     assert (calls.end - calls.start).sum() == 1000 * int(total["sum_of_span_durations_us"])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("case", cases("trees.ndjson"), ids=lambda case: case["id"])
 def test_made_trees(case):
     spans = [Span(s["id"], s["parent"], s["start"], s["end"]) for s in case["spans"]]
@@ -111,6 +113,7 @@ def test_made_trees(case):
         == oracle.path(spans, root)  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("case", cases("dags.ndjson"), ids=lambda case: case["id"])
 def test_made_graphs(case):
     graph = ActivityGraph(case["durations"], [tuple(edge) for edge in case["edges"]])
@@ -214,6 +217,7 @@ def loose_traces(draw) -> list[oracle.Loose]:
     return spans
 
 
+@pytest.mark.integration
 @examples(2 * EXAMPLES)
 @given(loose_traces())
 @example([oracle.Loose(0, None, 1, 1), oracle.Loose(1, 0, 2, 2, 4), oracle.Loose(2, 1, 2, 3, 4)])
@@ -244,6 +248,7 @@ def shares(notation: str, **options) -> dict[str, int]:
     return {name: ns for name, ns in {**own, **waits}.items() if ns}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("notation", "root"),
     [
@@ -339,6 +344,7 @@ def several(draw_spans: list[list[Span]]) -> list[Sketch]:
     ]  # fmt: skip
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(st.lists(trees(), min_size=1, max_size=4), st.randoms(use_true_random=False))
 def test_permuted_rows_change_no_sum_and_traces_add_up(forests, chance):
@@ -440,6 +446,7 @@ def chain(n: int) -> str:
     return ";".join(rows)
 
 
+@pytest.mark.integration
 def test_a_chain_of_thousands_is_no_recursion_and_its_contexts_have_a_limit(monkeypatch):
     n = 300 if INTERPRETED else 5000
     monkeypatch.setattr("spanproof.topics.speed.critical.totals.FRAMES_MAX", n * 10)
@@ -627,6 +634,7 @@ def test_a_flame_graph_has_a_limit_and_says_what_it_leaves_out(monkeypatch):
     assert "15 frames too narrow or too deep to draw" in svg
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "path",
     [

@@ -28,6 +28,8 @@ from spanproof.topics.speed.critical.report import content
 from spanproof.topics.speed.critical.text import text
 from spanproof.vocabulary.otlp import SpanKind
 
+pytestmark = pytest.mark.integration
+
 SHOP = ROOT / "examples" / "shop" / "recorded"
 WORDS = ["".join(letters) for letters in product("klmn", repeat=3)]
 POLL = {"messaging.operation.type": "receive"}
@@ -58,6 +60,7 @@ def assert_law(source, n_parts, **options):
     return whole
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("n_parts", [2, 7])
 def test_ids_are_inferred_from_all_parts(n_parts):
     report = assert_law(requests(), n_parts)
@@ -66,6 +69,7 @@ def test_ids_are_inferred_from_all_parts(n_parts):
     assert (report.waiting_traces, report.gen_ai[0].calls) == (1, 64)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "options",
     [
@@ -97,6 +101,7 @@ def test_waits_count_only_if_no_part_has_anything_else():
     assert (report.total_ns, len(report.path), len(report.near)) == (8, 1, 1)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("name", "n_parts", "options"),
     [

@@ -26,6 +26,7 @@ A, B = {"who": "a"}, {"who": "b"}
 STALE = (write(0, 10, also=A), write(20, 30, 2, also=A), reads(40, 50, also=B))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("code", CODES_HERE)
 def test_the_operations_offend_and_are_mended(code: str) -> None:
     level = PROMISED[code][1]
@@ -85,6 +86,7 @@ def test_nothing_is_no_pass() -> None:
     )
 
 
+@pytest.mark.integration
 def test_the_check_runs_where_a_trace_or_a_mapping_tells_of_operations(tmp_path: Path) -> None:
     bare = check(traced(STALE))
     assert "consistency" not in [result.check for result in bare.checks]
@@ -149,6 +151,7 @@ def test_a_variable_that_was_changed_untold_is_left_out() -> None:
     assert recorder.table().attribute("spans", names.MEMORY_VALUE).count("2") == 1
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("code", CODES_HERE)
 def test_the_spans_of_the_transcripts_are_those_of_the_pages(code: str) -> None:
     """`python -m tests.support.history_files` writes them."""

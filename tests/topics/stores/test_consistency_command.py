@@ -165,6 +165,7 @@ def test_what_ended_before_it_began_is_refused(capsys, tmp_path, line):
     assert " 1 ended at 10, before it began at 30\n" in err
 
 
+@pytest.mark.integration
 def test_of_several_histories_each_has_a_line_and_one_can_be_asked_for(capsys):
     path = str(ROOT / "tests/data/consistency/objects/mutex.jsonl")
     asked = (path, "--object", "mutex", "--levels", "linearizable")
@@ -191,6 +192,7 @@ def test_of_a_trace_that_was_cut_off_the_rest_is_judged_and_nothing_holds(capsys
     assert "1 part of the traces could not be read" in out
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("form", ["svg", "html", "json", "ndjson", "txt"])
 def test_the_ending_of_the_file_says_in_which_form(capsys, tmp_path, form):
     path = tmp_path / f"answer.{form}"
@@ -274,6 +276,7 @@ def test_a_value_that_nobody_wrote_is_no_violation_where_operations_are_missing(
     assert verdicts[1] is not Verdict.VIOLATED
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("name", "level"), [("causal", "cc"), ("causal+", "ccv")])
 def test_a_level_by_its_usual_name(capsys, name, level):
     asked = [told(capsys, *STALE, "--levels", each, "--why", each) for each in (name, level)]

@@ -104,6 +104,7 @@ def answer(read, levels=()) -> tuple[Verdict, set[str]]:
     return Verdict.of([each.verdict for each in found]), {n for each in found for n in each.notes}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("form", [*EVENTS, *RECORDS])
 def test_no_damaged_text_passes_in_silence(form):
     text = (EVENTS | RECORDS)[form]

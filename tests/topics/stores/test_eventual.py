@@ -173,6 +173,7 @@ def _shown(kind: str, operations: list[Operation], heard: set[int], pairs: Any) 
     return sorted({element for _tag, element in tags})
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", ["counter", "set"])
 def test_equal_updates_make_equal_answers(kind: str) -> None:
     dice = random.Random(kind)

@@ -146,6 +146,7 @@ def off_by(plain: History, ahead: Longs, slack: int) -> tuple[History, Clocks]:
     return seen, Clocks(of=plain.process, names=names, estimate=ahead, between=between)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["register", "queue"])
 def test_known_offsets_change_no_verdict_and_unknown_ones_accuse_nobody(name: str) -> None:
     random = np.random.default_rng(7)
@@ -176,6 +177,7 @@ def calls(ahead_ns: int) -> list[Span]:
     return told
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("ahead_ns", [0, -300, 3600 * 10**9])
 def test_servers_tell_how_far_clients_clocks_differ(ahead_ns: int) -> None:
     identity = identify(traced(calls(ahead_ns)))

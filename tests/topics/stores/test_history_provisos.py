@@ -80,6 +80,7 @@ def test_check_does_not_pass_a_store_that_was_down(outcome, level):
 # -- assumptions
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("told", "first"),
     [
@@ -113,6 +114,7 @@ def test_a_first_value_excuses_only_the_levels_that_hold_with_it():
     assert "violated linearizable" in str(found)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("form", ["text", "json", "ndjson", "html", "svg"])
 def test_every_form_of_the_answer_has_the_assumptions(form, tmp_path, capsys):
     text = edn(calls("0 read [:a nil] -> [:a 0]", "0 write [:b nil]", "0 read [:b nil]"))
@@ -180,6 +182,7 @@ def kept_together(parts, accesses) -> bool:
     return True
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("n", [60, pytest.param(5000, marks=pytest.mark.extended)])
 def test_guarantees_together_are_what_their_definitions_say(n):
     dice, n_violated = random.Random(5), 0

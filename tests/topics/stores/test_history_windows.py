@@ -25,6 +25,8 @@ from spanproof.vocabulary.consistency import OBJECTS
 from spanproof.vocabulary.operations import UNIQUE
 from spanproof.vocabulary.otlp import SpanKind
 
+pytestmark = pytest.mark.integration
+
 PAIRS = {"register": ("write", "read"), "queue": ("enq", "deq"), "stack": ("push", "pop")}
 
 
@@ -44,6 +46,7 @@ def seeds(n: int, many: int):
     return pytest.mark.parametrize("n", [n, pytest.param(many, marks=pytest.mark.extended)])
 
 
+@pytest.mark.extended
 @seeds(1, 80)
 @pytest.mark.parametrize("kind", linear_worlds.KINDS)
 @pytest.mark.parametrize("unique", [True, False])
@@ -106,6 +109,7 @@ def can_be_completed(kind: str, operations: list[Operation]) -> bool:
     return linearizable(kind, OBJECTS[kind].initial, [*operations, *more])
 
 
+@pytest.mark.extended
 @seeds(12, 600)
 @pytest.mark.parametrize("kind", PAIRS)
 def test_a_window_fails_exactly_if_no_missing_operations_mend_it(kind, n):

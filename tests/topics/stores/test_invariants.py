@@ -27,6 +27,7 @@ def labelled(folder: str) -> list[tuple[str, str, str, Verdict]]:
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("file", "kind", "question", "verdict"),
     labelled("workloads") + shared_cases(lambda: labelled("elle-cli"), n_arguments=4),

@@ -93,6 +93,7 @@ def check(told: Sequence[Transaction]) -> None:
         assert (replays if held else stands_alone)(level, told, answer), (level, answer)
 
 
+@pytest.mark.extended
 def test_labelled_histories_and_their_witnesses() -> None:
     for name, told, held in labelled():
         answers = judged(told)
@@ -110,6 +111,7 @@ def test_a_long_fork_in_each_notation(form: str) -> None:
     assert answers["snapshot-isolation"].verdict is Verdict.VIOLATED
 
 
+@pytest.mark.integration
 def test_other_peoples_histories() -> None:
     """A selection of AWDIT's, up to 1,000 operations, which know no initial values."""
     names = {"causal": "cc", "prefix": "prefix", "snapshot_isolation": "snapshot-isolation"}
@@ -126,6 +128,7 @@ def test_other_peoples_histories() -> None:
                 assert held == (row[column] == "yes"), (row["file"], level)
 
 
+@pytest.mark.integration
 def test_small_histories_by_definition() -> None:
     for seed in draw_seeds(600):
         check(committed(random.Random(seed)))
@@ -167,6 +170,7 @@ def test_a_trace_that_misses_writers() -> None:
             assert not held or replays(level, told, answers[level]), (seed, level)
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_larger_histories_show_what_they_claim() -> None:
     """Beyond the reach of brute force: an order is replayed, a core is small enough for it."""
@@ -192,6 +196,7 @@ def sketch(text: str) -> list[Transaction]:
     return told
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("text", "level", "anomaly"),
     [
@@ -242,6 +247,7 @@ def test_reasons_say_who_did_what() -> None:
     )
 
 
+@pytest.mark.integration
 def test_what_only_a_search_finds() -> None:
     """Either order of x's writers, with either order of y's, closes a ring of its own."""
     told = sketch(
@@ -318,6 +324,7 @@ def test_too_many_repeated_values() -> None:
     assert [skewed[x].verdict for x in ("psi", "serializable")] == [HOLDS, VIOLATED]
 
 
+@pytest.mark.integration
 def test_time_tells_who_wrote_a_repeated_value() -> None:
     """One after the other, though they overlap: only the order in time explains so many reads."""
     for seed in range(5):

@@ -59,6 +59,7 @@ def shown_right(h: History, level: str, accesses: list[Access], shown: sessions.
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("values", "open_"), [(0, 0.0), (0, 0.3), (3, 0.1)])
 def test_every_level_is_what_its_definition_says(values: int, open_: float) -> None:
     dice = random.Random(f"{values} {open_}")
@@ -95,6 +96,7 @@ def _labelled() -> list[tuple[str, History, dict[str, str]]]:
     return found
 
 
+@pytest.mark.extended
 def test_labelled_verdicts() -> None:
     wrong = []
     labelled = _labelled()
@@ -108,6 +110,7 @@ def test_labelled_verdicts() -> None:
     assert (len(labelled), wrong) == (163, [])
 
 
+@pytest.mark.integration
 def test_what_is_accused_violates_on_its_own_and_no_less_does() -> None:
     dice, seen = random.Random(5), 0
     while seen < 60:

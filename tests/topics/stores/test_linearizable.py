@@ -62,6 +62,7 @@ def cases(corpus):
     return [row for row in rows if row["question"] == "linearizable"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", [kind for kind in KINDS if kind != "multi-register"])
 def test_objects(kind):
     want = {row["id"]: WORD[row["verdict"]] for row in cases("objects") if row["object"] == kind}
@@ -73,6 +74,7 @@ def test_objects(kind):
         shown(history, answer)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("corpus", ["formats", "workloads", "porcupine", "knossos", "violin"])
 @pytest.mark.compiled
 def test_corpora(corpus):
@@ -90,6 +92,7 @@ def test_corpora(corpus):
 # -- the definition
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", KINDS)
 def test_small_histories_are_judged_as_the_definition_does(kind):
     for seed in draw_seeds(150):
@@ -106,6 +109,7 @@ def test_small_histories_are_judged_as_the_definition_does(kind):
             assert not linearizable(kind, INITIAL[kind], [made[row] for row in answer.rows]), made
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", KINDS)
 def test_an_object_does_the_same_in_numbers_and_in_steps_split_and_whole(kind):
     for seed in draw_seeds(40):
@@ -122,6 +126,7 @@ def test_an_object_does_the_same_in_numbers_and_in_steps_split_and_whole(kind):
 # -- laws
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", KINDS)
 def test_rows_names_and_times_do_not_matter_nor_does_another_key(kind):
     r = random.Random(kind)
@@ -163,6 +168,7 @@ def test_more_operations_are_open_than_a_word_has_bits():
     assert answer.verdict is Verdict.VIOLATED
 
 
+@pytest.mark.extended
 @pytest.mark.compiled
 def test_hard_keys_wait_for_easy_ones_and_are_judged_in_the_end():
     hard = {}

@@ -59,6 +59,7 @@ def verdicts(corpus):
     return [row for row in rows if row["question"] == "linearizable"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", [*KINDS, "kv"])
 def test_objects(kind):
     want = {row["id"]: row["verdict"] == "yes" for row in verdicts("objects")}
@@ -71,6 +72,7 @@ def test_objects(kind):
     assert len(decided) > 5
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize("folder", ["small", "simple", "stack", "stack-faulty"])
 def test_queues_and_stacks_of_real_libraries(folder):
@@ -82,6 +84,7 @@ def test_queues_and_stacks_of_real_libraries(folder):
             assert holds is (row["verdict"] == "yes") or (holds is None and row["pending"] != "0")
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize("name", ["generated", "ScalObject-msq.0.log", "ScalObject-msq.2.log"])
 def test_ten_thousand_operations_of_a_queue(name):
@@ -101,6 +104,7 @@ def test_ten_thousand_operations_of_a_queue(name):
 # -- the definition, and the rules' naive forms
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", KINDS)
 def test_small_histories(kind):
     decided = 0
@@ -113,6 +117,7 @@ def test_small_histories(kind):
     assert decided > len(seeds) / 4
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", KINDS)
 def test_intervals_moved_among_many(kind):
     """Near a correct history, so that some are violated by few operations, and some are not."""
@@ -137,6 +142,7 @@ def test_intervals_moved_among_many(kind):
 # -- laws
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", KINDS)
 def test_keys_are_judged_apart(kind):
     """Side by side, two histories hold if both do; a key that is left leaves the other decided."""
@@ -239,6 +245,7 @@ def test_a_removal_without_an_answer_may_have_taken_what_is_missing():
     assert ruled(history_of("queue", [*lost, unknown, late])) is False
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", ["queue", "stack", "priority-queue"])
 def test_removals_without_an_answer_are_told_what_they_took(kind):
     for seed in range(4):

@@ -35,6 +35,7 @@ def test_every_level_names_the_server_of_the_read_alone(level):
     assert finding.evidence["operations"][0]["server"] == "replica"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("attributes", "name"),
     [

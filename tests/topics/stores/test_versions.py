@@ -54,6 +54,7 @@ def labelled(*folders: str) -> list:
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("file", "kind", "wanted"),
     [
@@ -145,6 +146,7 @@ FIRST = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", PLANTED)
 def test_anomaly_by_its_name(name: str) -> None:
     (weakest,) = [level for level, names in FIRST.items() if name in names]
@@ -186,6 +188,7 @@ def test_a_violation_is_seen_beside_what_is_missing() -> None:
     assert found["read-committed"].verdict is UNKNOWN
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", SEEDS)
 @pytest.mark.parametrize("level", ["serializable", "snapshot-isolation"])
 def test_a_store_keeps_its_level(kind: str, level: str) -> None:
@@ -202,6 +205,7 @@ def test_a_store_keeps_its_level(kind: str, level: str) -> None:
 KEPT = {"sequential-keys": definition.sessions, "linearizable-keys": definition.times}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("assumption", KEPT)
 def test_what_a_store_is_said_to_keep(assumption: str) -> None:
     """Only orders count in which each key's writers stand as the assumption has them."""

@@ -13,6 +13,8 @@ import pytest
 from spanproof import Recording, Severity
 from spanproof.topics.threads.race.judge import judge, judge_execution
 
+pytestmark = pytest.mark.integration
+
 NOTE = "race.double_checked"
 
 # The schedules are forced by waits that `record` does not see, so they order nothing.
@@ -186,6 +188,7 @@ def assert_error(recording: Recording) -> None:
     assert NOTE not in {finding.code for finding in findings}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("late", [False, True])
 @pytest.mark.parametrize("name", CORRECT)
 def test_correct_locking_is_one_note(tmp_path, name, late):
@@ -194,6 +197,7 @@ def test_correct_locking_is_one_note(tmp_path, name, late):
         assert [finding.code for finding in judge(recording, limit=limit).findings] == [NOTE]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("late", [False, True])
 @pytest.mark.parametrize("name", BROKEN)
 def test_broken_locking_is_an_error(tmp_path, name, late):

@@ -17,7 +17,7 @@ from spanproof.execution import Execution, Op
 from spanproof.topics.threads.deadlock import judge as deadlock
 from spanproof.topics.threads.race import judge as race
 
-pytestmark = pytest.mark.kernels
+pytestmark = [pytest.mark.integration, pytest.mark.kernels]
 
 
 @pytest.mark.parametrize("seed", draw_seeds(10))
@@ -49,6 +49,7 @@ def follows(found: Execution) -> dict[int, int]:
     return {int(e): by[int(found.token[e])] for e in woken}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", draw_seeds(10))
 def test_races_are_those_of_all_schedules(seed: int) -> None:
     for run in programs.runs(seed, count_examples(100), n_threads=3, n_steps=6):

@@ -67,6 +67,7 @@ def expected() -> dict[str, dict[str, list[int]]]:
     return json.loads(shared("concurrency/races/expected_events.json").read_text("utf-8"))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", shared_cases(expected))
 def test_recorded_runs_have_the_races_they_are_known_for(name: str) -> None:
     judgement = judge_execution(read(name))
@@ -75,6 +76,7 @@ def test_recorded_runs_have_the_races_they_are_known_for(name: str) -> None:
         assert judgement.counts.get(code, 0) == len(expected()[name].get(name_, ()))
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_a_long_run_has_the_counts_it_is_known_for() -> None:
     execution = read("base/jigsaw.std.gz")
@@ -93,6 +95,7 @@ def injected() -> dict[str, bool]:
     return {row["file"]: row["sync_preserving_race"] == "yes" for row in rows}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", shared_cases(injected))
 def test_each_injected_pair_is_predicted_or_hinted_at(name: str) -> None:
     findings = judge_execution(read(name), limit=100).findings
@@ -104,6 +107,7 @@ CASES = gzip.decompress((FOLDER / "small.ndjson.gz").read_bytes()).splitlines()
 SMALL = [json.loads(line) for line in CASES]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("part", range(10))
 def test_small_traces_have_the_races_that_exhausting_them_found(part: int) -> None:
     for case in SMALL[part::10]:
@@ -194,6 +198,7 @@ def test_a_schedule_runs_if_the_definitions_let_it(seed: int) -> None:
         assert runs[k] == plain.runs(events, schedule, (earlier, later))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("text", "ordered", "kept"),
     [
@@ -236,6 +241,7 @@ def test_a_schedule_that_leaves_a_lock_with_somebody_does_not_run() -> None:
 # -- laws beyond the reach of the definitions
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(10))
 def test_more_than_fits_at_once_changes_nothing(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     execution = execution_of("\n".join(trace(seed, n_events=80, n_threads=6)))
@@ -372,6 +378,7 @@ def test_windows_are_bounded_and_overlap() -> None:
     assert judgement.figures["race.windows"]["events"] == 12
 
 
+@pytest.mark.integration
 def test_the_same_execution_has_the_same_judgement() -> None:
     text = "\n".join(trace(3, n_events=120, n_threads=8))
     assert judge_execution(execution_of(text)) == judge_execution(execution_of(text))

@@ -117,6 +117,7 @@ def test_a_member_that_went_on_shows_that_the_end_was_lost() -> None:
     assert "deadlock.actual" not in judged(recorder).counts
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("value", [7, -1, True, "{0} <blink>", b"\xff", [1, 2], 0.5])
 def test_attributes_of_any_type_are_judged(value: Any) -> None:
     of_span, of_event, *_ = (attributes for _says, attributes in names.SPANS.values())

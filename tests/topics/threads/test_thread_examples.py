@@ -49,6 +49,7 @@ def recorded(out: Path, *command: str, hangs: bool = False) -> Report:
     return spanproof.check(out)
 
 
+@pytest.mark.integration
 def test_a_deadlock_is_told_while_the_program_hangs(tmp_path):
     program = str(EXAMPLES / "deadlock.py")
     report = recorded(tmp_path / "x.jsonl", "--deadlock-after", "0.5", program, hangs=True)
@@ -94,6 +95,7 @@ def test_what_was_dropped_may_have_been_a_deadlock():
     assert [check.verdict for check in report.checks] == [Verdict.UNKNOWN] * 2
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("program", "options", "codes"),
     [
@@ -113,6 +115,7 @@ def test_a_planted_mistake_is_found(tmp_path, program, options, codes):
     assert not [check for check in report.checks if check.verdict is Verdict.UNKNOWN]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("program", "options"),
     [

@@ -98,6 +98,7 @@ def test_every_deadlock_is_drawn_with_its_members_and_victims(name):
     assert {lanes.names[who] for who in stuck} == on_locks
 
 
+@pytest.mark.extended
 @pytest.mark.compiled
 def test_random_runs_wait_for_whom_they_are_said_to():
     n_drawn = 0
@@ -176,6 +177,7 @@ def test_a_long_recording_is_cut_to_how_the_deadlock_came_about():
     assert [lane.name for lane in lanes.lanes] == ["a", "b", "z"]
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_a_million_events_become_a_few_hundred_bars():
     many = execution_of("T1|acq(a)|1\nT1|rel(a)|1\nT2|acq(a)|1\nT2|rel(a)|1\n")
@@ -197,6 +199,7 @@ def drawn_by(execution: Execution) -> tuple[Picture, ...]:
 # -- a race
 
 
+@pytest.mark.integration
 def test_the_nearest_knowledge_of_another_thread_is_the_definition():
     n_met = 0
     for run in programs.runs(11, 60, conditions=False):
@@ -330,6 +333,7 @@ def unreadable(picture: Picture, width: int) -> list[tuple[str, str]]:
     return found
 
 
+@pytest.mark.integration
 def test_no_text_covers_another():
     long = renamed("bank/accounts of the customers of the north, ")
     for picture in [*pictures(), *long]:
@@ -349,6 +353,7 @@ def test_a_long_name_keeps_both_ends():
     assert [cell_len(short("名" * 20, n)) for n in (5, 6, 39, 40)] == [5, 5, 39, 40]
 
 
+@pytest.mark.integration
 def test_the_page_shows_them_and_loads_nothing():
     shown = tuple(pictures()[:3])
     text_ = html.render(dataclasses.replace(samples.report(), threads=shown))
@@ -358,6 +363,7 @@ def test_the_page_shows_them_and_loads_nothing():
     assert not read_documents(html.render(samples.report())).findings.diagrams
 
 
+@pytest.mark.integration
 def test_text_is_as_wide_as_asked():
     for picture in pictures():
         if isinstance(picture, Timeline):
@@ -373,6 +379,7 @@ def test_the_documentation_shows_what_is_drawn():
     assert path.read_text("utf-8") == drawing
 
 
+@pytest.mark.integration
 def test_every_process_draws_the_same():
     program = (
         "import hashlib, runpy, sys; sys.path.insert(0, '.')\n"

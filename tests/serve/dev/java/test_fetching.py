@@ -15,7 +15,10 @@ from spanproof.errors import UsageError
 from spanproof.serve.dev.java import fetching
 from spanproof.serve.dev.java.fetching import VERSION, describe_fetch, fetch_agent, find_agent
 
-pytestmark = pytest.mark.skipif(os.name != "posix", reason="the tools are shell scripts")
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.skipif(os.name != "posix", reason="the tools are shell scripts"),
+]
 JAR = f"opentelemetry-javaagent-{VERSION}.jar"
 DELIVER = f"mkdir -p fetched target .gradle; printf agent >fetched/{JAR}"
 RECORDER = """import json, os, pathlib, sys
