@@ -34,10 +34,8 @@ def prepare_for_nobody(folder):
     return python
 
 
-@pytest.mark.parametrize(
-    ("driver", "cases"),
-    [("sqlite", ""), pytest.param("psycopg", "redis or removed", marks=pytest.mark.extended)],
-)
+@pytest.mark.extended
+@pytest.mark.parametrize(("driver", "cases"), [("sqlite", ""), ("psycopg", "redis or removed")])
 def test_nothing_leaves_a_replay(driver, cases, request):
     variables = {} if driver == "sqlite" else request.getfixturevalue("postgres")
     with tempfile.TemporaryDirectory(dir="/tmp") as folder:
