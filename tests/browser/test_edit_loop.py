@@ -10,7 +10,7 @@ from tests.support.helpdesk import running_helpdesk
 from tests.support.ports import reserve_port
 from tests.support.viewer import follow
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 STACKS = {
     "Django": (
@@ -32,7 +32,6 @@ STACKS = {
 }
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("stack", STACKS)
 def test_three_loops_are_fixed_one_at_a_time(stack, page, tmp_path):
     (words, ready, file, calls), port = STACKS[stack], reserve_port()

@@ -174,6 +174,7 @@ def test_the_empty_page_has_the_tested_recipes_and_a_sample(page, tmp_path):
         assert server.get_json("/api/findings")["findings"] == []
 
 
+@pytest.mark.extended
 def test_only_a_path_on_this_machine_leads_to_the_editor(admitted):
     script = """async ([preferences, place]) => {
       (await import("/static/kit/preferences.js")).savePreferences(preferences);
@@ -205,6 +206,7 @@ def test_durations_and_ticks_are_those_of_the_svg_files(admitted):
     assert answers == [[roughly(ns), ticks(ns, 6)] for ns in lengths]
 
 
+@pytest.mark.extended
 def test_sentences_have_durations_of_three_digits(admitted):
     script = 'async (text) => (await import("/static/kit/format.js")).roundDurations(text)'
     text = "344.667 ms, 1.999 s to 2.001 s, 999.951 µs to 1.25 s on 10.0.12.151 s1"

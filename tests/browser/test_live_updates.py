@@ -9,7 +9,7 @@ from tests.support.browser import settle
 from tests.support.server import running_server
 from tests.support.viewer import T0, follow, search, span, write_lines
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 REQUESTS = "[aria-label=requests] .virtual [role=row]"
 
@@ -36,7 +36,6 @@ def live(page, server):
         yield page, send
 
 
-@pytest.mark.extended
 def test_back_keeps_what_arrived_in_a_pause_and_an_open_trace_grows(live):
     page, send = live
     send(1, trace=1)
@@ -52,7 +51,6 @@ def test_back_keeps_what_arrived_in_a_pause_and_an_open_trace_grows(live):
     expect(page.locator(REQUESTS)).to_have_count(2)
 
 
-@pytest.mark.extended
 def test_services_follow_and_no_list_outlives_a_clearing_from_elsewhere(live, server):
     page, send = live
     send(1, trace=3, kind=2)
@@ -85,7 +83,6 @@ def test_odd_searches_and_addresses_lead_somewhere(live):
         assert not page.get_by_role("alert").count()
 
 
-@pytest.mark.extended
 def test_an_endpoint_that_blocks_its_server_is_no_long_poll(page, tmp_path):
     block = {"attributes": [{"key": "spanproof.blocked_loop.ms", "value": {"intValue": 600}}]}
     since = (time.time_ns() - T0) // 10**6 - 20_000

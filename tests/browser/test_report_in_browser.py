@@ -60,6 +60,7 @@ def measure_bar(page, row):
     ]
 
 
+@pytest.mark.extended
 def test_the_keyboard_chooses_collapses_and_finds_spans(page, tmp_path):
     open_report(page, tmp_path, BOTH, TRACE)
     assert list_rows(page) == "order ask answer pay aside save"
@@ -167,6 +168,7 @@ def test_markup_stays_text_and_nothing_is_requested(page, tmp_path):
     assert len(requests) == 1
 
 
+@pytest.mark.extended
 def test_a_deadlock_has_its_graph_and_a_wrong_address_a_message(page, tmp_path):
     open_report(page, tmp_path, SHOP / "deadlock.jsonl.gz")
     follow(page, "Deadlock")

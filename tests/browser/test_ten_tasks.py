@@ -132,6 +132,7 @@ def test_share_a_link(shop, browser):
             expect(other.locator("main")).to_contain_text(text)
 
 
+@pytest.mark.extended
 def test_see_what_is_broken_now(shop):
     assert list_texts(shop, ".finding-row:visible .title") == [
         "GET /cart/<name> fails", "Retry storm in POST checkout /order/<name>", N_PLUS_ONE,
@@ -174,6 +175,7 @@ def test_read_the_logs_of_a_request(shop):
     audit(shop)
 
 
+@pytest.mark.extended
 def test_mute_a_finding_and_undo_that(shop, server):
     def read_state():
         findings = server.get_json("/api/findings")["findings"]

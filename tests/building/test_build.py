@@ -56,6 +56,7 @@ def test_a_kernel_is_built_once_and_runs_in_every_variant(tiny):
     assert "built library, baseline" in python(tiny, *VERSION, kernels="baseline").stdout
 
 
+@pytest.mark.extended
 def test_a_kernel_that_allocates_fails_the_build(tiny):
     change(tiny / KERNELS / "tiny.py", "a // b", "np.ones(a, np.int64)[b]")
     done = python(tiny, "-m", "building")

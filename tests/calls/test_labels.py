@@ -115,6 +115,7 @@ def test_many_rare_words_in_one_place_are_ids():
     assert set(found) == {"GET a/users/{id}/cart", "GET a/users/all", "get user:?"}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(20))
 def test_rare_words_agree_with_the_plain_twin(seed):
     draw = random.Random(seed)

@@ -53,6 +53,7 @@ def read(drawing):
     return recording_of(world).requests, dict(enumerate(lines, 1))
 
 
+@pytest.mark.integration
 def test_the_drawn_calls_and_retries_are_found():
     assert len(DRAWINGS) == 6
     for drawing in DRAWINGS:

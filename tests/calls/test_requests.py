@@ -68,6 +68,7 @@ def test_a_graphql_request_is_named_by_its_operation():
     assert name(world, entry).request == "GET /graphql (Shelf)"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("outer", "inner", "counted"),
     [

@@ -149,6 +149,7 @@ def failure(*stack_traces, error="no price", kind=SERVER, attributes=None):
     return finding
 
 
+@pytest.mark.integration
 def test_the_finding_names_the_frame_of_its_example_and_keeps_its_fingerprint():
     finding, plain = failure(DOTNET, PYTHON), failure()
     assert finding.details == ("Raised at /srv/app.py:13 in price",)

@@ -14,6 +14,8 @@ from tests.support.transcript import Folder
 import spanproof
 from spanproof.cli.answers import EXTENSIONS
 
+pytestmark = pytest.mark.integration
+
 PARSERS = dict(parsers())
 ALL = set(PARSERS) - {"help", "completion"}  # these two only describe spanproof itself
 NO_ANSWER = {"node", "mcp", "lts play"}  # servers and a game
@@ -101,7 +103,6 @@ def test_every_format_is_the_same_in_a_file_and_quiet_drops_only_messages(comman
     assert statuses in ({0}, {1}, {3})
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("command", ANSWERING)
 def test_an_unknown_extension_is_refused(command, folder):
     answer = folder.run(f"{line(command)} -o out.png")
@@ -116,7 +117,7 @@ def test_quiet_keeps_errors_and_warnings(folder):
     assert "warning:" in folder.run("spanproof order -q --keep-going two.jsonl").err
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("command", [name for name in sorted(HAVE["--color"]) if RUNS[name]])
 def test_color_changes_only_colours(command, folder):
     plain = folder.run(line(command)).out
@@ -128,7 +129,6 @@ def test_color_changes_only_colours(command, folder):
     assert (folder.path / "out.txt").read_text("utf-8") == coloured
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("words", [["check", str(ROOT / TRACE)], ["explain", "skew.impossible"]])
 def test_color_never_wins_over_the_environment(words, capsys, monkeypatch):
     from spanproof.cli import main
@@ -141,7 +141,6 @@ def test_color_never_wins_over_the_environment(words, capsys, monkeypatch):
         assert ("\x1b" in text, "\\x1b" in text) == (color == "auto", False)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("command", sorted(HAVE["--config"]))
 def test_config_replaces_the_projects_settings(command, folder):
     (folder.path / "spanproof.toml").write_text("[broken")
@@ -188,7 +187,7 @@ def write_two_traces(folder: Folder) -> Path:
     return path
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("command", sorted(HAVE["--trace"]))
 def test_trace_restricts_a_command_to_one_trace(command, folder):
     write_two_traces(folder)
@@ -227,7 +226,7 @@ def test_trace_is_refused_where_the_answer_needs_the_rest(words, folder):
     assert (answer.status, "remove --trace" in answer.err) == (2, True)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("path", "more", "check"),
     [
@@ -248,7 +247,6 @@ def test_a_check_that_needs_the_other_traces_does_not_pass(path, more, check, fo
     assert "remove --trace" in result["reason"]
 
 
-@pytest.mark.integration
 def test_a_check_of_one_trace_notes_what_it_cannot_see(folder):
     write_two_traces(folder)
     assert "only one trace was checked" in folder.run("spanproof check two.jsonl --trace ab").out
@@ -275,7 +273,6 @@ def test_json_that_was_released_as_ascii_stays_ascii(words, folder):
     assert not json.dumps(json.loads(answer.out), ensure_ascii=False).isascii()
 
 
-@pytest.mark.integration
 def test_convert_takes_its_output_either_way(folder):
     for words in ("a.json", "-o b.json", "--normalise c.json", f"{TRACE} -q -o d.json"):
         assert folder.run(f"spanproof convert {TRACE} {words}").status == 0

@@ -54,7 +54,7 @@ def test_the_overview_fits_a_screen_and_names_every_command(folder):
         parse(words)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("command", EVERY)
 def test_short_help_fits_a_screen_and_full_help_has_every_option(command, folder):
     short, full = (folder.run(f"spanproof {command} {flag}") for flag in ("-h", "--help"))
@@ -105,6 +105,7 @@ def test_paragraphs_are_wrapped_and_tables_are_kept():
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("typed", "hint"),
     [

@@ -11,6 +11,8 @@ from tests.support.transcript import Folder
 
 import spanproof
 
+pytestmark = pytest.mark.integration
+
 TRACE = "examples/consistency/stale-read.jsonl"
 PLANTED = """
 import pathlib, spanproof

@@ -12,6 +12,8 @@ from tests.support.transcript import Folder
 from spanproof import UsageError
 from spanproof.cli.interpreters import split_command
 
+pytestmark = pytest.mark.integration
+
 OURS = sys.executable
 
 
@@ -48,7 +50,6 @@ def test_a_script_named_python_is_a_script(tmp_path):
     assert split_command([script, "a.py"]) == ([OURS], [script, "a.py"])
 
 
-@pytest.mark.integration
 def test_an_interpreter_without_spanproof_is_never_replaced_silently(tmp_path, monkeypatch, capsys):
     other = write_program(tmp_path / "bin/python", "#!/bin/sh\nexit 1\n")
     monkeypatch.setenv("PATH", str(tmp_path / "bin"))
@@ -76,7 +77,7 @@ def test_the_named_interpreter_runs_the_program(command, tmp_path):
     assert (tmp_path / "app.spans.jsonl").stat().st_size
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(("words", "arguments"), [("-m app a -- -b", "a -- -b"), ("-mapp a", "a")])
 def test_a_module_gets_all_its_arguments(words, arguments, tmp_path):
     (tmp_path / "app.py").write_text("import sys\nprint(*sys.argv[1:])")
@@ -93,7 +94,6 @@ def test_a_console_script_is_found_unless_a_file_has_its_name(head, tmp_path, mo
     assert split_command(["tool", "-x"]) == ([OURS], ["tool", "-x"])
 
 
-@pytest.mark.integration
 def test_a_console_script_needs_an_interpreter_with_spanproof(tmp_path, monkeypatch):
     other = write_program(tmp_path / "bin/python", "#!/bin/sh\nexit 1\n")
     monkeypatch.setenv("PATH", str(tmp_path / "bin"))
@@ -103,7 +103,6 @@ def test_a_console_script_needs_an_interpreter_with_spanproof(tmp_path, monkeypa
             split_command(["tool"])
 
 
-@pytest.mark.integration
 def test_a_shim_gives_way_to_the_entry_point(tmp_path, monkeypatch, capsys):
     write_program(tmp_path / "bin/pytest", "#!/usr/bin/env bash\n")
     monkeypatch.setenv("PATH", str(tmp_path / "bin"))
@@ -112,7 +111,6 @@ def test_a_shim_gives_way_to_the_entry_point(tmp_path, monkeypatch, capsys):
     assert subprocess.check_output([*python, *program]).startswith(b"pytest ")
 
 
-@pytest.mark.integration
 def test_a_command_runs_as_under_python(tmp_path):
     code = "import sys; print(sys.argv, sys.path[:1], sorted(globals())); 1 / 0"
     plain = subprocess.run([OURS, "-c", code, "a"], capture_output=True, text=True, check=False)

@@ -18,6 +18,8 @@ from tests.support.transcript import Folder
 from spanproof import UsageError
 from spanproof.guards.reading import parse_toml, read_json
 
+pytestmark = pytest.mark.integration
+
 READ = [each for each in file_arguments() if not each.ending]
 WRITTEN = [each for each in file_arguments() if each.ending]
 SCENARIO = {"id": ESCAPES, "strategy": "one_for_one", "intensity": 1, "period": 5,
@@ -37,7 +39,6 @@ def name_for(argument: FileArgument) -> str:
     return "input.ccs" if is_model else "input"
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("argument", READ, ids=str)
 def test_endless_input_is_refused_by_its_size(argument, folder, monkeypatch):
     for limit in (
@@ -127,7 +128,6 @@ def python(folder: Path, *arguments: str, **options) -> subprocess.CompletedProc
     )  # fmt: skip
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("program", "bytes_max"), [("def f(:", 2**20), ("print('ran')", 0)])
 def test_record_keeps_the_old_file_unless_the_program_starts(program, bytes_max, tmp_path):
     (tmp_path / "a.py").write_text(program)
@@ -158,7 +158,6 @@ sys.meta_path.insert(0, Pressing())
 PRESS = "os.kill(os.getpid(), signal.SIGINT)"
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("start", "module", "press"),
     [

@@ -42,7 +42,7 @@ def records(path: Path) -> list[object]:
 # -- terminals and shells
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("command", [name for name, run in RUNS.items() if run and ".jsonl" in run])
 def test_names_in_traces_reach_no_terminal(command, folder):
     source, *rest = RUNS[command].split()
@@ -118,7 +118,7 @@ def test_a_printed_command_can_be_pasted(line, folder):
 # -- there and back
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("name", NAMES, ids=lambda name: ascii(name[:12]))
 def test_check_reads_what_convert_writes(name, folder):
     (folder.path / "race.std").write_text(RACE)
@@ -144,7 +144,7 @@ def test_small_files_keep_their_format_and_signal(name, form, folder):
     assert answer.err == f"wrote back.json: {'1 log record' if name else 'nothing'}\n"
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("name", NAMES, ids=lambda name: ascii(name[:12]))
 def test_consistency_reads_what_history_writes(name, folder):
     calls = ((0, "write", name), (1, "write", "new"), (0, "read", name))

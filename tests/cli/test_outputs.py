@@ -32,6 +32,7 @@ SKEW = str(LATE_CLOCK)
 # -- files, links, pipes
 
 
+@pytest.mark.integration
 def test_an_output_follows_a_link(tmp_path):
     (tmp_path / "link.json").symlink_to(tmp_path / "target.json")
     assert cli.main(["check", SKEW, "-o", str(tmp_path / "link.json")]) == 0
@@ -96,7 +97,7 @@ def test_an_open_file_is_written_on_with(tmp_path, out):
     assert (before, json.loads(after)["verdict"]) == ("before", "holds")
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("closed", "path", "status"), [(0, "-", 2), (0, SKEW, 0), (1, SKEW, 2), (2, SKEW, 0)]
 )
@@ -110,7 +111,7 @@ def spanproof(arguments: list[str], **options: object) -> subprocess.CompletedPr
     return subprocess.run([sys.executable, "-m", "spanproof", *arguments], check=False, **options)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("command", [["check"], ["show"], ["info"]])
 def test_a_closed_pipe_is_no_verdict(command):
     reading, writing = os.pipe()

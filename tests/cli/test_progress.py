@@ -76,6 +76,7 @@ def test_a_name_stays_text(tmp_path):
     assert line.endswith(b"a\\x1bc\\nb\n")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("given", [TRACE, b"{broken"], ids=["answer", "error"])
 def test_on_a_terminal_nothing_is_left_of_the_line(given):
     ours, theirs = pty.openpty()

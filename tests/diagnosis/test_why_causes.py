@@ -15,6 +15,7 @@ CPU = ("stock-1", "k8s.pod.cpu_limit_utilization")
 MEMORY = ("stock-1", "k8s.pod.memory_limit_utilization")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("faults", "expected"),
     [

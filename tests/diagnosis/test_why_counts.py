@@ -15,6 +15,8 @@ from spanproof.errors import UsageError
 from spanproof.report.why import markdown
 from spanproof.report.why.text import Inputs
 
+pytestmark = pytest.mark.integration
+
 USERS = 'SELECT "u"."id", "u"."name" FROM "users" "u"'
 JOINED = 'SELECT "u"."id", "g"."name" FROM "users" "u" JOIN "groups" "g" ON "g"."id" = "u"."g"'
 GROUP = "SELECT name FROM groups WHERE id = %s"
@@ -93,7 +95,6 @@ def test_a_single_request_fails_the_gate_with_its_line():
     )
 
 
-@pytest.mark.integration
 def test_a_repair_passes_the_gate_and_is_reported():
     report = gate(record(LOOP), record([JOINED]))
     assert report.exit_status == 0
@@ -158,14 +159,12 @@ def test_in_markdown_a_route_s_name_stays_text():
     assert f"More queries or calls for a request\napp · GET {route}: 1 → 21 queries" in seen
 
 
-@pytest.mark.integration
 def test_an_added_loop_is_the_suspect_and_not_the_old_query():
     report = compare([JOINED], LOOP)
     assert "GET /users makes 21 queries instead of 1, 20 of them at views.py:41" in report.headline
     assert "no longer" not in report.text()
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("before", "during"),
     [
@@ -189,7 +188,6 @@ def test_a_rewritten_query_that_is_much_slower_is_a_suspect():
     )
 
 
-@pytest.mark.integration
 def test_a_new_query_is_not_charged_with_the_time_of_an_old_one():
     slow = [USERS] * 3
     before, during = record(*[slow] * 30), record(*[[*slow, AUDIT]] * 30, query_ns=30 * MS)
@@ -197,7 +195,6 @@ def test_a_new_query_is_not_charged_with_the_time_of_an_old_one():
     assert first.kind == "own_time"
 
 
-@pytest.mark.integration
 def test_the_gate_says_when_only_the_instrumentation_may_be_new():
     for before, is_noted in (([], True), ([USERS], False)):
         report = gate(record(before), record([USERS, AUDIT]))
@@ -205,7 +202,6 @@ def test_the_gate_says_when_only_the_instrumentation_may_be_new():
         assert any("instrumentation" in note for note in report.notes) is is_noted
 
 
-@pytest.mark.integration
 def test_outside_the_gate_a_query_that_vanished_is_a_suspect():
     assert "no longer calls INSERT INTO audit" in compare([USERS, AUDIT], [USERS]).headline
 

@@ -96,6 +96,7 @@ def test_victims_follow_their_holder():
     assert first.time_share > 0.5
 
 
+@pytest.mark.extended
 def test_each_mechanism_has_its_own_advice():
     cases = [*CASES, "lost index", "lock without spans"]
     advice = {case: answer(case).suspects[0].advice for case in cases}

@@ -24,6 +24,8 @@ from tests.support.properties import draw_seeds
 
 import spanproof
 
+pytestmark = pytest.mark.integration
+
 API = host("api")
 CPU = "k8s.pod.cpu_limit_utilization"
 
@@ -45,7 +47,6 @@ def test_a_program_that_calls_no_other():
     assert place(why(request)) == ("api", "api-1", "render", "own_time")
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("factor", "spread"), [(1.3, 0.3), (1.45, 0.7)])
 def test_a_shift_within_the_usual_spread(factor, spread):
     def request(world, at, is_during):
@@ -63,7 +64,6 @@ def test_errors_that_were_frequent_already():
     assert why(request).suspects[0].kind == "errors"
 
 
-@pytest.mark.integration
 def test_one_stall_among_the_many_calls_of_a_request():
     def request(world, at, is_during):
         root, stalls = world.span(API, "GET /", SERVER, at, at), is_during and at // S % 100 == 0
@@ -74,7 +74,6 @@ def test_one_stall_among_the_many_calls_of_a_request():
     assert place(why(request, 50))[2:] == ("get", "own_time")
 
 
-@pytest.mark.integration
 def test_many_harmless_shifts_hide_no_incident():
     machines = [host(f"part{chr(97 + nth)}") for nth in range(14)]
 
@@ -88,7 +87,6 @@ def test_many_harmless_shifts_hide_no_incident():
     assert [suspect.service for suspect in why(request).suspects] == ["partn"]
 
 
-@pytest.mark.integration
 def test_many_replicas_raise_no_alarm():
     machines = [Machine("api", {"service.instance.id": f"pod{nth}"}) for nth in range(300)]
     for seed in draw_seeds(10):
@@ -101,7 +99,6 @@ def test_many_replicas_raise_no_alarm():
         assert not why(request, 900).changed
 
 
-@pytest.mark.integration
 def test_one_pause_is_a_note():
     good, bad = Period(1), Period(2)
     for span in [span for span in bad.spans if span.name == "GET /cart"][50:53]:
@@ -111,7 +108,6 @@ def test_one_pause_is_a_note():
     assert report.notes[0].startswith("3 requests took over 10 times as long")
 
 
-@pytest.mark.integration
 def test_a_backlog_behind_a_link():
     def request(world, at, is_during):
         sent = world.span(API, "send", PRODUCER, at, at + MS)
@@ -132,7 +128,6 @@ def test_a_slow_query_alone_does_not_replace_the_measured_change():
     assert "the mix of traffic changed: api · GET /export" in repr(why(request))
 
 
-@pytest.mark.integration
 def test_a_constant_lag_is_a_note():
     report = compare(offsets={"mail-1": 120 * S})
     assert not report.changed
@@ -157,7 +152,6 @@ def test_a_client_span_of_another_process_has_its_own_clock():
     assert not why(request).changed
 
 
-@pytest.mark.integration
 def test_lost_context_is_not_a_dead_service():
     good, bad = Period(1), Period(2)
     for span in bad.spans:
@@ -185,7 +179,6 @@ def test_new_instances_keep_the_baseline_of_their_operation():
     assert (suspect.attribute[:2], suspect.good.failed) == (("service.version", "1.0"), False)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("with_context", [True, False])
 def test_errors_whose_messages_never_repeat(with_context):
     good, bad = Period(1), Period(2)
@@ -200,14 +193,12 @@ def test_errors_whose_messages_never_repeat(with_context):
     assert (suspect.service, suspect.kind) == ("stock", "log")
 
 
-@pytest.mark.integration
 def test_a_full_cpu_in_all_replicas_names_none():
     before, during = ({(pod, CPU): share for pod in ("cart-1", "cart-2")} for share in (0.2, 0.98))
     report = compare({"gauges": before}, gauges=during, slow={"cart-1": S, "cart-2": S})
     assert place(report) == ("cart", None, "GET /cart/items", "resource")
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("metric", "before", "during"),
     [(CPU, 0.2, 0.55), ("k8s.pod.cpu.utilization", 0.2, 0.95), ("process.cpu.utilization", 2, 3)],
@@ -245,7 +236,6 @@ def test_broken_traces_get_an_answer(seed):
         assert report.html()
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("slow", "as_before", "blamed"),
     [("ax bx", "ay", "x"), ("ax ay", "bx", "a"), ("ax xy", "ay", "x"), ("ax", "ay bx", "x")],

@@ -33,6 +33,7 @@ def divide(during):
     return telemetry, replace(division, moment_ns=None)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("stray", ["/new", "/page0"])
 def test_a_hiccup_before_the_onset_does_not_name_the_incident(stray):
     [trouble] = find_troubles(*divide([(stray, 4000), *HEALTHY, *SLOW[1:]])).troubles

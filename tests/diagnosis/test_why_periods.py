@@ -60,6 +60,7 @@ def test_a_time_and_a_window_bound_both_periods():
     assert why(recording, at=at).during.requests == 100
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("by", ["service.version=1.1", "service.instance.id=cart-2"])
 def test_a_canary_is_compared_with_the_rest(by):
     versions = {"cart-2": "1.1", "web-1": "7.0"}

@@ -81,6 +81,7 @@ def why(source=None, memory=MEMORY, **question):
     return spanproof.why(source, names=False, memory=memory, **question)
 
 
+@pytest.mark.extended
 def test_input_that_fits_gives_the_same_bytes(save):
     given = {"before": save("a", Period(1, 20).mixed())}
     given["during"] = save("b", Period(2, 20, LATER, slow=SLOW).mixed())

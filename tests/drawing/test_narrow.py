@@ -73,7 +73,7 @@ def test_every_line_fits_and_every_word_stays_whole(lines: list[list[str]], widt
     assert all(cell_len(line) <= width for line in narrow.split("\n"))
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "command",
     ["explain", f"critical-path {SLOW}", "consistency tests/data/consistency/objects/queue.jsonl"],

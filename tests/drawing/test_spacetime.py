@@ -85,6 +85,7 @@ class Drawn:
 # -- positions
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("notation", "quiet"),
     [(CALL, []), (BACKWARDS, []), (QUIET, [(500, 89900)])],

@@ -18,6 +18,8 @@ from spanproof.history import Operation
 from spanproof.protocols.catalogue import protocol
 from spanproof.table.facts import ORIGIN_NS
 
+pytestmark = pytest.mark.integration
+
 MS = 10**6
 
 
@@ -41,7 +43,7 @@ def test_a_cp_store_is_silent_on_the_minority_side_and_linearizable(name, n, see
     assert [f[:2] for f in found.fates] == [f[:2] for f in run("lww", n, seed).fates]
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("name", "loses"), [("lww", True), ("quorum-no-write-back:1:1", True), ("crdt", False)]
 )
@@ -53,7 +55,7 @@ def test_an_ap_store_answers_everything_is_not_linearizable_and_converges(name, 
     assert any(fate.lost for fate in found.fates) == loses
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_strict_quorums_without_write_back_are_not_linearizable():
     schedule = Schedule(5, 0, 300, 500 * MS)
     store = schedule.store("quorum-no-write-back:1:5")
@@ -88,7 +90,6 @@ def test_staleness_and_loss_by_hand():
     ]
 
 
-@pytest.mark.integration
 def test_the_sdk_keeps_its_spans_during_a_partition_too(monkeypatch):
     pytest.importorskip("opentelemetry.exporter.otlp.proto.http")
     monkeypatch.setenv("OTEL_SDK_DISABLED", "true")  # the environment has no say
@@ -111,7 +112,6 @@ def test_the_healthy_batch_is_exported_before_the_next_is_begun(monkeypatch):
     assert steps == ["get_tracer", "start_span", "end", "force_flush", "start_span", "end"]
 
 
-@pytest.mark.integration
 def test_the_json_has_the_levels_that_its_traces_have(tmp_path):
     folder = Folder(tmp_path)
     options = "--stores quorum:2:4,lww --rate 40 --pipeline none --traces t.otlp --picture p.svg"
@@ -130,7 +130,6 @@ def test_the_json_has_the_levels_that_its_traces_have(tmp_path):
     assert "Last writer wins" in [each.text for each in ET.parse(tmp_path / "p.svg").iter()]
 
 
-@pytest.mark.integration
 def test_the_command_in_a_red_cell_fails_with_that_property(tmp_path):
     protocols = {name: protocol(name) for name in ("paxos", "two-phase-commit", "ben-or")}
     models = ["partition", "crash-stop", "crash-recovery"]

@@ -10,6 +10,8 @@ from tests.support.paths import ROOT
 
 from spanproof.cli import main
 
+pytestmark = pytest.mark.integration
+
 OWN = "my protocols.py"
 
 
@@ -36,7 +38,6 @@ def violated(run, command):
     return json.loads(output)["violated"]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("line", "code"),
     [
@@ -74,7 +75,6 @@ def test_each_seed_of_a_sweep_has_a_command_that_fails(run):
         assert set(each["violated"]) & set(violated(run, each["replay"]))
 
 
-@pytest.mark.integration
 def test_the_certificate_of_flp_is_accepted(run):
     (command,) = commands(run("run flp --protocol paxos --n 2 --runs 1")[1])
     assert run(f"{command} --steps 1000")[1].startswith("accepted: no node decides")

@@ -141,7 +141,7 @@ VARIANTS = {
 }
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("variant", VARIANTS)
 def test_files_as_people_have_them(variant):
     assert in_full(read(VARIANTS[variant]()).table) == in_full(by_rows(ROWS))
@@ -259,6 +259,7 @@ def test_broken_rows_are_left_out_only_on_request(text, place, n_left):
     assert (len(reading.table), len(reading.left_out)) == (n_left, 1)
 
 
+@pytest.mark.integration
 def test_many_wrong_rows_are_counted():
     reading = read(lines([ROWS[0] | {"SpanKind": "?"}] * 100), keep_going=True)
     assert len(reading.left_out) == 20
@@ -291,6 +292,7 @@ def test_parquet_of_other_types():
         read(parquet(table.set_column(0, "Timestamp", pa.array([0.5] * 4))))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["map.Parquet", "json.Parquet"])
 def test_a_text_that_parquet_repeats_is_measured_before_it_is_unpacked(name):
     many = parquet(pq.read_table(io.BytesIO(FILES[name])).take([1] * 1000))

@@ -223,6 +223,7 @@ def test_shivizs_spelling_of_groups_is_understood(javascript, python):
     assert pattern_of(python).pattern == python
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "regex", ["(", r"(?P<host>\S*)", "", "[", r"(?P<host>.)(?P<clock>.)", "(?P<host>" * 200]
 )
@@ -253,7 +254,7 @@ def written(shape: str, events=A_AND_B) -> str:
     )
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
 @pytest.mark.parametrize("before", ["", "# my system\n# version 3\n", "my system\n\nversion 3\n\n"])
 @pytest.mark.parametrize("shape", WRITTEN)
@@ -468,6 +469,7 @@ def test_broken_utf8_and_lines_without_end(tmp_path):
         clock_log.to_wire(np.frombuffer(b"x" * 30, np.uint8), max_bytes=20)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "text",
     ["", " \n ", "hello\n", 'a {"b":1}\nx', "=== x ===\n", '{"a":1}\n{"b":2}\n',
@@ -494,6 +496,7 @@ def test_a_folder_is_read_for_its_logs(tmp_path):
 # -- times
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("told", "wanted"),
     [

@@ -59,7 +59,7 @@ def test_the_corpus_is_whole():
     )  # the first, the one without scope attributes, unknown fields
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("name", CONTENT)
 def test_what_is_counted_is_what_was_written(name):
     reading, row = read(name), CONTENT[name]

@@ -110,6 +110,7 @@ def test_lines_of_others_are_counted():
     assert read(SAME["among logs"]).notes["other_lines"] == 6
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("broken", "found"),
     [

@@ -192,6 +192,7 @@ def test_a_negative_time_is_what_its_bits_say():
     assert span_of(table).start_time_unix_nano == 2**64 - 1
 
 
+@pytest.mark.integration
 def test_what_a_status_holds_implies_it():
     message = pa.DictionaryArray.from_arrays(pa.array([0], pa.int32()), pa.array(["why"]))
     nothing = pa.array([None], pa.int32())
@@ -391,6 +392,7 @@ def plain_nan(message: TracesData) -> TracesData:
     return message
 
 
+@pytest.mark.integration
 @examples(40)
 @given(st.lists(traces_data(), max_size=2))
 def test_json_is_what_the_official_classes_print_and_parse(messages):

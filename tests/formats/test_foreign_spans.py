@@ -130,6 +130,7 @@ def test_a_root_with_a_link_is_a_root_after_a_round_trip():
     assert (gist(again), again.links.num_rows) == (gist(table), 1)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("reference", "waited"), [("CHILD_OF", True), ("FOLLOWS_FROM", False)])
 def test_a_follower_is_not_waited_for(reference, waited):
     def span(span_id, kind, start, **more):

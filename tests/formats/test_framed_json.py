@@ -67,6 +67,7 @@ def test_an_error_names_the_message_as_a_line_even_after_indented_ones():
         read(compress_each(json.dumps(REQUESTS[0], indent=1).encode(), LOGS, SECOND[:-1]))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("write", [frame, compress_each])
 @pytest.mark.parametrize("n_kept", [1, 3, 4, 5, 9, -1])
 def test_a_last_message_that_is_cut_off_costs_only_itself(write, n_kept):

@@ -135,6 +135,7 @@ def test_transactions_are_the_same_in_text_and_in_binary():
     assert [transaction(awdit, row).ops for row in range(1, len(awdit))] == told[0]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name",
     [
@@ -408,6 +409,7 @@ def spelled(value: Any, chance: random.Random) -> str:
     )
 
 
+@pytest.mark.integration
 @given(
     st.lists(st.recursive(scalars, lambda v: st.lists(v, max_size=4), max_leaves=12)),
     st.randoms(use_true_random=False),

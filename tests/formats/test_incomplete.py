@@ -165,6 +165,7 @@ def test_every_command_names_what_is_missing_or_skipped(command, tmp_path, capfd
     assert status == 3 or command not in ("check", "skew")
 
 
+@pytest.mark.integration
 def test_an_unknown_key_is_named_and_a_misspelt_one_is_unknown():
     whole = lines(REQUESTS)
     report = spanproof.check(whole.replace('"kind"', '"colour": 1, "kind"').encode())

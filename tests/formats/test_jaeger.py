@@ -255,6 +255,7 @@ TAGS = [  # the UI's type and value: what it becomes, whether that is noted
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("declared", "value", "wanted", "noted"), TAGS)
 def test_tags_keep_their_type(declared, value, wanted, noted):
     tag = {"key": "k", "type": declared, "value": value}
@@ -447,6 +448,7 @@ def test_rfc_3339(text, ns):
         assert rfc3339_ns(text, "") == ns
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("text", "ns"),
     [
@@ -533,6 +535,7 @@ WRONG = [
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("more", "place", "found"), WRONG, ids=lambda value: str(value)[:40])
 def test_wrong_types_are_placed_and_can_be_left_out(more, place, found):
     bad = None if more is None else {**BARE_UI, **more}
@@ -663,6 +666,7 @@ anything = st.recursive(
 )
 
 
+@pytest.mark.integration
 @given(
     st.sampled_from(BOTH_FORMS),
     anything,

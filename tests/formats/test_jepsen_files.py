@@ -25,6 +25,7 @@ FRESH = calls("0 write 1", "1 write 2", "2 read nil -> 2")
 STALE = calls("0 write 1", "1 write 2", "2 read nil -> 1")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "times",
     [[0] * 6, [5, 4, 3, 2, 1, 0], [0, 9, 1, 9, 2, 9], [1, 1, 1, 2, 2, 3], [0, 1, 7, 8, 2, 3]],
@@ -113,6 +114,7 @@ def store(tmp_path: Path) -> Path:
     return tmp_path / "store"
 
 
+@pytest.mark.integration
 def test_each_run_of_a_store_is_judged_once_by_its_best_file(store):
     wanted = [
         ("1/history.edn", Verdict.VIOLATED),
@@ -134,6 +136,7 @@ def test_a_packed_history_is_found(tmp_path):
 # -- what an operation is
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("kind", "told"),
     [

@@ -28,6 +28,7 @@ def log(events) -> str:
     return "".join(f"{p}\t:{t}\t:{f}\t{v}\n" for p, t, f, v in events)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("form", [edn, log])
 @pytest.mark.parametrize("name", ['"web 1"', ":reader", '"7"', "-1"])
 def test_a_client_with_a_name_is_judged_and_the_nemesis_counted(form, name):

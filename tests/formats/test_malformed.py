@@ -19,7 +19,7 @@ from spanproof.formats.how import How
 from spanproof.formats.readers import Reading, read_file
 from spanproof.recording.rules import normalise
 
-pytestmark = pytest.mark.kernels
+pytestmark = [pytest.mark.integration, pytest.mark.kernels]
 
 FOLDER = OURS / "otel" / "synthetic" / "malformed"
 BOMB = "gz-bomb-1GiB.json.gz"  # made here: see `bomb`
@@ -42,7 +42,6 @@ def test_the_corpus_is_whole():
         assert (FOLDER / name).stat().st_size == int(row["bytes"])
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("keep_going", [False, True])
 @pytest.mark.parametrize("name", READ)
 def test_what_is_odd_but_readable_is_read_whole(name, keep_going):
@@ -54,7 +53,6 @@ def test_what_is_odd_but_readable_is_read_whole(name, keep_going):
         assert reading.notes or normalise(reading.table)[1], "an oddity that nobody hears of"
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("name", REFUSED)
 def test_what_is_broken_is_refused_in_one_line_with_its_place(name):
     with pytest.raises(TraceError) as caught:
@@ -79,7 +77,7 @@ def stands_within(place: str, low: str, high: str) -> bool:
     return place.endswith(low.removeprefix("…"))
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("name", REFUSED)
 def test_the_readable_rest_is_read_and_what_is_missing_is_named(name):
     wanted = CASES[name]["spans_with_keep_going"]
@@ -166,7 +164,6 @@ except OSError:
 """
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("kind", ["gzip", "zstd", "zstd in a stream"])
 def test_a_bomb_is_refused_within_bounds(kind, tmp_path):
     path = tmp_path / "bomb"

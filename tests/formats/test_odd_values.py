@@ -31,6 +31,8 @@ from spanproof.errors import TraceError
 from spanproof.formats import unicode
 from spanproof.formats.readers import Reading
 
+pytestmark = pytest.mark.integration
+
 NAMES = list(samples())
 CUT = [name for name in NAMES if name.startswith(("otlp", "jaeger", "zipkin", "click", "parquet"))]
 CUT = [name for name in CUT if not name.endswith((" log", " logs", "buf metrics", " hits"))]
@@ -138,14 +140,12 @@ def test_one_odd_value_costs_at_most_its_span_and_is_reported(name):
         check_case(name, path, odd)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("name", CUT)
 def test_pieces_lose_and_report_as_much(name, tmp_path):
     check_pieces(name, find_path(name, "step 1"), NOT_UTF8, tmp_path)
     check_pieces(name, *random.Random(name).choice(list_cases(name)), tmp_path)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("name", ["otlp json", "jaeger", "zipkin lines"])
 def test_a_bare_nan_costs_no_span_in_pieces_either(name, tmp_path):
     was = 0.5 if name == "otlp json" else "x"
@@ -159,7 +159,6 @@ def test_every_odd_value_in_every_place(name):
         check_case(name, path, odd)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "was", "odd"),
     [

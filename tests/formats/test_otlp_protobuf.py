@@ -87,6 +87,7 @@ OUTSIDE_IN = [Message.TRACES, Message.RESOURCE_SPANS, Message.SCOPE_SPANS, Messa
 # -- content
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(st.lists(traces_data(), max_size=3))
 def test_every_field_of_random_messages_stands_in_its_column(messages):
@@ -166,6 +167,7 @@ def test_a_field_of_another_wire_type_is_an_unknown_one():
     agrees(in_span(number(5, 7), fixed32(7, 9), block(6, b"x"), text(16, "f"), text(5, "n")))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("unknown", UNKNOWN, ids=[u[:2].hex() for u in UNKNOWN])
 def test_unknown_fields_of_every_wire_type_are_kept_as_they_stand(unknown):
     data = unknown + block(1, unknown + block(2, unknown + block(2, unknown + text(5, "n"))))
@@ -448,7 +450,7 @@ def test_a_column_may_not_hold_more_text_than_arrow_can(monkeypatch):
 # -- chance
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_mutated_messages_are_judged_as_the_official_parser_does():
     told: list[str] = []
     counts = fuzz.run(20260731, CASES, told.append)

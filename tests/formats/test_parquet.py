@@ -91,6 +91,7 @@ def test_an_empty_table(path):
     assert read_parquet(path).equals(Table.empty())
 
 
+@pytest.mark.integration
 def test_many_row_groups_with_dictionaries_of_their_own(path, monkeypatch):
     monkeypatch.setattr(parquet, "_ROW_GROUP", 3)
     table = Table.concat([coverage(), coverage().keep(coverage().numbers("spans", "kind") > 2)])
@@ -288,6 +289,7 @@ def hosts_of(table: Table) -> list[str]:
     return [table.attribute("resources", "host.name")[row] for row in resources]
 
 
+@pytest.mark.integration
 def test_sql_sees_resources_and_may_join_filter_and_sort_files(tmp_path):
     duckdb = pytest.importorskip("duckdb")
     write_parquet(on_hosts("a", "b"), tmp_path / "1.parquet")

@@ -67,7 +67,7 @@ CARRIERS = {
 }
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("carrier", CARRIERS)
 def test_every_format_is_read_through_every_carrier(carrier):
     for name, text in TEXTS.items():
@@ -76,7 +76,7 @@ def test_every_format_is_read_through_every_carrier(carrier):
         assert set(reading.table.attribute("resources", "service.name")) == {"shop"}, name
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("keep_going", [False, True])
 @pytest.mark.parametrize("name", ["otlp", "java", "python", "go, indented", "javascript"])
 def test_other_lines_are_counted_and_not_left_out(name, keep_going):
@@ -247,6 +247,7 @@ def test_prose_beside_traces_is_passed_over(tmp_path):
     assert gist(spanproof.read(tmp_path)) == gist(spanproof.read(tmp_path / "README.md")) == GIST
 
 
+@pytest.mark.integration
 def test_no_damage_is_a_traceback():
     dice = random.Random(2)
     for text in count_examples(20) * [text.encode() for text in TEXTS.values()]:

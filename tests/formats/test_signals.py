@@ -152,6 +152,7 @@ def test_random_messages_survive_every_format(signal, seed):
         assert canonical(got) == canonical(wanted), name
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("signal", sorted(CLASSES))
 def test_the_json_is_the_corpus_own(signal):
     out = BytesIO()
@@ -217,6 +218,7 @@ def test_mixed_files_survive_message_by_message(file, tmp_path):
         assert got == wanted
 
 
+@pytest.mark.integration
 def test_requests_of_several_files_run_on(tmp_path):
     """A file's messages keep together, whatever signals they are of."""
     files = [COVERAGE / name for name in ("mixed-signals.jsonl", "logs.pb", "metrics.pb")]
@@ -248,6 +250,7 @@ def in_metric(*fields: bytes) -> bytes:
 POINTS = [block(1, fixed64(3, n) + double(4, n / 2)) for n in range(1, 4)]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "fields",
     [

@@ -155,6 +155,7 @@ def test_unmatched_acquisitions_and_reentrant_ones_are_normal() -> None:
     assert len(execution_of(text)) == 7
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(25))
 def test_a_wake_follows_the_first_notification_of_its_wait_that_is_free(seed: int) -> None:
     lines = trace(seed, n_events=40, n_threads=5)
@@ -170,6 +171,7 @@ def test_a_wake_follows_the_first_notification_of_its_wait_that_is_free(seed: in
 # -- written
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(15))
 def test_what_is_written_reads_as_the_same_execution(seed: int) -> None:
     execution = execution_of("\n".join(trace(seed, n_events=40)))

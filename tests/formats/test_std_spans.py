@@ -114,6 +114,7 @@ def test_small_runs_are_the_same_from_their_spans(path: Path) -> None:
         same(execution_of(identify(spans_of(told))), told)
 
 
+@pytest.mark.integration
 def test_random_runs_are_the_same_from_their_spans() -> None:
     n_events = 0
     for seed in (seeds := draw_seeds(80)):

@@ -157,6 +157,7 @@ class TestServer:
             with pytest.raises(UsageError, match="changed while it was read"):
                 read(uri)
 
+    @pytest.mark.extended
     def test_a_refused_connection_is_an_error(self, refusing):
         with pytest.raises(UsageError, match=r"(?s)s3://traces/day: .*connect.*endpoint"):
             read_files(f"s3://traces/day?endpoint_override={refusing}")

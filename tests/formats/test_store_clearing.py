@@ -91,6 +91,7 @@ def test_the_mark_divides_waiting_requests_from_later_ones_even_by_a_coarse_cloc
     assert SECOND <= max(read_marks(tmp_path)).time < min(record.arrival for record in records)
 
 
+@pytest.mark.integration
 def test_a_crash_at_any_step_of_deleting_keeps_all_or_nothing(tmp_path, monkeypatch):
     store, requests, states = tmp_path / "store", make_requests(2), []
     with open_writer(store, seal_bytes=1) as writer:

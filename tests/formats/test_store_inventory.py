@@ -27,6 +27,7 @@ def run_server(directory, n_requests, **options):
     return writer.lines
 
 
+@pytest.mark.integration
 def test_exactly_the_deleted_segments_are_named_across_restarts(tmp_path):
     for n_requests in (3, 0, 0, 2):
         assert run_server(tmp_path, n_requests) == []

@@ -24,6 +24,8 @@ from spanproof.errors import TraceError
 from spanproof.formats.store.reader import StoreReader
 from spanproof.formats.store.segments import HEADER_BYTES, read_segment
 
+pytestmark = pytest.mark.integration
+
 
 class Crashes:
     """Collects what a crash could leave of a directory, before and after each system call.
@@ -115,7 +117,6 @@ def test_no_crash_loses_doubles_or_miscounts_a_request(tmp_path, monkeypatch):
     assert len(crashes.states) > 50
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("zeros", [False, True])
 @pytest.mark.parametrize("kept", [1, 20, 70, 150])
 def test_a_torn_tail_is_cut_and_a_cursor_stays_valid(tmp_path, kept, zeros):
@@ -145,7 +146,6 @@ def flip(path, offset):
     path.write_bytes(content)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("offset", [0, 9, 53, 60, 70, 150])
 def test_damage_in_a_log_is_set_aside_and_the_rest_kept(tmp_path, offset):
     first, damaged, last = make_requests(3)
@@ -179,7 +179,6 @@ def make_segment(directory, requests):
     return segment
 
 
-@pytest.mark.integration
 def test_damage_anywhere_in_a_segment_is_reported_and_costs_at_most_one_record(tmp_path):
     requests = make_requests(3)
     segment = make_segment(tmp_path, requests)
@@ -205,7 +204,6 @@ def test_a_lone_segment_refuses_damage_unless_it_can_report_it(tmp_path):
     assert len(lines) == 1
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("length", "n_left"), [(0, 0), (HEADER_BYTES + 9, 0), (-1, 3)])
 def test_a_segment_that_was_cut_is_rebuilt_once(tmp_path, length, n_left):
     requests = make_requests(3)

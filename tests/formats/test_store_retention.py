@@ -165,6 +165,7 @@ def test_the_days_of_age_a_day_after_a_restart(stamps, later_error, expected):
     assert [age / DAY for _, age in sorted(ages.measure_ns(files).items())] == expected
 
 
+@pytest.mark.integration
 def test_a_disk_smaller_than_the_limit_never_fills(tmp_path, monkeypatch):
     size, draw = MB, random.Random(1)
 

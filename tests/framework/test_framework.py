@@ -315,6 +315,7 @@ async def square(n):
     return n * n
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("on", "task", "measured"),
     [

@@ -334,6 +334,7 @@ class OnlyOnes(TuringMachineTracer):
         }[symbol]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("tape", "head", "limit", "result", "steps"),
     [

@@ -13,14 +13,13 @@ from spanproof.history import NEVER, Outcome, operation
 from spanproof.topics.stores.linearizable.rules import RULES
 from spanproof.vocabulary.consistency import OBJECTS
 
-pytestmark = pytest.mark.kernels
+pytestmark = [pytest.mark.integration, pytest.mark.kernels]
 
 RULED = [kind for kind in RULES if kind != "kv"]
 KINDS = [*RULES, "deque", "semaphore"]
 N = 1500 if INTERPRETED else 3000
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("values", [0, 5])
 def test_the_order_of_effects_explains_all_answers(kind, values):
@@ -49,7 +48,6 @@ def test_processes_do_one_thing_at_a_time_and_nothing_after_one_without_an_end()
     assert 100 < (history.outcome == Outcome.INFO).sum() < 300
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("kind", [*RULED, "kv"])
 def test_good_ones_are_accepted(kind):
     for clients in (1, 3, 16):

@@ -570,6 +570,7 @@ FIELDS = [f"span:{name}" for name in ("name", "kind", "status", "message", "trac
 EXAMPLES = int(os.environ.get("EXAMPLES", "25"))
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(traces_data(), st.data())
 def test_whatever_a_trace_holds_becomes_a_history_or_nothing(trace: Any, data: Any) -> None:

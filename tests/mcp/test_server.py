@@ -104,6 +104,7 @@ def test_a_search_of_files_agrees_with_that_of_the_server(arguments, shop):
     assert drop_ids(tools.ask("search", paths=paths, **arguments)) == drop_ids(theirs)
 
 
+@pytest.mark.extended
 def test_a_trace_and_the_findings_of_files_agree_with_those_of_the_server(shop):
     tools, paths = shop
     listed = tools.ask("check"), tools.ask("check", paths=paths)

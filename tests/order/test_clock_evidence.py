@@ -29,6 +29,8 @@ from spanproof import Severity, Verdict
 from spanproof.order.vouched import NOTHING
 from spanproof.recording.correction import without_skew
 
+pytestmark = pytest.mark.integration
+
 REVERSED = "causality.reversed_edge"
 
 
@@ -51,7 +53,6 @@ def test_two_clocks_that_are_off_do_not_make_their_caller_so():
     assert [found.evidence["clock"] for found in causes(world)] == ["b-1", "a-1"]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("minutes", "zone"), [(60, True), (-330, True), (50, False), (15, False)])
 def test_a_time_zone_is_named(minutes, zone):
     (found,) = causes(calls((host("web"), host("db", offset_ns=minutes * 60 * S))))
@@ -74,7 +75,6 @@ def test_a_service_may_round_some_of_its_starts():
     assert codes(world) == ["skew.rounded"]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("offset_ns", [-3 * S, 3 * S])
 def test_a_clock_is_found_behind_replicas_and_they_are_not_blamed_for_it(offset_ns):
     cart, replicas_ = (
@@ -116,7 +116,6 @@ def replicas(**attributes):
     return calls((web, replace(db, offset_ns=-50 * MS)), (replace(db, offset_ns=50 * MS), web))
 
 
-@pytest.mark.integration
 def test_a_bare_service_name_is_one_clock_by_assumption_only():
     (found,) = causes(replicas())
     assert (found.code, found.evidence["names"]) == ("skew.shared_name", ["web", "db"])
@@ -138,7 +137,6 @@ def test_nothing_is_corrected_of_a_name_that_no_offset_fits():
     assert told[-1] == "not corrected: no offset fits db"
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("above", "kind", "flags", "code"),
     [
@@ -156,7 +154,6 @@ def test_one_process_is_one_clock_whatever_its_name(above, kind, flags, code):
     assert codes(world) == [code]
 
 
-@pytest.mark.integration
 def test_a_late_server_is_a_warning_an_error_or_nothing():
     world = calls((host("web"), host("db")))
     world.spans[-1].end += 200 * MS
@@ -191,7 +188,6 @@ def test_servers_that_always_start_a_little_early_read_the_clock_another_way():
 # -- browsers, phones and queues
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     "says", [{"telemetry.sdk.language": "webjs"}, {"device.manufacturer": "Acme"}]
 )
@@ -234,7 +230,6 @@ def test_a_page_load_and_a_receive_may_start_before_their_parent():
 # -- moved times
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("said", "by_ns"), [("40.5ms", 40_500 * US), ("1h2m3.5s", 3723 * S + 500 * MS), ("-2s", -2 * S)]
 )

@@ -161,6 +161,7 @@ def test_precedence_is_the_interval_order_and_its_reduction(spans):
     }
 
 
+@pytest.mark.integration
 @examples(2 * EXAMPLES)
 @given(sketches(), st.booleans())
 def test_reversed_pairs_are_those_of_the_closure(spans, modern):
@@ -199,6 +200,7 @@ def with_starts(table: Table, start: np.ndarray) -> Table:
 # -- laws
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(sketches(unique=True), st.randoms(use_true_random=False))
 def test_permuted_spans_are_ordered_alike(spans, chance):
@@ -333,6 +335,7 @@ def test_a_time_that_saturated_is_none():
 # -- large shapes
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_a_chain_of_20000_parents_is_walked():
     table = read_file(str(GRAPHS / "deep-chain-20000.jsonl.gz")).table
@@ -347,7 +350,7 @@ def test_a_chain_of_20000_parents_is_walked():
     assert reversed_pairs(build(backwards)) == (20000 * 19999 // 2, True)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.compiled
 def test_thousands_of_links_are_counted_as_bit_sets_count_them():
     table = read_file(str(GRAPHS / "links-many.jsonl.gz")).table

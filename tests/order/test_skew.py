@@ -116,7 +116,7 @@ def test_every_verdict_of_truth_csv(file):
         check_proofs(given, answer)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("file", files(sorted({row["file"] for row in OFFSETS})))
 def test_every_interval_of_offsets_csv(file):
     rows = [row for row in OFFSETS if row["file"] == file]
@@ -295,6 +295,7 @@ def across(rules: list[oracle.Rule]) -> list[oracle.Rule]:
     return [rule for rule in rules if rule.a != rule.b]
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(systems(), st.booleans(), st.sampled_from([0, MODERN_NS]))
 def test_constant_offsets_are_those_of_the_definition(spans, trusting, shift):
@@ -351,6 +352,7 @@ def check_intervals(found: Skew, hosts: list[str], spans: list[Sketch], *, trust
         assert offset[found.reference] == 0
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(systems())
 def test_each_violation_is_told_once_with_its_interval(spans):
@@ -693,6 +695,7 @@ def test_no_steady_clocks_are_called_impossible_in_a_thousand_worlds():
         never_impossible(seed)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(40))
 def test_an_impossible_parent_is_found(seed):
     """A span of a call is given a child on its own host that begins 30 ms before it."""

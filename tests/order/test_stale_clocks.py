@@ -119,6 +119,7 @@ def clocked(draw: st.DrawFn) -> list[Sketch]:
     return spans
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(clocked())
 def test_every_disagreement_is_found_and_no_other(spans):

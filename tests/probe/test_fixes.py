@@ -167,6 +167,7 @@ def rewrite(project, changes):
     return project.run()
 
 
+@pytest.mark.extended
 def test_each_loop_has_one_finding_at_the_place_of_its_fix(project):
     marks = [
         (mark[1], number)
@@ -272,6 +273,7 @@ def test_in_a_recording_without_declarations_any_relationship_may_be_a_backref(p
     assert project.run("backref") == {"backref": [2, project.before["backref"][1]]}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("program", ["django_shelf.py", "sqlalchemy_shelf.py"], indirect=True)
 def test_each_other_advice_saves_the_expected_queries_and_keeps_the_answer(project):
     rewrites = REWRITES[project.file.name]
@@ -391,6 +393,7 @@ kept[0].author
 """
 
 
+@pytest.mark.extended
 def test_freed_objects_are_forgotten_and_the_others_keep_their_origin(probe, tmp_path):
     shutil.copy(PROGRAMS / "fixes/django_shelf.py", tmp_path)
     (tmp_path / "main.py").write_text(SWEEPING)

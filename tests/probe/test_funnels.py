@@ -272,6 +272,7 @@ module.exports = async () => {
 LOAD_ALL = 'await load("authors", 12)'
 
 
+@pytest.mark.extended
 @needs_node
 @pytest.mark.parametrize("layout", ["project", "started by a script", "installed"])
 def test_node_names_the_caller_of_a_client(tmp_path, layout):
@@ -291,6 +292,7 @@ def test_node_names_the_caller_of_a_client(tmp_path, layout):
     assert loop.source.line == find_mark(SHOP, "shelf")
 
 
+@pytest.mark.extended
 @needs_node
 @pytest.mark.parametrize(("variable", "is_shown"), [("id", True), ("attempt", False)])
 def test_node_shows_a_loop_within_a_funnel_unless_it_retries(tmp_path, variable, is_shown):
@@ -310,6 +312,7 @@ def test_node_shows_a_loop_within_a_funnel_unless_it_retries(tmp_path, variable,
     assert marked == [find_mark(source, "each")] * is_shown
 
 
+@pytest.mark.extended
 @needs_node
 @pytest.mark.parametrize(("padding", "is_named"), [(0, True), (1000, False)])
 def test_node_names_a_loop_whose_source_map_leads_to_no_file(tmp_path, padding, is_named):

@@ -46,6 +46,7 @@ def shop(postgres_folder, redis_socket, tmp_path_factory):
 
 
 class TestShop:
+    @pytest.mark.extended
     def test_each_call_is_one_span_with_its_line(self, shop):
         marks = {
             "/pool": ["pool"] * 12,
@@ -60,10 +61,12 @@ class TestShop:
             route: [shop.find_mark("shop.cjs", mark) for mark in marks[route]] for route in marks
         }
 
+    @pytest.mark.extended
     def test_a_query_of_a_library_does_not_get_the_line_of_next(self, shop):
         [(file, line)] = map(get_place, shop.read_calls("/middleware"))
         assert (file.rpartition("node_modules/")[2], line) == ("sessions/index.js", 1)
 
+    @pytest.mark.extended
     def test_a_query_has_the_current_conventions(self, shop):
         expected = {
             "db.system.name": "postgresql",
@@ -73,11 +76,13 @@ class TestShop:
         }
         assert expected.items() <= shop.read_calls("/pool")[0].items()
 
+    @pytest.mark.extended
     def test_no_value_is_recorded(self, shop):
         assert "secret" not in json.dumps(shop.read_lines())
         assert shop.read_calls("/sequelize")[0]["db.query.text"].endswith('"typname" = ?;')
         assert shop.read_calls("/redis")[0]["db.query.text"] == "SET ? ?"
 
+    @pytest.mark.extended
     def test_a_call_continues_in_the_server_and_outlasts_it(self, shop):
         for route in ("/fetch", "/http"):
             (call,) = shop.read_calls(route)
@@ -86,12 +91,14 @@ class TestShop:
             assert call["startTimeUnixNano"] < served["startTimeUnixNano"]
             assert served["endTimeUnixNano"] < call["endTimeUnixNano"]
 
+    @pytest.mark.extended
     def test_nothing_is_unseen_and_no_parent_is_missing(self, shop):
         assert shop.read_notices() == [STARTED]
         spans = shop.read_spans()
         assert {s.get("parentSpanId") for s in spans} <= {None, *(s["spanId"] for s in spans)}
 
 
+@pytest.mark.extended
 def test_an_es_module_and_its_worker_are_traced(spool, postgres_folder):
     assert spool.run("script.mjs", DATABASE_FOLDER=postgres_folder) == (0, "", "")
     place = spool.find_mark("script.mjs", "script")
@@ -114,6 +121,7 @@ def test_an_application_in_node_modules_has_lines(spool, tmp_path):
     assert list(map(get_place, spool.read_spans(CLIENT))) == [(str(script), 3)]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("option", ["--enable-source-maps", "--no-warnings"])
 def test_a_line_of_compiled_code_follows_its_source_map(spool, tmp_path, option):
     mappings = {"version": 3, "sources": ["app.ts"], "names": [], "mappings": ";;AASA"}
@@ -178,6 +186,7 @@ def test_a_graphql_request_is_named_after_its_operation(spool):
 # -- the process stays as it is
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("script", ["server.mjs", "server.cjs"])
 def test_routes_survive_sigterm_which_still_ends_the_process(spool, script):
     with spool.serve("node", script) as (child, port):
@@ -213,6 +222,7 @@ def test_npm_start_traces_only_the_application_up_to_process_exit(spool):
     assert [span["name"] for span in spool.read_spans(SERVER)] == ["GET /exit"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("ending", ["killed", "given up and killed", "given up and answered"])
 def test_a_request_is_kept_as_far_as_it_got(spool, ending):
     with spool.serve("node", "server.cjs") as (child, port):
@@ -257,6 +267,7 @@ def test_without_a_spool_nothing_is_loaded(spool):
     assert spool.run("-p", program, SPANPROOF_SPOOL="") == (0, "1\n", "")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "file", ["nodemon/bin/nodemon.js", "pnpm/bin/pnpm.cjs", "yarn/bin/yarn.js"]
 )
@@ -266,6 +277,7 @@ def test_a_launcher_is_left_alone(spool, tmp_path, file):
     assert spool.read_lines() == []
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("exporter", "n_own"), [("otlp", 2), ("other", 2), ("off", 0)])
 def test_an_own_sdk_keeps_its_spans_and_no_call_arrives_twice(spool, exporter, n_own):
     assert spool.run("own_sdk.cjs", exporter) == (0, f"spans: {n_own}, traces: {n_own // 2}\n", "")

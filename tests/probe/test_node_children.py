@@ -93,6 +93,7 @@ def test_a_script_may_replace_the_options(spool, words):
     assert str(spool.folder) not in seen["PATH"]
 
 
+@pytest.mark.extended
 def test_a_thread_with_its_own_environment_gets_the_probe(spool):
     seen = start(spool, "node", "-e", "new worker_threads.Worker('./child.js', { env: { A: 1 } })")
     assert (seen["isProbed"], seen["A"], "PATH" in seen) == (True, "1", False)

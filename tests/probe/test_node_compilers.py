@@ -49,6 +49,7 @@ def test_each_call_of_a_function_by_a_test_is_a_trace(node_probe, command):
     }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("tool", ["tsx", "vitest", "vite", "cjs", "esm"])
 def test_typescript_has_its_own_lines_also_in_a_minified_bundle(node_probe, tool):
     folder, command = node_probe.project / "runners", ["node", "main.test.mjs"]

@@ -58,6 +58,7 @@ def test_an_error_that_nobody_handles_stays_unhandled(node_probe, mysql_socket):
     assert output == '"3D000"\n"ER_BAD_FIELD_ERROR"\n'
 
 
+@pytest.mark.extended
 def test_no_value_is_in_the_message_of_an_error_or_behind_a_comment(node_probe, mysql_socket):
     source = r"""const pool = new (await load("pg")).Pool(POSTGRES);
         await pool.query("SELECT $1::uuid", ["secret"]).catch(print);

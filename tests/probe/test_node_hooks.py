@@ -139,6 +139,7 @@ def test_an_orm_has_lines_and_its_advice_removes_each_loop(node_probe, orm, tmp_
         assert_is_applied(advice, source)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
 def test_prisma_8_has_lines(node_probe):
     node_probe.require_node_22()

@@ -71,6 +71,7 @@ def test_redis_needs_the_official_packages_only_if_it_is_used(
     )
 
 
+@pytest.mark.extended
 def test_the_first_message_of_mongodb_is_recognised(spool):
     program = """const server = net.createServer((one) => one.on("data", () => process.exit()));
         server.listen(0, "127.0.0.1", () =>

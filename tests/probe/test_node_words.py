@@ -63,6 +63,7 @@ console.log(`${(await db("link")).length} links, ${(await db("tag")).length} tag
 await db.destroy();"""
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
 def test_objection_removes_only_the_links_by_the_method_that_the_advice_keeps(node_probe):
     node_probe.require_node_22()

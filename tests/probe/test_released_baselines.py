@@ -14,7 +14,7 @@ from tests.support.dev_runs import DEV
 from tests.support.paths import ROOT
 from tests.support.server import PATIENCE_S, clean_environment
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 LIVE = ROOT / "tests/data/released/live"
 FIRST, SECOND = RELEASES = "ed165520", "34c29b81"
@@ -75,7 +75,6 @@ def test_an_unchanged_program_passes(tmp_path, program, release, unseen):
     assert_are_about(spared, *unseen)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("release", RELEASES)
 def test_a_new_bug_in_a_router_fails(tmp_path, release):
     edits = {
@@ -94,7 +93,6 @@ def test_a_new_bug_in_a_router_fails(tmp_path, release):
     assert_are_about(counting, *edits, *(exact if release == SECOND else ()))
 
 
-@pytest.mark.extended
 def test_a_new_bug_fails_where_the_first_probe_had_a_job(tmp_path):
     edits = {
         "FROM novel": ('load("book")', 'load("novel")'),
@@ -108,7 +106,6 @@ def test_a_new_bug_fails_where_the_first_probe_had_a_job(tmp_path):
     assert_are_about(counting, *edits)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("release", RELEASES)
 def test_the_frameworks_of_node_pass_until_they_have_a_new_bug(node_probe, release):
     baseline = f"frameworks-{'oldest' if node_probe.is_oldest else 'newest'}.{release}"
@@ -129,7 +126,6 @@ def test_the_frameworks_of_node_pass_until_they_have_a_new_bug(node_probe, relea
     assert_are_about(counting, *edits)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
 def test_renamed_endpoints_and_jobs_pass_until_they_have_a_new_bug(node_probe):
     node_probe.require_node_22()

@@ -182,6 +182,7 @@ def test_a_body_that_breaks_off_fails_its_request_or_leaves_it_unfinished(
     assert len(probe.read_calls("/books/<pk>")) == 3
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("python", PYTHONS.values())
 @pytest.mark.parametrize("protocol", ["wsgi", "streamed", "asgi"])
 @pytest.mark.parametrize("how", ["signals", "anywhere"])
@@ -220,6 +221,7 @@ for path in __import__("sys").argv[1:]:
 """
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("python", PYTHONS.values())
 def test_a_route_is_whole_through_routers_and_mounts(probe, python):
     names = {

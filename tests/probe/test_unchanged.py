@@ -29,6 +29,7 @@ def compare_under_stress(probe, python, n_queries):
     assert b'"unseen"' not in written
 
 
+@pytest.mark.extended
 @every_python
 def test_a_busy_application_is_unchanged(probe, python):
     compare_under_stress(probe, python, 4000)
@@ -209,6 +210,7 @@ sqlite3.connect(":memory:", factory=Own).execute("SELECT 1")
     assert probe.read_unseen()[0].startswith("the queries of Own are not traced")
 
 
+@pytest.mark.extended
 def test_the_watcher_of_the_other_tests_notices_a_call_by_the_probe(probe, tmp_path):
     source = """import sqlite3, sys
 sys.modules["_spanproof_probe.calls"].hash_values = lambda *_: ""

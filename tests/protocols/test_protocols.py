@@ -19,6 +19,8 @@ from spanproof.simulation import schedule_files
 from spanproof.simulation.schedules import Replay
 from spanproof.vocabulary.consensus import FAMILIES, Kind
 
+pytestmark = pytest.mark.integration
+
 MUTANTS = [(name, mutant) for name in HOMES for mutant in protocol(name).mutants]
 SLOW_TO_FIND = (  # their hunts take a second or more
     *("raft-change-before-own-term-commit", "raft-commit-beyond-covered", "raft-figure-8"),
@@ -101,7 +103,6 @@ def test_a_restarted_leader_whose_removal_is_not_committed_campaigns():
     assert (len(replay.taken), judged(replay.world).violations) == (len(steps), [])
 
 
-@pytest.mark.integration
 def test_a_clock_that_is_set_back_breaks_a_lease_and_the_run_names_the_assumption(tmp_path):
     fault = '[[fault]]\nat = "500ms"\nnode = "leader"\nkind = '
     said = f'requests = 200\nduration = "1200ms"\n{fault}"jump"\namount = "-1s"\n'

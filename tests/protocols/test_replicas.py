@@ -113,6 +113,7 @@ def test_a_replica_rewrites_its_log_and_recovers_from_it():
     assert (again.data, len(again.news[2])) == (node.data, 3)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("r", "w", "write_back", "level"),
     [

@@ -12,7 +12,7 @@ import spanproof
 from spanproof import UsageError, Verdict
 from spanproof.report.known import baseline_of
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 RACE = recorded_spans(
     ("touch", 1, 1, {"where": "x", "how": "write", "tid": 1}),
@@ -49,7 +49,6 @@ def check(tmp_path, monkeypatch):
     return run
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("table", "settings"), [(RACE, NAMES), (ORPHAN, SETTINGS)], ids=["map", "check"]
 )
@@ -76,7 +75,6 @@ def test_a_misspelt_word_of_a_history(check):
             assert wrong in str(report) or "[history.stock] matches no span" in str(report), damaged
 
 
-@pytest.mark.extended
 def test_a_damaged_baseline_hides_no_other_finding(check):
     other = check(table_of("c@web 1-9; d@mail 2-5 <lost"), "")
     text, n_known = baseline_of(other.findings)

@@ -67,7 +67,7 @@ OPEN = {
 }
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("ended_first", [False, True])
 @pytest.mark.parametrize("form", OPEN)
 def test_the_ended_copy_in_another_file_is_the_span(tmp_path, form, ended_first):
@@ -82,6 +82,7 @@ def test_the_ended_copy_in_another_file_is_the_span(tmp_path, form, ended_first)
     assert spanproof.check(recording, only="structure").counts == {}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("form", "later_ns", "n_spans"),
     [("python", 999, 2), ("python", -999, 2), ("python", 1000, 3), ("otlp-0", 1, 3)],

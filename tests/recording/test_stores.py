@@ -33,6 +33,8 @@ from spanproof.recording.files import expand
 from spanproof.recording.sizes import estimate_table_bytes
 from spanproof.scale.info import inputs
 
+pytestmark = pytest.mark.integration
+
 ENGINES = ["memory", "local"]
 ORPHAN = "structure.missing_parent"
 START = 1_700_000_000 * SECOND
@@ -79,7 +81,7 @@ def evict(directory, age):
     (directory / Evicted(end=1, spans=5, bytes=1, until=Clock(age)()).name).touch()
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("engine", ["memory", pytest.param("local", marks=pytest.mark.extended)])
 def test_the_report_is_that_of_the_same_data_in_a_file(tmp_path, engine):
     requests = list_requests("clock")
@@ -96,7 +98,7 @@ def test_the_report_is_that_of_the_same_data_in_a_file(tmp_path, engine):
     assert read_files(store) == before
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("engine", ENGINES)
 def test_copies_are_dropped_across_batches_encodings_and_servers(tmp_path, engine):
     respelt = make_spans((1, 2, 1), (1, 3, 1))
@@ -161,7 +163,6 @@ def test_a_torn_tail_is_passed_over_and_damage_is_named(tmp_path):
     assert report.inputs[0].left_out == (f"{log.name} is damaged at byte 0",)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_store_without_one_of_its_segments_does_not_pass(tmp_path, engine):
     sent = [make_spans((1, 1, 0)), make_logs("a"), make_spans((2, 1, 0))]
@@ -186,7 +187,7 @@ def test_the_store_of_another_user_is_not_called_damaged(tmp_path, monkeypatch):
         spanproof.check(tmp_path)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("engine", ENGINES)
 def test_only_parents_near_the_evicted_edge_are_excused(tmp_path, engine):
     with receiving(tmp_path, age=3600) as writer:
@@ -201,7 +202,7 @@ def test_only_parents_near_the_evicted_edge_are_excused(tmp_path, engine):
     assert "has evicted, or has yet to receive, 1 missing parent" in report.text()
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_evicted_spans_leave_no_gap_and_no_inconsistency(tmp_path):
     make_store(tmp_path, list_requests("slow")[51:])
     assert {"pattern.gap", ORPHAN} <= spanproof.check(tmp_path).counts.keys()
@@ -236,7 +237,6 @@ def test_what_is_evicted_during_the_reading_is_named_and_what_arrives_is_not_rea
     assert (len(read.table), read.notes) == (0, {"evicted_spans": 2})
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("command", ["show", "draw", "check", "info"])
 def test_a_whole_trace_id_is_looked_up_in_the_index(tmp_path, monkeypatch, command):
     make_store(tmp_path, [encode(make_spans((n, 1, 0))) for n in range(1, 9)])
@@ -246,7 +246,7 @@ def test_a_whole_trace_id_is_looked_up_in_the_index(tmp_path, monkeypatch, comma
     assert len(offsets) == 1
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("command", ["history", "consistency", "conform"])
 def test_commands_that_also_read_other_things_take_a_store_for_traces(tmp_path, capsys, command):
     order = SHOP.parents[1] / "conformance/order"
@@ -258,14 +258,13 @@ def test_commands_that_also_read_other_things_take_a_store_for_traces(tmp_path, 
     assert answers[0] == answers[1]
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_two_runs_in_one_store_give_the_findings_of_each(tmp_path):
     make_store(tmp_path, list_requests("clock") + list_requests("race"))
     own = (Counter(spanproof.check(SHOP / f"{run}.jsonl.gz").counts) for run in ("clock", "race"))
     assert spanproof.check(tmp_path).counts == sum(own, Counter())
 
 
-@pytest.mark.integration
 def test_parquet_has_all_signals_once(tmp_path):
     requests = map(encode, [make_spans((1, 1, 0)), make_logs("a"), make_points(1)] * 2)
     spanproof.convert(make_store(tmp_path / "store", requests), str(tmp_path / "out.parquet"))

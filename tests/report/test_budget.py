@@ -61,7 +61,7 @@ def test_calls_share_an_allowance_also_in_another_process():
         pickle.loads(pickle.dumps(allowance)).spend(abs, -3)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.usefixtures("_ticking")
 @pytest.mark.parametrize(
     ("name", "run", "home"),
@@ -87,6 +87,7 @@ def test_a_check_stops_within_its_work_and_leaves_the_recording_usable(name, run
     assert as_data(spanproof.check(recording, only=name)) == expected
 
 
+@pytest.mark.integration
 @pytest.mark.usefixtures("_ticking")
 def test_the_other_checks_give_their_answers():
     path = SHOP / "clock.jsonl.gz"

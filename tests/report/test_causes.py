@@ -33,6 +33,8 @@ import spanproof
 from spanproof import Severity, Verdict
 from spanproof.report import json_report, junit, sarif
 
+pytestmark = pytest.mark.integration
+
 REVERSED = "causality.reversed_edge"
 
 
@@ -109,7 +111,6 @@ def test_any_tangle_is_explained_whole_whatever_is_assumed(n):
 # -- folding
 
 
-@pytest.mark.integration
 def test_a_cause_comes_first_in_every_format_and_counts_stay_exact():
     world = calls((host("web"), host("db", offset_ns=-S)), times=130)
     report = spanproof.check(world.table)
@@ -156,7 +157,6 @@ def test_a_deadlock_explains_what_else_is_found_of_its_locks():
     assert {finding.explained_by for finding in rest} == {"deadlock.actual"}
 
 
-@pytest.mark.integration
 def test_one_fault_does_not_hide_another():
     """Two named hosts contradict each other; a third is merely late."""
     a, b = host("a"), host("b")
@@ -225,7 +225,6 @@ def test_copies_that_differ_in_more_than_jaegers_warning_are_different_spans():
 # -- a report in Python
 
 
-@pytest.mark.integration
 def test_a_report_shows_itself_and_has_no_truth_value():
     world = calls((host("web"), host("<db>", offset_ns=-S)), times=30)
     report = spanproof.check(world.table)

@@ -158,7 +158,7 @@ def test_convert_keeps_the_data(tmp_path, capfd):
     assert f"access_token={SECRET}" in capfd.readouterr().out
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_a_server_shows_no_credential_but_stores_it(tmp_path):
     world = make_world((time.time_ns() - T0) // 10**6 - 40_000)
     trace = world.spans[0].trace.hex()

@@ -44,6 +44,7 @@ def columns(table, but=()):
     ]
 
 
+@pytest.mark.integration
 def test_finished_spans_are_what_the_sdks_own_exporter_sends(exporter):
     spans = exporter.get_finished_spans()
     sent = Recording(encode_spans(spans).SerializeToString()).spans

@@ -77,6 +77,7 @@ def test_the_cause_opens_the_page_with_its_picture_and_what_it_explains():
     assert [(one.code, one.count) for one in card.explains] == [("causality.reversed_edge", 1)]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_stored", [False, True])
 def test_each_of_two_clocks_has_its_own_consequences(is_stored):
     spans = [*late_clock(), *late_clock("mail", 2), *late_clock("mail", 3)]
@@ -175,7 +176,7 @@ def test_a_timeline_shows_when_the_fault_began_despite_an_absurd_time():
     assert "1 case over a week" in card.timeline.note
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("service", "is_named"),
     [
@@ -255,7 +256,7 @@ def test_times_that_are_missing_still_draw():
     assert all(0 <= bar.left < bar.left + bar.width <= 100 for bar in bars)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_a_card_has_a_short_title_and_its_figures():
     cards = spanproof.check(RECORDED / "demo.jsonl.gz", draw="html").documents.findings.cards
     statement = "SELECT stars FROM reviews WHERE id = ?"

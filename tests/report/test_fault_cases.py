@@ -18,6 +18,8 @@ from spanproof.recording import Recording
 from spanproof.report.assembly import assemble
 from spanproof.report.judging import apply_plan, judge
 
+pytestmark = pytest.mark.integration
+
 COUNTS = (  # keys of evidence
     *("messages", "runs", "holds", "waiting", "roots", "storms", "requests", "gaps", "calls"),
     *("spans", "queries", "sends", "deadlocks"),

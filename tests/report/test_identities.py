@@ -12,6 +12,8 @@ import spanproof
 from spanproof.report import json_report, sarif
 from spanproof.report.known import baseline_of
 
+pytestmark = pytest.mark.integration
+
 
 def check(world, **options):
     return spanproof.check(world.table, only="pattern", **options)
@@ -33,7 +35,6 @@ def test_a_baseline_of_one_storm_hides_no_other(tmp_path):
     assert report.known == {"pattern.retry_storm": 1}
 
 
-@pytest.mark.integration
 def test_a_storm_in_two_routes_is_one_finding_and_new_if_either_is(tmp_path):
     both = storms(("/a", "weather"), ("/b", "weather"))
     (finding,) = check(both).findings
@@ -51,7 +52,6 @@ def test_fingerprints_have_their_released_names():
     ]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("as_released", [False, True])
 def test_a_loop_is_new_if_any_of_its_series_is(as_released, tmp_path):
     known = write_baseline(loop(AUTHOR), tmp_path, as_released=as_released)

@@ -106,6 +106,7 @@ def test_an_ignored_entry_needs_its_code_and_after_a_colon_its_service(entry):
         known([entry])
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("release", LACKING)
 @pytest.mark.parametrize(
     ("listed", "finding", "is_known"),

@@ -125,6 +125,7 @@ def test_one_run_writes_several_formats_and_points_to_the_source(tmp_path):
     assert locate("b.sarif") == (f"{SHOP}/deadlock.jsonl.gz", 1)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
@@ -153,6 +154,7 @@ def test_only_the_project_s_own_files_are_source(tmp_path):
     assert found == [("app.py", 3), *[None] * 5]
 
 
+@pytest.mark.integration
 def test_sarif_is_cut_at_the_size_that_github_takes(monkeypatch):
     monkeypatch.setattr(sarif, "GZIP_BYTES_MAX", 50_000)
     findings = [
@@ -164,7 +166,7 @@ def test_sarif_is_cut_at_the_size_that_github_takes(monkeypatch):
     assert len(run["results"]) + run["properties"]["resultsLeftOut"] == 60
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_why_has_its_headline_and_its_table(tmp_path):
     answer = Folder(tmp_path).run(f"spanproof why {SHOP}/crash.jsonl.gz --format markdown")
     assert answer.out.startswith("## spanproof why\n\nPOST web `/cart/<name>` began to fail")

@@ -72,6 +72,7 @@ def mixed():
     return world
 
 
+@pytest.mark.integration
 def test_a_developer_gets_failures_first_and_loops_by_their_queries(tmp_path):
     world = healthy()
     add_loop(world, "slow", 40)
@@ -169,6 +170,7 @@ def test_three_faults_of_a_code_are_shown_in_full_and_the_others_in_one_line():
     ]  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("fail_on", "n_requests", "fails", "is_shown"),
     [
@@ -192,6 +194,7 @@ def test_a_minor_finding_fails_only_under_note_and_never_leads(
     assert report.text().startswith("failed: 1 note" if fails else "passed: only minor findings")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("fail_on", "newer", "failing"),
     [
@@ -236,6 +239,7 @@ def test_the_first_line_names_the_note_that_fails_under_bug():
         spanproof.check(world.table, fail_on="bugs")
 
 
+@pytest.mark.integration
 def test_a_code_that_is_newer_than_the_baseline_is_listed_but_fails_nothing(tmp_path, monkeypatch):
     world, known = healthy(), tmp_path / "known.json"
     add_loop(world, "books", 5)
@@ -313,6 +317,7 @@ def test_the_manual_has_the_measured_precision():
     assert cell in (ROOT / "docs/accuracy.md").read_text("utf-8")
 
 
+@pytest.mark.integration
 def test_a_minor_finding_in_a_baseline_hides_no_outage_from_bug(tmp_path):
     before, after, known = healthy(), healthy(), tmp_path / "known.json"
     add_error(before, "cart", 503)
@@ -332,6 +337,7 @@ def test_failures_that_are_not_listed_make_the_rate_a_lower_bound():
     assert spanproof.check(world.table, limit=1).text().startswith("at least 5 % of 20 requests")
 
 
+@pytest.mark.extended
 def test_a_report_stays_data_that_a_program_can_filter_and_dump():
     report = spanproof.check(ROOT / "examples/shop/recorded/clock.jsonl.gz")
     assert dataclasses.replace(report, findings=report.findings[1:]).faults == ()

@@ -15,6 +15,8 @@ from spanproof.report.project.excerpts import clean_line
 from spanproof.report.run import follow_plan
 from spanproof.report.source_lines import OwnFiles, make_relative
 
+pytestmark = pytest.mark.integration
+
 INTERNAL = 1
 LATER = 4 * 10**18  # than the files of a test were written
 CRATE = "/home/u/.cargo/registry/src/index.crates.io-1949cf8c6b5b557f/sqlx-0.8.0/src/lib.rs"
@@ -81,7 +83,6 @@ def check_in(project, table):
     return follow_plan(plan_for_dev(project, only="pattern,status"), Recording(table))
 
 
-@pytest.mark.integration
 def test_a_library_s_line_gives_way_to_the_nearest_of_the_application():
     above = at("src/main.rs", 5), at("src/books.rs", 9), at(CRATE)
     finding, alone = find(make_loop(at(CRATE), *above)), find(make_loop(at(CRATE)))
@@ -101,7 +102,6 @@ def test_a_library_s_line_gives_way_to_its_caller():
     assert find(make_loop(at("gorm.io/gorm@v1.31.2/scan.go") | callers)).source == ("shop/db.go", 7)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("inner", "method"),
     [
@@ -130,7 +130,6 @@ def test_a_method_is_not_named_twice():
     assert not finding.details
 
 
-@pytest.mark.integration
 def test_callers_are_named_once_with_or_without_the_files(project):
     own = at("example.com/shop/db/books.go")
     own["spanproof.code.callers"] = "example.com/shop/extra/run.go:1 main.all"
@@ -142,7 +141,6 @@ def test_callers_are_named_once_with_or_without_the_files(project):
     assert "Called from" not in text
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("path", "function", "found"),
     [
@@ -176,7 +174,6 @@ def test_the_project_may_be_a_folder_of_its_module(project):
     assert not OwnFiles(project / "db")("example.com/shop/extra/run.go", "")
 
 
-@pytest.mark.integration
 def test_the_project_s_files_decide_which_frame_is_the_application_s(project):
     table = make_error("no title", STACK)
     report, without = check_in(project, table), find(table)
@@ -195,7 +192,6 @@ def test_the_stack_of_another_project_is_decided_by_its_packages(project):
     assert not report.findings[0].excerpts
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("message", "stack_trace", "path"),
     [

@@ -28,6 +28,7 @@ def _strict(text: str) -> dict:
     return json.loads(text, parse_constant=refuse)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("report", [samples.report(), samples.holding()])
 def test_json_keeps_its_schema(report: object) -> None:
     validator = jsonschema.Draft202012Validator(schema())
@@ -108,7 +109,7 @@ for form in (json_report, sarif, junit, html, text):
 """
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_the_same_report_gives_the_same_bytes(pytestconfig: pytest.Config) -> None:
     """Two processes with two hash seeds."""
     told = [

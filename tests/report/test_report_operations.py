@@ -52,6 +52,7 @@ def test_a_failed_call_does_not_hide_where_most_time_goes():
     assert failing.text().splitlines()[1].startswith("most time: ")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "spans",
     [

@@ -18,6 +18,8 @@ from spanproof.report.pages import page
 from spanproof.topics.threads.deadlock import judge as deadlock
 from spanproof.topics.threads.race import judge as race
 
+pytestmark = pytest.mark.integration
+
 # A reversed edge is a fact, and what `skew` says of it comes with it.
 TOGETHER = {"causality.reversed_edge", "skew.impossible", "skew.contradiction", "skew.explained"}
 SPAN = re.compile(r"(\w+)@(\w+) (\d+)-(\d+)(?: <(\w+))?((?: ~\w+)*)(?: \|((?:[a-z]+\d+)+))?")

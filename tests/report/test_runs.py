@@ -19,6 +19,8 @@ from spanproof.table import Table
 from spanproof.vocabulary import concurrency, standstill
 from spanproof.vocabulary.attributes import RUN_ID
 
+pytestmark = pytest.mark.integration
+
 SHOP = ROOT / "examples" / "shop" / "recorded"
 PASSED, UNKNOWN, FAILED = Verdict.HOLDS, Verdict.UNKNOWN, Verdict.VIOLATED
 
@@ -44,14 +46,12 @@ def test_runs_of_the_shop_keep_their_errors_and_gain_none():
         assert errors(spanproof.check(shop(*group))) == expected, group
 
 
-@pytest.mark.integration
 def test_clocks_that_were_set_between_runs_are_no_conflict():
     report = spanproof.check(shop("clock", "healthy"), trust="fresh-start")
     assert report.verdict is PASSED
     assert {f.code for f in report.findings if not f.explained_by} == {"skew.explained"}
 
 
-@pytest.mark.integration
 def test_one_run_in_two_formats_has_each_operation_once():
     paths = [SHOP / "healthy.jsonl.gz", SHOP / "healthy.jaeger.json.gz"]
     assert not spanproof.check(paths, only="consistency").counts
@@ -171,7 +171,6 @@ def test_a_lost_write_fails_where_nothing_shows_a_new_run(first, second):
     assert spanproof.check(data, only="consistency").verdict is FAILED
 
 
-@pytest.mark.integration
 def test_leaders_of_one_term_in_two_runs():
     def election(second, node, pid):
         fields = {"term": 1, "candidate": node, "votes_received": 2, "election_won": True}
@@ -197,7 +196,6 @@ def test_a_check_that_raises_is_unknown(monkeypatch, error):
     assert errors(report) == ["race.schedulable"]
 
 
-@pytest.mark.integration
 def test_a_bug_in_a_check_is_named(monkeypatch):
     monkeypatch.setattr("spanproof.topics.clocks.judge.judge_whole", lambda *_a, **_k: 1 / 0)
     with pytest.warns(RuntimeWarning, match="skew was stopped by ZeroDivisionError"):

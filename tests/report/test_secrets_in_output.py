@@ -131,6 +131,7 @@ def test_no_tool_shows_a_secret(world, tmp_path):
     assert not find_leak("".join(texts))
 
 
+@pytest.mark.extended
 def test_a_server_shows_no_secret_but_stores_it(tmp_path):
     world = make_world((time.time_ns() - T0) // 10**6 - 40_000)
     traces = list_traces(world)

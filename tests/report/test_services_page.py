@@ -149,6 +149,7 @@ def test_a_limit_is_stated(monkeypatch, limit, words):
     assert words in describe(str(SHOP / "one.jsonl.gz")).notes[0]
 
 
+@pytest.mark.integration
 def test_a_span_without_times_service_or_peer_is_counted(tmp_path):
     path = write(tmp_path, [make_span(None, 1, 1, at=0, lasts=0, kind=SpanKind.CLIENT)])
     document = describe(path)

@@ -13,6 +13,8 @@ from spanproof import Severity, UsageError, Verdict, cli
 from spanproof.recording.conversion import write_traces
 from spanproof.report import sarif
 
+pytestmark = pytest.mark.integration
+
 OWN, REVERSED = "structure.self_parent", "causality.reversed_edge"
 
 
@@ -45,7 +47,6 @@ def baseline(table):
     return json.loads(Path("known.json").read_text())["findings"]
 
 
-@pytest.mark.integration
 def test_a_service_is_ignored_beyond_the_listed_findings():
     table = build(1, "a", "b", times=150)
     report = spanproof.check(table, ignore=f"{OWN}:a")
@@ -54,7 +55,6 @@ def test_a_service_is_ignored_beyond_the_listed_findings():
     assert spanproof.check(table, ignore=[f"{OWN}:a", "structure:b"]).verdict is Verdict.HOLDS
 
 
-@pytest.mark.integration
 def test_what_an_ignored_cause_explains_goes_with_it():
     table = build(1, late=["db"], times=130)
     for ignore in ("skew.explained", "skew:db"):
@@ -68,7 +68,6 @@ def test_ignoring_a_caller_hides_no_clock_that_it_calls():
     assert [f.evidence["services"] for f in report.findings if not f.explained_by] == [["db"]]
 
 
-@pytest.mark.integration
 def test_a_baseline_knows_a_fault_in_a_later_build_and_no_other():
     assert len(baseline(build(1, "a", late=["db"], times=120))) == 2
     later = spanproof.check(build(2, "a", late=["db"], times=130), baseline="known.json")
@@ -80,7 +79,6 @@ def test_a_baseline_knows_a_fault_in_a_later_build_and_no_other():
     assert [(f.code, f.spans[0].service) for f in new] == [(OWN, "b"), ("skew.explained", "mail")]
 
 
-@pytest.mark.integration
 def test_a_baseline_and_githubs_hashes_change_only_with_the_faults():
     def hashes(table):
         results = sarif.content(spanproof.check(table))["runs"][0]["results"]
@@ -99,7 +97,6 @@ def test_a_file_that_is_no_baseline_is_refused(text):
         spanproof.check(build(1, "a"), baseline="known.json")
 
 
-@pytest.mark.integration
 def test_settings_count_unless_an_argument_says_otherwise():
     table = build(1, late=["db"])
     settle('fail-on = "warning"')

@@ -46,6 +46,7 @@ def test_groups_agree_with_the_plain_twin():
     assert n_grouped > 30
 
 
+@pytest.mark.integration
 def test_a_row_has_the_count_the_range_and_the_sum():
     table = traced([ROOT, query(10, 2), query(20, 5), query(60, 3)])
     row, figures = render(waterfall(table, group=True)[0]).splitlines()[2:4]

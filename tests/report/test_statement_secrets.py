@@ -144,6 +144,7 @@ def test_a_statement_may_be_cut_anywhere():
                 assert "plu" not in hide_value("db.statement", text[:end]), text[:end]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "text",
     [

@@ -52,6 +52,7 @@ def test_a_check_is_stopped_by_its_budget_only_if_that_runs_out(monkeypatch):
     assert judge_skew(seconds=10**6).stopped_by == ""
 
 
+@pytest.mark.integration
 def test_why_mentions_a_check_that_was_stopped(monkeypatch):
     def list_notes():
         notes = spanproof.why(before=SPANS, during=SPANS, names=False).notes

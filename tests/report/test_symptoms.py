@@ -11,6 +11,8 @@ import spanproof
 from spanproof.findings import Severity, Verdict
 from spanproof.report.known import baseline_of
 
+pytestmark = pytest.mark.integration
+
 WEB = host("web")
 AMOUNTS = "3 spans, 1 trace, 1 service"
 
@@ -27,7 +29,6 @@ def first_line(world, **options):
     return spanproof.check(world.table, **options).text().partition("\n")[0]
 
 
-@pytest.mark.integration
 def test_failed_calls_lead_and_the_verdict_stays():
     report = spanproof.check(refused().table)
     assert (
@@ -39,7 +40,6 @@ def test_failed_calls_lead_and_the_verdict_stays():
     assert read_documents(report.html()).findings.tone == "warning"
 
 
-@pytest.mark.integration
 def test_warnings_of_other_checks_are_counted():
     assert (
         first_line(refused(), only="status")
@@ -67,7 +67,6 @@ def test_a_failed_check_leads():
     assert first_line(refused(), fail_on=Severity.NOTE).startswith("failed: ")
 
 
-@pytest.mark.integration
 def test_what_is_ignored_or_known_never_leads(tmp_path):
     findings = spanproof.check(refused().table).findings
     (known := tmp_path / "known.json").write_text(baseline_of(findings)[0])
@@ -105,7 +104,6 @@ def test_an_unmarked_500_is_an_origin_and_a_cancelled_callee_is_none():
     assert {one.spans[0].name for one in world.findings("status")} == {"GET /pdf", "load"}
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("service", ["<script>x</script>", "{0.__class__}\x1b[2J"])
 def test_names_stay_text_and_repeated_calls_share_a_line_of_the_picture(service):
     world, on = Script(), host(service)

@@ -15,6 +15,8 @@ from tests.support.transcript import Folder
 import spanproof
 from spanproof import UsageError, Verdict
 
+pytestmark = pytest.mark.integration
+
 RULE = """\
 import sys
 from spanproof import Check, Code, Finding, Judgement, Severity
@@ -32,7 +34,6 @@ def write_rule(folder, body="return []", check='Check("mine", codes=CODES, find=
     return f"{folder}/rules.py:MINE"
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("body", "expected"),
     [
@@ -92,7 +93,6 @@ def test_a_mistake_in_its_declaration_is_refused(tmp_path, check, expected):
         spanproof.check("never read", checks=write_rule(tmp_path, check=check))
 
 
-@pytest.mark.integration
 def test_a_worker_reports_the_same_mistake(tmp_path):
     rule = write_rule(
         tmp_path, check='Check("mine", codes=CODES, find=lambda r: 1 / 0, scope="trace")'
@@ -101,7 +101,6 @@ def test_a_worker_reports_the_same_mistake(tmp_path):
     assert report.checks[0].reason.endswith("rules.py:6: ZeroDivisionError: division by zero")
 
 
-@pytest.mark.integration
 def test_a_lambda_that_workers_cannot_get_is_refused(monkeypatch):
     monkeypatch.delitem(sys.modules, "pyspark.cloudpickle", raising=False)
     with pytest.raises(
@@ -120,7 +119,6 @@ def test_what_it_prints_stays_out_of_the_report(tmp_path):
     assert (json.loads(answer.out)["verdict"], answer.err) == ("holds", "loading\nrunning\n")
 
 
-@pytest.mark.integration
 def test_what_waits_in_a_buffer_stays_out_of_the_report_too(tmp_path):
     write_rule(
         tmp_path,

@@ -23,6 +23,8 @@ from spanproof.findings.printable import printable
 from spanproof.report import json_report, junit, sarif
 from spanproof.report.pages import page
 
+pytestmark = pytest.mark.integration
+
 SHOP = "examples/shop/recorded/n-plus-one.jsonl.gz"
 EXAMPLE = f"spanproof check {SHOP} --check examples/rules/queries.py:QUERIES"
 TWO = "a[client]@web 1-9; b[server]@db 2-5 <a"
@@ -68,7 +70,7 @@ def test_one_trace_is_not_enough_unless_the_check_says_so():
     assert [result.verdict for result in report.checks] == [Verdict.VIOLATED, Verdict.UNKNOWN]
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("limit", [3, None])
 def test_the_local_engine_gives_the_same_report(limit):
     options = {"checks": [QUERIES, LONGEST], "only": "mine,longest", "limit": limit}
@@ -79,7 +81,6 @@ def test_the_local_engine_gives_the_same_report(limit):
     assert whole.checks[0].covered == {"traces": 43, "spans": 1001, "left_out": 0}
 
 
-@pytest.mark.integration
 def test_any_text_and_any_evidence_fit_every_format():
     report = check_two(UNRULY, draw=True)
     document = json.loads(json_report.render(report))
@@ -100,7 +101,6 @@ def test_any_text_and_any_evidence_fit_every_format():
     assert "hostile.p99" in spanproof.draw(table_of(TWO), checks=[UNRULY]).svg
 
 
-@pytest.mark.integration
 def test_a_report_outlives_its_call_and_leaves_the_code_behind():
     code = Code(Severity.WARNING, "it is slow", todo="Hurry.", symptom="slow calls in {}")
     report = check_two(make_check(lambda recording: find_first(recording), code=code))  # noqa: PLW0108
@@ -156,7 +156,6 @@ def test_the_printed_command_explains_the_code(tmp_path):
     assert folder.run(command).out.startswith("# longest.bad\n")
 
 
-@pytest.mark.integration
 def test_baselines_and_settings_know_its_codes(tmp_path):
     folder = Folder(tmp_path)
     assert folder.run(f"{EXAMPLE} --only queries --write-baseline known.json").status == 0
@@ -172,13 +171,11 @@ def test_baselines_and_settings_know_its_codes(tmp_path):
         assert "spanproof.toml:2: there is no check or finding code" in folder.run(command).err
 
 
-@pytest.mark.integration
 def test_why_accepts_settings_that_name_it(tmp_path):
     (tmp_path / "spanproof.toml").write_text('[check]\nonly = ["queries"]\nignore = ["tenant"]\n')
     assert Folder(tmp_path).run("spanproof why examples/shop/recorded/crash.jsonl.gz").status == 1
 
 
-@pytest.mark.integration
 def test_show_marks_its_findings(tmp_path):
     shown = Folder(tmp_path).run(EXAMPLE.replace("spanproof check", "spanproof show")).out
     assert "queries.too_many: a request makes more than 10 queries" in shown

@@ -28,6 +28,8 @@ from spanproof.runtime.channels import Channel, Topic
 from spanproof.topics.messages.actor import judge as actor
 from spanproof.topics.threads.race import judge as race
 
+pytestmark = pytest.mark.integration
+
 
 def record(program):
     """The recorder of `program(system, tracer)`, run as `spanproof record` would."""
@@ -140,7 +142,6 @@ async def expire(limit, n_turns):
     limit.reschedule(0)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("n_seeds", [20, pytest.param(1000, marks=pytest.mark.extended)])
 def test_whatever_actors_do_it_has_an_order_and_no_gap(n_seeds):
     ways = ["ask", "ask", "hurry", "wait", "tell", "send", "send", "stop", "fail"]

@@ -139,6 +139,7 @@ def test_a_standstill_that_ends_by_itself_is_no_finding(tmp_path: Path) -> None:
     assert (report.verdict, report.counts) == (Verdict.HOLDS, {})
 
 
+@pytest.mark.extended
 def test_the_tutorial_leads_to_the_line_in_three_commands(tmp_path: Path) -> None:
     page = (ROOT / "docs/hangs.md").read_text("utf-8")
     steps = re.findall(r"## \d\. .*?```text\n\$ (.*?)\n(.*?)```", page, re.DOTALL)

@@ -29,6 +29,8 @@ from spanproof.runtime.places import place
 from spanproof.table.identity import identify
 from spanproof.vocabulary import concurrency as names
 
+pytestmark = pytest.mark.integration
+
 MODULES = (threading, threading.Thread, queue, asyncio, asyncio.locks, asyncio.queues,
            asyncio.BaseEventLoop, asyncio.TaskGroup)  # fmt: skip
 
@@ -199,7 +201,6 @@ sys.exit(7)
 """
 
 
-@pytest.mark.integration
 def test_a_program_runs_as_it_would_and_is_recorded(tmp_path: Path) -> None:
     (tmp_path / "helper.py").write_text("x = 1", "utf-8")
     told = record(
@@ -228,7 +229,6 @@ if child:
 """
 
 
-@pytest.mark.integration
 def test_a_forked_child_has_a_lock_of_its_own(tmp_path: Path) -> None:
     told = record(tmp_path, FORKS)
     assert told.stderr == "spanproof: wrote out.jsonl\n"
@@ -237,7 +237,6 @@ def test_a_forked_child_has_a_lock_of_its_own(tmp_path: Path) -> None:
     assert (len(own), len(execution.threads)) == (2, 2)
 
 
-@pytest.mark.integration
 def test_an_error_is_told_as_python_tells_it(tmp_path: Path) -> None:
     told = record(tmp_path, "def f():\n    1 / 0\nf()\n")
     plain = run(tmp_path, "program.py")
@@ -288,7 +287,6 @@ def test_a_program_notices_nothing(tmp_path: Path, source: str) -> None:
     assert (told.returncode, told.stdout) == (plain.returncode, plain.stdout)
 
 
-@pytest.mark.integration
 def test_a_variable_that_is_not_there_is_told_before_the_program_runs(tmp_path: Path) -> None:
     told = record(tmp_path, "total = 0\nprint(total)", options=("--memory", "totl"))
     assert (told.returncode, told.stdout) == (2, "")
@@ -296,7 +294,7 @@ def test_a_variable_that_is_not_there_is_told_before_the_program_runs(tmp_path: 
     assert "wrote" not in told.stderr
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_what_another_provider_s_spans_surround_is_recorded_whole(tmp_path: Path) -> None:
     record(tmp_path, TRACES, options=("--memory", "x"))
     execution = recorded(tmp_path)
@@ -305,7 +303,6 @@ def test_what_another_provider_s_spans_surround_is_recorded_whole(tmp_path: Path
     assert table.spans.column("parent_span_id").to_pylist().count(None) == 2  # with the teardown
 
 
-@pytest.mark.integration
 def test_a_package_is_recorded_from_its_import_on(tmp_path: Path) -> None:
     (tmp_path / "shop").mkdir()
     (tmp_path / "shop" / "__init__.py").write_text(
@@ -317,7 +314,6 @@ def test_a_package_is_recorded_from_its_import_on(tmp_path: Path) -> None:
     assert recorded(tmp_path).locks.to_pylist() == ["__init__.py:2#1"]
 
 
-@pytest.mark.integration
 def test_a_module_runs_as_python_runs_it(tmp_path: Path) -> None:
     package = tmp_path / "shop"
     package.mkdir()

@@ -77,6 +77,7 @@ def level(table, k):
     return table.keep(np.array([own == k for own in levels], np.bool_))
 
 
+@pytest.mark.integration
 @given(st.lists(st.tuples(st.integers(0, 5), OPERATIONS), max_size=12), st.integers(1, 3))
 @examples(60)
 def test_every_level_can_be_rebuilt_from_the_next(operations, depth):

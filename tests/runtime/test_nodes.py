@@ -34,7 +34,7 @@ def test_the_command_offers_the_protocols_that_are_stores():
     assert set(STORES) == {name for name in HOMES if protocol(name).serves}
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("name", STORES)
 def test_every_message_and_record_comes_back_as_it_was(name):
     n = 0
@@ -89,6 +89,7 @@ def test_a_torn_write_is_cut_off_and_the_log_goes_on(tmp_path):
     assert recovered(tmp_path) == ("abce", 0)
 
 
+@pytest.mark.integration
 def test_damage_before_the_last_line_is_refused_and_nothing_is_cut(tmp_path):
     data = written(tmp_path)
     for at in range(data.rindex(b"\n", 0, -1) + 1):

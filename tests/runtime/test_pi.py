@@ -48,6 +48,7 @@ async def propagation(tracer, *, leaks=False):
     assert told == ["done", None, None]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("world", [Own, Sdk])
 @pytest.mark.parametrize("tasks", [True, False])
 def test_context_goes_from_parent_to_child(world, tasks):

@@ -434,7 +434,7 @@ def test_open_spans_stand_behind_the_others_and_have_no_end() -> None:
     assert [s["name"] for s in spans_of(recorder)] == ["waits"]
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_eight_threads_lose_nothing_and_share_no_id() -> None:
     recorder = Recorder(spans_max=80_000)
     tracer = recorder.get_tracer("a")

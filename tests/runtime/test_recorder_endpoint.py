@@ -211,6 +211,7 @@ def test_requests_are_divided_by_their_bytes():
     assert len(got) < 10
 
 
+@pytest.mark.extended
 def test_413_divides_again_and_is_remembered():
     names = [str(i) for i in range(64)]
     with receiver(then=at_most(100_000)) as (url, got), recording(endpoint=url) as recorder:

@@ -17,6 +17,8 @@ import spanproof
 from spanproof.runtime.recorder import patience, posting
 from spanproof.runtime.recorder.settings import resource_of, route_of
 
+pytestmark = pytest.mark.integration
+
 BASE = "http://receiver.invalid"  # of routes that are looked at, and never used
 
 
@@ -106,7 +108,6 @@ def test_the_service():
     assert resource_of({"service.name": "first"}, variables)["service.name"] == "first"
 
 
-@pytest.mark.integration
 def test_the_environment_alone_sends_spans_and_they_stay_in_memory(monkeypatch):
     with receiver() as (url, got):
         for name, value in otlp(ENDPOINT=url, HEADERS="x-key=green,content-length=1").items():
@@ -123,7 +124,6 @@ def test_the_environment_alone_sends_spans_and_they_stay_in_memory(monkeypatch):
     assert len(recorder.table()) == recorder.dropped == 0
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("trouble", ["hangs", "is busy", "refuses"])
 def test_a_receiver_in_trouble_neither_holds_up_nor_drops(trouble, monkeypatch, capsys):
     """The receiver answers, or the pause ends, only after the recorder has ended."""
@@ -156,7 +156,6 @@ def test_a_receiver_in_trouble_neither_holds_up_nor_drops(trouble, monkeypatch, 
                 assert trouble == "refuses" or "not waiting for" in capsys.readouterr().err
 
 
-@pytest.mark.integration
 def test_spans_that_are_neither_sent_nor_kept_are_dropped(monkeypatch):
     monkeypatch.setattr(patience, "LIMIT_S", 3600)
     patience.patience_with.cache_clear()
@@ -168,7 +167,6 @@ def test_spans_that_are_neither_sent_nor_kept_are_dropped(monkeypatch):
         assert recorder.dropped == 2
 
 
-@pytest.mark.integration
 def test_json_where_it_is_asked_for():
     partial = (200, {}, b'{"partialSuccess": {"rejectedSpans": "1"}}')
     with receiver(partial) as (url, got):
@@ -181,7 +179,6 @@ def test_json_where_it_is_asked_for():
     assert (list(logs), recorder.dropped) == (["resourceLogs"], 0)  # it is kept
 
 
-@pytest.mark.integration
 def test_grpc_is_refused(capsys):
     with receiver() as (url, got), recording(environment=otlp(ENDPOINT=url, PROTOCOL="grpc")) as r:
         record(r, "a")
@@ -189,7 +186,6 @@ def test_grpc_is_refused(capsys):
     assert "no traces are sent: OTEL_EXPORTER_OTLP_PROTOCOL is grpc" in capsys.readouterr().err
 
 
-@pytest.mark.integration
 def test_open_spans_without_an_address_for_logs_are_reported(capsys):
     with receiver() as (url, got), recording(environment=otlp(TRACES_ENDPOINT=url)) as recorder:
         recorder.get_tracer("a").start_span("open")
@@ -197,7 +193,6 @@ def test_open_spans_without_an_address_for_logs_are_reported(capsys):
     assert "set OTEL_EXPORTER_OTLP_LOGS_ENDPOINT" in capsys.readouterr().err
 
 
-@pytest.mark.integration
 def test_record_takes_the_names_and_sends_nothing(tmp_path):
     (tmp_path / "a.py").write_text("import threading\nwith threading.Lock(): pass\n")
     names = {"OTEL_SERVICE_NAME": "chairs", "OTEL_RESOURCE_ATTRIBUTES": "room=attic"}

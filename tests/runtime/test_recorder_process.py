@@ -120,6 +120,7 @@ def test_the_applications_own_handler_stays(tmp_path: Path) -> None:
     assert names(spanproof.read(tmp_path / "a.jsonl"), ended=True) == {"done": 1}
 
 
+@pytest.mark.extended
 def test_a_forked_child_tells_its_own_spans_under_its_own_ids(tmp_path: Path) -> None:
     program = """
         import multiprocessing
@@ -217,6 +218,7 @@ DISTURBANCES = {
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("disturbance", DISTURBANCES)
 def test_spans_are_saved_before_a_sudden_exit(tmp_path: Path, disturbance: str) -> None:
     program = f"""

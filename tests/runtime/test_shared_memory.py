@@ -115,6 +115,7 @@ def test_a_list_is_as_the_plain_one(world: World) -> None:
         shared[9]
 
 
+@pytest.mark.integration
 def test_what_moves_items_writes_the_list(world: World) -> None:
     shared = TracedList([0, 1], name="l", tracer=world.tracer)
     assert world.told(lambda: shared[-1]) == ["read l", "read l[1]"]

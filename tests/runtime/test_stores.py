@@ -142,6 +142,7 @@ def test_postgresql_allows_what_its_documentation_says():
         assert "forbids" not in part
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="no Redis on this machine")
 def test_a_replica_of_redis_answers_with_old_values():
     one, replicated = script("redis.sh", "--operations", "2000").split("\n== writes")

@@ -201,6 +201,7 @@ def test_what_cannot_be_is_refused():
 GOOD = '{"id": 1, "strategy": "one_for_one", "intensity": 1, "period": 5}'
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("line", "message"),
     [

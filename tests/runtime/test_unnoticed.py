@@ -144,6 +144,7 @@ def ran(python: str, folder: Path, source: str, *way: str) -> tuple[int, str, st
 RECORD = ("-m", "spanproof", "record", "-o", "x.jsonl")
 
 
+@pytest.mark.extended
 @every_python
 @pytest.mark.parametrize(
     "source", [ERRORS, SIGNALS, LOOPS, POOLS], ids=["errors", "signals", "event loops", "pools"]

@@ -155,6 +155,7 @@ def test_the_texts_are_those_of_the_documentation():
     assert VectorClock.from_baggage("db=1;web=3") == clock
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "text",
     [
@@ -497,6 +498,7 @@ def test_a_stamp_travels_whole():
     assert stamp_of(with_clock(stamp.clock, got)) is None  # the stamp was another message's
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "carrier",
     [

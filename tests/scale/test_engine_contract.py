@@ -13,6 +13,8 @@ from spanproof.scale.engine import Stage
 from spanproof.scale.local import Budget, LocalEngine, workers
 from spanproof.scale.spark.engine import spark_engine
 
+pytestmark = pytest.mark.integration
+
 SPARK = pytest.param("spark", marks=[needs_spark, pytest.mark.extended])
 
 
@@ -36,18 +38,17 @@ def test_it_says_what_it_has(engine):
     assert engine.task_bytes > 0
 
 
-@pytest.mark.integration
 def test_results_come_in_the_order_of_the_tasks(engine):
     assert list(engine.run(Stage("none", 0, works.tell_number))) == []
     assert list(engine.run(Stage("many", 7, works.tell_number))) == list(range(7))
 
 
+@pytest.mark.extended
 def test_what_the_work_holds_reaches_every_task(engine):
     work = partial(works.look_up, {number: f"value {number}" for number in range(1000)})
     assert list(engine.run(Stage("broadcast", 2, work))) == ["value 0", "value 1"]
 
 
-@pytest.mark.integration
 def test_messages_come_by_sender_and_then_in_the_order_sent(engine):
     plan = works.plan_messages(["a", "b"], n_senders=3, n_receivers=4, n_messages=40)
     list(engine.run(Stage("send", 3, partial(works.send_planned, plan))))

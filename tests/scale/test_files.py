@@ -34,7 +34,7 @@ from spanproof.recording.sizes import estimate_table_bytes
 from spanproof.vocabulary.concurrency import SPAN_START, SPAN_START_NAME
 from spanproof.vocabulary.protobuf import varint
 
-pytestmark = pytest.mark.kernels
+pytestmark = [pytest.mark.integration, pytest.mark.kernels]
 
 PIECE, LIMIT = 1600, 1200
 AWKWARD = 'a "quoted], {text\\'
@@ -211,7 +211,6 @@ def test_pieces_are_the_whole(name, write):
     assert max(len(piece.table) for piece in pieces) <= sum(len(p.table) for p in pieces) / 2
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "pack"),
     [
@@ -225,7 +224,6 @@ def test_compressed_files_are_streamed(name, pack, write):
     assert read_in_pieces(path, PIECE, LIMIT) == read_whole(path)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("name", ["otlp-lines", "be32", "one-message", "parquet"])
 def test_several_tasks_read_one_file(name, write):
     assert len(make_feed(write(FILES[name]()), PIECE // 4, LIMIT).input_numbers) > 1
@@ -286,7 +284,6 @@ def test_errors_are_placed_in_the_file(name, damage, keep_going, write):
     assert read_in_pieces(path, PIECE, LIMIT, keep_going=keep_going) == whole
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(4))
 def test_the_outline_cuts_between_items(seed):
     rng = random.Random(seed)
@@ -338,7 +335,6 @@ HUGE_SPAN = lines(
 )
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     "content",
     [
@@ -382,7 +378,6 @@ def test_a_first_compressed_frame_may_be_longer_than_the_head(write, monkeypatch
     assert read_in_pieces(path, PIECE, LIMIT) == read_whole(path)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("is_json", [False, True])
 def test_a_small_file_of_compressed_frames_is_read_in_pieces(is_json, write):
     content = be32([zstd(document(REQUESTS[1]) if is_json else messages()[1])] * 8)
@@ -390,7 +385,6 @@ def test_a_small_file_of_compressed_frames_is_read_in_pieces(is_json, write):
     assert max(len(piece.table) for piece in pieces) <= sum(len(p.table) for p in pieces) / 2
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("values", "damage"),
     [(REQUESTS, cut), (TRACES, cut), (TRACES, replace_last(b"1000000000000002", b"tru"))],

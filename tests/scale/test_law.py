@@ -146,6 +146,7 @@ def test_ids_cut_to_either_half_join_their_trace_and_so_do_links_to_them():
     assert_law(document(*spans), {"structure.cut_trace_id": 1, "causality.reversed_edge": 8})
 
 
+@pytest.mark.extended
 def test_a_missing_parent_is_found_in_a_trace_of_another_part():
     spans = [span(k, k, parent=k + 1) for k in range(1, 9)]
     assert_law(document(*spans), {"structure.missing_parent": 8})
@@ -188,6 +189,7 @@ def test_scattered_rows_are_discarded_once_no_check_needs_them():
     assert not [channel for channel in engine.messages if channel.startswith("step")]
 
 
+@pytest.mark.extended
 def test_a_part_without_modern_times_does_not_count_from_zero():
     zero = {"startTimeUnixNano": 0, "endTimeUnixNano": 0}
     millis = {"startTimeUnixNano": NOW_NS // 10**6, "endTimeUnixNano": 7}

@@ -48,7 +48,7 @@ def test_the_shares_stay_within_the_bound(n_cores):
     assert (counts[0], counts[2] > 1, counts[-1]) == (1, n_cores > 1, n_cores)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("n_cores", [1, 2, 3, 16])
 @pytest.mark.parametrize("need", [50 * MB, 128 * MB, 241 * MB, 700 * MB, 5000 * MB])
 def test_a_large_task_fits_in_every_bound_from_the_advised_one_on(need, n_cores):
@@ -170,7 +170,7 @@ def test_an_index_in_many_runs_keeps_the_order_of_messages(spill, monkeypatch):
         assert [got for _size, got in received] == [works.expect(plan, "a", k) for k in range(7)]
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("error", [ValueError, KeyboardInterrupt])
 def test_neither_files_nor_workers_are_left_after_an_error(error, spill):
     with suppress(error), LocalEngine(TWO, key="k", spill=str(spill)) as engine:

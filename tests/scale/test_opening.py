@@ -176,6 +176,7 @@ def test_one_trace_is_what_it_is_in_memory(trace):
     assert answer_for_trace(paths, trace, **SMALL) == answer_for_trace(paths, trace)
 
 
+@pytest.mark.integration
 def test_one_trace_has_its_spans_whose_id_was_cut(tmp_path):
     ids = ["ab" * 8 + "cd" * 8, "00" * 8 + "cd" * 8, "ef" * 16]
     for n, trace_id in enumerate(ids):

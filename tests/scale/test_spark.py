@@ -30,6 +30,8 @@ from spanproof.scale.spark import session as session_module
 from spanproof.scale.spark.engine import SparkEngine, spark_engine
 from spanproof.topics.requests.codes import LATER_CODES
 
+pytestmark = pytest.mark.integration
+
 SHOP = ROOT / "examples/shop/recorded/clock.jsonl.gz"
 
 

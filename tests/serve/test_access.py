@@ -228,6 +228,7 @@ with pytest.raises(UsageError, match="cannot listen on 192.0.2.2"):
 """
 
 
+@pytest.mark.extended
 def test_other_addresses_need_credentials(keys):
     """In a network namespace that has only its own loopback device."""
     setup = "ip link set lo up && ip address add 192.0.2.1/32 dev lo && ip -6 address flush dev lo"

@@ -71,6 +71,7 @@ def test_both_writers_agree_on_many_mutated_messages():
     compare_writers(2, 3000)
 
 
+@pytest.mark.integration
 def test_both_writers_agree_on_the_shop():
     data = join(*read_shop("crash")).SerializeToString()
     assert read_objects(data) == write_generally(data)

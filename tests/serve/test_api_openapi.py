@@ -58,6 +58,7 @@ def list_quick_paths(schema):
     return [path for path in schema.raw_schema["paths"] if not path.startswith(START_A_PROCESS)]
 
 
+@pytest.mark.extended
 def test_answers_with_data_keep_to_the_document(server, schema):
     ask_for_data(server, schema, [*list_quick_paths(schema), "/api/why"])
 

@@ -164,6 +164,7 @@ def test_search_agrees_with_its_twin_on_many_queries(store):
     compare_searches(store, ["crash", "clock", "overflow", "n-plus-one", "race"], 600)
 
 
+@pytest.mark.integration
 def test_values_of_every_type_can_be_searched_as_the_older_api_shows_them(store):
     values = [
         {"string_value": "200"},
@@ -213,7 +214,7 @@ def decoded(monkeypatch):
     return requests
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("query", "n_decoded"),
     [
@@ -269,6 +270,7 @@ def test_a_search_stops_at_its_limit(store, decoded, monkeypatch):
     )
 
 
+@pytest.mark.integration
 def test_an_answer_that_ran_out_of_time_says_so(store, tmp_path, monkeypatch):
     monkeypatch.setattr(selection, "WORK_MAX", 1)
     store.send(*(make_span("old" if n == 1 else "web", n, 1) for n in range(1, 30)))

@@ -200,6 +200,7 @@ assert server.getresponse().status == 200
     assert "passed" not in "".join(capsys.readouterr())
 
 
+@pytest.mark.extended
 def test_a_browser_is_asked_for_the_token_as_its_password(tmp_path):
     with running_server(tmp_path / "d", "--no-check", environment={"SPANPROOF_TOKEN": "a:b"}) as s:
         assert "Basic" in s.request("GET", "/")[1].get_all("www-authenticate")[1]

@@ -90,6 +90,7 @@ def test_only_dev_shows_the_source_of_its_stored_findings(tmp_path):
         assert "render_template" not in text
 
 
+@pytest.mark.extended
 def test_the_tutorial_finds_fixes_and_confirms(tmp_path):
     shutil.copytree(ROOT / "examples/dev", tmp_path, dirs_exist_ok=True)
     tutorial = (ROOT / "docs/first-bug.md").read_text("utf-8")
@@ -105,6 +106,7 @@ def test_the_tutorial_finds_fixes_and_confirms(tmp_path):
     assert statuses == [(1, 1), (0, 0)]
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(
     not (NODE / "node_modules").is_dir(), reason="npm install --prefix " + NODE.name
 )
@@ -120,6 +122,7 @@ def test_the_recipe_for_express_leads_to_the_line(postgres_folder, tmp_path):
         assert "--> start.cjs:10: 20 queries\n" in text
 
 
+@pytest.mark.extended
 def test_the_recipe_for_pytest_fails_on_a_loop_until_it_is_in_the_baseline(capfd):
     Path("shop.py").write_text("def report():\n    " + LOOP.replace("\n", "\n    "))
     Path("test_shop.py").write_text("import shop\ndef test_report(): shop.report()")
@@ -269,6 +272,7 @@ app.test_client().get("/")
 """
 
 
+@pytest.mark.extended
 def test_a_record_is_stored_once_and_an_error_has_its_type(capfd):
     Path("shop.py").write_text(LOGGING)
     assert cli.main(["dev", "--data", "data", "--json", "--", "python", "shop.py"]) == 0

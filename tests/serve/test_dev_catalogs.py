@@ -116,6 +116,7 @@ def test_partitions_with_the_same_indexes_are_one_group(postgres):
     assert read() == before
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("partitioning", "levels"),
     [
@@ -160,6 +161,7 @@ def test_mariadb_is_read_and_takes_the_index_for_a_text(mysql_socket):
         )
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "asyncpg"])
 def test_the_password_is_used_and_not_kept(postgres, tmp_path, driver):
     postgres.execute(f'{TABLE}; GRANT ALL ON "Order" TO PUBLIC')

@@ -25,6 +25,7 @@ def dev(tmp_path):
         yield session
 
 
+@pytest.mark.extended
 def test_fewer_rows_are_no_fix(dev):
     assert dev.visit("/board").startswith("200 26 queries N+1")
     for n_rows, remark in ((8, "still N+1"), (1, "list is shorter"), (0, "fix not confirmed")):
@@ -57,6 +58,7 @@ def test_a_template_makes_it_worse_and_then_fixes_it(dev):
     assert [card["state"] for card in dev.list_cards()] == ["regressed"]
 
 
+@pytest.mark.extended
 def test_each_line_of_a_loop_has_its_count_and_one_less_is_better(dev):
     more = "[\n        Note.objects.filter(id=one[0]).count()\n        and cursor"
     dev.edit("manage.py", "[cursor", more)
@@ -86,6 +88,7 @@ def test_a_mute_hides_no_other_query_with_the_same_loop(dev):
     assert [card["state"] for card in dev.list_cards()] == ["open", "muted"]
 
 
+@pytest.mark.extended
 def test_a_renamed_query_is_neither_fixed_nor_listed_twice(dev):
     dev.visit("/board")
     for _ in range(2):
@@ -95,6 +98,7 @@ def test_a_renamed_query_is_neither_fixed_nor_listed_twice(dev):
     assert "1 finding to fix: N+1\n" in dev.finish()
 
 
+@pytest.mark.extended
 def test_a_fix_names_the_routes_that_were_not_requested_again(dev):
     dev.send("/archive")
     dev.visit("/tickets")

@@ -142,6 +142,7 @@ def test_no_process_and_no_folder_outlives_dev(send, number, at_sigterm, tmp_pat
     assert ("that the command had left running" in errors) == (number != signal.SIGKILL)
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere only the port is known to be taken")
 def test_a_second_dev_in_a_folder_says_so(capfd):
     second = ["dev", "--http", "127.0.0.1:0", "--", sys.executable, "-c", "pass"]

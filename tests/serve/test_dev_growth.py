@@ -14,7 +14,7 @@ from tests.support.helpdesk import running_helpdesk
 from tests.support.paths import ROOT
 from tests.support.server import PATIENCE_S, clean_environment
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 CLOSE = "            for number in", "            session.close()\n            for number in"
 SHARE = "Session(create_engine(URL))", "Session(engine)"
@@ -109,7 +109,6 @@ def test_an_index_changes_the_plan(chat):
     assert chat.watch(program)[1] == {}
 
 
-@pytest.mark.extended
 def test_subqueries_give_the_same_counts_without_the_product(chat):
     program = """
 @event.listens_for(engine, "before_execute")
@@ -129,7 +128,6 @@ print(get("/statistics").json)"""
     assert [len(re.findall("SUBQUERY|SubPlan", chat.explain(one))) for one in (old, new)] == [0, 2]
 
 
-@pytest.mark.extended
 def test_a_whole_table_becomes_a_large_result_and_a_page_ends_both(chat):
     program = "get('/say'); print(len(get('/history').json))"
     assert {k: f["harm"] for k, f in chat.watch(program)[1].items()} == {
@@ -143,7 +141,6 @@ def test_a_whole_table_becomes_a_large_result_and_a_page_ends_both(chat):
     assert chat.watch(program) == ("50", {})
 
 
-@pytest.mark.extended
 def test_closing_the_session_lets_others_pass_two_listeners(chat):
     program = """
 streams = [get("/events") for _ in range(2)]
@@ -160,7 +157,6 @@ print(engine.pool.checkedout(), get("/say").status_code)
     assert chat.watch(program) == ("0 200", {})
 
 
-@pytest.mark.extended
 def test_one_connection_for_each_request_ends_the_deadlock(chat):
     program = """
 get("/greeting")
@@ -174,7 +170,6 @@ with ThreadPoolExecutor(2) as users:
     assert chat.watch(program) == ("200", {})
 
 
-@pytest.mark.extended
 def test_one_engine_connects_once(chat):
     program = """
 opened = []
@@ -195,7 +190,6 @@ def dev(tmp_path):
         yield session
 
 
-@pytest.mark.extended
 def test_only_the_migration_confirms_an_index(dev):
     assert "missing index" not in dev.visit("/count")
     dev.send("/say")
@@ -208,7 +202,6 @@ def test_only_the_migration_confirms_an_index(dev):
     assert "nothing left to fix; 1 fixed" in dev.finish()
 
 
-@pytest.mark.extended
 def test_edits_confirm_the_fixes_of_connections(dev):
     dev.send("/report", "/report", "/greeting")
     assert "held connection" in dev.visit("/events")

@@ -16,6 +16,8 @@ from spanproof.page.requests import RecordedEndpoints
 from spanproof.recording import Recording
 from spanproof.serve.views.endpoints.route import EndpointRoutes
 
+pytestmark = pytest.mark.integration
+
 MS = 10**6
 N_REQUESTS = 300
 ITEM = {"service": "web", "operation": "GET /items/:id"}
@@ -105,7 +107,6 @@ def test_entry_points_come_first_and_polls_last(route, monkeypatch):
     assert (document.endpoints, "3 endpoints" in document.notes[-1]) == (rows[:2], True)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("first", "end", "n_steps"), [(1, 301, 61), (151, 251, 100)])
 def test_the_steps_count_every_request(route, first, end, n_steps):
     period = {"start": (NOW + first * SECOND) // 1000, "end": (NOW + end * SECOND) // 1000}
@@ -122,7 +123,6 @@ def test_the_steps_count_every_request(route, first, end, n_steps):
     assert sum(step.traffic.calls for step in steps) == len(requests)
 
 
-@pytest.mark.integration
 def test_a_sample_shows_the_time_and_the_calls_and_all_traces_show_the_findings(route):
     endpoint = ask_one(route, **ITEM, end=(NOW + 200 * SECOND) // 1000)
     assert (endpoint.sampled_requests, "100 of the 199 requests" in endpoint.notes[0]) == (

@@ -17,6 +17,8 @@ from spanproof.serve.judge import inspection
 from spanproof.serve.judge.messages import Notice
 from spanproof.serve.judge.options import BUDGET
 
+pytestmark = pytest.mark.integration
+
 FAILS = "status.origin"
 
 
@@ -62,6 +64,7 @@ def test_processor_time_uses_up_the_usual_budget(store, monkeypatch):
     assert (store.counts, len(list_notices(store))) == ({}, 2)
 
 
+@pytest.mark.extended
 def test_a_users_check_that_waits_for_ever_is_still_stopped():
     check = make_check(lambda _recording: threading.Event().wait())
     recording = Recording(encode(make_request(1, 2)))
@@ -69,7 +72,7 @@ def test_a_users_check_that_waits_for_ever_is_still_stopped():
     assert judgement.stopped_by == "budget"
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_earlier_findings_stay_and_no_request_is_clean(store, monkeypatch):
     send(store, 1, "boom")
     with monkeypatch.context() as patch:
@@ -83,7 +86,6 @@ def test_earlier_findings_stay_and_no_request_is_clean(store, monkeypatch):
     assert [one.clean_requests > 0 for one in store.findings] == [True]
 
 
-@pytest.mark.integration
 def test_new_traces_are_checked_alone_if_their_window_is_too_much(store, monkeypatch):
     give_up_above(monkeypatch, 1)
     for trace in (1, 2, 3):

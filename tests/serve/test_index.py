@@ -28,6 +28,8 @@ from spanproof.table import Table
 from spanproof.table.hashes import id_words
 from spanproof.table.identity import identify
 
+pytestmark = pytest.mark.integration
+
 GROUP = b"\xa3\x06" + wire.block(5, b"no name") + b"\xab\x06\xac\x06" + b"\xa4\x06"
 
 
@@ -79,7 +81,6 @@ def make_odd_request(chance):
     return join(*(wire.block(1, make_resource()) for _ in range(8)))
 
 
-@pytest.mark.integration
 @pytest.mark.kernels
 @pytest.mark.parametrize("seed", draw_seeds(3))
 def test_scanning_gives_what_decoding_gives(seed, monkeypatch):
@@ -106,7 +107,6 @@ def test_scanning_gives_what_decoding_gives(seed, monkeypatch):
         )
 
 
-@pytest.mark.integration
 @pytest.mark.kernels
 @pytest.mark.parametrize("kind", [0, 2, 3])
 @pytest.mark.parametrize("routes", [[], ["/a/<b>"], [""], [5], ["/a/<b>", ""], ["", "/a/<b>"]])
@@ -148,7 +148,6 @@ def test_the_shop_has_the_labels_of_its_decoded_spans():
     assert [own[row].label for row in rows] == label_alone(requests, rows, keep_names=True)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(4))
 def test_parents_and_copies_are_found_however_files_cut_the_traces(tmp_path, seed):
     chance = random.Random(seed)
@@ -181,7 +180,6 @@ def test_the_open_log_is_searchable_at_once(tmp_path):
     assert not (tmp_path / "index").exists()
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("harm", ["deleted", "cut", "flipped", "newer", "swapped"])
 def test_a_harmed_file_is_built_again(tmp_path, monkeypatch, harm):
     write(tmp_path, make_chain(1, "ab"), make_chain(2, "cde"))
@@ -225,7 +223,6 @@ def test_a_segment_that_was_restored_is_indexed_again(tmp_path):
     assert count_unread() == [0, 0]
 
 
-@pytest.mark.integration
 def test_a_thread_indexes_closed_files_and_queries_work_if_it_cannot(tmp_path):
     write(tmp_path, make_chain(1, "ab"))
     (tmp_path / "index").write_text("in the way")

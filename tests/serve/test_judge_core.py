@@ -24,6 +24,8 @@ from spanproof.serve.faults.tables import locate_database
 from spanproof.serve.judge import fetching, inspection, intake, pending, state, window
 from spanproof.serve.judge.messages import Checking
 
+pytestmark = pytest.mark.integration
+
 CONFLICTS = {"skew.contradiction", "skew.impossible"}
 MISSING = {"structure.missing_parent": 1}
 
@@ -83,7 +85,6 @@ def test_a_trace_without_a_root_gets_a_minute(quick):
     assert [one.services for one in quick.findings] == [["b"]]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("pause", [8, 3600], ids=["in the open window", "in a closed window"])
 def test_a_late_parent_withdraws_the_finding(quick, pause):
     quick.send(*make_holed(1))
@@ -94,7 +95,6 @@ def test_a_late_parent_withdraws_the_finding(quick, pause):
     assert quick.counts == {}
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("n_traces", [1, 3])
 def test_a_late_span_moves_the_origin_of_an_error(quick, n_traces):
     chains = [make_chain(1 + k, "aab", error="none left") for k in range(n_traces)]
@@ -112,7 +112,6 @@ def make_in_one_trace(number, **given):
     return [request.replace(own, shared) for request in make_chain(number, "aab", **given)]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("weight", [3, 20_000])
 def test_a_trace_that_never_ends_is_checked_without_blame_for_its_cut(quick, monkeypatch, weight):
     for name in ("WEIGHT_MAX", "_BURST_WEIGHT_MAX"):
@@ -130,7 +129,6 @@ def test_a_trace_that_never_ends_is_checked_without_blame_for_its_cut(quick, mon
     assert (quick.progress.spans_checked, quick.progress.spans_waiting) == (3 * 29, 0)
 
 
-@pytest.mark.integration
 def test_a_trace_that_late_spans_make_too_large_is_left_out_alone(quick, monkeypatch):
     monkeypatch.setattr(fetching, "TRACE_WEIGHT_MAX", 7)
     for number in range(1, 5):
@@ -140,7 +138,6 @@ def test_a_trace_that_late_spans_make_too_large_is_left_out_alone(quick, monkeyp
     assert [(one.check, one.spans) for one in quick.progress.unchecked] == [("all", 12)]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("pause", [0, 8, 3600])
 def test_a_retry_counts_once(quick, pause):
     for wait in (pause, 8):
@@ -149,7 +146,6 @@ def test_a_retry_counts_once(quick, pause):
     assert (quick.counts, quick.announced) == (MISSING, [*MISSING])
 
 
-@pytest.mark.integration
 @pytest.mark.usefixtures("small_windows")
 def test_a_fault_is_one_finding_over_windows_and_restarts(store):
     for trace in (1, 2, 3):
@@ -174,7 +170,6 @@ def test_the_context_of_a_small_window_is_not_counted_again(store, monkeypatch):
     assert CONFLICTS & store.counts.keys()
 
 
-@pytest.mark.integration
 def test_a_contradiction_of_clocks_waits_for_the_traces_under_way(store):
     store.send(*make_skewed(1), *make_chain(2, ["web", "web", "db"]))
     store.wait(5)
@@ -185,7 +180,6 @@ def test_a_contradiction_of_clocks_waits_for_the_traces_under_way(store):
     assert CONFLICTS & store.counts.keys()
 
 
-@pytest.mark.integration
 @pytest.mark.usefixtures("small_windows")
 def test_the_findings_do_not_depend_on_when_the_judge_ran(tmp_path):
     def run(name, act):
@@ -202,7 +196,6 @@ def test_the_findings_do_not_depend_on_when_the_judge_ran(tmp_path):
     assert run("killed", lambda store: (store.judge.step(), store.restart())) == late
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("given", "codes"),
     [
@@ -294,7 +287,6 @@ def test_a_trace_that_is_too_large_is_reported(quick, monkeypatch):
     assert [(one.check, one.spans) for one in quick.progress.unchecked] == [("all", 3)]
 
 
-@pytest.mark.integration
 @pytest.mark.usefixtures("small_windows")
 def test_the_database_stays_bounded_and_keeps_its_counts(quick, monkeypatch):
     monkeypatch.setattr(occurrence_table, "ROWS_MAX", 1)
@@ -321,7 +313,6 @@ def test_a_newer_database_is_refused_untouched(quick):
     assert path.read_bytes() == before
 
 
-@pytest.mark.integration
 def test_findings_outlive_eviction_and_evicted_spans_are_unchecked(tmp_path):
     with judged_store(tmp_path, make_options(only="structure")) as store:
         store.send(*make_holed(1))
@@ -367,7 +358,6 @@ def test_a_series_that_fails_in_several_windows_counts_once(tmp_path, monkeypatc
         assert (finding.count, finding.last_seen - finding.first_seen) == (1, 120 * SECOND)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("n_kept", [4, 1])
 def test_the_last_point_of_each_series_is_kept_or_the_gap_is_named(tmp_path, monkeypatch, n_kept):
     for name in ("WEIGHT_MAX", "_BURST_WEIGHT_MAX", "_CONTEXT_WEIGHT"):

@@ -118,6 +118,7 @@ def test_many_wildcards_take_no_exponential_time():
     assert not match_patterns(["*a" * 900 + "*b"], ["a" * 5000]).any()
 
 
+@pytest.mark.integration
 def test_random_searches_agree_with_a_twin():
     rng = random.Random(57)
     texts = ["", "5", "50", "-1", "2.5", "Ask", "a\u017f\u212a", "É a", "é", "true", "a.k", "1e1"]

@@ -120,6 +120,7 @@ def test_findings_that_were_set_aside_are_a_failure_of_that_part(tmp_path):
     assert b'spanproof_faults{state="open"} 0' in site.answer(Request("GET", "/metrics")).body
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("broken", ["", "store", "disk", "findings", "checks"])
 def test_each_part_fails_alone(tmp_path, monkeypatch, broken):
     def measure_space(_directory):

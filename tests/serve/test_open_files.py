@@ -36,6 +36,7 @@ def test_the_sample_is_the_demo_of_the_shop():
     assert SAMPLE.read_bytes() == (ROOT / "examples/shop/recorded/demo.jsonl.gz").read_bytes()
 
 
+@pytest.mark.extended
 def test_a_file_is_checked_viewed_and_removed_alone(tmp_path):
     with running_server(tmp_path, "--quiet-time", "3600") as server:
         assert server.post("/v1/traces", make_span("own", 1, 1).SerializeToString())[0] == 200

@@ -55,6 +55,7 @@ def test_a_file_that_broke_since_the_start_leaves_only_its_check_unknown(tmp_pat
         ]
 
 
+@pytest.mark.extended
 def test_it_reaches_the_terminal_the_page_and_the_metrics(tmp_path):
     options = ("--check", RULE, "--only", "queries", "--quiet-time", "0.2")
     with running_server(tmp_path, *options) as server:

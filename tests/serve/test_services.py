@@ -27,6 +27,8 @@ from spanproof.serve.views.services import groups, labels, links, operations, sa
 from spanproof.serve.workers import Workers
 from spanproof.topics.speed.critical.overview import analyse_overview
 
+pytestmark = pytest.mark.integration
+
 HOUR = 3600 * SECOND
 PAST = 1_600_000_000 * SECOND
 GET = {"http.request.method": "GET"}
@@ -80,7 +82,6 @@ def busy(tmp_path_factory):
     return make_store(tmp_path_factory.mktemp("busy"), batch(make_traffic(1000)), seal_bytes=50_000)
 
 
-@pytest.mark.integration
 def test_an_old_file_with_a_wrong_clock_and_retries_gives_the_document_of_its_report(tmp_path):
     requests, locations = list_requests("time-zone"), [Location("f", "error", ["web"], [])]
     make_store(tmp_path, [*requests, *requests[::3]], seal_bytes=200_000)
@@ -90,7 +91,6 @@ def test_an_old_file_with_a_wrong_clock_and_retries_gives_the_document_of_its_re
     assert msgspec.structs.replace(ours, notes=whole.notes) == whole
 
 
-@pytest.mark.integration
 def test_the_index_gives_the_figures_of_the_shop(tmp_path):
     requests = list_requests("demo")
     make_store(tmp_path, [*requests, *requests[::3]], seal_bytes=200_000)
@@ -99,7 +99,6 @@ def test_the_index_gives_the_figures_of_the_shop(tmp_path):
     assert sum(row.share for row in counted.operations) == pytest.approx(1, abs=1e-3)
 
 
-@pytest.mark.integration
 @pytest.mark.kernels
 @pytest.mark.parametrize("seed", [0, 1, 3])
 def test_the_index_gives_the_figures_of_odd_traces(tmp_path, monkeypatch, seed):
@@ -111,7 +110,6 @@ def test_the_index_gives_the_figures_of_odd_traces(tmp_path, monkeypatch, seed):
     assert_twins(tmp_path)
 
 
-@pytest.mark.integration
 def test_a_period_has_the_whole_traces_that_began_in_it(busy):
     query = f"start={(NOW + 100 * SECOND) // 1000}&end=2027-01-15T08:05:00Z"
     assert ask(open_route(busy), query).notes == []
@@ -119,7 +117,6 @@ def test_a_period_has_the_whole_traces_that_began_in_it(busy):
     assert count(ask(open_route(busy, items_max=0))) == {"web": 900, "db": 1800}
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("limit", [{"items_max": 2999}, {"bytes_max": 10**5}])
 def test_only_the_critical_paths_of_a_large_period_come_from_a_sample(busy, limit, monkeypatch):
     monkeypatch.setattr(sample, "_RUNS_MAX", 2)
@@ -129,7 +126,6 @@ def test_only_the_critical_paths_of_a_large_period_come_from_a_sample(busy, limi
     assert "critical paths come from 32 of the 1,000 traces" in document.notes[0]
 
 
-@pytest.mark.integration
 def test_the_counts_alone_need_no_worker_and_have_no_paths(busy):
     document = ask(open_route(busy, workers := InProcess()), "lookback=all&part=counts")
     counted = ask(open_route(busy, items_max=0), "lookback=all")
@@ -147,7 +143,6 @@ def test_traces_too_large_for_a_sample_are_counted(busy, limit, monkeypatch):
     assert document.calls[0].traffic.rate == pytest.approx(2, rel=0.002)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("limit", [(labels, "_EXAMPLES_MAX", 40), (operations, "_CROWDED", 50)])
 def test_labels_lose_their_ids_also_without_an_example(tmp_path, monkeypatch, limit):
     monkeypatch.setattr(*limit)
@@ -210,7 +205,6 @@ def test_renaming_by_the_settings_reaches_the_labels_and_is_noted(tmp_path):
     assert "The settings rename" in document.notes[1]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("is_live", "n_wrong"), [(True, 30), (False, 2)])
 @pytest.mark.parametrize("ahead", [2 * HOUR, 2**63])
 def test_a_clock_far_ahead_does_not_hide_the_traffic(tmp_path, is_live, n_wrong, ahead):
@@ -224,7 +218,6 @@ def test_a_clock_far_ahead_does_not_hide_the_traffic(tmp_path, is_live, n_wrong,
     assert "wrong clock" in document.notes[0]
 
 
-@pytest.mark.integration
 def test_the_newest_file_shows_whatever_the_order_of_imports(tmp_path):
     with receiving(tmp_path) as writer:
         writer.store(*batch([make_span("new", 999, 1, at=PAST + HOUR)]))

@@ -31,6 +31,7 @@ def followed(tmp_path):
     return Followed(tmp_path)
 
 
+@pytest.mark.integration
 @given(st.lists(st.integers(0, 120), max_size=8).map(sorted))
 def test_a_file_may_be_taken_within_a_write(tmp_path_factory, cuts):
     followed = Followed(folder := tmp_path_factory.mktemp("spool"))

@@ -32,6 +32,8 @@ from spanproof.serve.faults.tables import locate_database
 from spanproof.serve.judge import window
 from spanproof.serve.status import Received, Status, Unchecked
 
+pytestmark = pytest.mark.integration
+
 RUNS = sorted(path.name.removesuffix(".jsonl.gz") for path in RECORDED.glob("*.jsonl.gz"))
 ORIGIN, MISSING, SKEW = "status.origin", "structure.missing_parent", "skew.explained"
 
@@ -68,7 +70,6 @@ def count_cases(faults):
     return {card.code: card.n_cases for card in faults.describe(STATUS).cards}
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     "run", [run if run == "demo" else pytest.param(run, marks=pytest.mark.extended) for run in RUNS]
 )
@@ -140,7 +141,6 @@ def test_each_case_counts_once_despite_late_spans_retries_and_restarts(
     assert [mark.span_ids for mark in faults.find_marks(name(2))] == [[f"{203:016x}"]] * 2
 
 
-@pytest.mark.integration
 def test_a_refuted_example_leaves_the_other_cases(store, faults):
     store.send(*(request for k in (1, 2, 3) for request in make_failing(k)[:2]))
     store.wait(3600)
@@ -171,7 +171,7 @@ def test_a_period_has_only_its_own_cases(store, faults, monkeypatch):
     assert (traces, "too many cases" in note) == ([name(9)], True)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("limit", ["CASES_MAX", "ROWS_MAX"])
 def test_a_frequent_fault_loses_its_oldest_traces_but_not_their_count(
     store, faults, monkeypatch, limit
@@ -209,7 +209,6 @@ def test_too_many_faults_are_counted(store, faults, monkeypatch):
     assert len(faults.find_faults([name(k) for k in range(1, 5)])) == 1
 
 
-@pytest.mark.integration
 def test_the_settings_hide_a_stored_fault_for_as_long_as_they_ignore_it(store, faults):
     store.send(*make_failing(1))
     store.wait(8)
@@ -316,7 +315,6 @@ def test_a_damaged_file_is_named(tmp_path, faults):
         faults.find_marks(name(1))
 
 
-@pytest.mark.integration
 def test_reading_loads_no_check():
     code = "import sys, spanproof.serve.faults.reading; print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()

@@ -120,6 +120,7 @@ def test_what_is_left_out_is_counted(page, monkeypatch):
     assert (page.poll(), page.last["notes"]) == ([], [])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("mode", ["hide", "delete"])
 def test_the_list_goes_on_after_clearing(page, mode):
     page.send(make_span("web", 1, 1))

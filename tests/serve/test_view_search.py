@@ -149,7 +149,7 @@ BY_SPAN = {
 }
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("query", BY_ROOT | BY_SPAN, ids=lambda query: query[:30])
 def test_any_steps_find_what_the_twin_finds(world, monkeypatch, query):
     store, spans = world
@@ -171,6 +171,7 @@ def test_any_steps_find_what_the_twin_finds(world, monkeypatch, query):
         assert not any(step["notes"] for step in steps)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("query", BY_TRACE)
 def test_a_duration_or_status_alone_is_about_the_trace(world, monkeypatch, query):
     store, spans = world
@@ -183,7 +184,7 @@ def test_a_duration_or_status_alone_is_about_the_trace(world, monkeypatch, query
     assert keep_longest(hit for step in steps for hit in step["hits"]) == expected
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("items_max", [0, 1000], ids=["counted in the index", "analysed whole"])
 def test_each_operation_of_the_services_finds_its_own_traces(store, monkeypatch, items_max):
     """No batch has enough spans to infer their labels, and all start after their roots ended."""
@@ -229,6 +230,7 @@ def test_each_operation_of_the_services_finds_its_own_traces(store, monkeypatch,
     assert found == expected
 
 
+@pytest.mark.integration
 def test_further_words_may_be_in_other_spans_of_the_trace(world):
     store, spans = world
     others = {span.trace for span in spans if span.user == "a=b"}
@@ -350,6 +352,7 @@ def test_damage_is_named_after_a_restart_too(tmp_path):
         assert take_steps(store)[0]["notes"] == ["not searched: 1 damaged part of the store"]
 
 
+@pytest.mark.integration
 def test_a_sample_is_even_and_keeps_the_outliers(store):
     def make(n):
         status = {"code": 2 if n % 500 == 7 else 0}

@@ -40,6 +40,7 @@ def test_a_trace_comes_whole_without_copies_and_is_corrected_towards_its_root(as
     assert spanproof.Recording(ask(f"{ID}/otlp").body).inputs[0].spans == 3
 
 
+@pytest.mark.integration
 def test_it_says_why_findings_may_be_missing(ask):
     def fail(_id):
         raise UsageError("cannot read the stored findings")
@@ -48,6 +49,7 @@ def test_it_says_why_findings_may_be_missing(ask):
     assert b"has just arrived" in ask(ID, quiet=10**6).body
 
 
+@pytest.mark.integration
 def test_first_digits_give_the_one_trace_that_they_begin(tmp_path):
     ids = ["abcdef0123" + "1" * 22, "abcdef0145" + "1" * 22, "12345678" * 4, "12345678".zfill(32)]
     with open_store(tmp_path) as store:

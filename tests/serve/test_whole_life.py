@@ -35,6 +35,7 @@ def store(tmp_path):
         yield opened
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("context", [0, 2000])
 def test_a_message_has_the_figures_of_all_windows(store, monkeypatch, context):
     monkeypatch.setattr(window, "_CONTEXT_SPANS", context)
@@ -51,6 +52,7 @@ def test_a_message_has_the_figures_of_all_windows(store, monkeypatch, context):
     assert sorted((one.count, one.cases) for one in store.findings) == [(1, 3), (1, 4)]
 
 
+@pytest.mark.extended
 def test_a_template_gives_the_message_of_its_own_figures():
     findings = [
         *spanproof.check(RECORDED / "demo.jsonl.gz").findings,

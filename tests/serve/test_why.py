@@ -26,6 +26,8 @@ from spanproof.serve.why.route import WhyRoute
 from spanproof.serve.why.task import Periods, Task
 from spanproof.serve.workers import Workers
 
+pytestmark = pytest.mark.integration
+
 TOKEN = {"Authorization": "Bearer secret"}
 MINUTE = 60 * SECOND
 PERIODS = Periods((NOW - MINUTE, NOW), (NOW, NOW + MINUTE))
@@ -60,7 +62,7 @@ def server(shop):
         yield running
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_the_json_is_that_of_the_command_on_the_live_directory(server, shop, at, capsys):
     status, headers, body = server.request(
         "GET", f"/api/why?at={moment(at)}&window=1h", None, TOKEN
@@ -84,7 +86,7 @@ def test_the_page_has_one_policy_which_is_its_own(server, at):
     assert b"catalogue" in body
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_access_is_that_of_the_other_routes(server):
     status, headers, _body = server.request("GET", "/api/why")
     assert status == 401
@@ -95,7 +97,7 @@ def test_access_is_that_of_the_other_routes(server):
     assert "/api/why" in json.loads(server.get("/api/openapi.json", TOKEN)[1])["paths"]
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("query", "words"),
     [
@@ -135,7 +137,6 @@ def test_defaults_and_forms_of_times(query, minutes):
     assert read_comparison(given, NOW) == (((start, middle), (middle, end)), "json")
 
 
-@pytest.mark.integration
 def test_periods_that_cut_through_requests_give_the_answer_of_the_whole_store(shop):
     at = find_start("slow") + 4 * SECOND
     periods = Periods((at - 2 * SECOND, at), (at, at + 2 * SECOND))
@@ -145,7 +146,6 @@ def test_periods_that_cut_through_requests_give_the_answer_of_the_whole_store(sh
     assert (ours.before, ours.during, ours.headline) == (whole.before, whole.during, whole.headline)
 
 
-@pytest.mark.integration
 def test_periods_without_data_have_too_few_requests(shop):
     assert compare_periods(Task(directory=shop), Periods((1, 2), (2, 2**63 - 1)), 0).too_few
 
@@ -183,14 +183,14 @@ def test_traces_that_may_still_be_arriving_are_left_out(tmp_path):
     )
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_the_view_has_the_suspect(shop, at):
     request = Request("GET", "/api/view/why", {"at": [moment(at)], "window": ["1h"]})
     answer = Site(WhyRoute(Task(directory=shop), Workers()).list_routes()).answer(request)
     assert json.loads(answer.body)["suspects"][0]["place"].startswith("catalogue")
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_the_view_does_not_date_the_change_at_the_start_of_its_period(shop, at):
     task, periods = Task(directory=shop), Periods((0, at), (at, at + 3600 * SECOND))
     dated = compare_periods(task, periods, NOW).headline
@@ -199,7 +199,6 @@ def test_the_view_does_not_date_the_change_at_the_start_of_its_period(shop, at):
     assert describe_periods(task, periods, NOW).headline == dated.replace(start, "")
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("parent", "age", "waits", "words"),
     [
@@ -257,7 +256,6 @@ def test_a_huge_trace_does_not_crowd_out_the_others(tmp_path):
     )
 
 
-@pytest.mark.integration
 def test_too_many_metrics_are_sampled_by_batch(shop, at):
     task = Task(directory=shop, untraced_bytes_max=10_000)
     periods = Periods((at - 60 * MINUTE, at), (at, at + MINUTE))
@@ -267,7 +265,6 @@ def test_too_many_metrics_are_sampled_by_batch(shop, at):
     assert any("too many metric points" in note for note in excerpt.notes)
 
 
-@pytest.mark.integration
 def test_a_comparison_is_stopped_at_its_limit_and_frees_its_place(shop):
     route = Site(WhyRoute(Task(directory=shop, seconds_max=0), Workers(1)).list_routes())
     for _ in range(2):

@@ -15,6 +15,8 @@ from tests.support.without_linux import make_python
 
 from spanproof.serve.dev.descendants import Descendants, Process, read_table, select
 
+pytestmark = pytest.mark.integration
+
 on_linux = pytest.mark.skipif(
     sys.platform != "linux" or not Path("/bin/ps").exists(), reason="needs Linux, with ps"
 )
@@ -53,7 +55,6 @@ def test_a_parent_comes_before_its_descendants_however_they_are_found():
     assert [one.pid for one in select(table, 5, ())] == [4, 3, 2]
 
 
-@pytest.mark.integration
 @on_linux
 def test_under_emulation_an_orphan_is_found_by_its_mark():
     """QEMU lets no process be a subreaper. The orphan lives until its input is closed."""
@@ -128,7 +129,6 @@ wsgiref.handlers.CGIHandler().run(application)
 """
 
 
-@pytest.mark.integration
 @on_linux
 def test_dev_finds_a_loop(run, python, monkeypatch):
     monkeypatch.setenv("REQUEST_METHOD", "GET")

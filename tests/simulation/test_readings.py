@@ -12,6 +12,8 @@ from spanproof.protocols import Node, Protocol, Space
 from spanproof.simulation.clocks import Timing
 from spanproof.simulation.exploration import Bounds, explored
 
+pytestmark = pytest.mark.integration
+
 
 def explore(is_free, is_held, **timing):
     """Node 2 takes a lock once it seems free. Later, node 1 writes if it seems to hold it."""
@@ -35,7 +37,6 @@ def explore(is_free, is_held, **timing):
     return explored(setup, bounds, lambda _n: None)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("timing", [{}, {"tick_ns": 5 * MS}])
 @pytest.mark.parametrize(
     ("after", "free_ns", "before", "held_ns", "fails"),
@@ -56,7 +57,6 @@ def test_leases_that_overlap_between_two_ticks(after, free_ns, before, held_ns, 
         assert judged(replayed(found).world).first_of(["fenced"])
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("held_ns", "verdict"), [(29_600_000, Verdict.VIOLATED), (29 * MS, Verdict.HOLDS)]
 )

@@ -143,6 +143,7 @@ def test_where_order_matters_nothing_is_postponed_and_a_note_says_so(bounds, spa
     assert note in content(reduced, None)["notes"][0]
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_an_election_loses_the_messages_of_past_terms():
     setup = setup_of(ELECTION)

@@ -14,7 +14,7 @@ from spanproof.simulation import search, successors
 from spanproof.simulation.clocks import Timing
 from spanproof.simulation.exploration import Bounds, explored
 
-pytestmark = pytest.mark.kernels
+pytestmark = [pytest.mark.integration, pytest.mark.kernels]
 STATES_MAX = 150 if INTERPRETED else 1500  # larger models are left out: the plain search is slow
 
 

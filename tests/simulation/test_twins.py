@@ -128,6 +128,7 @@ if hasattr(builtins, "frozendict"):
     HOLDERS["frozendict"] = (lambda callback: builtins.frozendict(a=callback), itemgetter("a"))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_builtin", [False, True])
 @pytest.mark.parametrize("holder", HOLDERS)
 def test_a_callback_acts_on_its_own_node_wherever_it_is_kept(holder, is_builtin):

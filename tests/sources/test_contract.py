@@ -37,6 +37,7 @@ SHOP = ROOT / "examples/shop/recorded"
 FAULTS = "demo healthy clock-set deadlock race lost stale small-pool time-zone".split()  # noqa: SIM905
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", BACKENDS)
 @pytest.mark.compiled
 def test_a_backend_keeps_the_contract(kind, monkeypatch, tmp_path):

@@ -79,6 +79,7 @@ def test_a_limit_that_counts_rows_of_an_index_is_found_out():
     assert list_spans(found) == select_plainly(spans)
 
 
+@pytest.mark.extended
 def test_a_silent_cap_is_no_pass_even_if_all_traces_are_in_one_burst():
     burst = [make_span(n, 1, "web", "get", BEGIN + n * 10**6, 1000) for n in range(1, 61)]
     long = make_span(99, 1, "web", "get", BEGIN + 62 * 10**6, 30 * SECOND)

@@ -19,6 +19,8 @@ from spanproof.table import Table
 from spanproof.table.facts import FactCounts, count_facts, facts_of
 from spanproof.table.identity import MISSING, identify
 
+pytestmark = pytest.mark.integration
+
 
 def counted(rows: list[dict[str, str]]) -> list:
     return [
@@ -49,7 +51,6 @@ def test_the_facts_are_those_that_an_independent_reader_counted(row: dict[str, s
     assert len(wanted) == 20
 
 
-@pytest.mark.integration
 @given(tables())
 @examples(80)
 def test_the_facts_are_those_of_the_definitions(table: Table) -> None:
@@ -62,7 +63,6 @@ def test_a_file_without_spans_has_facts() -> None:
     assert list(facts) == [name for name in our_facts()[0] if name in facts]
 
 
-@pytest.mark.integration
 @given(st.lists(tables(max_size=6), min_size=1, max_size=3), st.integers(1, 3))
 @examples(30)
 def test_the_counts_of_parts_merge_to_the_facts_of_each_file(files: list[Table], n: int) -> None:

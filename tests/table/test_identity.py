@@ -33,6 +33,7 @@ def same_number(a: list[int], b: list[int]) -> bool:
     return len(pairs) == len({x for x, _ in pairs}) == len({y for _, y in pairs})
 
 
+@pytest.mark.integration
 @given(tables())
 @examples(80)
 def test_every_row_has_the_parent_that_the_definition_gives(table: Table) -> None:

@@ -94,6 +94,7 @@ def test_a_baseline_from_xdist_leaves_only_new_findings(tmp_path):
     ) in run.output
 
 
+@pytest.mark.extended
 def test_a_loop_that_is_newer_than_the_baseline_fails_no_test(tmp_path):
     (tmp_path / "known.json").write_text('{"schema": "spanproof.baseline/1", "findings": []}')
     run = run_pytest(tmp_path, "--spanproof", "--spanproof-baseline=known.json", "revised.py")
@@ -114,6 +115,7 @@ def test_what_was_not_checked_fails_or_is_in_the_summary(tmp_path):
     assert "1 span of threads or tasks that an earlier test started, during" in run.output
 
 
+@pytest.mark.extended
 def test_an_interrupted_run_keeps_the_baseline(tmp_path):
     (tmp_path / "stop.py").write_text("def test_stop():\n    raise KeyboardInterrupt\n")
     run = run_pytest(tmp_path, "--spanproof-write-baseline=known.json", "unmarked.py", "stop.py")

@@ -105,6 +105,7 @@ def test_two_loads_pass_without_the_setting(project):
     run_pytest(project, *PYTEST, "--spanproof-instrument").expect({})
 
 
+@pytest.mark.extended
 def test_two_loads_pass_outside_tests(project):
     (project / "script.py").write_text(
         "import with_django; with_django.pytest_configure()\n"
@@ -126,6 +127,7 @@ def test_a_removed_eager_load_fails_after_a_baseline(project):
     assert "Seen in 1 test: checks.shop_tests.NoLoops.test_twins" in done.stdout
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("batch", [[], ["--spanproof-batch"]])
 @pytest.mark.parametrize("workers", [[], ["-p", "xdist", "-n2"]])
 def test_the_plugin_fails_each_test_and_explains_each_bug_once(project, batch, workers):

@@ -29,6 +29,7 @@ def test_a_library_without_a_hook_is_no_pass(tmp_path):
     run.expect({"test_few": ["unknown: pymongo is loaded, but its queries are not traced"]})
 
 
+@pytest.mark.extended
 def test_without_the_hooks_the_tests_pass_with_a_warning(tmp_path):
     run = run_pytest(tmp_path, "--spanproof", "instrumented.py", "-k", "not few")
     assert (run.status, run.output.count(WARNING)) == (0, 1), run.output

@@ -25,6 +25,8 @@ from spanproof.testing.spans import CapturedSpan, Resource, Scope
 from spanproof.topics.requests.codes import CODES
 from spanproof.topics.requests.judge import load_rule
 
+pytestmark = pytest.mark.integration
+
 SHOP = Resource({"service.name": "shop"})
 
 
@@ -71,7 +73,6 @@ def make_example(code, folder):
     raise AssertionError(code)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("code", [*filter(is_across_traces, CODES)])
 def test_a_batch_hides_nothing_in_the_example_of_a_rule_across_traces(tmp_path, code):
     """If your rule compares services, `is_admitted` must refuse the tests that it concerns."""
@@ -90,7 +91,7 @@ def test_a_query_that_is_slow_in_one_test_of_many_is_neither_unusual_nor_rare(tm
     assert screen(make_policy(tmp_path, "bug"), tests).keys() == set(range(30)) - {3}
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_known_findings_make_no_suspects(tmp_path):
     tests = [make_test(n, [1] * 5) for n in range(3)]
     assert compare(tests, tmp_path)["pattern.n_plus_one"] == 3
@@ -98,7 +99,6 @@ def test_known_findings_make_no_suspects(tmp_path):
     assert [report.known for report in reports.values()] == [{"pattern.n_plus_one": 1}] * 3
 
 
-@pytest.mark.integration
 def test_a_note_whose_subject_has_the_service_makes_no_suspect(tmp_path):
     counts = compare([make_test(n, [2000]) for n in range(3)], tmp_path)
     assert counts["screened"] == counts["pattern.slow_query"] == 3
@@ -119,7 +119,6 @@ def test_a_finding_that_is_ignored_by_service_is_left_to_a_single_check(tmp_path
     assert screen(make_policy(tmp_path), tests, can_fail=False).keys() == {1, 2}
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     "fields",
     [
@@ -145,7 +144,7 @@ def test_tests_that_share_a_trace_are_checked_alone(tmp_path):
     assert screen(make_policy(tmp_path), tests).keys() == {2, 3}
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", draw_seeds(12))
 def test_random_requests_have_the_outcomes_of_single_checks(tmp_path, seed):
     traces = [*filter(is_admitted, join_traces(read_traces(make_world(seed).table, 200), 1))]

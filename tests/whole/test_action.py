@@ -151,6 +151,7 @@ def test_a_command_keeps_its_status_and_its_python_path(tmp_path, monkeypatch):
     assert job.summary.startswith("\n**The run ended with status 7.**")
 
 
+@pytest.mark.extended
 def test_with_the_probe_the_summary_has_a_diff_that_fixes_the_build(tmp_path, monkeypatch):
     pytest.importorskip("django")
     shutil.copytree(ROOT / "examples/dev", tmp_path / "back end")
@@ -242,6 +243,7 @@ def test_the_image_keeps_its_store_in_the_volume_and_is_not_insecure():
     assert (args.data, args.insecure) == ("/data/store", False)
 
 
+@pytest.mark.extended
 def test_the_health_check_needs_no_token(tmp_path):
     _python, *words = read_instruction("HEALTHCHECK CMD")
     with running_server(

@@ -29,7 +29,7 @@ PAGES = sorted(
     ]
 )
 CODE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-SLOW_PAGES = (  # their commands start clusters, or run machines and experiments
+SLOW_PAGES = (  # they start clusters or run experiments; test_theory.py has a short run of each
     *("docs/store-tests.md", "docs/simulate.md", "docs/scaling.md"),
     *("docs/machines.md", "docs/cap-flp.md"),
 )
@@ -47,7 +47,12 @@ def blocks(path: Path, language: str) -> list[str]:
 def with_blocks(*languages: str) -> list[Any]:
     """The pages that have such blocks."""
     found = (path for path in PAGES if any(blocks(path, language) for language in languages))
-    return [pytest.param(path, id=name_of(path)) for path in found]
+    slow = SLOW_PAGES if "console" in languages else ()
+    return [
+        pytest.param(path, id=name, marks=pytest.mark.extended if name in slow else ())
+        for path in found
+        for name in [name_of(path)]
+    ]
 
 
 @pytest.mark.integration

@@ -80,7 +80,7 @@ def false_errors(program: Callable[[World], None], way: Way, seed: int, n: int =
     return found
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("program", CORRECT)
 def test_a_correct_program_passes_whole_and_is_not_accused_in_part(program):
     way = TRACED[CORRECT.index(program) % 2]
@@ -302,7 +302,7 @@ def test_a_closed_channel_may_have_been_drained_unseen():
     assert errors(table, complete=True) == {"channel.lost"}
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("program", [worlds.ping_pong, worlds.rendezvous, worlds.topic])
 def test_a_wait_at_a_channel_that_is_ready_is_no_deadlock(program):
     table = recorded(program, Way(sdk=True, traced=False))

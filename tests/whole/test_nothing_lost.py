@@ -90,7 +90,7 @@ def test_a_failure_or_a_stopped_suite_cuts_a_run_short(command, status, expected
     assert is_cut_short(command.split(), status) == expected
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("has_old", [True, False])
 def test_a_command_that_dies_replaces_no_baseline(folder, has_old):
     file = folder.path / ("dev.baseline" if has_old else "new.json")
@@ -159,7 +159,7 @@ def test_a_start_a_year_later_deletes_nothing_that_was_kept(folder, first):
     assert "64 spans" not in folder.run("spanproof info server").out
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.skipif(os.name != "posix" or not shutil.which("git"), reason="needs modes and git")
 @pytest.mark.parametrize("name", ["empty", "server"])
 def test_a_store_is_private_also_in_a_folder_that_existed(folder, name):

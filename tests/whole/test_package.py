@@ -15,6 +15,8 @@ from tests.support.traces import EARLY_CONSUMERS, LATE_CLOCK
 import spanproof
 from spanproof import cli
 
+pytestmark = pytest.mark.integration
+
 DATA = ROOT / "tests" / "data" / "otel"
 HEAVY = ("numba", "numpy", "pyarrow", "duckdb", "rich", "jinja2", "msgspec")
 
@@ -30,13 +32,11 @@ def python(code: str, **environment: str) -> str:
     ).stdout
 
 
-@pytest.mark.integration
 def test_the_root_loads_nothing_heavy():
     code = f"import sys, spanproof; print([name for name in {HEAVY} if name in sys.modules])"
     assert python(code) == "[]\n"
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     "arguments",
     [["--help"], ["check", "--help"], ["help", "formats"], ["a.json"], ["explain"], ["--version"]],
@@ -71,7 +71,6 @@ def test_two_processes_give_the_same_bytes():
     assert len(outputs) == 1
 
 
-@pytest.mark.integration
 def test_files_are_judged_together(tmp_path):
     whole = DATA / "synthetic" / "skew" / "impossible-three-cycle.jsonl"
     lines = whole.read_text("utf-8").splitlines(keepends=True)
@@ -174,7 +173,7 @@ def test_a_check_loads_what_its_file_needs(path, suffix, tmp_path):
     assert not {*others, *(f"spanproof.{room}" for room in rooms)} & set(loaded)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_checks_of_locks_and_stores_load_no_slow_library(tmp_path):
     path = ROOT / "examples/shop/recorded/healthy.jsonl.gz"
     (tmp_path / "pandas.py").write_text("raise SystemExit('Arrow has looked for pandas')")

@@ -20,6 +20,8 @@ from spanproof.report.fingerprints import restore_wording
 from spanproof.report.schema import schema
 from spanproof.scale.options import ScalingOptions
 
+pytestmark = pytest.mark.integration
+
 FOLDER = ROOT / "tests/data/released"
 RELEASES = [json.loads(path.read_text("utf-8")) for path in sorted(FOLDER.glob("*.json"))]
 
@@ -41,7 +43,6 @@ def refused(function, arguments):
     return set(arguments) - taken
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("place", "shape"), released("api"))
 def test_a_name_keeps_its_arguments_and_members(place, shape):
     module, name = place.split(":")
@@ -54,7 +55,6 @@ def test_a_name_keeps_its_arguments_and_members(place, shape):
     assert set(shape.get("fields", ())) <= fields
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("command", "flags"), released("flags"))
 def test_a_command_keeps_its_flags(command, flags, tmp_path):
     said = Folder(tmp_path).run(f"spanproof {command} --help").out
@@ -76,7 +76,6 @@ def test_modules_codes_and_fields_of_the_report_stay(release):
             part = whole["$defs"].get(part.get("$ref", "").rpartition("/")[2], part)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("stored", sorted(FOLDER.glob("*.parquet")), ids=lambda path: path.stem)
 def test_a_stored_file_holds_what_it_held(stored, tmp_path):
     source = ROOT / "tests/data/otel/synthetic/coverage/mixed-signals.jsonl"
@@ -88,7 +87,6 @@ def test_a_stored_file_holds_what_it_held(stored, tmp_path):
 BASELINE = FOLDER / "125cdd4.baseline"
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     "code", [one["code"] for one in json.loads(BASELINE.read_bytes())["findings"]]
 )
@@ -141,7 +139,6 @@ def test_none_still_selects_every_trace():
     assert spanproof.check(path, trace=None).inputs == spanproof.check(path).inputs
 
 
-@pytest.mark.integration
 def test_a_face_loads_its_home_when_it_is_asked():
     program = """
 import sys, spanproof.emit.meta, spanproof.metrics, spanproof.check.consistency

@@ -146,6 +146,7 @@ def test_the_faults_come_first_and_live_may_precede_them():
     assert choose("--live", "slow") == ("-o", ".demo/slow", "--faults", "slow", "--live")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("arguments", "says"),
     [
@@ -171,6 +172,7 @@ def test_the_tests_get_their_arguments_and_give_the_status(checkout):
     assert checkout.output.endswith("[] other/bin/python\n")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("python", "says"), [("/usr/bin/false", "is older than Python 3.11"), ("absent", "cannot run")]
 )

@@ -102,6 +102,7 @@ def test_the_baseline_of_dev_matches_what_todays_probe_records(folder):
     assert run_dev(folder, f"{WITHOUT_RACES} --baseline dev.baseline").returncode == 0
 
 
+@pytest.mark.extended
 def test_the_baseline_of_pytest_matches_what_todays_plugin_records(folder):
     words = sys.executable, "-m", "pytest", "library_tests.py", "--spanproof-instrument"
     assert LOOP in run_live(folder, *words).stdout
@@ -135,6 +136,7 @@ def test_dev_goes_on_with_its_directory(folder):
     assert {one["code"]: one["cases"] for one in findings} == {LOOP: 2, INDEX: 1, RACE: 1, CRASH: 1}
 
 
+@pytest.mark.extended
 def test_dev_keeps_the_mutes_of_a_project(folder):
     assert run_dev(folder, WITHOUT_RACES, "GET /books").returncode == 1
     digest = sha256(bytes(folder.path)).hexdigest()[:16]

@@ -12,6 +12,8 @@ from tests.support.transcript import Folder
 
 from spanproof import framework
 
+pytestmark = pytest.mark.integration
+
 README, PAGE = ((ROOT / name).read_text("utf-8") for name in ("README.md", "docs/theory.md"))
 ROWS = {
     row[0].split()[0]: row
@@ -76,14 +78,12 @@ def test_the_page_has_all_classes_and_their_differences():
     assert [name for name in CLASSES if not re.search(rf"\n\|[^|]*`{name}`", differences)] == []
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("command", COMMANDS, ids=lambda command: re.sub(r"\W+", "-", command))
 def test_a_command_gives_its_answer(command, tmp_path):
     answer, (status, expected) = Folder(tmp_path).run(command), COMMANDS[command]
     assert (answer.status, expected in answer.out) == (status, True), answer
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("option", ["", "--traces run.jsonl"])
 def test_complexity_says_that_it_writes_no_traces(option, tmp_path):
     command = f"spanproof run turing examples/machines/palindrome.yaml --inputs 1..6 {option}"
@@ -91,7 +91,6 @@ def test_complexity_says_that_it_writes_no_traces(option, tmp_path):
     assert (answer.status, "ignore --traces" in answer.err) == (0, bool(option))
 
 
-@pytest.mark.integration
 def test_the_example_calls_each_class(tmp_path):
     done = run_example(folder := Folder(tmp_path), "examples/theory.py")
     assert (done.returncode, done.stderr) == (0, "")

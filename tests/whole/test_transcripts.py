@@ -23,10 +23,15 @@ from spanproof.cli import COMMANDS
 from spanproof.topics.registry import CODES
 
 TRANSCRIPTS = sorted((ROOT / "tests/transcripts").glob("*.txt"))
+LONG = ("consensus-examples", "experiments")  # they search many runs; others show the same commands
+CASES = [
+    pytest.param(path, id=path.stem, marks=pytest.mark.extended if path.stem in LONG else ())
+    for path in TRANSCRIPTS
+]
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", CASES)
 def test_every_answer_is_what_stands_there(
     path: Path, tmp_path: Path, rewriting: Rewriting
 ) -> None:

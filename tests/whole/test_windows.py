@@ -53,7 +53,7 @@ def test_a_recording_says_what_may_be_missing():
 # -- the law
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_no_window_of_the_healthy_shop_fails():
     table = read(SHOP / "healthy.jsonl.gz")
     assert failures(table, seed=0, n=2) == []
@@ -70,7 +70,7 @@ def test_no_window_of_the_shop_fails_a_check_that_passes(path):
     assert [line for seed in range(3) for line in failures(read(path), seed)] == []
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_no_window_of_a_correct_program_fails():
     for seed, program in enumerate(worlds.CORRECT[::5]):
         assert failures(worlds.recorded(program, WAYS[seed % 2]), seed, n=1, only=THREADS) == []
@@ -91,7 +91,7 @@ def test_no_window_of_a_simulated_protocol_fails(name):
     assert failures(table, seed=0, n=2, only="consensus,consistency") == []
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("make", "only"),
     [
@@ -136,6 +136,7 @@ def test_a_window_that_holds_a_fault_fails(path, code):
     assert (report.verdict, list(report.counts)) == (Verdict.VIOLATED, [code])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("unique", "word"), [("true", "failed"), ("false", "unknown")])
 def test_a_stale_read_fails_a_window_if_the_mapping_says_that_values_are_unique(
     tmp_path, unique, word
@@ -207,6 +208,7 @@ def test_a_restart_outside_the_window_explains_a_fall_without_numbers():
     assert not spanproof.check(spans, only="consensus", missing="both").counts
 
 
+@pytest.mark.integration
 def test_calls_outside_the_window_may_show_that_servers_start_early_by_habit():
     table = calls((host("a", "h"), host("b", "h", offset_ns=-800 * US)), times=9).table
     one_call = table.keep(ranks(table, "trace's start") == 0)
@@ -216,7 +218,7 @@ def test_calls_outside_the_window_may_show_that_servers_start_early_by_habit():
     assert differences(one_call, 2, reading={"missing": "after"}, only="skew") == []
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_spans_outside_the_window_may_show_that_times_are_in_milliseconds():
     def request(n, early_ms):
         start = -NOW % MS + 20 * n * MS
@@ -289,7 +291,7 @@ def monitored(tmp_path, monitor, lines, missing="both") -> Verdict:
     return spanproof.check(tmp_path / "log", monitor=monitor, missing=missing).verdict
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("monitor", LOGS)
 def test_a_monitor_resumes_in_the_middle_of_a_log(tmp_path, monitor):
     right, wrong = LOGS[monitor]

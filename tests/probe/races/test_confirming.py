@@ -17,6 +17,7 @@ def add_migration(source, *statements):
     return source.replace("    connection.close()\n", "".join(lines))
 
 
+@pytest.mark.extended
 def test_an_edit_is_tried_on_the_data_of_the_proof(dev):
     with dev(*CLUB) as session:
         session.send("/vouchers/1/redeem")

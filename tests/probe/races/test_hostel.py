@@ -61,6 +61,7 @@ def test_each_race_is_proven_from_one_use(dev):
     assert "secret code" not in json.dumps([*found.values()]) + session.out + session.err
 
 
+@pytest.mark.extended
 def test_the_advice_ends_each_race(dev):
     with dev(sys.executable, "served_hostel.py", driver="psycopg", FIXED="1") as session:
         use_cache(session), use_rows(session)

@@ -130,7 +130,7 @@ def test_below_a_listener_dev_goes_on(tmp_path):
     assert_said_once(result, "WSL's mirrored network", "networkingMode=nat")
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("cause", "words"),
     [

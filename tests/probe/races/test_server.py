@@ -127,6 +127,7 @@ def test_the_next_run_removes_the_copy_and_the_role_of_a_killed_one(grant, admin
     running.close()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("driver", ["psycopg", "asyncpg"])
 def test_the_password_of_the_role_works_and_is_not_logged(grant, admin, login, driver):
     grant("CREATEROLE")

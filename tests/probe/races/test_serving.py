@@ -26,6 +26,7 @@ def find_line(text):
     return next(n for n, line in enumerate(lines, 1) if line.strip().startswith(text))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
 def test_one_use_proves_a_race_of_each_rank(dev, driver):
     with dev(*CLUB, driver=driver, options=["--fail-on", "bug"]) as session:
@@ -93,6 +94,7 @@ def test_a_baseline_and_a_comment_accept_a_race(dev):
     assert (found, report["ignored"]) == ([], {"replay.wrong_rows": 1})
 
 
+@pytest.mark.extended
 def test_what_was_not_raced_is_named_and_no_pass(dev):
     with dev(*CLUB) as session:
         assert [session.send(path) for path in ("/announcements", "/directly")] == [200, 200]
@@ -179,6 +181,7 @@ def test_a_copy_that_cannot_be_dropped_is_named(dev, postgres, can_log_in):
             admin.execute(statement)  # the fixture `postgres` checks that nothing is left
 
 
+@pytest.mark.extended
 def test_no_key_of_a_request_is_in_its_proof_or_its_test(dev):
     keys = Keys(0)
     options = ["--data", "kept", "--also", "html=report.html"]

@@ -57,7 +57,7 @@ def decide(folder, source, edit=OPTION, **place):
     return fix.condition
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("shape", SHAPES)
 def test_each_way_must_select_the_same(shape, tmp_path):
     assert [one for one in SAME if decide(tmp_path, SHAPES[shape].format(one))] == []

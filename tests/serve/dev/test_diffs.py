@@ -80,6 +80,7 @@ def test_no_diff_changes_a_request_that_was_not_made(dev):
     assert ask(*ROUTES) == before
 
 
+@pytest.mark.extended
 def test_with_a_response_model_the_diff_is_safe(dev):
     dev.edit("newsroom.py", '"/stories"', '"/stories", response_model=list[Numbered]')
     before = ask(*ROUTES)
@@ -89,6 +90,7 @@ def test_with_a_response_model_the_diff_is_safe(dev):
     assert ask(*ROUTES) == before
 
 
+@pytest.mark.extended
 def test_the_terminal_withdraws_a_diff_that_a_later_request_rules_out(dev):
     visit(dev, "/newest", "/rename")
     assert "selectinload(Story.writer))).all()" in dev.text.partition("diff withdrawn at")[0]

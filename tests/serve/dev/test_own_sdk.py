@@ -21,6 +21,8 @@ from spanproof.serve.dev.restarts import Restarts, Run
 from spanproof.serve.json_requests import convert_json
 from spanproof.serve.judge.messages import Served
 
+pytestmark = pytest.mark.integration
+
 WEB, BILLING = host("web"), host("billing")
 LOOP = [f"SELECT name FROM author WHERE id = {nth}" for nth in range(20)]
 JOIN = ["SELECT title, name FROM book JOIN author ON author.id = book.author"]
@@ -121,7 +123,7 @@ def test_a_fix_needs_an_edit_and_a_restart(shop, edited, restarts, expected):
     assert (line.change, line.remark) == expected
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("keys", "change"), [("in (?)", "fixed"), ("= any (?)", "fixed"), ("=?", "same")]
 )
@@ -141,7 +143,6 @@ def test_a_relation_that_hibernate_now_loads_in_a_batch_is_fixed(shop, keys, cha
     assert line.change == change
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("restarts", "change"), [(True, "fixed"), (False, "")])
 def test_a_start_that_the_spans_name_needs_no_new_process(shop, restarts, change):
     def serve(statements, start_ns):
@@ -185,7 +186,7 @@ with socket.create_server(("127.0.0.1", 0)):
 """
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux shows the processes")
 @pytest.mark.parametrize(("status", "has_failed"), [(1, False), (2, True)])
 def test_a_server_without_an_sdk_is_told_so_and_may_be_interrupted(

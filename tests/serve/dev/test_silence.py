@@ -92,6 +92,7 @@ GO_PROVIDER = "tp := sdk.NewTracerProvider(sdk.WithBatcher(exporter))\n"
 GO_SET_UP = f"{GO_PROVIDER}otel.SetTracerProvider(tp)\nserver.Shutdown(ctx)\n"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("module", "source", "reason", "is_certain"),
     [

@@ -164,6 +164,7 @@ def test_a_trace_differs_in_nothing_from_itself(traces, by):
             assert not again.shifts_ns.any()
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(two_traces(), st.randoms(use_true_random=False), st.sampled_from(["id", "place"]))
 def test_rows_ids_and_the_epoch_change_nothing(traces, chance, by):
@@ -282,6 +283,7 @@ def told(a: str, b: str, **options) -> DiffReport:
     return diff(table_of(a), table_of(b), **options)
 
 
+@pytest.mark.integration
 def test_traces_are_chosen_by_number_id_and_name():
     many = "t/a@x 1-9; u/a@x 1-9; u/b@x 2-3 <a; v/a@x 1-9"
     assert [t.id_a for t in told(many, "u/a@x 1-9").traces] == [trace_id("u").hex()]
@@ -299,7 +301,7 @@ def test_traces_are_chosen_by_number_id_and_name():
         told("", "a@x 1-9")
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("path", sorted(GRAPHS.glob("*.jsonl")), ids=lambda path: path.stem)
 def test_strange_traces_differ_in_nothing_from_themselves(path):
     for match in ("auto", "place"):

@@ -135,6 +135,7 @@ def the(table: Table | str, code: str) -> Finding:
 # -- the registry
 
 
+@pytest.mark.integration
 def test_every_row_is_complete_and_leads_to_a_judge():
     for name, row in CHECKS.items():
         assert row.name == name
@@ -221,7 +222,7 @@ CASES = {
 }
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("trace", CASES)
 def test_exactly_these_are_found(trace):
     assert counts(trace) == CASES[trace]
@@ -258,7 +259,7 @@ CORPUS = {
 LARGE = {"deep-chain-20000", "links-many"}
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "name", [pytest.param(n, marks=[pytest.mark.compiled] if n in LARGE else []) for n in CORPUS]
 )
@@ -315,6 +316,7 @@ def test_the_worst_reversal_comes_first_and_all_are_counted():
     assert len(findings(trace, "causality.reversed_edge")) == 20
 
 
+@pytest.mark.integration
 def test_limits_hold_for_every_code_and_never_for_counts():
     trace = "; ".join(
         f"a{i}@x 5-3 <b{i}; b{i}@x 4-6 <a{i}; c{i}@x 1-2 <c{i}; d{i}@x 1-2 <none; e{i}=d{i}@x 1-1; "
@@ -400,6 +402,7 @@ def spans(*fields: bytes) -> Table:
     return decode(Wire.of([block(1, block(2, b"".join(block(2, field) for field in fields)))]))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("trace", "span", "wrong"),
     [
@@ -531,7 +534,7 @@ def test_a_witness_alone_still_violates(spans):
             assert counts(only(table, finding.rows))[finding.code] >= 1
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @examples(EXAMPLES // 2)
 @given(sketches(unique=True, n_max=6))
 @example(parse("a@x 0- <a ~b ~c; b@y 0- <c; c@x 1-"))  # a witness within another's spans

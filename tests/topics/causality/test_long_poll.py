@@ -8,6 +8,8 @@ import pytest
 
 import spanproof
 
+pytestmark = pytest.mark.integration
+
 KEYS = ["messaging.operation.type", "messaging.operation"]
 
 
@@ -42,7 +44,6 @@ def polled(folder, key, operation, *, sent_s):
     return path
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("key", KEYS)
 def test_a_message_sent_during_the_poll_is_right_and_drawn_to_its_end(key, tmp_path):
     path = polled(tmp_path, key, "receive", sent_s=12)

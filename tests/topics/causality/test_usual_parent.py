@@ -14,6 +14,8 @@ from spanproof.report.known import fingerprint
 from spanproof.table.identity import identify
 from spanproof.topics.causality.structure.orphans import count_parents, find_usual_parent
 
+pytestmark = pytest.mark.integration
+
 ORPHAN = "o/get@db 2-3 <gone"
 
 
@@ -27,7 +29,6 @@ def orphan_finding(*parts):
     return finding
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("others", "usual"),
     [
@@ -77,7 +78,6 @@ def traces(draw):
     ]
 
 
-@pytest.mark.integration
 @given(traces().flatmap(st.permutations))
 @examples(150)
 def test_it_agrees_with_its_definition_in_any_order(spans):
@@ -97,7 +97,6 @@ def counts(spans):
     return count_parents(identify(table_of(spans)), operations)
 
 
-@pytest.mark.integration
 @given(traces())
 @examples(100)
 def test_the_counts_of_parts_add_up(spans):

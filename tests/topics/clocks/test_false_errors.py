@@ -46,6 +46,7 @@ def test_three_spans_of_a_real_date_may_be_one_second_early(spans, at, counts):
     assert skew_counts(in_seconds(spans, at)) == counts
 
 
+@pytest.mark.integration
 def test_check_and_skew_and_the_reversed_edge_agree():
     table = in_seconds(PIPELINE)
     report = spanproof.check(table)

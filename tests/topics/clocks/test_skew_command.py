@@ -115,6 +115,7 @@ def test_constraints_in_the_evidence_can_be_redone_by_hand(spans):
         assert total == finding.evidence.get("weight_ns", total)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(12))
 def test_every_mistimed_edge_belongs_to_one_clock_that_is_off(seed):
     """Hosts that stand apart by seconds and call each other."""
@@ -239,6 +240,7 @@ def test_a_step_that_one_clock_shows_alone_is_told_by_its_own_times():
     assert "step" not in other.evidence
 
 
+@pytest.mark.integration
 def test_drifting_clocks_are_told_with_the_instant_of_their_offsets():
     path = MADE / "drift-strong.jsonl"
     found = spanproof.skew(path, model="drift", reference="host-0")
@@ -258,6 +260,7 @@ def test_what_drift_would_reconcile_says_so():
     assert found.evidence["drift"] == {"explains": True}
 
 
+@pytest.mark.integration
 def test_a_long_circle_of_clocks_is_told_in_short():
     """Messages round nine hosts come back before they left."""
     n = 9
@@ -358,6 +361,7 @@ def test_recorded_intervals():
     }
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize("name", ["boutique-2022-08-22-0543", "trainticket-2023-01-29-1451"])
 def test_a_cluster_whose_clocks_differ_is_feasible(name):
@@ -510,6 +514,7 @@ def test_clocks_that_are_off_stand_first():
 # -- corrected files
 
 
+@pytest.mark.integration
 def test_a_corrected_file_has_no_reversed_edge_and_says_what_was_done(tmp_path, capsys):
     source, out = str(MADE / "three-hosts-us.jsonl"), str(tmp_path / "out.pb")
     assert spanproof.check(source).counts["causality.reversed_edge"] > 0

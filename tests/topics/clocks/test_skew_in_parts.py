@@ -131,6 +131,7 @@ def test_tangled_worlds(seed):
     assert_law(table, 2 + seed % 3, chance.choice([None, 1, 3]), **options)
 
 
+@pytest.mark.extended
 @seeds(2)
 def test_worlds_of_the_field(seed):
     assert_law(planted(seed)[0].table, 3, **OPTIONS[seed % len(OPTIONS)])

@@ -48,6 +48,7 @@ TWO_VOTES = [
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "spelt",
     [
@@ -306,6 +307,7 @@ def test_etcd_s_lines_grouped_by_node_give_the_same_failures(tmp_path, name, wro
     assert found["raft.durable_before_answer"] == "unknown"
 
 
+@pytest.mark.integration
 def test_ccf_s_runs_are_correct():
     for row in rows_in(shared("distributed/raft-ccf/verdicts.csv")):
         report = spanproof.check(shared(f"distributed/raft-ccf/{row['file']}"), threads=COMPLETE)

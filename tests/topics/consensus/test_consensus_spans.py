@@ -19,6 +19,8 @@ from spanproof.simulation.traces import journal_of, table_of
 from spanproof.topics.consensus.properties import properties
 from spanproof.vocabulary.consensus import NAMED, Kind
 
+pytestmark = pytest.mark.integration
+
 
 def short(name, seed=3, **more):
     return trial(protocol(name), faults="random,duration=1500ms", **more).run(seed)
@@ -42,7 +44,6 @@ def test_the_trace_gets_the_verdict_of_the_run(name, mutant):
     assert Verdict.of(verdicts) is run.outcome.verdict
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("name", HOMES)
 def test_no_prefix_of_a_correct_run_fails(name):
     journal = journal_of(short(name).world)
@@ -132,7 +133,6 @@ def sdk(tmp_path):
     return provider.get_tracer("test"), file
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "mutant"), [("raft", ""), ("raft", "no-up-to-date-check"), ("paxos", "own-value")]
 )

@@ -23,7 +23,7 @@ from tests.support.raft_logs import (
 import spanproof
 from spanproof import Severity, TraceError, Verdict
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 MAP = str(ROOT / "examples/consensus/mine.toml")
 VOTE = "[logterm: 1, index: 1, vote: 0] cast {} for {} [logterm: 1, index: 1] at term 4"

@@ -110,6 +110,7 @@ COUNTED = (5, "b2 received MsgVoteResp from a1 at term 4")
 GOES_ON = (70, "b2 became follower at term 5")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("own", "others", "term", "expected"),
     [
@@ -187,6 +188,7 @@ def test_no_recovery_is_advised_while_another_log_shows_a_leader(error, others, 
     assert ("at the end no leader" in report.text()) == (advice == "lost quorum")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("n_cut", "n_refused", "has_ended", "cause"),
     [

@@ -57,6 +57,7 @@ def test_an_older_file_hides_none_and_keeps_its_name_in_the_finding(files, older
     assert f"{older}:1 and " in report.findings[0].message
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "quiet",
     [zap("compacted", **{"local-member-id": "a1"}), "2026-01-05 10:00:00.1 I | mvcc: compacted"],
@@ -113,6 +114,7 @@ def restore(restored, *, old_goes_on=False, voters="abc"):
     return check(timed(lines))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("report", "is_new_run"),
     [
@@ -173,6 +175,7 @@ def test_a_prefix_and_an_address_are_one_node(prefix):
     assert not any("more such" in detail for detail in finding.details)
 
 
+@pytest.mark.integration
 def test_json_that_names_no_node_has_no_falling_term_but_can_have_two_leaders():
     def merged(*terms):
         return check(line for term in terms for line in election("h", term, hclog_json))
@@ -197,6 +200,7 @@ def test_no_node_fails_to_reach_itself():
     assert "node b2 had a leader" in finding.details[1]
 
 
+@pytest.mark.integration
 def test_a_file_that_may_continue_another_is_named(files):
     logs = {f"n{n}.log": timed((0, line) for line in configure(n, SERVERS)) for n in (1, 2, 3)}
     later = timed([(90, "failed to heartbeat to: peer=h2:7000")])

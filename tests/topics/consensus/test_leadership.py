@@ -97,6 +97,7 @@ def test_endless_pre_votes_in_every_form(form):
     assert "1 of 3 voters" in note.details[0]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("prefix", PREFIXES)
 def test_a_prefix_names_the_node_of_a_line_without_one(prefix):
     lines = timed(repeated(3, "Election timeout reached, restarting election"))

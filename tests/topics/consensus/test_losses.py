@@ -175,6 +175,7 @@ def test_each_lagging_node_is_named(prefix):
     assert text.count(f"note {LAGGING}") == 2
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "messages",
     [

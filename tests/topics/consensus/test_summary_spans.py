@@ -160,6 +160,7 @@ def test_paxos_fails_if_and_only_if_the_proposers_break_its_rule(obeys):
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("send", [None, list, Promise._asdict])
 def test_correct_rounds_of_paxos_pass(send):
     cluster = Cluster(0, loss=0)

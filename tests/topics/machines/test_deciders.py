@@ -55,6 +55,7 @@ def test_each_kind_of_proof_is_found_and_accepted(machine, certificate):
     assert as_fields(certificate)["kind"] == certificate.kind
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("machine", "claim"),
     [

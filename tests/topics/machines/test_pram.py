@@ -89,7 +89,7 @@ def test_a_program_is_right_in_as_many_steps_as_it_claims(name):
             assert len(alone) <= sum(map(len, steps))
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_a_program_is_legal_where_it_claims_and_reported_on_every_weaker_model(name):
     program = PROGRAMS[name]
@@ -133,6 +133,7 @@ def judged(steps, model):
     return judge(Recording(build(trace_of(steps, told(model)))))
 
 
+@pytest.mark.integration
 @given(SCRIPTS, st.integers(0, 3))
 @examples(40)
 def test_conflicts_are_what_the_definition_says(scripts, seed):
@@ -146,6 +147,7 @@ def test_conflicts_are_what_the_definition_says(scripts, seed):
         assert answer.lacking == ""
 
 
+@pytest.mark.integration
 @given(SCRIPTS)
 @examples(30)
 def test_what_a_model_allows_every_stronger_one_does(scripts):
@@ -199,7 +201,7 @@ def test_what_no_step_has_room_for():
 # -- traces
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_a_legal_run_passes_every_check(name, tmp_path):
     write_traces(played(PROGRAMS[name], [1, 3])[0], str(tmp_path / "run.json"))

@@ -62,6 +62,7 @@ def test_only_the_true_result_and_count_pass(world):
         assert judged(spans, steps_taken=steps + 1).counts == {"turing.result": 1}
 
 
+@pytest.mark.integration
 @given(machines_with_inputs(), st.data(), st.sampled_from([(), (names.STEP,)]))
 @examples(45)
 def test_lost_configurations_accuse_nobody_and_are_named(world, data, without):

@@ -25,7 +25,7 @@ MACHINES = {  # time, and T(n); space
 }
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.compiled
 @pytest.mark.parametrize("name", MACHINES)
 def test_shipped_machines_grow_as_is_known(name):

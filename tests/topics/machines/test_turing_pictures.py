@@ -63,6 +63,7 @@ def test_a_row_is_the_tape(world, max_steps):
             assert tuple(pixel) == there
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_a_long_run_is_sampled_and_says_so():
     found = ran("2x4", parse("1RB2LA1RA1RA_1LB1LA3RB1RZ"), max_steps=100_000)

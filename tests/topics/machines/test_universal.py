@@ -68,6 +68,7 @@ def any_arrays(random):
     )
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_a_thousand_machines():
     random = Random(1936)
@@ -117,7 +118,7 @@ def on_itself(line):
     return found.result, found.steps
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.compiled
 def test_the_universal_machine_runs_itself():
     assert on_itself("1RZ---") == ("halt", 274)

@@ -77,6 +77,7 @@ async def everything(system: ActorSystem, clock: Clock) -> None:
         clock.pass_ms(60_000)
 
 
+@pytest.mark.integration
 def test_a_sound_program_is_clean():
     judgement, _table = judged(everything)
     assert judgement.counts == {}, [f.message for f in judgement.findings]
@@ -122,7 +123,7 @@ def limit(by):
     return init
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("mistake", "strategy", "n_ends", "told"),
     [
@@ -158,6 +159,7 @@ def test_a_supervisor_that_breaks_its_rules_is_found(monkeypatch, mistake, strat
     assert table.spans.column("name")[found[0].rows[0]].as_py() == "actor_supervision"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("restart", "told"),
     [
@@ -246,6 +248,7 @@ def test_a_restart_counts_from_its_decision_not_from_the_end_that_waited_for_it(
     assert judged(program)[0].counts == {}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("strategy", ["one_for_one", "one_for_all", "rest_for_one"])
 def test_a_restart_cut_short_by_the_end_of_all_is_no_mistake(strategy):
     n_starts = 3
@@ -410,7 +413,7 @@ class Asker(Actor[object]):
         return await self.next.ask(message, timeout_s=self.patience_s)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("n_actors", [1, 2, 3])
 @pytest.mark.parametrize("closed", [True, False])
 def test_actors_that_ask_in_a_circle_are_found(n_actors, closed):
@@ -529,7 +532,7 @@ def test_a_message_to_nobody_is_a_dead_letter():
     assert table.numbers("spans", "status_code")[list(finding.rows)].tolist() == [2, 2, 2]
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(("n_come", "grows"), [(2, True), (1, False), (0, False)])
 def test_a_mailbox_that_fills_faster_than_it_is_emptied_is_found(n_come, grows):
     async def program(system, clock):

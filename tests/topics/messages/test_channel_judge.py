@@ -471,6 +471,7 @@ async def factory(tracer, seed):
     assert sorted(done) == list(range(20))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(40))
 def test_a_program_without_a_fault_is_not_accused(seed):
     judgement = judged(recorded(partial(factory, seed=seed)))

@@ -21,6 +21,8 @@ from spanproof.topics.processes.relations.catalogue import GAMES, MINIMISED, PRE
 from spanproof.topics.processes.relations.comparison import Comparison
 from spanproof.topics.processes.relations.duels import Duel, decide
 
+pytestmark = pytest.mark.integration
+
 BODIES = {
     "X": (".", "a", (".", "'b", "X")),
     "Y": ("+", (".", "tau", "Y"), (".", "b", "0")),
@@ -98,7 +100,6 @@ LATTICE = [
 ]
 
 
-@pytest.mark.integration
 @examples(45)
 @given(RANDOM)
 def test_the_lattice_holds_and_games_agree_with_partitions(rng):
@@ -126,13 +127,11 @@ def test_the_lattice_holds_and_games_agree_with_partitions(rng):
 COUNTERS = "C = up.(C | down.0); Two = up.One; One = down.Two + up.down.One; Up = up.Up"
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("relation", MINIMISED)
 def test_a_difference_is_found_among_infinitely_many_states(relation):
     assert not holds(equivalent(process("C", COUNTERS), process("Two", COUNTERS), relation))
 
 
-@pytest.mark.integration
 def test_infinite_processes_answer_what_a_finite_part_decides():
     counter, few = process("C", COUNTERS), Bounds(states=300)
     assert holds(satisfies(counter, "<up>" * 40 + "<down>tt"))
@@ -143,13 +142,11 @@ def test_infinite_processes_answer_what_a_finite_part_decides():
     assert "200 deep" in satisfies(process(r"rec P.a.P \ {b}"), "X max= <a>X").reason
 
 
-@pytest.mark.integration
 def test_a_large_state_space_is_checked_in_columns():
     cells = process(" | ".join(["a.b.0"] * 9))
     assert len(satisfies(cells, "D min= [-]ff or <->D").witness.path) == 18
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("program", "moves"),
     [

@@ -123,6 +123,7 @@ def test_remote_write_logs_its_status_in_another_message(check, statuses, cause)
     assert statuses[0] in got.document["entries"][0]["evidence"][1]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("error", "setting"),
     [

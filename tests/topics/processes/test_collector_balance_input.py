@@ -171,10 +171,12 @@ def test_a_configuration_in_any_form(check, wrap):
     assert check(wrap(config("otlp >  > out")), COUNTS)[1]["pipelines"][0]["pipeline"] == "traces"
 
 
+@pytest.mark.integration
 def test_a_log_whose_own_lines_come_late(check):
     assert losses(check(STACK * 2000 + log(*MESSAGES)))[0] == 1
 
 
+@pytest.mark.integration
 def test_a_log_with_spans_is_checked_as_traces_unless_more_is_given(check):
     text = log(*MESSAGES) + STACK * 2000 + TRACES  # the spans come after its first 64 kB
     assert "entries" not in check(text)[1]
@@ -256,6 +258,7 @@ def test_standard_input_a_pipe_and_a_folder(check, monkeypatch, tmp_path):
         assert ask("a.txt", pipe)[1]["entries"][0]["cause"] == "permanent"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("pack", [bytes, gzip.compress], ids=["plain", "gzip"])
 def test_pipes_alone_give_the_answer_of_files(check, pack):
     contents = pack(log(*MESSAGES).encode()), pack(COUNTS.encode())

@@ -284,6 +284,7 @@ def test_users_text_stays_text_and_nothing_is_loaded(check):
     assert check(*files) == source
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("size", "width"), [("wide", 1080), ("medium", 690), ("narrow", 320)])
 def test_long_names_and_long_pipelines_fit_and_do_not_overlap(check, size, width):
     steps = " ".join(f"attributes/{'x' * 10 * i}y" for i in range(9))

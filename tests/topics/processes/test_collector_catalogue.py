@@ -104,6 +104,7 @@ def test_what_only_some_collectors_start_with_is_unknown(ask, words):
     assert "well-formed" not in ask(MAY_NOT_START[words], form="text")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "text",
     [
@@ -204,6 +205,7 @@ def test_queue_batch_acknowledges_first_unless_it_waits(ask):
     assert ask(config(processors="queue_batch: {wait_for_result: true}"))["lost"] == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("top", "inner", "verdict", "lost"),
     [

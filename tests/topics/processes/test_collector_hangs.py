@@ -123,6 +123,7 @@ def test_the_report_explains_the_hang_and_fails_only_when_asked(ask, queue, more
         assert "can hang" in text.splitlines()[-1]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("first", "holders"), [("otlp/first", ["batch"]), ("debug", [])])
 def test_a_second_level_hangs_only_if_the_first_can_fail(ask, first, holders):
     unqueued = {"endpoint": "a", "sending_queue": {"enabled": False}}
@@ -213,6 +214,7 @@ def test_the_advice_gives_a_file_that_passes(ask, source, stages, queue):
         assert not stuck(got)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("queue", [BLOCKS, BLOCKS | STORED])
 def test_one_help_replaces_a_blocking_queue_behind_batch(ask, queue):
     config = chain("batch", otlp(queue))

@@ -182,6 +182,7 @@ def often_waiting(config):
     return config
 
 
+@pytest.mark.integration
 @examples(120)
 @given(configurations(size=4).map(often_waiting))
 def test_the_explored_hangs_are_the_twins(config):

@@ -143,6 +143,7 @@ def test_a_suggestion_is_a_name_that_the_release_has(ask):
     assert "did you mean queuebatch?" in helps(ask(text, 161))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("text", "tag", "release", "well_formed"),
     [
@@ -182,6 +183,7 @@ def test_the_help_names_the_default_release(capsys):
     assert releases.version(releases.NEWEST) in capsys.readouterr().out
 
 
+@pytest.mark.integration
 def test_the_timeout_of_remote_write_covers_its_retries_in_older_releases(ask):
     exporter = "prometheusremotewrite: {remote_write_queue::enabled: false, %s}"
     text = config(exporter=exporter % "retry_on_failure::max_elapsed_time: 0", signal="metrics")
@@ -274,6 +276,7 @@ def test_a_rule_that_older_releases_lack(ask, text):
     assert [ask(text, one)["well_formed"] for one in (155, 156, None)] == [True, False, None]
 
 
+@pytest.mark.integration
 def test_a_default_that_was_not_checked_proves_no_mistake(ask):
     judged = partial(queued, "sizer: items, batch: {}")
     assert ask(judged("zipkin"))["well_formed"] is None

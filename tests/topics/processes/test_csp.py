@@ -97,6 +97,7 @@ def test_a_bound_gives_unknown_even_under_not(name, reason):
     assert reason in report.text(result)
 
 
+@pytest.mark.integration
 def test_a_doubling_recursion_is_compressed_once_for_each_shape(monkeypatch):
     calls = []
     passes = [*compression.PASSES["dp-branching"], lambda lts, _: calls.append(lts) or lts]
@@ -143,7 +144,7 @@ def test_a_state_is_shown_as_it_is_written(text):
     assert system.show(system.initial) == text
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("name", ["abp.csp", "phils.fix.csp", "hanoi.fix.csp", "protocol.fix.csp"])
 def test_classic_scripts(name):
     rows, checker = rows_in(shared("algebra/cspm/assertions.csv")), Checker()

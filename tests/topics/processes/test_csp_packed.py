@@ -19,6 +19,8 @@ from spanproof.topics.processes.lts.process import explore
 from spanproof.topics.processes.lts.sources import ModelError
 from spanproof.topics.processes.refinement import checks
 
+pytestmark = pytest.mark.integration
+
 HEAD = """
 channel a, b, c
 channel put, get : {0..2}
@@ -97,14 +99,12 @@ def compare_with_the_interpreter(seed: int, monkeypatch) -> bool:
     return True
 
 
-@pytest.mark.integration
 @pytest.mark.kernels
 @pytest.mark.parametrize("seed", [3, 8, 21])
 def test_formats_and_lazy_components_run_on_every_engine(seed, monkeypatch):
     assert compare_with_the_interpreter(seed, monkeypatch)
 
 
-@pytest.mark.integration
 def test_random_processes_have_the_interpreters_sizes_verdicts_and_shortest_traces(monkeypatch):
     seeds = draw_seeds(100)
     n_compared = sum(compare_with_the_interpreter(seed, monkeypatch) for seed in seeds)
@@ -142,7 +142,6 @@ def evaluated(monkeypatch):
     return calls
 
 
-@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize(
     ("process", "n_states"),
@@ -164,7 +163,6 @@ def test_no_operator_has_a_network_interpreted(process, n_states, evaluated):
     assert len(evaluated) < 4000
 
 
-@pytest.mark.integration
 def test_an_input_is_evaluated_only_as_far_as_its_context_allows_even_in_a_counterexample(
     evaluated,
 ):
@@ -183,13 +181,12 @@ def test_an_error_counts_only_if_the_context_reaches_it():
         Checker().check(SCRIPT.assertion("Wrong(0) [| {up} |] Halting(0) :[divergence free]"))
 
 
-@pytest.mark.integration
 def test_many_small_formats_give_way_to_the_interpreter():
     result = Checker().check(SCRIPT.assertion("Forks(0) :[deadlock free]"))
     assert (result.verdict, result.visited[0]) == (Verdict.HOLDS, 300 * 9)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.compiled
 @pytest.mark.parametrize("bounds", [Bounds(), Bounds(states=9000)])
 def test_a_large_component_is_compressed_once_the_search_has_paid_for_it(bounds):
@@ -229,7 +226,6 @@ def test_a_network_that_starts_inside_another_is_compressed(monkeypatch):
     assert (result.verdict, result.visited[0]) == (Verdict.HOLDS, 5 * 5)
 
 
-@pytest.mark.integration
 def test_choices_that_double_are_not_copied_into_a_format():
     script = Script.of(r"""
     channel a, b

@@ -191,6 +191,7 @@ def test_grouping(texts):
     assert plain == bracketed
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("expression", "expected"), table(RUNS))
 def test_complete_runs(expression, expected):
     process = CspProcess(SCRIPT.process(expression), "P")

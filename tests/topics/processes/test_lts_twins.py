@@ -75,6 +75,7 @@ def test_columns_agree_with_lists(transitions):
     assert lts.reachable().n_states == len(reached)
 
 
+@pytest.mark.integration
 @examples(240)
 @given(TRANSITIONS, st.randoms(use_true_random=True))
 def test_games_agree_with_nested_fixed_points_and_a_witness_alone_gives_the_verdict(

@@ -81,6 +81,7 @@ def test_one_state_with_too_many_successors_meets_the_bounds(bounds):
         Exploration(Network(coins, [together]), bounds).lts()
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_a_short_trace_behind_many_taus_is_found_in_a_huge_space_and_shown_to_be_shortest():
     n = 50

@@ -16,6 +16,8 @@ from spanproof.topics.processes.pi.canonical import Canon
 from spanproof.topics.processes.pi.comparison import RELATIONS, compare, run
 from spanproof.topics.processes.pi.process import load
 
+pytestmark = pytest.mark.integration
+
 NAMES = "abx"
 FORMS = ("tau", "tau", "in", "in", "out", "out", "=", "#", "new", "+", "+", "|")
 NIL = ("0",)
@@ -70,7 +72,6 @@ def holds(left, right, relation, source=None):
     return False
 
 
-@pytest.mark.integration
 @examples(90)
 @given(dice)
 def test_every_relation_agrees_with_the_twin(die):
@@ -80,7 +81,6 @@ def test_every_relation_agrees_with_the_twin(die):
         assert holds(*texts, relation) == twin.bisimilar(p, q, relation), (*texts, relation)
 
 
-@pytest.mark.integration
 @examples(60)
 @given(dice)
 def test_open_implies_late_implies_early_and_strong_implies_weak(die):

@@ -55,6 +55,7 @@ def test_a_run_is_a_sound_trace_and_its_seed_decides_its_bytes(name, tmp_path):
     assert table.links.num_rows > 2
 
 
+@pytest.mark.extended
 def test_known_verdicts_of_formulas(tmp_path):
     folder = shared("algebra/ccs")
     for case in json.loads((folder / "hml.json").read_text()):

@@ -60,6 +60,7 @@ def test_a_typeset_term_is_its_twin(language, relation, typeset, plain):
         assert equivalent(load(text, language), load(plain, language), relation).verdict is HOLDS
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("language", "term", "words"),
     rows(r"""
@@ -117,6 +118,7 @@ Q = a → b → STOP □ c?x → STOP
 """)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("typeset", "plain"),
     rows(r"""

@@ -50,6 +50,7 @@ def test_the_codes_are_in_the_order_of_their_harm():
     assert (*CODES,) == BY_HARM == tuple(one.code for one in spanproof.check(str(CLUB)).findings)
 
 
+@pytest.mark.integration
 def test_one_stale_write_is_one_finding_with_the_worst_proof_of_the_newest_code(tmp_path):
     def record(code, version):
         return Record("POST /a", version, msgspec.structs.replace(PROOFS[code], key="one"))
@@ -59,6 +60,7 @@ def test_one_stale_write_is_one_finding_with_the_worst_proof_of_the_newest_code(
         assert [one.code for one in check(tmp_path, *order).findings] == [BY_HARM[2]]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("version", "n_findings"), [(0, 1), (1, 1), (2, 2)])
 def test_what_a_fix_leaves_of_a_race_does_not_hide_it(tmp_path, version, n_findings):
     codes = BY_HARM[1], BY_HARM[-1]
@@ -85,6 +87,7 @@ def write_baseline(folder, *records, **fields):
     return str(path)
 
 
+@pytest.mark.integration
 def test_a_baseline_with_the_former_key_knows_the_races_that_it_stood_for(tmp_path):
     first, second = (make_record(BY_HARM[1], key=key, former_key="old") for key in "ab")
     other = make_record(BY_HARM[1], key="c", former_key="other")
@@ -144,6 +147,7 @@ def test_a_record_without_a_format_has_the_first_and_a_later_one_is_no_pass(tmp_
     assert "format 2, which needs a later version" in result.reason
 
 
+@pytest.mark.integration
 def test_each_card_has_the_two_requests_side_by_side_and_a_test():
     report = spanproof.check(str(CLUB))
     findings = describe_outcome(report, describe_faults(report))

@@ -27,6 +27,7 @@ STACKS = [
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("message", [PYTHON, *(ERROR + stack for stack in STACKS)])
 def test_the_sentence_ends_with_the_error_and_the_fingerprint_stays(message):
     span = {"traceId": "ab" * 16, "id": "cd" * 8, "name": "buy", "kind": 1, "attributes": {}}

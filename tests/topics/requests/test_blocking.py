@@ -26,6 +26,7 @@ def hold_queries(n=3, length=700, resumes_ms=2, moves_ms=0, n_quick=0, n_against
     return scene
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("options", "is_found"),
     [
@@ -77,6 +78,7 @@ def hold_arrivals(n=3, length=700, starts_ms=1, lost_ms=600, *, has_steps=False,
     return scene
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("options", "is_found"),
     [

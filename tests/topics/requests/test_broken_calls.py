@@ -48,6 +48,7 @@ def test_the_error_begins_at_the_call(protocol, status, harm):
     assert (finding.spans[0].name, finding.harm, finding.impact.revision) == ("call", harm, 4)
 
 
+@pytest.mark.integration
 def test_a_finding_that_a_status_shows_too_keeps_its_revision():
     scene = Scene("")
     calls = [add_call(scene, scene.serve(at, 200), HTTP, start=at) for at in (0, 1000, 2000)]
@@ -140,6 +141,7 @@ def test_a_span_below_the_call_may_show_its_success(kind, length, more, fails):
     assert recording_of(scene).call_attributes.failed[0] == fails
 
 
+@pytest.mark.integration
 def test_a_retry_that_succeeds_is_a_handled_error():
     scene = Scene("")
     for start in (0, 1000, 2000):

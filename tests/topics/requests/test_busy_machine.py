@@ -49,6 +49,7 @@ LENGTHS = [
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("length", "lost", "unclear", "expected"), LENGTHS)
 def test_a_query_is_slow_by_its_own_time(length, lost, unclear, expected):
     world, times = Script(0), {"lost": lost, "unclear": unclear}
@@ -139,6 +140,7 @@ def test_a_delayed_commit_makes_no_poll_of_a_loop(unclear, expected):
     assert are_minor(world, "n_plus_one") == expected
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("rule", ["n_plus_one", "duplicate_query"])
 @pytest.mark.parametrize(("n_rows", "has_origin"), [(12, True), (1, True), (12, False)])
 def test_a_load_with_a_known_origin_is_no_poll(rule, n_rows, has_origin):

@@ -67,6 +67,7 @@ class Errors(Script):
         return finding
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("first", "second", "counts"),
     [
@@ -87,6 +88,7 @@ def test_routes_share_a_finding_by_the_line_and_type_or_by_the_message(first, se
     assert len(world.list_findings()[0].series) == (2 if counts == [2] else 0)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("message", "second", "counts"),
     [
@@ -379,6 +381,7 @@ def test_a_callees_error_in_a_call_that_was_given_up_is_part_of_the_timeout():
     assert len(world.finding.series) == 2
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("first", "second", "is_same"),
     [
@@ -425,6 +428,7 @@ def test_an_error_whose_request_is_missing_is_never_rare():
     assert (finding.impact.harm, finding.impact.rare_below) == (Harm.HYGIENE, 0)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("n", "n_healthy", "message", "harm", "revision"),
     [

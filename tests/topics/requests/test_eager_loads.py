@@ -61,6 +61,7 @@ def test_the_finding_names_the_origin_s_line_and_each_line_that_loads():
     assert {series.evidence["fix"] for series in finding.series} == {finding.evidence["fix"]}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("paths", "code", "n_expected"),
     [
@@ -86,6 +87,7 @@ def test_a_generic_key_keeps_one_query_for_each_table():
     assert (write_edit(finding), finding.fix.n_expected) == ('.prefetch_related("subject")', 3)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "origin",
     [
@@ -219,6 +221,7 @@ def update(table):
 AUTHORS = [load(AUTHOR)] * 6
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("queries", "is_safe"),
     [
@@ -346,6 +349,7 @@ def test_a_helper_that_does_serve_other_models_has_that_warning_once():
     assert finding.advice.count("where it selects Book") == 1
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("site", "traits", "step", "n_rows", "is_offered"),
     [

@@ -144,6 +144,7 @@ def test_joined_commands_keep_their_lines_and_the_identities_that_baselines_know
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("muted", "is_muted"), [(("menu", "index"), True), (("index",), False)])
 def test_joined_commands_are_muted_if_each_was(muted, is_muted):
     def list_own(*keys):

@@ -97,6 +97,7 @@ def test_the_advice_follows_from_the_spans(fault, advice):
     assert origin(quotes(**fault)).advice.startswith(advice)
 
 
+@pytest.mark.integration
 def test_the_callees_errors_in_calls_that_were_given_up_are_no_second_finding():
     world = quotes()
     for answer in [span for span in world.spans if span.on is API and span.kind == SERVER][:5]:
@@ -148,6 +149,7 @@ def test_an_error_in_the_traces_does_not_hide_the_failed_requests():
     assert "requests fail in calls to api" in line
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("error", "attributes"),
     [
@@ -192,6 +194,7 @@ def test_a_callee_that_answers_504_in_time_is_no_timeout_of_its_caller():
     assert first_line(world) == "1 request fails in api: HTTP 504 from GET /rate"
 
 
+@pytest.mark.extended
 def test_why_tells_a_shorter_limit_from_a_slower_callee():
     shorter = why(quotes(limit=1000), quotes(seed=1))
     assert shorter.service == "web"
@@ -245,6 +248,7 @@ def test_a_message_that_awaits_a_reply_is_a_call(shape, send_waits):
         assert why(healthy, during).service == "api"
 
 
+@pytest.mark.integration
 def test_a_consumer_may_reply_to_a_queue_with_a_usual_name():
     slow = replies("parent", 800, send_waits=False, queue="plans.responses")
     assert origin(slow).evidence["account"]["callee_ns"] == 800 * MS
@@ -320,6 +324,7 @@ def test_a_broker_counts_the_attempts_of_a_consumer(key, counts):
     assert ("counts up to attempt 4" in str(origin(world).details)) == counts
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "world",
     [
@@ -348,6 +353,7 @@ def test_a_broadcast_is_a_fault_only_for_tasks(library, found):
 # -- rates
 
 
+@pytest.mark.integration
 def test_a_rate_counts_the_requests_that_entered():
     world = Script()
     for nth in range(40):
@@ -411,6 +417,7 @@ def early_child():
     return world
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "world", [early_child(), fallbacks(bool), mails("parent", lambda n: n < 20 and MAILER)]
 )

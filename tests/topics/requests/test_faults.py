@@ -29,6 +29,7 @@ def list_codes(world, only="pattern,propagation,convention,status"):
     return [finding.code for finding in world.findings(only) if not finding.explained_by]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("statement", "lengths", "request_ms", "is_found"),
     [
@@ -173,6 +174,7 @@ def find_loops(describe):
     return world.findings("pattern.n_plus_one")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("key", ["db.namespace", "server.address", "server.port"])
 @pytest.mark.parametrize(("n_databases", "n_loops"), [(2, 1), (6, 0), (12, 0)])
 def test_a_query_to_each_database_is_no_loop(key, n_databases, n_loops):
@@ -207,6 +209,7 @@ def test_many_attempts(place, n, pause, codes):
     assert list_codes(world, "pattern") == codes
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("status", "n_moved", "n_all", "follows", "is_found"),
     [
@@ -277,6 +280,7 @@ def as_gen_ai(arguments, result="none"):
     return called | {"gen_ai.tool.call.result": result}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("describe", "is_found"),
     [

@@ -185,6 +185,7 @@ def test_which_joins_multiply(text):
     assert [one.harm.label for one in find("multiplied_rows", f"SELECT {text}")] == PRODUCTS[text]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("text", "n_findings"),
     [
@@ -203,6 +204,7 @@ def test_which_statements_load_a_whole_table(text, n_findings):
     assert len(find("unbounded_result", f"SELECT {text}")) == n_findings
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("statement", "catalog", "reason"),
     [

@@ -91,6 +91,7 @@ def test_only_a_long_poll_is_expected_to_be_cancelled(name, message, harm):
     assert harms(world) == [harm]
 
 
+@pytest.mark.integration
 def test_a_job_that_fails_is_not_handled_by_the_request_that_queued_it():
     world = busy()
     entry = world.add(WEB, "POST /", SERVER, 0, 9)
@@ -137,6 +138,7 @@ def test_the_example_is_the_error_that_failed_its_request():
     assert finding.details[-1] == "2 of them are handled or expected."
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("messages", "lines", "n_findings"),
     [
@@ -291,6 +293,7 @@ def test_timeouts_go_under_abandoned_work_unless_requests_fail(status, cause):
     assert (origin.code, origin.explained_by) == ("status.origin", cause)
 
 
+@pytest.mark.integration
 def test_a_request_whose_span_is_missing_is_not_said_to_succeed():
     world = busy()
     entry = world.add(WEB, "GET /", SERVER, 0, 9, error="")

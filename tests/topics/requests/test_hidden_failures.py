@@ -48,6 +48,7 @@ def check(source):
 # An exception and no response
 
 
+@pytest.mark.integration
 def test_a_panic_is_a_crash_of_its_route():
     scene = Scene(CODE)
     for start in (0, 10):
@@ -188,6 +189,7 @@ def sign_up(scene, nth, start, length, error=CANCELED, **more):
     return request
 
 
+@pytest.mark.integration
 def test_work_that_is_always_cancelled_fails_while_its_requests_succeed():
     scene = Scene(CODE)
     for nth in range(5):

@@ -12,6 +12,7 @@ def play(code, steps, driver=JDBC):
     return scene
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("steps", "is_found"),
     [

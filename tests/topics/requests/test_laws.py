@@ -43,6 +43,7 @@ def findings(world):
     ]
 
 
+@pytest.mark.integration
 def test_the_worlds_give_the_laws_findings_of_most_rules():
     found = {finding.code for seed in range(3) for finding in findings(world_of(seed))}
     assert len(found) > len(CODES) / 2
@@ -117,7 +118,6 @@ def test_respelling_attributes_changes_no_finding(seed, share):
     assert summarise(world) == summarise(world_of(seed))
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(48))
 def test_wrapping_each_call_changes_no_finding(seed):
     world = make_world(seed)

@@ -85,6 +85,7 @@ def test_the_runs_may_lie_deeper_or_be_bare_calls():
     assert "20 runs of web · sweep join the trace of GET /start" in finding.message
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("has_query", "how"), [(True, "timer"), (False, "chain")])
 def test_a_run_that_schedules_the_next_is_one_finding(has_query, how):
     scene = Scene(CODE)
@@ -131,6 +132,7 @@ def test_work_without_pauses_is_a_batch_unless_it_waits_for_more(name, kind, is_
     assert bool(check(scene)) == is_leak
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("length", "is_leak"), [(45 * SECOND, True), (45 * SECOND + 1, False)])
 def test_a_quarter_of_the_time_must_be_idle(length, is_leak):
     assert bool(check(timer(length=length))) == is_leak
@@ -243,6 +245,7 @@ def test_a_series_that_stops_within_a_day_was_a_job(n, period, later, on, is_lea
     assert bool(check(scene)) == is_leak
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("goes_on", [True, False])
 def test_the_newest_of_many_jobs_is_no_leak(goes_on):
     scene = Scene(CODE)

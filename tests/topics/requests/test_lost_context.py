@@ -67,6 +67,7 @@ def lose_in_call(n=3, n_other=0, begins_ms=1, root_ms=8, path="/b", on=API, call
     return scene
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("options", "n_lost"),
     [

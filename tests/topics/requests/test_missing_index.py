@@ -80,7 +80,7 @@ def test_no_index_is_advised_for_an_or_with_a_collation_in_sqlite():
     assert not find("SELECT * FROM t WHERE a = 'x' COLLATE NOCASE OR id = 1", catalog)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "key", ["made", "a DESC", "a COLLATE NOCASE", "a COLLATE BINARY", "lower([a])"]
 )
@@ -241,7 +241,7 @@ def test_the_index_for_a_range_gives_its_order_too(postgres):
     assert compare(statement, postgres.read_catalog, postgres.scans, postgres.execute)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("column", "test"),
     [
@@ -278,7 +278,7 @@ def test_the_advice_is_plain_if_no_row_could_be_refused(postgres, column, index,
         postgres.execute("INSERT INTO t (a) VALUES (%s)", ["".join(widest)])
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("column", ["text", "bytea"])
 @pytest.mark.parametrize(
     ("clause", "changed"),
@@ -369,7 +369,7 @@ def test_the_line_for_a_model_ends_the_scan(postgres, python, orm, column, claus
         postgres.insert_long_value(column)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("column", "index", "clause", "is_missing"),
     [

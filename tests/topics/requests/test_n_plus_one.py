@@ -127,6 +127,7 @@ A, B = "SELECT a FROM t WHERE id = ?", "SELECT b FROM u WHERE id = ?"
 JOINED = "SELECT c FROM v JOIN w WHERE id = ?"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("statement", "n", "is_found"),
     [
@@ -275,6 +276,7 @@ def test_calls_with_names_in_their_paths_are_joined_by_the_route_behind_a_proxy(
     assert world.findings("pattern")[0].evidence["call"] == "GET stock/products/:slug"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("settings", "n", "step", "is_found"),
     [
@@ -319,6 +321,7 @@ def test_a_loop_over_few_urls_is_an_n_plus_one(pauses):
     assert fingerprint(finding) == fingerprint(varied)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "loop",
     [
@@ -368,6 +371,7 @@ def test_a_fingerprint_has_the_rpc_method_as_it_was_recorded():
     assert world.findings("pattern")[0].subject == "web GET / /shop.Catalog/Get"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("statement", "n_distinct"),
     [
@@ -451,6 +455,7 @@ def test_a_threshold_that_cannot_be_is_refused_with_its_line(value, tmp_path):
         spanproof.check(queries(1).table, names=str(settings))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("version", "pages"),
     [
@@ -474,7 +479,7 @@ def test_the_slow_pages_of_wagtail_on_sqlite_have_one_loop_each(version, pages):
     assert sorted(one.evidence["operation"] for one in found) == [f"GET admin/{p}" for p in pages]
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("name", ["mlflow-3.9-keep-alive", "wagtail-5.0-sqlite"])
 def test_parts_of_a_real_recording_give_the_report_of_the_whole(name):
     assert differences(shared(f"field/real-python/{name}.pb.gz"), 7, only="pattern") == []

@@ -128,6 +128,7 @@ def test_a_few_equal_reads_of_a_cache_are_minor(n, n_keys, is_minor):
     assert [loop.harm is Harm.MINOR for loop in list_loops(world)] == [is_minor]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("n_reads", "is_cache_first"), [(239, False), (241, True)])
 def test_for_a_developer_a_query_weighs_as_much_as_twenty_reads_of_a_cache(
     n_reads, is_cache_first, tmp_path

@@ -50,6 +50,7 @@ def test_the_less_an_operation_says_the_more_often_it_must_repeat(name, kind, at
     assert differences(world.table, 2) == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "changes",
     [
@@ -94,6 +95,7 @@ def test_without_kinds_the_callee_tells_whether_calls_are_alike(callee, n_loops)
     assert len(list_calls(world)) == n_loops
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("url", "n", "is_loop"),
     [

@@ -98,6 +98,7 @@ def test_an_origin_is_muted_if_each_of_its_loops_was():
     )
 
 
+@pytest.mark.integration
 def test_any_split_gives_the_findings_of_the_whole():
     table = make_table(
         TWO_ORIGINS, ("/b", [load(relation="editor")] * 11), AS_RELEASED, TWO_ORIGINS

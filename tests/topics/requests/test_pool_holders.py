@@ -231,7 +231,7 @@ def test_queries_that_never_overlap_share_a_connection_unless_they_are_paced(how
     assert found == [(1, 3)] * (how == "one connection")
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.compiled
 @pytest.mark.parametrize(
     "make",

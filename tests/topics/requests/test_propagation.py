@@ -25,6 +25,7 @@ def serve(world, n, period, length, routes=("/a",), call=None):
     return world
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("busy", [50, 85, 90, 98, 100])
 def test_the_timer_of_a_busy_server_is_no_finding_however_long_it_runs(busy):
     world, draw = serve(Script(), 1000, 100, busy), random.Random(busy)

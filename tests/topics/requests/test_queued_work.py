@@ -179,6 +179,7 @@ def test_only_some_receive_spans_include_the_work(library, is_found):
     assert list_codes(world) == ["pattern.processed_twice"] * is_found
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("start", "work", "offset", "is_linked", "is_found"),
     [

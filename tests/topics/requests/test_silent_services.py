@@ -97,10 +97,12 @@ def test_a_sampler_is_no_silence(share, seed):
     assert not calling("".join("-+"[draw.random() < share] for _ in range(600)), 5000).is_found()
 
 
+@pytest.mark.integration
 def test_a_sampled_service_can_fall_silent():
     assert count(calling("-+" * 40 + "-" * 80)) == [80]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("n_served", "expected"), [(0, []), (1, [59])])
 def test_the_calls_of_one_trace_count_once_if_they_fare_alike(n_served, expected):
     scene = calling("+" * 30)
@@ -135,6 +137,7 @@ def test_only_equal_calls_that_succeed_count(later, is_silent):
     assert bool(check(scene)) == is_silent
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("route", "expected"), [("/users/{name}/cart", [30]), ("/b", [])])
 def test_paths_are_equal_where_the_route_has_a_parameter(route, expected):
     assert count(calling(STOPS, place="api/v1/users/{}/cart", route=route)) == expected
@@ -148,6 +151,7 @@ def test_a_route_is_matched_from_its_end(path, route, expected):
     assert open_parameters(path, route) == expected
 
 
+@pytest.mark.integration
 def test_calls_of_rpc_and_those_with_children_of_their_own_count():
     scene, rpc = Scene(CODE), {"rpc.service": "Stock", "rpc.method": "Get"}
     for nth, sign in enumerate(STOPS):
@@ -170,6 +174,7 @@ def test_the_caller_may_be_a_proxy_or_have_no_kind(kinds):
     assert count(scene) == [30]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("server_ms", "expected"), [(19_020, [30]), (19_021, [])])
 def test_a_server_that_goes_on_after_its_answer_is_exported_later(server_ms, expected):
     assert count(calling(STOPS, server_ms=server_ms)) == expected
@@ -183,6 +188,7 @@ def test_a_service_that_starts_new_traces_has_lost_the_context(n_roots, expected
     assert count(scene) == expected
 
 
+@pytest.mark.integration
 def test_one_instance_may_be_silent():
     scene = calling(STOPS, place="10.0.0.1:80/b")
     add_calls(scene, "+" * 60, place="10.0.0.2:80/b", on=host("api", "second"))

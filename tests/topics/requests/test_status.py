@@ -140,6 +140,7 @@ def test_one_callee_has_one_spelling(place, name):
     assert alike(callee_in(place)) == name
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("container", "fell_s", "joined"),
     [

@@ -126,6 +126,7 @@ def test_the_deletion_of_an_unknown_key_is_minor():
     assert [one.harm.label for one in list_faults(play("BEGIN, W, >DEL ?, COMMIT"))] == ["minor"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("on", "kind", "attributes", "is_found"),
     [
@@ -192,6 +193,7 @@ def test_a_deadlock_is_known_by_its_message_or_code(error, more, code):
     assert list_codes(world) == [code]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("on", [WEB, WORKER])
 @pytest.mark.parametrize(("status", "harm"), [(500, "damage"), (200, "time_lost")])
 def test_a_deadlock_is_one_finding_with_both_orders(on, status, harm):

@@ -316,6 +316,7 @@ def stop(consumers, pace_ms=1000, queues=("mail",)):
     return scene
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("consumers", "pace_ms", "is_found"),
     [

@@ -388,6 +388,7 @@ def test_work_is_no_less_than_the_path_and_slack_is_0_on_it(spans):
     assert left_out == 0
 
 
+@pytest.mark.integration
 @examples(EXAMPLES)
 @given(st.data())
 def test_activity_graphs_are_those_computed_anew(data):
@@ -461,6 +462,7 @@ def test_a_chain_of_thousands_is_no_recursion_and_its_contexts_have_a_limit(monk
     assert critical_paths(identity, until="last").length_ns.tolist() == [3 * n - 1]
 
 
+@pytest.mark.integration
 def test_a_fan_is_walked_by_end_however_wide():
     n = 200 if INTERPRETED else 3000
     chance = np.random.default_rng(3)
@@ -694,6 +696,7 @@ def test_late_clocks_are_told_and_can_be_corrected():
     assert own == {("db", "c"): 60, ("web", "a"): 20, ("web", "b"): 20}
 
 
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_one_trace_among_many_is_told_as_if_it_were_alone():
     path = str(DATA / "otel" / "synthetic" / "skew" / "tree-mixed.jsonl.gz")

@@ -115,11 +115,13 @@ def test_the_shop_has_the_report_of_the_whole(name, n_parts, options):
     assert assert_law(SHOP / f"{name}.jsonl.gz", n_parts, **options).total_ns
 
 
+@pytest.mark.extended
 def test_the_demo_has_the_report_of_the_whole():
     (path,) = shared("otel/otel-demo").glob("**/otel-demo.jsonl.gz")
     assert assert_law(path, 3).total_ns
 
 
+@pytest.mark.extended
 def test_ordering_conflicts_are_counted_as_the_solver_counts_them():
     counts = []
     for seed in range(12):
@@ -222,6 +224,7 @@ def test_most_time_is_taken_from_the_same_sample(monkeypatch):
     assert "40 requests" not in lines[1]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("command", ["critical-path", "info"])
 def test_the_command_answers_on_the_local_engine(command, capsys):
     from spanproof.cli import main

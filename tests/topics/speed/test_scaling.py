@@ -34,7 +34,7 @@ from spanproof.topics.speed.scaling.runs import Run, Series, runs_of
 from spanproof.topics.speed.scaling.svg import svg
 from spanproof.topics.speed.scaling.text import text
 
-pytestmark = pytest.mark.kernels
+pytestmark = [pytest.mark.integration, pytest.mark.kernels]
 
 EXAMPLES = 100
 MS = 10**6
@@ -96,7 +96,6 @@ def test_stragglers_and_imbalance():
     assert the_run(run_spans([(None, 0, 10)])).imbalance is None  # nobody says who did it
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("said", "workers"),
     [(4, 4), ("4", 4), ("four", None), (0, None), (-1, None), (True, None), (4.5, None),
@@ -219,7 +218,6 @@ def series(law, parameters, counts, repeats=3, spread=0.01, alone=True, growing=
     return scaling_of(Series("", "", "", ""), runs)
 
 
-@pytest.mark.integration
 def test_amdahls_work_is_told_from_the_usls():
     amdahl = series("amdahl", (1, 0.1), (1, 2, 4, 8, 16))
     assert amdahl.best[0] == "amdahl"
@@ -232,7 +230,6 @@ def test_amdahls_work_is_told_from_the_usls():
     assert usl.trend.low > 0  # Karp and Flatt: overhead
 
 
-@pytest.mark.integration
 def test_work_that_grows_is_gustafsons():
     found = series("gustafson", (1, 0.2), (1, 2, 4, 8), growing=True)
     assert found.work == "growing"
@@ -240,7 +237,6 @@ def test_work_that_grows_is_gustafsons():
     assert "needs a fixed amount of work" in found.refused["amdahl"]
 
 
-@pytest.mark.integration
 def test_where_models_are_as_good_that_is_told():
     found = series("usl", (1, 0.2, 0.002), (1, 2, 4, 8), spread=0.03)
     assert found.best == ("amdahl", "usl")
@@ -248,7 +244,6 @@ def test_where_models_are_as_good_that_is_told():
     assert 0 <= other - least <= 2
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("law", "counts", "refused", "why"),
     [
@@ -275,7 +270,6 @@ def test_superlinear_speed_ups_are_reported_and_not_fitted():
     assert found.trend is None
 
 
-@pytest.mark.integration
 def test_runs_on_one_worker_stand_in_for_the_sequential_time():
     found = series("amdahl", (1, 0.1), (1, 2, 4, 8), alone=False)
     assert (found.measure, found.alone_from) == ("speed-up", "one worker")
@@ -307,7 +301,6 @@ def recorded(counts=(1, 2, 4, 8), repeats=2, **more):
     return traced(spans)
 
 
-@pytest.mark.integration
 def test_predictions_say_where_they_are_guesses():
     report = scaling(recorded(), predict=[8, 16, 17])
     (told,) = report.series
@@ -318,13 +311,11 @@ def test_predictions_say_where_they_are_guesses():
         scaling(recorded(), predict=[0])
 
 
-@pytest.mark.integration
 def test_runs_of_different_work_are_not_compared():
     both = Table.concat(recorded(**{"spanproof.workload": name}) for name in "ab")
     assert [told.scaling.series.workload for told in scaling(both).series] == ["a", "b"]
 
 
-@pytest.mark.integration
 def test_names_are_strangers_and_shown_safely():
     report = scaling(recorded(**{"spanproof.workload": "<b>&\x1b[31m"}))
     assert "\x1b" not in text(report)
@@ -343,7 +334,6 @@ def test_a_table_without_runs_is_unknown():
     ET.fromstring(svg(report))
 
 
-@pytest.mark.integration
 def test_pictures_stay_in_their_box():
     report = scaling(recorded(), predict=[64])
     for element in ET.fromstring(f"<g>{''.join(curve(report.series[0]))}</g>").iter("circle"):
@@ -361,7 +351,6 @@ def codes(**said):
     return set(check(traced(run_spans(tasks, more=said))).counts)
 
 
-@pytest.mark.integration
 def test_a_claim_is_held_against_the_times_beside_it():
     assert codes(speedup=3.0) == codes(speedup=2.9) == codes() == set()
     assert codes(speedup=4) == {"parallelism.claim"}
@@ -372,7 +361,6 @@ def test_a_claim_is_held_against_the_times_beside_it():
 ASSUMED = {"spanproof.sequential_time_ms": 1000.0, "speedup": 10.0, "task_count": 4}
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("n_recorded", "said", "verdict"),
     [

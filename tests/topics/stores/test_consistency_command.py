@@ -43,6 +43,7 @@ def test_a_line_a_history_says_every_level(capsys):
     assert "chairs" in line["reasons"]["snapshot-isolation"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("arguments", [STALE, FIXED, [UPDATE]])
 def test_the_json_is_as_its_schema_says_and_its_rows_are_there(capsys, arguments):
     _status, out, _err = told(capsys, *arguments, "--format", "json")
@@ -62,6 +63,7 @@ def test_the_json_is_as_its_schema_says_and_its_rows_are_there(capsys, arguments
             assert answer["reason"]
 
 
+@pytest.mark.integration
 def test_the_status_is_about_the_strongest_level_or_those_asked_for(capsys):
     assert told(capsys, *FIXED)[0] == 0
     assert told(capsys, *STALE)[0] == 1
@@ -203,6 +205,7 @@ def test_the_ending_of_the_file_says_in_which_form(capsys, tmp_path, form):
     assert path.read_text("utf-8").startswith(begins[form])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [

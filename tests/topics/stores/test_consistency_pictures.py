@@ -296,6 +296,7 @@ def texts(picture):
     return [element.text for element in ET.fromstring(picture).iter(f"{SVG}text")]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("width", [320, 480, 1100])
 @pytest.mark.parametrize("make", [stale, ring, hostile])
 def test_an_svg_is_sound_within_its_width_and_fetches_nothing(make, width):

@@ -22,6 +22,8 @@ from spanproof.formats.histories import read_histories
 from spanproof.formats.histories.reading import histories_of
 from spanproof.topics.stores.levels import levels_of
 
+pytestmark = pytest.mark.integration
+
 STALE = calls("0 write 1", "1 read nil -> 1", "0 write 2", "1 read nil -> 1")
 SENT = [f"0 send [[:send 1 {i}]] -> [[:send 1 [{i} {i}]]]" for i in range(3)]
 OPERATIONS = [

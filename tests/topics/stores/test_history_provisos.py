@@ -39,6 +39,7 @@ def judged(*told: str, **more):
 # -- no answer, no pass
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("told", "why"),
     [
@@ -68,6 +69,7 @@ def test_writes_alone_keep_every_level_and_are_no_pass():
     assert str(found).startswith("unknown: no operation returned a value")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("level", ["", "linearizable"])
 @pytest.mark.parametrize("outcome", ["fail", "info"])
 def test_check_does_not_pass_a_store_that_was_down(outcome, level):
@@ -158,6 +160,7 @@ def test_a_failed_cas_of_an_old_log_can_be_ignored():
     assert ["--ignore-failed-cas" in str(each) for each in (usual, other)] == [True, False]
 
 
+@pytest.mark.integration
 def test_check_says_what_it_assumed_in_every_form():
     recording = spanproof.Recording(traced([reads(0, 10, 7)]))
     recording.mappings = [replace(REGISTER, level="linearizable", complete=True, initial=...)]
@@ -202,6 +205,7 @@ OWN_OLDER = ("0 write 1", "0 write 2", "0 read nil -> 1")
 REPLY = (*OWN_OLDER[:2], "1 read nil -> 2", "1 write 3", "2 read nil -> 3", "2 read nil -> 1")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("told", "levels"),
     [
@@ -297,6 +301,7 @@ def test_a_mapping_promises_several_levels_together(tmp_path):
     assert "violates weak-read-your-writes+monotonic-writes" in told.findings[0].message
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("seen", "revision"), [(1, 2), (0, 1)])
 @pytest.mark.parametrize("level", ["read-your-writes", ""])
 def test_only_an_overwritten_own_write_is_new_to_a_baseline(level, seen, revision):
@@ -341,6 +346,7 @@ ONE_OF_EACH = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", ONE_OF_EACH)
 def test_a_key_says_which_object_whatever_its_kind(kind):
     def verdict(keys):

@@ -36,6 +36,7 @@ def test_the_object_has_most_of_the_functions(functions, kind):
     assert kind_of(functions.split()) == kind
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("change", "seen", "verdict"),
     [
@@ -70,7 +71,7 @@ def test_json_lines_give_the_amount(fields, verdict):
     assert judge("\n".join(map(json.dumps, timed))) is verdict
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(("twin", "change"), [("register", "write"), ("counter", "add")])
 def test_with_one_kind_of_change_it_is_a_simpler_object(twin, change):
     dice, seen = random.Random(3), set()

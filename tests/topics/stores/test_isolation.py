@@ -291,6 +291,7 @@ def rings(rng: random.Random) -> tuple[list[Transaction], bool]:
     return told, False
 
 
+@pytest.mark.integration
 def test_a_search_finds_what_trying_all_answers_finds() -> None:
     found = set()
     for seed in draw_seeds(60):

@@ -110,7 +110,7 @@ def test_labelled_verdicts() -> None:
     assert (len(labelled), wrong) == (163, [])
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_what_is_accused_violates_on_its_own_and_no_less_does() -> None:
     dice, seen = random.Random(5), 0
     while seen < 60:
@@ -188,6 +188,7 @@ A, B = 0, 1
 W1, W2, R1 = Access(A, 0, put=1), Access(A, 0, put=2), Access(A, 0, seen=1)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("accesses", "strong", "weak"),
     [

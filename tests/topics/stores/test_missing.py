@@ -15,6 +15,8 @@ from spanproof import Verdict
 from spanproof.history import History, history_of, transactions_of
 from spanproof.history.operations import Assumed
 
+pytestmark = pytest.mark.integration
+
 ROUNDS = 25
 
 
@@ -27,7 +29,7 @@ def as_of_a_trace(found):
     return replace(found, complete=False, assumed=found.assumed | {Assumed.NO_REPEATS})
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", linear_worlds.KINDS)
 def test_what_is_left_of_correct_operations_violates_nothing(kind):
     accused = 0
@@ -42,7 +44,7 @@ def test_what_is_left_of_correct_operations_violates_nothing(kind):
     assert accused
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", ["transactions", "rw-register", "list-append"])
 def test_removing_transactions_violates_no_level_that_held(kind):
     accused = 0
@@ -87,7 +89,6 @@ CASES = {
 }  # fmt: skip
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("name", CASES)
 def test_what_a_missing_operation_explains_and_what_it_does_not(name):
     lines, in_a_trace, incomplete = CASES[name]

@@ -28,6 +28,7 @@ def find_stale_read(level, attributes):
     return finding
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("level", ["linearizable", "sequential", "cc", "pram", "read-your-writes"])
 def test_every_level_names_the_server_of_the_read_alone(level):
     finding = find_stale_read(level, {"server.address": "replica"})

@@ -83,6 +83,7 @@ def _stands_alone(level: str, kind: str, told: Sequence[Transaction], answer: An
     return answer.anomaly == "thin air" or found[level].verdict is VIOLATED
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", SEEDS)
 def test_brute_force_and_witnesses(kind: str) -> None:
     for seed in draw_seeds(SEEDS[kind]):

@@ -242,7 +242,7 @@ def test_who_reads_a_lock_and_asks_to_write_it_waits_for_other_readers_alone() -
     assert found.evidence["waits"][0]["held_by"] == ["T2"]
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_causes_alone_keep_requests_apart_as_the_definition_has_it() -> None:
     """The cheap look at vector clocks: forks and joins, for every circle of locks."""
     # T2 has joined T1, and then one that knows less of T1.

@@ -46,6 +46,7 @@ def test_a_death_without_a_hang_is_a_finding():
     assert list_deaths([KEY_ERROR], hangs=False) == ["worker0 died of KeyError at jobs.py:12"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "facts",
     [[], [failed(*KEY_ERROR)], [failed(*KEY_ERROR, "main")]],

@@ -204,6 +204,7 @@ def test_broken_locking_is_an_error(tmp_path, name, late):
     assert_error(record(tmp_path, *BROKEN[name], late=late))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", BROKEN_IF_LATE)
 def test_another_use_of_the_variable_is_an_error(tmp_path, name):
     assert_error(record(tmp_path, *BROKEN_IF_LATE[name], late=True))

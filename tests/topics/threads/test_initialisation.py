@@ -24,6 +24,7 @@ def parse(text: str) -> list[Access]:
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("accesses", "n_found"),
     [

@@ -17,6 +17,8 @@ from spanproof.vocabulary import standstill as names
 from spanproof.vocabulary.concurrency import PROC, PROGRAM, SEQ, TASK_RUN
 from spanproof.vocabulary.standstill import Doing, Fact
 
+pytestmark = pytest.mark.integration
+
 Events = dict[int, list[tuple[str, dict[str, Any]]]]  # by process
 
 

@@ -93,6 +93,7 @@ def test_stuck_are_those_whom_nothing_frees() -> None:
 WAITS = [party("main", Doing.JOIN, EndsBy.ALL, "w"), party("w", Doing.EVENT, EndsBy.ANYONE)]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("attributes", "verdict"),
     [

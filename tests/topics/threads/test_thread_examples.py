@@ -16,6 +16,8 @@ from spanproof.report.model import Report
 from spanproof.runtime import locks
 from spanproof.runtime.recorder import Recorder
 
+pytestmark = pytest.mark.integration
+
 EXAMPLES = ROOT / "examples" / "concurrency"
 SECONDS_MAX = 300
 OF_TIMES = {
@@ -49,7 +51,6 @@ def recorded(out: Path, *command: str, hangs: bool = False) -> Report:
     return spanproof.check(out)
 
 
-@pytest.mark.integration
 def test_a_deadlock_is_told_while_the_program_hangs(tmp_path):
     program = str(EXAMPLES / "deadlock.py")
     report = recorded(tmp_path / "x.jsonl", "--deadlock-after", "0.5", program, hangs=True)
@@ -95,7 +96,7 @@ def test_what_was_dropped_may_have_been_a_deadlock():
     assert [check.verdict for check in report.checks] == [Verdict.UNKNOWN] * 2
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("program", "options", "codes"),
     [

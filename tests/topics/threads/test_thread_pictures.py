@@ -82,6 +82,7 @@ def race_of(std: str, first: int, second: int, on: str) -> Race:
 # -- the wait-for graph
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", [n for n, row in CASES.items() if row["actual"] != "none"])
 def test_every_deadlock_is_drawn_with_its_members_and_victims(name):
     graph, lanes = drawn(case(name))
@@ -379,7 +380,7 @@ def test_the_documentation_shows_what_is_drawn():
     assert path.read_text("utf-8") == drawing
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_every_process_draws_the_same():
     program = (
         "import hashlib, runpy, sys; sys.path.insert(0, '.')\n"
