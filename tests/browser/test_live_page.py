@@ -26,7 +26,7 @@ from tests.support.viewer import (
 import spanproof
 from spanproof.findings.durations import roughly, ticks
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 DROP = """([name, text]) => {
   const dataTransfer = new DataTransfer();
@@ -39,7 +39,6 @@ def read_address(address):
     return dict(parse_qsl(address.partition("?")[2]))
 
 
-@pytest.mark.extended
 def test_the_live_shop_leads_to_the_span_at_fault_and_from_a_stretch_to_its_cause(page, tmp_path):
     requests = []
     page.on("request", lambda request: requests.append(request.url))
@@ -123,7 +122,6 @@ def admitted(browser, guarded):
         yield page
 
 
-@pytest.mark.extended
 def test_a_dropped_file_opens_alone_and_stays_text_behind_a_token(guarded, admitted):
     page, home, trace = admitted, admitted.url, f"/api/view/traces/{1:032x}"
     for path in ("/", "/static/page.js", "/api/view/findings", trace, f"{trace}/otlp"):
@@ -161,7 +159,6 @@ def test_a_dropped_file_opens_alone_and_stays_text_behind_a_token(guarded, admit
     )
 
 
-@pytest.mark.extended
 def test_the_empty_page_has_the_tested_recipes_and_a_sample(page, tmp_path):
     manual = (ROOT / "docs/dev.md").read_text("utf-8")
     with running_server(tmp_path) as server, closing(page):
@@ -174,7 +171,6 @@ def test_the_empty_page_has_the_tested_recipes_and_a_sample(page, tmp_path):
         assert server.get_json("/api/findings")["findings"] == []
 
 
-@pytest.mark.extended
 def test_only_a_path_on_this_machine_leads_to_the_editor(admitted):
     script = """async ([preferences, place]) => {
       (await import("/static/kit/preferences.js")).savePreferences(preferences);
@@ -206,14 +202,12 @@ def test_durations_and_ticks_are_those_of_the_svg_files(admitted):
     assert answers == [[roughly(ns), ticks(ns, 6)] for ns in lengths]
 
 
-@pytest.mark.extended
 def test_sentences_have_durations_of_three_digits(admitted):
     script = 'async (text) => (await import("/static/kit/format.js")).roundDurations(text)'
     text = "344.667 ms, 1.999 s to 2.001 s, 999.951 µs to 1.25 s on 10.0.12.151 s1"
     assert admitted.evaluate(script, text) == "345 ms, 2 s, 1 ms to 1.25 s on 10.0.12.151 s1"
 
 
-@pytest.mark.extended
 def test_an_update_keeps_what_the_user_opened_and_focused(admitted):
     assert admitted.evaluate(
         """async () => {

@@ -19,7 +19,7 @@ from spanproof.recording import Recording
 from spanproof.serve.query import language, terms
 from spanproof.vocabulary.calls import GRPC_CODES
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 SHOP = ROOT / "examples/shop/recorded/demo.jsonl.gz"
 DAY_MS = 86_400_000
@@ -191,7 +191,6 @@ def find_hits(ask, query):
     return own
 
 
-@pytest.mark.extended
 def test_they_find_the_same_traces(odd):
     searches = {urlencode({"q": q}): wanted for q, wanted in SEARCHES.items()}
     for query, wanted in (PARAMETERS | searches).items():
@@ -217,14 +216,12 @@ def assert_names_are_found(ask, source):
             assert own == live != set(), query
 
 
-@pytest.mark.extended
 def test_they_find_each_name_that_is_shown(browser, shop, tmp_path):
     with open_sources(browser, tmp_path, write_odd_names()) as (ask, _page):
         assert_names_are_found(ask, write_odd_names())
     assert_names_are_found(shop[0], [SHOP])
 
 
-@pytest.mark.extended
 def test_they_list_the_same_log_records(odd, shop):
     for values, wanted in LOGS:
         own, live = odd[0]("logs", values)
@@ -238,7 +235,6 @@ def test_they_list_the_same_log_records(odd, shop):
     assert own == live
 
 
-@pytest.mark.extended
 def test_they_suggest_the_same(odd):
     for signal, texts in TYPED.items():
         for text in texts:
@@ -247,7 +243,6 @@ def test_they_suggest_the_same(odd):
             assert "hunter2" not in str(own)
 
 
-@pytest.mark.extended
 def test_they_know_the_same_names(odd):
     names = odd[1].evaluate(READ_NAMES)
     assert {key: tuple(keys) for keys in names["SPELLINGS"] for key in keys} == language._SPELLINGS
@@ -261,7 +256,6 @@ def test_they_know_the_same_names(odd):
     )
 
 
-@pytest.mark.extended
 def test_they_describe_the_same_endpoints(shop):
     def roughly(value):
         """The server's quantiles are within 1 %."""

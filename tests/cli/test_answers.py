@@ -141,6 +141,7 @@ def test_color_never_wins_over_the_environment(words, capsys, monkeypatch):
         assert ("\x1b" in text, "\\x1b" in text) == (color == "auto", False)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("command", sorted(HAVE["--config"]))
 def test_config_replaces_the_projects_settings(command, folder):
     (folder.path / "spanproof.toml").write_text("[broken")

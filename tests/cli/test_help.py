@@ -71,7 +71,7 @@ def test_short_help_fits_a_screen_and_full_help_has_every_option(command, folder
     assert all(line in short.out and line in full.out for line in brief.examples)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("line", [line for brief in BRIEFS.values() for line in brief.examples])
 def test_every_example_parses(line):
     assert subprocess.run(["sh", "-nc", line], check=False).returncode == 0

@@ -39,6 +39,7 @@ def name_for(argument: FileArgument) -> str:
     return "input.ccs" if is_model else "input"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("argument", READ, ids=str)
 def test_endless_input_is_refused_by_its_size(argument, folder, monkeypatch):
     for limit in (
@@ -158,6 +159,7 @@ sys.meta_path.insert(0, Pressing())
 PRESS = "os.kill(os.getpid(), signal.SIGINT)"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("start", "module", "press"),
     [

@@ -86,7 +86,7 @@ def test_a_file_that_is_replaced_keeps_its_permissions(tmp_path):
     assert path.stat().st_mode & 0o777 == 0o640
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("out", ["/dev/stdout", "/dev/fd/1"])
 def test_an_open_file_is_written_on_with(tmp_path, out):
     path = tmp_path / "log"

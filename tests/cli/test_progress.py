@@ -100,6 +100,7 @@ def test_on_a_terminal_nothing_is_left_of_the_line(given):
     assert b"\n".join(screen) == b"".join(started("info", "-", progress="off").communicate(given))
 
 
+@pytest.mark.extended
 def test_a_recorded_program_has_its_streams_to_itself(tmp_path):
     (program := tmp_path / "program.py").write_text("print('own')")
     out, err = started("record", "-o", tmp_path / "out.pb", program).communicate()

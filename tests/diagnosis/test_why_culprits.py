@@ -236,6 +236,7 @@ def test_a_smaller_pool_has_no_holder_even_if_the_mix_changes():
     assert report.suspects[0].operation == "connect", report
 
 
+@pytest.mark.extended
 def test_a_surge_is_no_service_s_fault():
     report = compare(WORKERS, traffic=5)
     assert [(each.service, each.kind) for each in report.suspects] == [(None, "mix")], report
@@ -248,6 +249,7 @@ def test_a_fault_during_a_surge_is_still_named():
     )
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("fault", "note"),
     [

@@ -82,7 +82,7 @@ def test_commands_fit_60_columns(command: str) -> None:
     assert 0 < max(map(cell_len, on_terminal(command).splitlines())) <= 60
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_json_on_a_terminal_is_not_folded() -> None:
     shown = on_terminal("consistency --format ndjson tests/data/consistency/objects/queue.jsonl")
     assert {line[0] for line in shown.splitlines()} == {"{"}

@@ -90,6 +90,7 @@ def test_staleness_and_loss_by_hand():
     ]
 
 
+@pytest.mark.extended
 def test_the_sdk_keeps_its_spans_during_a_partition_too(monkeypatch):
     pytest.importorskip("opentelemetry.exporter.otlp.proto.http")
     monkeypatch.setenv("OTEL_SDK_DISABLED", "true")  # the environment has no say
@@ -130,6 +131,7 @@ def test_the_json_has_the_levels_that_its_traces_have(tmp_path):
     assert "Last writer wins" in [each.text for each in ET.parse(tmp_path / "p.svg").iter()]
 
 
+@pytest.mark.extended
 def test_the_command_in_a_red_cell_fails_with_that_property(tmp_path):
     protocols = {name: protocol(name) for name in ("paxos", "two-phase-commit", "ben-or")}
     models = ["partition", "crash-stop", "crash-recovery"]

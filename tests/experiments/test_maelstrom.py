@@ -50,6 +50,7 @@ def test_a_right_node_passes(tmp_path, workload):
     assert said["messages_between_servers"] > 0
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("workload", [name for name in WORKLOADS if name != "echo"])
 def test_nodes_that_share_nothing_fail_and_the_history_says_so_again(
     tmp_path, monkeypatch, workload
@@ -69,6 +70,7 @@ def spanproof_main(words):
 FAULTS = "--time-limit 2 --nemesis-interval 0.4 --rate 200 --recovery 1 --format json --nemesis"
 
 
+@pytest.mark.extended
 def test_our_raft_is_linearizable_under_every_fault(tmp_path):
     _status, said = hosted(
         tmp_path, "lin-kv", f"{OURS} raft --maelstrom", f"{FAULTS} partition,kill,pause"
@@ -104,6 +106,7 @@ for line in sys.stdin:
 """
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("flaw", "status", "reason"),
     [

@@ -301,7 +301,7 @@ def test_a_text_that_parquet_repeats_is_measured_before_it_is_unpacked(name):
         read_bytes("t", many, How(max_bytes=200_000))
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("name", READ)
 def test_no_damage_is_a_traceback(name):
     dice, text = random.Random(name), FILES[name]

@@ -30,7 +30,7 @@ import spanproof
 from spanproof.errors import TraceError
 from spanproof.findings.skipped import describe_skipped
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 OTHER = ("03" * 8, "", "idle", 2, 0, 0, 1)
 FAULTS = {

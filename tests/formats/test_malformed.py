@@ -164,6 +164,7 @@ except OSError:
 """
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", ["gzip", "zstd", "zstd in a stream"])
 def test_a_bomb_is_refused_within_bounds(kind, tmp_path):
     path = tmp_path / "bomb"

@@ -105,6 +105,7 @@ def test_no_part_of_a_secret_is_taken_for_the_bucket(login):
 
 @pytest.mark.usefixtures("endpoint")
 class TestServer:
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         "path", ["", "day", "day/", "days.jsonl", "day/*", "*/?.jsonl", "**/*.jsonl", "day/**"]
     )
@@ -112,6 +113,7 @@ class TestServer:
         local = [name.replace(str(server[2]), "") for name in expand(f"{server[2]}/{path}")]
         assert sorted(expand(f"s3://traces/{path}")) == sorted(f"s3://traces{n}" for n in local)
 
+    @pytest.mark.extended
     def test_objects_are_read_as_files_are(self, server):
         local = read_whole(server[2] / "day")
         local["path"] = [name.replace(str(server[2]), "s3://traces") for name in local["path"]]

@@ -196,7 +196,7 @@ def fill_and_empty_the_disk(disk):
     assert (usage.evicted_spans, usage.damage) == (sum(len(one.starts) for one in kept), [])
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_a_full_disk_loses_nothing_and_recovers_when_room_returns(tmp_path):
     code = (
         "import pathlib, runpy, sys\n"

@@ -402,7 +402,7 @@ def test_links_in_a_cycle_are_a_violation(recorder, tracer):
     assert [violation.violation_type for violation in found] == [ViolationType.Cycle]
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_it_may_be_imported_when_locks_are_traced_already():
     program = """
 import asyncio, threading

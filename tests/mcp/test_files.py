@@ -295,6 +295,7 @@ def test_settings_are_not_read_above_the_folder_and_run_no_code(folder, tools, m
     assert not (folder / "ran").exists()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("tool", "arguments", "cause"),
     [

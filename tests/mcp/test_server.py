@@ -77,6 +77,7 @@ def drop_ids(text):
     return re.sub(r"(findings? |\[\S+ |, )[0-9a-f]{16}\b", r"\1ID", text)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "arguments",
     [
@@ -166,6 +167,7 @@ def test_wait_does_not_call_a_trace_checked_that_still_lacks_its_root(tmp_path):
         assert "No open findings in what was checked so far" in text
 
 
+@pytest.mark.extended
 def test_a_token_is_sent_from_the_environment_and_never_shown(tmp_path):
     token = {"SPANPROOF_TOKEN": "made-up-0a1b2c3d"}
     with running_server(tmp_path / "store", environment=token) as server:
@@ -206,6 +208,7 @@ def test_the_dev_of_another_project_gives_no_answer(tmp_path):
             assert "is not the `dev` of this project" in tools.fail(tool, **arguments)
 
 
+@pytest.mark.extended
 def test_it_ends_quietly_when_its_client_stops_reading(tmp_path):
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     with subprocess.Popen([sys.executable, "-m", "spanproof", "mcp", tmp_path], **pipes) as process:

@@ -7,7 +7,7 @@ import pytest
 from tests.support.fixes import Project
 from tests.support.spools import PROGRAMS
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 # By route without a diff: words of its advice, its queries afterwards, and old and new code.
 REWRITES = {
@@ -71,7 +71,6 @@ def list_by_route(project):
     return {one["evidence"]["operation"].removeprefix("GET /"): one for one in project.loops}
 
 
-@pytest.mark.extended
 def test_each_loop_has_one_finding_which_leads_with_the_programs_statement(shelf):
     lines = enumerate(shelf.source.splitlines(), 1)
     marks = {mark[1]: n for n, line in lines if (mark := re.search(r"# fix: (\S+)$", line))}
@@ -83,7 +82,6 @@ def test_each_loop_has_one_finding_which_leads_with_the_programs_statement(shelf
         assert "selectinload" not in findings[route]["help"]
 
 
-@pytest.mark.extended
 def test_each_diff_saves_the_expected_queries_and_keeps_the_answer(shelf):
     fixes = {route: one.get("fix", {}) for route, one in list_by_route(shelf).items()}
     assert {route for route, fix in fixes.items() if "diff" not in fix} == {*REWRITES}
@@ -94,7 +92,6 @@ def test_each_diff_saves_the_expected_queries_and_keeps_the_answer(shelf):
         assert fixes[route]["expected_queries"] <= 3 < n_before
 
 
-@pytest.mark.extended
 def test_each_other_advice_saves_queries_and_keeps_the_answer(shelf):
     source = f"from sqlalchemy.orm import selectinload\n{shelf.source}"
     for route, (words, _n, old, new) in REWRITES.items():
@@ -131,7 +128,6 @@ def test_the_choices_of_a_row_are_computed_once_in_its_class(admin):
         assert 2 * after[route][0] < admin.before[route][0]
 
 
-@pytest.mark.extended
 def test_a_widget_that_shows_one_object_is_not_told_to_keep_its_choices(admin):
     (advice,) = list_by_class(admin)["Labels"]
     assert 'the chosen object of "shelf"' in advice

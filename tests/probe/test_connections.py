@@ -43,6 +43,7 @@ def test_the_aliases_of_django_differ(probe):
     ]
 
 
+@pytest.mark.extended
 def test_an_orm_and_its_driver_share_a_connection(probe, tmp_path):
     where = str(tmp_path / "shop.db"), "1"
     calls = [("BEGIN", *where, "IMMEDIATE"), ("SELECT", *where), ("COMMIT", *where)]

@@ -112,6 +112,7 @@ def check(file, **options):
     return {one.code: one for one in report.findings if not one.explained_by}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("folder", [".", "site-packages"])
 def test_every_rule_names_the_caller_of_a_repository(probe, folder):
     found = check(record(probe, *ROUTES, folder=folder))
@@ -153,6 +154,7 @@ def test_a_loop_is_minor_if_only_an_import_runs_it(probe, route, is_minor):
     assert (check(record(probe, route))["pattern.n_plus_one"].harm is Harm.MINOR) == is_minor
 
 
+@pytest.mark.extended
 def test_parts_know_the_funnels_of_the_whole(probe):
     file, only = record(probe, *ROUTES), "pattern.duplicate_query"
     for report in (spanproof.check(file, only=only), check_in_parts(file, 16, only=only)):

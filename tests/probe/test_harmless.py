@@ -284,6 +284,7 @@ def test_a_job_keeps_its_calls_beside_another_tracer(probe, start, tmp_path):
     assert list(calls.values()) == [3, 2, 2]
 
 
+@pytest.mark.extended
 def test_the_official_launcher_does_not_hide_the_probe(probe, tmp_path):
     launcher = Path(sys.executable).with_name("opentelemetry-instrument")
     off = {f"OTEL_{signal}_EXPORTER": "none" for signal in ("TRACES", "METRICS", "LOGS")}

@@ -141,6 +141,7 @@ task.apply()
 """
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("python", [LOCKED, OLDEST])
 def test_a_retry_is_a_failure_only_with_an_error(probe, python):
     assert probe.run("-c", CELERY, python=python, **WATCHED) == (0, "", "")

@@ -52,7 +52,7 @@ def draw_texts(seed):
         yield "".join(parts)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @needs_node
 @pytest.mark.parametrize("seed", draw_seeds(3))
 def test_node_masks_as_python_does(seed):

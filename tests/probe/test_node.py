@@ -251,6 +251,7 @@ def test_a_write_that_fails_is_reported(spool):
     assert spool.read_notices()[-1]["cause"] == "EFBIG: file too large"
 
 
+@pytest.mark.extended
 def test_the_application_outlives_the_spool(spool):
     with spool.serve("node", "server.cjs") as (child, port):
         (file,) = spool.folder.iterdir()

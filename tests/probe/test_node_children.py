@@ -189,6 +189,7 @@ def name_processes(spool, script, environment):
             child.kill()
 
 
+@pytest.mark.extended
 @on_linux
 @pytest.mark.parametrize(
     ("source", "activity"),

@@ -71,6 +71,7 @@ def test_no_value_is_in_the_message_of_an_error_or_behind_a_comment(node_probe, 
     assert "secret" not in json.dumps(node_probe.read_lines())
 
 
+@pytest.mark.extended
 def test_a_query_that_is_not_awaited_stays_with_its_request(node_probe):
     source = """const sql = (await load("postgres"))(POSTGRES);
         const ask = () => sql`SELECT 2`.then(() => sql.end());
@@ -105,6 +106,7 @@ def test_a_resolver_fails_its_request_by_a_bug_but_not_by_a_refusal(node_probe, 
     assert [span["status"]["code"] for span in node_probe.read_spans(SERVER)] == [status]
 
 
+@pytest.mark.extended
 def test_the_batch_of_a_library_has_the_line_that_asked_for_it(node_probe):
     library = """module.exports = (pool) =>
         new (require("dataloader"))(async () => (await pool.query("SELECT 1")).rows);"""

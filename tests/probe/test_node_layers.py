@@ -8,7 +8,7 @@ from tests.support.node_runs import NodeSpool
 from tests.support.spools import CLIENT, INTERNAL, SERVER, get_place
 
 pytestmark = [
-    pytest.mark.integration,
+    pytest.mark.extended,
     pytest.mark.skipif(not shutil.which("node"), reason="needs Node"),
 ]
 
@@ -23,7 +23,6 @@ async function listen(statusCode) {
 """
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("node_probe", ["newest"], indirect=True)
 @pytest.mark.parametrize("orm", ["bookshelf", "objection", "mikro-orm", "pg-promise"])
 def test_a_query_that_nobody_awaits_has_its_line_and_its_request(node_probe, orm):

@@ -58,6 +58,7 @@ def test_another_queue_is_reported_only_if_it_runs_a_job(tmp_path, redis_socket,
     assert list_workers(spool) == expected
 
 
+@pytest.mark.extended
 def test_temporal_is_reported_by_the_package_of_its_workers(node_probe):
     for name, n_reported in (("@temporalio/client", 0), ("@temporalio/worker", 1)):
         write_package(node_probe.project, name)
@@ -65,6 +66,7 @@ def test_temporal_is_reported_by_the_package_of_its_workers(node_probe):
         assert len(list_workers(node_probe)) == n_reported
 
 
+@pytest.mark.extended
 def test_a_worker_that_fetches_its_jobs_by_itself_is_reported(node_probe, redis_socket):
     program = f"""const connection = {{ path: "{redis_socket}" }};
         new (require("bullmq").Worker)("idle", null, {{ connection }})

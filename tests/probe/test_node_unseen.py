@@ -110,6 +110,7 @@ def test_knex_traces_a_driver_that_has_no_hook(spool, tmp_path):
     assert spool.read_unseen() == []
 
 
+@pytest.mark.extended
 def test_a_query_that_an_own_sdk_misses_is_reported(spool, postgres_folder):
     sdk = """require("@opentelemetry/exporter-trace-otlp-http");
         new (require("@opentelemetry/sdk-trace-node").NodeTracerProvider)().register();"""

@@ -108,6 +108,7 @@ app.route("/")(read)
 """
 
 
+@pytest.mark.extended
 @each_python
 @pytest.mark.parametrize("call", ["app.test_client().get('/').close()", "read()"])
 def test_the_rows_of_sqlite_are_counted(probe, python, tmp_path, call):

@@ -162,7 +162,7 @@ with subprocess.Popen([sys.executable, "-S", "-c", LOOP], stdout=subprocess.PIPE
 """
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux counts waits for a processor")
 def test_the_waits_that_the_kernel_counts_are_on_the_spans(probe):
     """The program computes beside a rival until the kernel says that it has waited for 200 ms."""

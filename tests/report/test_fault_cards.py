@@ -269,7 +269,7 @@ def test_a_card_has_a_short_title_and_its_figures():
     assert (cards[3].n_affected, cards[3].n_requests, cards[3].cost_ns) == (8, 8, 122_712_736)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_a_code_without_headings_has_its_kind_as_title_and_its_message_below():
     card = spanproof.check(RECORDED / "race.jsonl.gz", draw="html").documents.findings.cards[0]
     assert (card.title, card.gist) == ("Data race", card.message)

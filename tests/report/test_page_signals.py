@@ -104,6 +104,7 @@ def test_charts_have_the_newest_points_and_the_lines_of_each_service(monkeypatch
     assert "hunter2" not in str(details)
 
 
+@pytest.mark.extended
 def test_an_input_that_is_read_in_parts_has_none_of_them():
     documents, details = describe(SHOP, engine="local", parts=2)
     assert documents.services

@@ -132,7 +132,7 @@ def check(table, baseline, **options):
     return spanproof.check(table, only="pattern", baseline=baseline, fail_on="bug", **options)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_a_baseline_without_codes_has_the_threshold_of_its_release(write):
     for n, ms, fails in ((10, 1, False), (29, 1, False), (30, 1, True), (5, 20, True)):
         table = make_requests(("/a", [AUTHOR] * n, ms))

@@ -152,6 +152,7 @@ def test_a_server_shows_no_secret_but_stores_it(tmp_path):
         assert not find_leak(b"".join(bodies).decode() + "".join(server.lines))
 
 
+@pytest.mark.extended
 def test_the_plugin_shows_no_secret(tmp_path):
     (tmp_path / "values.json").write_text(json.dumps(LOOPS))
     (tmp_path / "with_values.py").write_text(

@@ -132,6 +132,7 @@ def test_traces_with_errors_come_before_quiet_ones(monkeypatch):
     assert list(list_names(describe(spans))) == [1, 7, 8, 9]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("options", [{}, {"engine": "local", "parts": 2}])
 def test_the_embedded_otlp_keeps_each_span_with_its_service(options, tmp_path):
     services = ["web", "db", "web", "db", "web"]

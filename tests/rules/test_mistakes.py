@@ -34,6 +34,7 @@ def write_rule(folder, body="return []", check='Check("mine", codes=CODES, find=
     return f"{folder}/rules.py:MINE"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("body", "expected"),
     [
@@ -93,6 +94,7 @@ def test_a_mistake_in_its_declaration_is_refused(tmp_path, check, expected):
         spanproof.check("never read", checks=write_rule(tmp_path, check=check))
 
 
+@pytest.mark.extended
 def test_a_worker_reports_the_same_mistake(tmp_path):
     rule = write_rule(
         tmp_path, check='Check("mine", codes=CODES, find=lambda r: 1 / 0, scope="trace")'

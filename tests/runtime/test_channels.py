@@ -367,7 +367,7 @@ def test_an_interrupt_never_leaves_the_lock_held():
     raise AssertionError("it never got to the end")
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork here")
 @pytest.mark.filterwarnings("ignore:This process")  # that it has threads, from Python 3.12 on
 def test_a_forked_child_can_use_channels_whatever_threads_did():

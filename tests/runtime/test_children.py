@@ -132,6 +132,7 @@ def test_the_program_gets_its_own_modules(python, tmp_path):
     assert len({span["process.pid"] for span in read_spans(tmp_path / "x.jsonl")}) == 2
 
 
+@pytest.mark.extended
 @every_python
 def test_workers_get_the_modules_beside_the_program(python, tmp_path):
     (tmp_path / "app").mkdir()
@@ -144,6 +145,7 @@ def test_workers_get_the_modules_beside_the_program(python, tmp_path):
     run(python, tmp_path, *RECORD, "app/main.py")
 
 
+@pytest.mark.extended
 def test_children_that_cannot_be_recorded_run_and_are_named(tmp_path):
     venv.create(tmp_path / "bare", symlinks=True)
     body = """

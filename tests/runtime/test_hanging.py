@@ -75,6 +75,7 @@ def test_the_cause_is_named(python: str, name: str, tmp_path: Path) -> None:
     assert report.findings[0].evidence["members"][0] in report.html()
 
 
+@pytest.mark.extended
 def test_it_needs_no_option_and_outlasts_sigterm(tmp_path: Path) -> None:
     with started(sys.executable, tmp_path, *recording("empty_pool")) as process:
         wait_for_report(
@@ -100,6 +101,7 @@ for round in range(10**9):
 """
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("number", "said"),
     [
@@ -130,6 +132,7 @@ thread.join()
 """
 
 
+@pytest.mark.extended
 def test_a_standstill_that_ends_by_itself_is_no_finding(tmp_path: Path) -> None:
     (tmp_path / "slow.py").write_text(GOES_ON)
     command = ("-m", "spanproof", "record", "-o", "x.jsonl", "--deadlock-after", "0.2", "slow.py")

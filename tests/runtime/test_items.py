@@ -141,6 +141,7 @@ def list_races(report: Report) -> set[str]:
     return {f.evidence["location"] for f in report.findings if f.code == "race.schedulable"}
 
 
+@pytest.mark.extended
 @every_python
 @pytest.mark.parametrize("is_swapped", [False, True])
 def test_each_race_is_found(python: str, is_swapped: bool, tmp_path: Path) -> None:
@@ -342,6 +343,7 @@ finally:
 """
 
 
+@pytest.mark.extended
 @every_python
 def test_a_fork_amid_another_thread_s_access_does_not_hang(python: str, tmp_path: Path) -> None:
     report = record(python, tmp_path, FORKS, "stock")

@@ -182,6 +182,7 @@ done.wait()  # done
 """
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(not find_spec("gevent"), reason="gevent is not installed")
 def test_gevent_is_named_as_not_modelled(tmp_path: Path) -> None:
     (tmp_path / "green.py").write_text(ON_GEVENT)
@@ -207,6 +208,7 @@ def test_a_race_between_worker_threads_is_found(backend: str, tmp_path: Path) ->
     assert "race.schedulable" in spanproof.check(tmp_path / "x.jsonl").counts
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("backend", ["asyncio", "trio"])
 def test_a_correct_program_with_worker_threads_passes(backend: str, tmp_path: Path) -> None:
     command = (*RECORD, "--memory", "total", str(PROGRAMS / "structured.py"), "correct", backend)

@@ -64,6 +64,7 @@ def test_an_order_that_was_left_out_gives_unknown(tmp_path: Path) -> None:
     assert ("app.py:6#" in text, "library.py" in text) == (True, False)
 
 
+@pytest.mark.extended
 def test_a_cycle_through_a_library_s_lock_is_found(tmp_path: Path) -> None:
     write(
         tmp_path, "w = threading.Barrier(2).wait; start(a, part.outer, w); take(part.outer, a, w)"

@@ -243,7 +243,7 @@ def test_raft_keeps_what_it_acknowledged_through_kills_and_snapshots(tmp_path):
         assert client.cas(7, {"a": "é", "b": None}, 1)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_the_traces_of_real_nodes_are_judged_as_the_simulator_s(tmp_path):
     with Cluster(tmp_path, "raft", 3, "--traces", "{}.jsonl") as cluster:
         cluster.start(1, 2, 3)

@@ -221,7 +221,7 @@ def test_a_task_that_fails_stops_no_other(on):
     assert "spanproof.sequential_execution" not in {span.name for span in told.all()}
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_a_worker_process_that_dies_takes_its_task_alone():
     given = [tasks.vanish, partial(tasks.double, 1), tasks.vanish, partial(tasks.double, 2)]
     execution = execute(given, on="processes", workers=1)

@@ -123,6 +123,7 @@ def test_other_start_methods(python: str, name: str, method: str, tmp_path: Path
     expect(tmp_path, name, method, python)
 
 
+@pytest.mark.extended
 def test_a_cycle_outlasts_ctrl_c_and_is_drawn(tmp_path: Path) -> None:
     is_found = partial(matches, CASES["crossed_locks"])
     with started(sys.executable, tmp_path, *RECORD, "crossed_locks", "spawn") as process:
@@ -133,6 +134,7 @@ def test_a_cycle_outlasts_ctrl_c_and_is_drawn(tmp_path: Path) -> None:
     assert "programs.py" in Folder(tmp_path).run("spanproof draw --threads x.jsonl").out
 
 
+@pytest.mark.extended
 def test_a_holder_outside_the_program_may_release_its_lock(tmp_path: Path) -> None:
     is_found = partial(matches, (UNKNOWN, "held_outside", "not part of the recording"))
     with (tmp_path / "a").open("w") as file:

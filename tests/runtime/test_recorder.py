@@ -295,7 +295,7 @@ def test_operations_count_towards_the_bound() -> None:
     assert (recorder.dropped, len(recorder.table())) == (15, 6)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("program", [*PROGRAMS, oddities, locking])
 def test_json_lines_equal_those_of_the_table(program: Program) -> None:
     recorder = Recorder()

@@ -171,6 +171,7 @@ def pem(tmp_path_factory):
     return str(folder / "own.pem"), str(folder / "key.pem")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("left_out", ["", "certificate", "client_certificate"])
 @pytest.mark.parametrize("by_variables", [False, True])
 def test_both_sides_show_their_certificates(pem, left_out, by_variables):

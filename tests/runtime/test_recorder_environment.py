@@ -193,6 +193,7 @@ def test_open_spans_without_an_address_for_logs_are_reported(capsys):
     assert "set OTEL_EXPORTER_OTLP_LOGS_ENDPOINT" in capsys.readouterr().err
 
 
+@pytest.mark.extended
 def test_record_takes_the_names_and_sends_nothing(tmp_path):
     (tmp_path / "a.py").write_text("import threading\nwith threading.Lock(): pass\n")
     names = {"OTEL_SERVICE_NAME": "chairs", "OTEL_RESOURCE_ATTRIBUTES": "room=attic"}

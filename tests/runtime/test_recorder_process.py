@@ -73,6 +73,7 @@ def test_nothing_is_lost_at_exit(tmp_path: Path, name: str) -> None:
     assert table.events["name"].to_pylist() == ["asked"]
 
 
+@pytest.mark.extended
 def test_sigterm_ends_the_process_as_ever_and_loses_nothing(tmp_path: Path) -> None:
     program = """
         tracer = recorder().get_tracer("a")

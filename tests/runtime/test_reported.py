@@ -53,6 +53,7 @@ def test_the_reported_cause_is_named(name, cause, tmp_path):
     assert spanproof.check(file, keep_going=True).verdict is not spanproof.Verdict.HOLDS
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("how", ["replies", "rows", "pages", "records"])
 def test_a_suspended_generator_is_named_and_should_be_closed(how, tmp_path):
     program, file = str(PROGRAMS / "suspended_generators.py"), tmp_path / "x.jsonl"

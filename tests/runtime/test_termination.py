@@ -146,6 +146,7 @@ def run(python: str, folder: Path, program: str) -> tuple[int, str]:
         return process.wait(SECONDS_MAX), (folder / "err").read_text()
 
 
+@pytest.mark.extended
 @every_python
 def test_it_is_not_lost_while_the_handler_changes(
     python: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -158,6 +159,7 @@ def test_it_is_not_lost_while_the_handler_changes(
     assert run(python, tmp_path, AT_EACH_STEP) == (0, "")
 
 
+@pytest.mark.extended
 @every_python
 @pytest.mark.parametrize("name", ENDINGS)
 def test_it_saves_and_ends(python: str, name: str, tmp_path: Path) -> None:

@@ -161,6 +161,7 @@ def test_output_errors_and_status_are_the_same(python: str, source: str, tmp_pat
     assert report.verdict is (Verdict.UNKNOWN if recorded[0] < 0 else Verdict.HOLDS)
 
 
+@pytest.mark.extended
 @every_python
 @pytest.mark.parametrize("path", sorted(UNCHANGED.glob("*.py")), ids=lambda path: path.stem)
 def test_a_program_gets_the_real_objects(python: str, path: Path, tmp_path: Path) -> None:
@@ -170,6 +171,7 @@ def test_a_program_gets_the_real_objects(python: str, path: Path, tmp_path: Path
     assert "lock_acquire" in (tmp_path / "x.jsonl").read_text()
 
 
+@pytest.mark.extended
 @every_python
 def test_ctrl_c_ends_a_program_that_waits_at_its_exit(python: str, tmp_path: Path) -> None:
     (tmp_path / "program.py").write_text(AT_THE_END, "utf-8")
@@ -190,6 +192,7 @@ sqlite3.connect(":memory:").execute(endless)
 """
 
 
+@pytest.mark.extended
 @every_python
 def test_sigterm_ends_a_program_that_is_in_c(python: str, tmp_path: Path) -> None:
     (tmp_path / "program.py").write_text(IN_C, "utf-8")

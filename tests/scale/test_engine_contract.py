@@ -38,6 +38,7 @@ def test_it_says_what_it_has(engine):
     assert engine.task_bytes > 0
 
 
+@pytest.mark.extended
 def test_results_come_in_the_order_of_the_tasks(engine):
     assert list(engine.run(Stage("none", 0, works.tell_number))) == []
     assert list(engine.run(Stage("many", 7, works.tell_number))) == list(range(7))

@@ -61,7 +61,7 @@ def test_a_large_task_fits_in_every_bound_from_the_advised_one_on(need, n_cores)
         assert wide.n_workers * wide.task_bytes <= planned.n_workers * planned.task_bytes
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_fewer_workers_run_larger_tasks_and_receive_what_was_sent(spill):
     with LocalEngine(TWO, spill=str(spill)) as engine:
         list(engine.run(Stage("sending", 3, partial(works.send_planned, PLAN))))
@@ -234,7 +234,7 @@ def test_only_old_directories_of_ended_runs_are_removed(spill):
 # -- workers
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("work", "error", "text"),
     [

@@ -119,7 +119,7 @@ def hide_failure():
         return "unknown"
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("analysis", [lambda: collect(fail_in_memory, keep_first), hide_failure])
 def test_work_is_repeated_on_the_local_engine_when_memory_runs_out(analysis):
     notes = []

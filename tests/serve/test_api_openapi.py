@@ -4,7 +4,7 @@ import pytest
 from tests.support.queries import join, list_spans, make_span, read_shop
 from tests.support.server import PATIENCE_S, running_server
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 schemathesis = pytest.importorskip("schemathesis")
 START_A_PROCESS = (
@@ -58,12 +58,10 @@ def list_quick_paths(schema):
     return [path for path in schema.raw_schema["paths"] if not path.startswith(START_A_PROCESS)]
 
 
-@pytest.mark.extended
 def test_answers_with_data_keep_to_the_document(server, schema):
     ask_for_data(server, schema, [*list_quick_paths(schema), "/api/why"])
 
 
-@pytest.mark.extended
 def test_all_answers_with_data_keep_to_the_document(server, schema):
     ask_for_data(server, schema, schema.raw_schema["paths"])
 
@@ -131,11 +129,9 @@ def try_drawn_requests(server, schema, paths, n_examples):
             check()
 
 
-@pytest.mark.extended
 def test_drawn_requests_are_answered_as_the_document_says(server, schema):
     try_drawn_requests(server, schema, list_quick_paths(schema), 2)
 
 
-@pytest.mark.extended
 def test_many_drawn_requests_are_answered_as_the_document_says(server, schema):
     try_drawn_requests(server, schema, schema.raw_schema["paths"], 150)

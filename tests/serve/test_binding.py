@@ -88,6 +88,7 @@ sys.stdin.read()
 """
 
 
+@pytest.mark.extended
 def test_the_libraries_print_nothing_and_the_ports_are_free_after_a_kill():
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     env = {name: value for name, value in os.environ.items() if not name.startswith("GRPC_")}

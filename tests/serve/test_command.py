@@ -97,6 +97,7 @@ def test_only_a_proxy_that_is_set_is_bypassed_and_in_the_spelling_in_use(before,
     assert exempt_from_proxy(before, "127.0.0.1") == changed
 
 
+@pytest.mark.extended
 def test_a_command_exports_by_either_protocol_with_the_token(tmp_path, monkeypatch):
     monkeypatch.setenv("SPANPROOF_TOKEN", "secret")
     assert cli.main(["serve", "-o", "report.json", "--", sys.executable, "-c", EXPORTING]) == 0
@@ -105,6 +106,7 @@ def test_a_command_exports_by_either_protocol_with_the_token(tmp_path, monkeypat
     assert [path.name for path in tmp_path.iterdir()] == ["report.json"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("spans", "ending", "status", "text"),
     [
@@ -119,6 +121,7 @@ def test_a_run_fails_if_the_command_or_the_check_does(spans, ending, status, tex
     assert text in "".join(capsys.readouterr())
 
 
+@pytest.mark.extended
 def test_a_baseline_of_one_run_serves_the_next():
     for option in ("--write-baseline", "--baseline"):
         line = ["serve", "--fail-on", "warning", option, "known.json", *post([BACKWARDS], 0)]
@@ -208,6 +211,7 @@ def test_a_browser_is_asked_for_the_token_as_its_password(tmp_path):
             assert s.get("/", {"Authorization": b"Basic " + b64encode(given)})[0] == status
 
 
+@pytest.mark.extended
 def test_a_burst_of_signals_stops_the_server(tmp_path):
     with running_server(tmp_path / "store", "--no-check") as server:
         for number in (signal.SIGTERM, signal.SIGINT) * 20:

@@ -63,6 +63,7 @@ def test_a_request_that_never_ends_is_checked_and_named(ending, n_queries, statu
         assert ("20 queries in one request" in text) == (n_queries == 20)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("n_presses", "status"), [(2, 0), (3, 130)])
 def test_ctrl_c_after_the_command_does_not_lose_the_report(n_presses, status, monkeypatch, capfd):
     def press_and_check(*arguments, run=check.run):

@@ -85,6 +85,7 @@ def assert_healthy(doors):
             collect(Wire.of(stored), signal, bounded=False).batches()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("seed", "n"), RUNS)
 def test_damaged_bodies(seed, n):
     chance, statuses = random.Random(seed), Counter()

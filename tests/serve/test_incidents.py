@@ -52,6 +52,7 @@ def store(tmp_path):
         assert not [one for one in store.messages if isinstance(one, Notice)]
 
 
+@pytest.mark.extended
 def test_an_incident_of_the_first_minute_is_one_finding_from_start_to_end(store):
     play(store, 30, pricing="down")
     first, *others = store.findings
@@ -136,6 +137,7 @@ def test_the_settings_switch_it_off(tmp_path, monkeypatch, settings):
         assert not [one for one in store.messages if isinstance(one, Notice)]
 
 
+@pytest.mark.extended
 def test_a_failing_comparison_is_reported_once_and_the_checks_go_on(tmp_path, monkeypatch):
     monkeypatch.setattr(incidents.IncidentWatch, "look", lambda *_arguments: 1 / 0)
     with judged_store(tmp_path, make_options(quiet=2)) as store:

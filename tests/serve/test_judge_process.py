@@ -91,6 +91,7 @@ def test_a_child_that_waits_for_its_predecessor_ends_with_its_pipe(tmp_path, sen
     assert (ended.stdout, ended.stderr, read_findings(tmp_path)) == (b"", b"", [])
 
 
+@pytest.mark.extended
 def test_the_third_death_in_a_window_has_it_skipped(tmp_path, monkeypatch):
     monkeypatch.setattr(process, "_COMMAND", (sys.executable, "-c", DYING))
     monkeypatch.setattr(process, "_PAUSE_S_MIN", 0.001)

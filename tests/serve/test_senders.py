@@ -104,6 +104,7 @@ def test_python_retries_what_was_not_stored(doors, protocol):
     assert len(doors.store.spans()) == 1
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(
     not (shutil.which("node") and (NODE / "node_modules").is_dir()),
     reason="needs Node and `npm install --prefix tests/serve/node`",

@@ -70,6 +70,7 @@ def count_cases(faults):
     return {card.code: card.n_cases for card in faults.describe(STATUS).cards}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "run", [run if run == "demo" else pytest.param(run, marks=pytest.mark.extended) for run in RUNS]
 )

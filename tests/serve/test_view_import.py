@@ -143,7 +143,7 @@ def test_a_store_that_cannot_write_is_reported():
     assert "the disk is full" in body["error"]["message"]
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_the_door_guards_an_import_and_a_child_converts_it():
     def answer(request):
         assert doors.receiver.memory.used == len(request.body)

@@ -113,6 +113,7 @@ def test_unreadable_findings_are_set_aside_and_found_again(store, has_deleted):
     assert path.with_name("unreadable.sqlite").read_bytes() == b"no database" * 999
 
 
+@pytest.mark.extended
 def test_the_findings_stay_within_their_size(tmp_path):
     options = make_options(only="structure")
     object.__setattr__(options, "bytes_max", 150_000)

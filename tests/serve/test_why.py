@@ -272,6 +272,7 @@ def test_a_comparison_is_stopped_at_its_limit_and_frees_its_place(shop):
         assert (answer.status, b"stopped after 0 s" in answer.body) == (503, True)
 
 
+@pytest.mark.extended
 def test_a_busy_server_asks_for_a_retry(shop):
     answer = Site(WhyRoute(Task(directory=shop), Workers(0)).list_routes()).answer(
         Request("GET", "/api/why")

@@ -129,6 +129,7 @@ wsgiref.handlers.CGIHandler().run(application)
 """
 
 
+@pytest.mark.extended
 @on_linux
 def test_dev_finds_a_loop(run, python, monkeypatch):
     monkeypatch.setenv("REQUEST_METHOD", "GET")

@@ -302,7 +302,7 @@ print(sha256(text_of(smallest(run.world, run.sought)).encode()).hexdigest())
 """
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_the_same_seed_gives_the_same_bytes_in_any_process_and_another_seed_others():
     first, second = (
         subprocess.check_output(

@@ -155,6 +155,7 @@ def test_the_address_of_a_trace_in_jaegers_page_gives_raw_times():
         assert "Jaeger's older search" in spanproof.check(search + "500").text()
 
 
+@pytest.mark.extended
 def test_clickhouse_takes_a_table_and_names_its_silent_limits():
     with BACKENDS["clickhouse"](TRAFFIC) as source:
         run_sql(source, "CREATE DATABASE otel")

@@ -183,7 +183,7 @@ def test_times_that_count_from_zero_are_not_taken_for_seconds():
     assert _select_traces(SIMULATED + later, since="10m") == [*range(1, 9), 11]
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_the_local_engine_reads_times_by_the_whole_input(tmp_path):
     legacy = make_span(12, 1, "legacy", "get", BEGIN // 1000, 1)
     later = [make_span(n, 1, "web", "get", BEGIN + n * 3600 * SECOND, 5) for n in (10, 11)]
@@ -259,7 +259,7 @@ def test_the_local_engine_selects_the_same(files):
         spanproof.check(files, where=Filter(service="carts"), engine="local")
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_a_store_is_filtered_like_a_file(tmp_path):
     with running_server(tmp_path, "--no-check") as server:
         for n in range(3):

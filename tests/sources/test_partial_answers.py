@@ -91,6 +91,7 @@ def test_a_silent_cap_is_no_pass_even_if_all_traces_are_in_one_burst():
     assert capped.verdict is Verdict.UNKNOWN or capped.n_traces == 61
 
 
+@pytest.mark.extended
 def test_tempos_own_limit_is_adopted():
     report = check("tempo", stand_ins.Tempo(TRAFFIC, limit_max=50))
     assert (report.verdict, report.n_traces) == (Verdict.HOLDS, 150)
@@ -146,6 +147,7 @@ def _change_tempo(path, change):
     return lambda asked: change(tempo(asked)) if path in asked.path else tempo(asked)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("path", "change", "reason"),
     [
@@ -254,6 +256,7 @@ def test_a_trace_that_is_still_arriving_lacks_no_parent():
         assert "note: fetched the traces since 20" in report.text()
 
 
+@pytest.mark.extended
 def test_why_fetches_the_minutes_around_a_time_of_day_from_a_named_source(tmp_path):
     at_ns = (time_ns() - 5 * 3600 * SECOND) // (60 * SECOND) * 60 * SECOND
     spans = []

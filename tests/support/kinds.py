@@ -30,12 +30,12 @@ def list_chosen(config: pytest.Config) -> tuple[str, ...]:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """A run of unit tests does not import files that have none; each worker would pay for that."""
-    is_needless = (
-        list_chosen(config) == ("unit",)
-        and collection_path.match("test_*.py")
-        and _OF_FILE.search(collection_path.read_text("utf-8"))
-    )
+    """A file whose marker rules out the chosen kinds is not imported: each worker would pay."""
+    if not collection_path.match("test_*.py"):
+        return None
+    marker = _OF_FILE.search(collection_path.read_text("utf-8"))
+    possible = KINDS[KINDS.index(marker[1]) :] if marker else KINDS
+    is_needless = {*possible}.isdisjoint(list_chosen(config))
     return True if is_needless else None  # False would overrule --ignore
 
 

@@ -14,6 +14,7 @@ SECRETS = ["failure: spanproof: secrets.read", "it reads the secrets", "shelf.py
 WITHOUT_SDK = "import sys, pytest; sys.modules['opentelemetry.sdk'] = None; sys.exit(pytest.main())"
 
 
+@pytest.mark.extended
 def test_the_marker_fails_exactly_the_faulty_tests_even_without_the_sdk(tmp_path):
     files = "marked.py", "asserting.py", "isolation.py"
     run = run_pytest(tmp_path, "-p", "anyio", *files, python=("-c", WITHOUT_SDK))
@@ -102,6 +103,7 @@ def test_a_loop_that_is_newer_than_the_baseline_fails_no_test(tmp_path):
     assert "not failing: 1 finding; renew it with --spanproof-write-baseline" in run.output
 
 
+@pytest.mark.extended
 def test_what_was_not_checked_fails_or_is_in_the_summary(tmp_path):
     options = ("--spanproof-check", "unchecked:BROKEN", "--spanproof-write-baseline=known.json")
     run = run_pytest(tmp_path, *options, "unchecked.py")

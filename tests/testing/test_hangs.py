@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from tests.support.inner_pytest import run_pytest
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 HANGS = "spanproof: deadlock.actual: the test hangs"
 OVERDUE = "failure: spanproof: the test did not finish within 2 s\nno deadlock is proved"
@@ -14,7 +14,6 @@ EMPTY_QUEUE = ["error: ", "a fixture's setup", "for an item from a queue at hang
 UNSTOPPABLE = ["could not be interrupted", "in test_unstoppable"]
 
 
-@pytest.mark.extended
 def test_each_hang_is_explained_and_the_session_ends(tmp_path):
     run = run_pytest(tmp_path, "--spanproof-hang", "2", "hanging.py", "-k", "not unstoppable")
     run.expect(
@@ -34,7 +33,6 @@ def test_each_hang_is_explained_and_the_session_ends(tmp_path):
     assert "spanproof: not waiting for " in run.output
 
 
-@pytest.mark.extended
 def test_a_test_that_cannot_be_interrupted_is_still_reported(tmp_path):
     run = run_pytest(tmp_path, "--spanproof-hang=2", "hanging.py", "-k", "unstoppable or goes_on")
     run.expect({"test_unstoppable": UNSTOPPABLE})
@@ -48,7 +46,6 @@ def test_xdist_changes_no_explanation(tmp_path):
     assert (run.status, run.passed, "execnet" in run.output) == (1, {"test_goes_on"}, False)
 
 
-@pytest.mark.extended
 def test_a_starved_test_is_no_hang(tmp_path):
     run = run_pytest(tmp_path, "--spanproof-hang=1", "starved.py", is_busy=True)
     run.expect({"test_waits_for_ever": ["in test_waits_for_ever"]})

@@ -22,6 +22,7 @@ def test_the_hooks_find_loops_in_requests_and_functions(tmp_path):
     assert "warning" not in run.output
 
 
+@pytest.mark.extended
 def test_a_library_without_a_hook_is_no_pass(tmp_path):
     (tmp_path / "pymongo.py").touch()
     (tmp_path / "conftest.py").write_text("import pymongo")

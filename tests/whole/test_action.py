@@ -104,6 +104,7 @@ def test_no_expression_is_part_of_a_script():
     assert not any("${{" in step.get("run", "") for step in STEPS.values())
 
 
+@pytest.mark.extended
 def test_files_are_checked_and_their_text_is_no_workflow_command(tmp_path):
     job, name = Job(tmp_path), "a $(touch ran).jsonl"
     text = gzip.decompress(TRACES.read_bytes()).replace(
@@ -212,6 +213,7 @@ def test_without_spans_it_says_what_to_do(tmp_path, probe, status, advice):
     assert (done.returncode, advice in done.stdout, advice in job.summary) == (status, True, True)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("inputs", "expected"),
     [

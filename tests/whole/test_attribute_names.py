@@ -15,7 +15,7 @@ from tests.support.paths import ROOT
 
 from spanproof.vocabulary import calls
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 SOURCE = ROOT / "src/spanproof"
 VOCABULARY = "spanproof.vocabulary"

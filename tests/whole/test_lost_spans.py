@@ -138,7 +138,7 @@ def test_an_object_shows_what_its_task_does_not(program, name):
 # -- faults
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("program", "code"),
     [

@@ -42,7 +42,7 @@ def test_conditions_within_an_expression_count(n_conditions, rules):
     assert list_rules(f"def decide(x): return x{' and x' * n_conditions}") == rules
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_only_older_places_are_allowed_and_their_list_only_shrinks(tmp_path):
     pytest.importorskip("ruff")
 

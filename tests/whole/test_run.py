@@ -133,6 +133,7 @@ def test_ctrl_c_lets_the_installer_clean_up_and_starts_no_other(checkout):
     assert not checkout.calls("^python .*( -r |examples)")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("of_check", "of_demo"), [(0, 0), (1, 0), (3, 0), (2, 2)])
 def test_the_demo_fails_only_if_the_check_cannot_run(checkout, of_check, of_demo):
     checkout.stub(f"spanproof*) exit {of_check} ;;")

@@ -73,6 +73,7 @@ def test_an_old_or_broken_node_counts_as_none(script, tmp_path, monkeypatch):
     assert no_javascript() == "it needs Node 20.6 or later"
 
 
+@pytest.mark.extended
 def test_a_folder_takes_the_files_and_an_impossible_one_is_refused_before_the_run(tmp_path):
     assert parser("").parse_args(["-o", str(tmp_path)]).output == tmp_path / "shop"
     done = shop("--one-request", "-o", "README.md/a")

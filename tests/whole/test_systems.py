@@ -289,7 +289,7 @@ def test_the_table_covers_every_system_and_section() -> None:
     assert {system.section for system in SYSTEMS} == EVERY_SECTION
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: re.sub(r"\W+", "-", system.title))
 def test_a_system_works(system: System, tmp_path: Path) -> None:
     for call in system.calls:

@@ -91,6 +91,7 @@ def test_complexity_says_that_it_writes_no_traces(option, tmp_path):
     assert (answer.status, "ignore --traces" in answer.err) == (0, bool(option))
 
 
+@pytest.mark.extended
 def test_the_example_calls_each_class(tmp_path):
     done = run_example(folder := Folder(tmp_path), "examples/theory.py")
     assert (done.returncode, done.stderr) == (0, "")

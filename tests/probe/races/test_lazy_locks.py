@@ -12,7 +12,7 @@ import sqlalchemy
 from tests.support.paths import ROOT
 from tests.support.race_sessions import PROGRAMS
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 LOCKED = ["defaultdict", "setdefault", "weak values", "cache", "attribute", "condition", "asyncio"]
 LOCKED += ["forgotten afterwards", "not waiting", "read again", "two functions"]
@@ -29,12 +29,10 @@ def replay(python, cases, folder, **variables):
     return json.loads(subprocess.check_output(command, cwd=folder, env=variables))
 
 
-@pytest.mark.extended
 def test_only_a_common_lock_around_the_whole_race_counts(tmp_path):
     assert replay(sys.executable, FLAGS, tmp_path, DRIVER="sqlite") == FLAGS
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("age", ["OLDEST", "NEWEST"])
 def test_other_pythons(age, tmp_path, request):
     if not (python := os.environ.get(f"SPANPROOF_{age}_LIBRARIES")):

@@ -153,7 +153,7 @@ def test_an_old_python_with_sqlite(orm, tmp_path):
     assert run_dev(tmp_path, dev, [python], program)[0].startswith(WARNING + OLD_SQLITE)
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("cause", "words"),
     [

@@ -8,12 +8,11 @@ import pytest
 from tests.support.dev_runs import read_until
 from tests.support.race_sessions import CLUB
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 COPIES = "SELECT datname::bytea FROM pg_database WHERE datname ~ '^spanproof'"
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("driver", ["sqlite", "psycopg"])
 def test_what_an_application_remembers_hides_no_race(dev, driver):
     with dev(*CLUB, "--noreload", driver=driver) as session:
@@ -28,7 +27,6 @@ def test_what_an_application_remembers_hides_no_race(dev, driver):
     assert session.check["verdict"] != "unknown"
 
 
-@pytest.mark.extended
 def test_a_busy_machine_proves_the_same_races(dev):
     with dev(*CLUB, "--noreload", driver="psycopg", is_busy=True) as session:
         assert session.send("/vouchers/1/redeem") == 200
@@ -45,7 +43,6 @@ def test_a_link_has_not_expired_when_its_turn_comes(dev):
         assert [*session.end()] == [("guard_passed_twice", "POST /vouchers/<int:pk>/soon")]
 
 
-@pytest.mark.extended
 def test_a_copy_serves_the_next_request_until_the_schema_changes(dev, postgres):
     def list_copies():
         return {name for (name,) in admin.execute(COPIES)}

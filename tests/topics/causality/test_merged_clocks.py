@@ -37,6 +37,7 @@ def test_a_clock_that_cannot_be_read_is_no_pass():
     assert report.verdict is Verdict.UNKNOWN
 
 
+@pytest.mark.extended
 def test_parts_give_the_report_of_the_whole():
     spans = to_request([receive(n, '{"n1": 3}', f'{{"n1": {n % 5}}}') for n in range(1, 12)])
     whole = spanproof.check(spans)

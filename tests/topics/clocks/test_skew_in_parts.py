@@ -241,6 +241,7 @@ def _refuse(_part):
     raise LimitError("too large", hint="raise --memory")
 
 
+@pytest.mark.extended
 def test_runs_that_cannot_be_found_prove_no_error(monkeypatch):
     monkeypatch.setattr(rounds, "_select_all", _refuse)
     assert "skew.impossible" in judge_parts(restarted(joined=True), 3).counts

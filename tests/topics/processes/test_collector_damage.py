@@ -16,7 +16,7 @@ from spanproof.topics.processes.collector.model import Model
 from spanproof.topics.processes.collector.nodes import Place, documents, resolved
 from spanproof.topics.processes.collector.reading import configuration
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.extended
 
 OTLP = "otlp: {protocols: {grpc: {}}}"
 LIMITER = "memory_limiter: {check_interval: 1s, limit_mib: 99}"

@@ -44,7 +44,7 @@ def process(text: str) -> CspProcess:
     return CspProcess(SCRIPT.process(text), "P")
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "text",
     [

@@ -142,6 +142,7 @@ def evaluated(monkeypatch):
     return calls
 
 
+@pytest.mark.extended
 @pytest.mark.compiled
 @pytest.mark.parametrize(
     ("process", "n_states"),

@@ -114,6 +114,7 @@ P(0) ¶ P(n) = n < 9 & up -> (P(n + 1) ||| b -> STOP) [] a -> P(n)
 """  # noqa: E501 - a table
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("impatient")
 @pytest.mark.parametrize("case", FINITE.strip().splitlines())
 def test_a_bound_that_lies_ahead_is_reached(case):

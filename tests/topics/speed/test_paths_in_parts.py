@@ -176,6 +176,7 @@ def test_an_engine_lists_the_longest_traces_and_says_so(monkeypatch):
     assert "… 26 more traces: --top N shows up to 4 on this engine" in text(parts, by="trace")
 
 
+@pytest.mark.extended
 def test_what_is_too_large_for_an_engine_is_omitted_or_refused(monkeypatch):
     table = requests(40)
     monkeypatch.setattr(digest, "OPERATIONS_MAX", 7)
@@ -211,6 +212,7 @@ def test_the_page_has_the_overview_of_the_whole():
     assert (whole.n_errors, whole.n_traces) == (10, 64)
 
 
+@pytest.mark.extended
 def test_most_time_is_taken_from_the_same_sample(monkeypatch):
     table = traced(Span(99 * k, 100 * k + 9, {}, "get", SERVER, trace=k) for k in range(1, 41))
     lines = [spanproof.check(table).most_time()]

@@ -59,7 +59,7 @@ def verdicts(corpus):
     return [row for row in rows if row["question"] == "linearizable"]
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", [*KINDS, "kv"])
 def test_objects(kind):
     want = {row["id"]: row["verdict"] == "yes" for row in verdicts("objects")}

@@ -214,6 +214,7 @@ def test_a_lock_for_each_thread_is_an_error(tmp_path):
     assert_error(record(tmp_path, "shared", TWO_LOCKS, late=False))
 
 
+@pytest.mark.extended
 def test_it_is_an_error_in_other_languages(tmp_path):
     ((_path, execution),) = record(tmp_path, "shared", GLOBAL, late=True).executions
     other = replace(execution, python=~execution.python)

@@ -200,7 +200,7 @@ def drawn_by(execution: Execution) -> tuple[Picture, ...]:
 # -- a race
 
 
-@pytest.mark.integration
+@pytest.mark.extended
 def test_the_nearest_knowledge_of_another_thread_is_the_definition():
     n_met = 0
     for run in programs.runs(11, 60, conditions=False):

@@ -87,6 +87,7 @@ def test_a_full_cache_needs_no_tool(machine):
     assert fetch_agent(["mvn"], machine.project, machine.cache) == jar
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("command", "files", "chosen"),
     [
