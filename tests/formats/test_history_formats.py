@@ -31,7 +31,6 @@ from spanproof.history.building import value_of
 pytestmark = pytest.mark.kernels
 
 FOLDER = OURS / "consistency"
-CORPORA = ("awdit", "elle", "elle-cli", "formats", "knossos", "porcupine", "violin")
 
 
 def path(name: str) -> Path:

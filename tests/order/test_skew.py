@@ -54,7 +54,6 @@ SKEW = OTEL / "synthetic" / "skew"
 TRUTH = list(csv.DictReader((SKEW / "truth.csv").read_text("utf-8").splitlines()))
 OFFSETS = list(csv.DictReader((SKEW / "offsets.csv").read_text("utf-8").splitlines()))
 EXAMPLES = 150
-FACE = {"resolution": False}
 
 
 def table(name: str) -> Table:

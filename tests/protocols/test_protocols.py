@@ -22,13 +22,6 @@ from spanproof.vocabulary.consensus import FAMILIES, Kind
 pytestmark = pytest.mark.integration
 
 MUTANTS = [(name, mutant) for name in HOMES for mutant in protocol(name).mutants]
-SLOW_TO_FIND = (  # their hunts take a second or more
-    *("raft-change-before-own-term-commit", "raft-commit-beyond-covered", "raft-figure-8"),
-    *("raft-configuration-applied-late", "raft-index-before-term", "raft-joint-one-majority"),
-    *("raft-lease-ignores-drift", "raft-lease-ignores-pause", "raft-pre-vote-raises-term"),
-    *("raft-read-on-old-round", "raft-sessions-not-in-snapshot", "raft-snapshot-keeps-conflict"),
-    *("raft-truncate-always", "raft-vote-not-persisted", "paxos-learner-counts-values"),
-)
 # From seed 0, these hunts take several times as long.
 LATER_SEEDS = {
     "figure-8": 1,

@@ -8,13 +8,14 @@ import pytest
 from spanproof import Harm, Severity, UsageError
 from spanproof.findings.faults import NamedFinding, identify
 from spanproof.findings.harm import Impact
-from spanproof.findings.spans import FormerSpan, SpanLine
+from spanproof.findings.spans import FormerSpan, SecondSpan, SpanLine
 from spanproof.report.fingerprints import RELEASED_CODES, fingerprint
 from spanproof.report.known import (
     baseline_of,
     known,
     list_entries,
     refuse_other_file,
+    refuse_partial,
     write_baseline,
 )
 from spanproof.topics.registry import BUILT_IN, REVISIONS
@@ -60,11 +61,11 @@ LACKING = {
 
 @pytest.fixture
 def write(tmp_path):
-    def write(*findings, release="today", **changes):
+    def write(*listed, release="today", **changes):
         def keep(fields):
             return {key: value for key, value in fields.items() if key not in LACKING[release]}
 
-        content = json.loads(baseline_of(findings)[0], object_hook=keep) | changes
+        content = json.loads(baseline_of(listed)[0], object_hook=keep) | changes
         (path := tmp_path / "known.json").write_text(json.dumps(content))
         return path
 
@@ -106,7 +107,6 @@ def test_an_ignored_entry_needs_its_code_and_after_a_colon_its_service(entry):
         known([entry])
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("release", LACKING)
 @pytest.mark.parametrize(
     ("listed", "finding", "is_known"),
@@ -175,6 +175,39 @@ def test_only_a_baseline_of_the_first_probes_knows_a_finding_by_its_former_name(
     write, release, listed, finding, is_known
 ):
     assert known([], write(listed, release=release)).knows(finding) is is_known
+
+
+BELOW_CATCH_ALL = make_finding(
+    "shop GET /all", former=(FormerSpan(second=SecondSpan((("GET /all", "GET /books"),))),)
+)
+
+
+@pytest.mark.parametrize(
+    ("revision", "listed", "finding", "is_known"),
+    [
+        (4, BOOKS, BELOW_CATCH_ALL, True),
+        (5, BOOKS, BELOW_CATCH_ALL, False),
+        (4, TAGS, make_minor(BELOW_CATCH_ALL), False),
+        (4, make_minor(BOOKS), make_minor(BELOW_CATCH_ALL), True),
+        (4, make_minor(BOOKS), BELOW_CATCH_ALL, False),
+    ],
+)
+def test_a_baseline_of_the_second_probes_knows_a_finding_by_their_name_for_it(
+    write, revision, listed, finding, is_known
+):
+    path = write(listed, revisions=REVISIONS | {LOOP: revision})
+    assert known([], path).knows(finding) is is_known
+
+
+@pytest.mark.parametrize(
+    ("code", "identity", "is_matched"),
+    [("replay.lost_update", "f", True), ("replay.lost_update", "i", False), (LOOP, "f", False)],
+)
+def test_a_race_whose_identity_is_its_fingerprint_is_matched_by_that(
+    write, code, identity, is_matched
+):
+    path = write(findings=[{"code": code, "fingerprint": "f", "identity": identity}])
+    assert known([], path).has("another", "f") is is_matched
 
 
 FIRST_REVISIONS = dict.fromkeys(REVISIONS, 1)
@@ -273,3 +306,16 @@ def test_a_baseline_may_replace_nothing_an_empty_file_or_any_baseline(write, tmp
     refuse_other_file(str(empty))
     for release in LACKING:
         refuse_other_file(str(write(BOOKS, release=release)))
+
+
+def test_a_partial_run_may_write_a_baseline_but_replace_none(write, tmp_path):
+    refuse_partial(str(tmp_path / "new.json"), "a test failed")
+    with pytest.raises(UsageError, match="a test failed, so the old baseline stays"):
+        refuse_partial(str(write(BOOKS)), "a test failed")
+
+
+def test_the_file_hides_a_credential_and_keeps_a_placeholder():
+    secret = make_finding("password=hunter2", subject="password=hunter2")
+    plain = make_finding("b", subject="SELECT a FROM t WHERE id = ?")
+    text = baseline_of([secret, plain])[0]
+    assert ("hunter2" in text, "WHERE id = ?" in text) == (False, True)

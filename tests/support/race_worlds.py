@@ -22,6 +22,9 @@ from itertools import count, islice
 
 from spanproof.probe.races import searching
 from spanproof.probe.races.model import (
+    CACHE,
+    CACHE_KEY,
+    CACHE_VALUE,
     DJANGO,
     NAMES,
     POSTGRESQL,
@@ -76,6 +79,18 @@ def insert(table, **values):
         world.rows[table, next(world.keys)] = values
 
     return do(make_step(WRITE, table, verb="INSERT"), add)
+
+
+def use_key(verb, key, change=None):
+    """Gives the key's value in a cache, or None. `change` makes the new value of the old one."""
+
+    def use(world):
+        old = world.rows.get((key, CACHE_KEY), {}).get(CACHE_VALUE)
+        if change:
+            world.rows[key, CACHE_KEY] = {CACHE_VALUE: change(old)}
+        return old
+
+    return do(make_step(WRITE if change else READ, key, verb=verb, system=CACHE), use)
 
 
 def delete(table, key=1):
@@ -136,7 +151,12 @@ class World:
 
     def _read_outcome(self):
         changes = [
-            Change(table, (("id", str(key)),), old, dict(new))
+            Change(
+                table,
+                ((CACHE_KEY, table) if key == CACHE_KEY else ("id", str(key)),),
+                old,
+                dict(new),
+            )
             for table, key in sorted({*self._rows, *self.rows})
             for old, new in [(self._rows.get((table, key), {}), self.rows.get((table, key), {}))]
             if old != new

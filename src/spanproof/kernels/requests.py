@@ -1,7 +1,7 @@
 """Sweeps over groups of spans and over their trees: overlap, enclosure and queues.
 
-A group is a slice of `rows` between two `bounds`; times are by row. Oracle:
-tests/oracles/patterns.py and instrumentation.py, each rule by its definition.
+A group is a slice of `rows` between two `bounds`; times are by row. Oracles:
+tests/kernels/test_sweeps.py. The two statistical ones are tested through their rules.
 """
 
 from spanproof.kernels._jit import f8, i4, i8, inline, kernel, out, ro

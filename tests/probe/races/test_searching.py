@@ -11,11 +11,14 @@ from tests.support.race_worlds import (
     make_step,
     read,
     update,
+    use_key,
 )
 
 from spanproof.probe.races import reasons
 from spanproof.probe.races.model import (
     CACHE,
+    CACHE_KEY,
+    CACHE_VALUE,
     COMMIT,
     LOCK,
     NEUTRAL,
@@ -138,11 +141,6 @@ def test_each_wrong_outcome_is_proven_once():
     races = World(ACCOUNT, deposit_twice).find_races()
     assert sorted(race.run.outcome.changes[0].new["balance"] for race in races) == ["120"]
 
-    def withdraw(_world):
-        account = yield read("account")
-        yield update("account", balance=str(int(account["balance"]) - 30))
-        return 200
-
     races = World(ACCOUNT, deposit, withdraw).find_races()
     assert [race.run.outcome.changes[0].new["balance"] for race in races] == ["110", "70"]
 
@@ -262,6 +260,72 @@ def test_functions_that_do_not_reach_their_code_do_not_pass(first, second, kind,
 )
 def test_a_reader_and_a_refusal_that_writes_may_pass(second):
     assert World(ACCOUNT, deposit_atomically, second).find_race() is None
+
+
+GET, SET = use_key("GET", "k"), use_key("SET", "k", lambda _old: "1")
+INCR = use_key("INCR", "k", lambda old: str(int(old or 0) + 1))
+
+
+@pytest.mark.parametrize(
+    ("steps", "does_build"),
+    [
+        ([INCR], True),
+        ([GET, SET], True),
+        ([SET], False),
+        ([SET, SET], False),
+        ([use_key("GET", "other"), SET], False),
+        ([read("k"), SET], False),
+        ([use_key("INCR", "same", lambda old: old)], False),
+    ],
+)
+@pytest.mark.parametrize("status", [200, 429])
+def test_only_a_function_that_builds_on_a_key_has_reached_its_code(steps, does_build, status):
+    world = World(ACCOUNT, deposit_atomically, answer_with(status, *steps))
+    world._rows["same", CACHE_KEY] = {CACHE_VALUE: "1"}
+    has_query = any(step.system != CACHE for step, _effect in steps)
+    if does_build or (has_query and status == 200):
+        assert world.find_race() is None
+    else:
+        assert find_reason(world).workers == ("B",)
+
+
+def test_a_key_is_state_if_it_stops_the_second_function_or_that_writes_it_too():
+    def fill(status):
+        def function(_world):
+            if (yield GET):
+                return status
+            yield SET
+            return 200
+
+        return function
+
+    assert find_reason(World({}, fill(200))).kind == reasons.NO_CHANGE
+    assert World({}, fill(409)).find_race()
+    assert World({}, answer_with(200, INCR)).find_race() is None
+
+
+def test_a_lost_update_of_a_key_is_a_race():
+    def count(_world):
+        old = yield GET
+        yield use_key("SET", "k", lambda _old: str(int(old or 0) + 1))
+        return 200
+
+    assert [change.new for change in World({}, count).find_race().run.outcome.changes] == [
+        {CACHE_VALUE: "1"}
+    ]
+
+
+def withdraw(_world):
+    account = yield read("account")
+    yield update("account", balance=str(int(account["balance"]) - 30))
+    return 200
+
+
+@pytest.mark.parametrize("repeats_first", [False, True])
+def test_the_serial_orders_are_repeated_twice_for_all_races(repeats_first):
+    world = World(ACCOUNT, deposit, withdraw)
+    assert len([*world.find_races(repeats_first=repeats_first)]) == 2
+    assert world.played.count(Schedule("A")) == 3
 
 
 def test_a_race_counts_even_if_a_post_writes_nothing():

@@ -71,6 +71,7 @@ TEST = frame("/app/test_pay.py")
         ((ORM, INSTALLED, VIEW, HANDLER, TEST), VIEW),
         ((ORM, GENERIC, INSTALLED, TEST), INSTALLED),
         ((ORM, GENERIC, TEST), TEST),
+        ((ORM, GENERIC, INSTALLED), INSTALLED),
         ((ORM, INSTALLED, frame("lib/allauth/views.py")), INSTALLED),
         ((ORM, PYTHON, GENERIC, HANDLER, MIDDLEWARE, TEST), GENERIC),
         ((ORM, HANDLER, MIDDLEWARE, TEST), MIDDLEWARE),
@@ -85,6 +86,7 @@ def test_the_place_of_a_step_is_the_line_that_the_user_can_best_change(stack, pl
     ("function", "line", "is_skipped"),
     [
         ("save", "super().save()", True),
+        ("delete", "super().delete(using)", True),
         ("create", "super().create(**kwargs)", True),
         ("create", "super().create(paid=True)", False),
         ("save", "self.order.save()", False),
@@ -97,7 +99,17 @@ def test_a_line_that_only_hands_a_call_on_is_no_place(tmp_path, function, line, 
 
 
 def test_the_callers_end_at_the_view():
-    stack = ORM, PYTHON, INSTALLED, SERVICE, GENERIC, VIEW, HANDLER, MIDDLEWARE
+    stack = (
+        ORM,
+        frame("lib/requests/api.py"),
+        PYTHON,
+        INSTALLED,
+        SERVICE,
+        GENERIC,
+        VIEW,
+        HANDLER,
+        MIDDLEWARE,
+    )
     assert steps.list_callers(stack) == (VIEW, GENERIC, SERVICE, INSTALLED)
 
 
@@ -161,3 +173,6 @@ def test_the_callers_of_a_job_begin_at_its_task():
     view, runner = ("/app/views.py", 5, "order"), (queues.celery.__file__, 1, "run")
     assert steps.list_callers((helper, task, tracer, runner)) == (task, helper)
     assert steps.list_callers((helper, task, tracer, view)) == (view, tracer, task, helper)
+    assert steps.list_callers((tracer, runner)) == ()
+    own_run, other = ("/app/tasks.py", 7, "run"), (queues.celery.__file__, 1, "patch")
+    assert steps.list_callers((helper, own_run, other, view)) == (view, own_run, helper)

@@ -17,7 +17,6 @@ def decide(folder, other, edit=OPTION, source=HELPER, path="routes.py"):
     return fix.condition
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("body", "twin"),
     [

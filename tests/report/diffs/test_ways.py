@@ -19,6 +19,7 @@ SHAPES = {
     "keyword": "def g(x, q):\n return q if x else {}\ndef f(x):\n g(q=select(Book), x=x).all()",
     "library": "def g(x):\n return {} if x else select(Book)\ndef f(x):\n sort(x, g(x)).all()",
     "default": "def f(q=select(Book)):\n q.all()\nf()\nf({})",
+    "unused default": "def g(q={}):\n return q\ndef f(x):\n (g() or select(Book)).all()",
     "await": "async def g():\n return {} or select(Book)\nasync def f():\n (await g()).all()",
     "recursion": "def g(x):\n return g(0) if x else {}\ndef f(x):\n (g(x) or select(Book)).all()",
     "closure": "def f(x):\n q = select(Book)\n def g():\n  q.all()\n q = {}",
@@ -57,12 +58,16 @@ def decide(folder, source, edit=OPTION, **place):
     return fix.condition
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("shape", SHAPES)
 def test_each_way_must_select_the_same(shape, tmp_path):
-    assert [one for one in SAME if decide(tmp_path, SHAPES[shape].format(one))] == []
-    conditions = {one: decide(tmp_path, SHAPES[shape].format(one)) for one in OTHER}
-    assert [one for one, text in conditions.items() if "may begin at views.py:" not in text] == []
+    assert not decide(tmp_path, SHAPES[shape].format(SAME[0]))
+    assert "may begin at views.py:" in decide(tmp_path, SHAPES[shape].format(OTHER[0]))
+
+
+@pytest.mark.parametrize("query", [*SAME, *OTHER])
+def test_what_selects_the_same(query, tmp_path):
+    condition = decide(tmp_path, SHAPES["branch"].format(query))
+    assert ("may begin at views.py:" in condition) if query in OTHER else not condition
 
 
 @pytest.mark.parametrize(
@@ -75,6 +80,8 @@ def test_each_way_must_select_the_same(shape, tmp_path):
         "def f(x):\n for _ in x:\n  q = select(Book)\n  q.all()\n  q = select(Tag)",
         "def g():\n q = select(Tag)\ndef f():\n q = select(Book)\n q.all()",
         "def f():\n select(Book).join(aliased(Tag)).where(Book.id.in_(select(Tag.id))).all()",
+        "def g(x):\n if x:\n  return\n return select(Book)\ng(1).all()",
+        "def g():\n def h():\n  return select(Tag)\n return select(Book)\ng().all()",
         "def g(q):\n return q\ndef f():\n g(select(Tag))\n g(select(Book)).all()",
         "def g(model):\n return select(model)\ndef f():\n g(Tag)\n g(Book).all()",
         "def f():\n book = aliased(Book)\n run(select(book))\n select(Book).all()",

@@ -3,8 +3,6 @@
 import pytest
 from tests.support.marked_sources import PREFETCH, make_fix
 
-pytestmark = pytest.mark.integration
-
 EDIT = PREFETCH._replace(targets=("Review",))
 HELPERS = "def rate(pk):\n store(pk)\ndef store(pk):\n Review.objects.create(book_id=pk)\n"
 SOURCES = {  # each ends in a function that has selected a book

@@ -30,7 +30,6 @@ def dev(start):
 # Jobs
 
 
-@pytest.mark.integration
 def test_a_fork_races_its_request_against_itself_and_then_waits_without_copies(dev):
     fork = dev.send(PAY)
     (job,) = fork.hear()
@@ -42,7 +41,6 @@ def test_a_fork_races_its_request_against_itself_and_then_waits_without_copies(d
     assert dev.shown == [Progress(n_requests=1, n_pairs=1, n_schedules=5)]
 
 
-@pytest.mark.integration
 def test_the_fork_of_a_request_that_only_reads_ends_at_once(dev):
     writer, unfinished = dev.send(PAY), dev.connect()
     assert dev.send("POST /search", writes=()).hear() == [END]
@@ -51,7 +49,6 @@ def test_the_fork_of_a_request_that_only_reads_ends_at_once(dev):
     assert (unfinished.hear(), dev.warnings) == ([], [])
 
 
-@pytest.mark.integration
 def test_a_fork_keeps_its_copies_only_for_jobs_in_a_row_on_the_same_data(dev):
     pay = dev.send(PAY)
     dev.send(PAY, 2, writes=(), status=409)
@@ -64,7 +61,6 @@ def test_a_fork_keeps_its_copies_only_for_jobs_in_a_row_on_the_same_data(dev):
     assert (pay.hear(), rename.hear_briefly()) == ([CLEAN], ["/rename/1 /rename/1"])
 
 
-@pytest.mark.integration
 def test_a_pair_gets_the_time_of_its_later_request(dev):
     pay = dev.send(PAY, time_ns=5)
     dev.send(PAY, 2, writes=(), status=409, time_ns=8)
@@ -72,7 +68,6 @@ def test_a_pair_gets_the_time_of_its_later_request(dev):
     assert [job.time_ns for job in pay.hear()] == [5, 8]
 
 
-@pytest.mark.integration
 def test_a_refused_request_waits_for_an_earlier_one_whose_fork_is_still_reading(dev):
     slow, visit = dev.connect(), make_visit(PAY)
     dev.send(PAY, 2, writes=(), status=409, previous=visit.span_id)
@@ -81,7 +76,6 @@ def test_a_refused_request_waits_for_an_earlier_one_whose_fork_is_still_reading(
     assert slow.hear_briefly() == ["/pay/1 /pay/1", "/pay/1 /pay/2"]
 
 
-@pytest.mark.integration
 def test_nothing_waits_for_a_request_that_is_still_running_or_for_a_dead_fork(dev):
     stream, pay = dev.connect(), dev.send(PAY)
     dev.answer(pay)
@@ -94,7 +88,6 @@ def test_nothing_waits_for_a_request_that_is_still_running_or_for_a_dead_fork(de
     assert len(close.hear()) == 1
 
 
-@pytest.mark.integration
 def test_the_rest_will_take_as_long_as_the_jobs_so_far(start):
     dev = start(1)
     forks = [dev.send(f"POST /{number}") for number in range(6)]
@@ -104,7 +97,6 @@ def test_the_rest_will_take_as_long_as_the_jobs_so_far(start):
     assert dev.shown[-1][3:] == (5, 30)  # three rounds
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("n_cores", "n_busy", "n_quiet"), [(1, 1, 2), (2, 1, 3), (4, 3, 4), (8, 4, 4)]
 )
@@ -118,7 +110,6 @@ def test_all_cores_have_work_but_one_stays_free_for_the_user(start, n_cores, n_b
         assert n_jobs == expected
 
 
-@pytest.mark.integration
 def test_a_fork_gets_one_job_at_a_time_however_many_cores_are_free(start):
     dev = start(4)
     fork = dev.send(PAY)
@@ -128,7 +119,6 @@ def test_a_fork_gets_one_job_at_a_time_however_many_cores_are_free(start):
     assert fork.hear_briefly() == ["/pay/1 /pay/2"]
 
 
-@pytest.mark.integration
 def test_a_result_belongs_to_the_job_of_its_fork(start):
     dev = start(4)
     _pay, rename = dev.send(PAY), dev.send(RENAME)
@@ -137,7 +127,6 @@ def test_a_result_belongs_to_the_job_of_its_fork(start):
     assert dev.list_skips() == [(RENAME, "it is slow")]
 
 
-@pytest.mark.integration
 def test_only_what_was_raced_is_counted(dev):
     pay = dev.send(PAY)
     dev.answer(pay, changes=[FEE], n_schedules=2)
@@ -153,7 +142,6 @@ def test_only_what_was_raced_is_counted(dev):
 # Records
 
 
-@pytest.mark.integration
 def test_a_proof_is_stored_with_the_service_and_the_time_of_its_request(start):
     dev = start(4)
     fork = dev.send(PAY, service="shop")
@@ -165,7 +153,6 @@ def test_a_proof_is_stored_with_the_service_and_the_time_of_its_request(start):
     assert span["startTimeUnixNano"] == span["endTimeUnixNano"] == str(fork.visit.start_ns)
 
 
-@pytest.mark.integration
 def test_a_race_that_was_proven_before_an_error_is_stored_too(dev):
     dev.answer(dev.send(PAY), RACE, error=NotReplayedError("it is slow"))
     assert dev.list_records() == [
@@ -175,14 +162,12 @@ def test_a_race_that_was_proven_before_an_error_is_stored_too(dev):
     assert dev.shown[-1].n_requests == 1
 
 
-@pytest.mark.integration
 def test_a_route_that_was_raced_is_not_called_unraced_for_another_request(dev):
     dev.answer(dev.send(PAY))
     dev.send(PAY, status=500)
     assert [record.extent for record in dev.list_records()] == ["part"]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("error", "verdict"), [(None, "fixed"), (NotReplayedError("it is slow"), "unconfirmed")]
 )
@@ -200,7 +185,6 @@ def test_after_an_edit_the_proven_pair_runs_first_in_the_new_fork(dev, error, ve
 # What was not raced
 
 
-@pytest.mark.integration
 def test_each_reason_is_stored_and_shown_once_for_each_route(dev):
     for route in (PAY, PAY, RENAME):
         dev.send(route, status=500)
@@ -209,14 +193,12 @@ def test_each_reason_is_stored_and_shown_once_for_each_route(dev):
     assert dev.warnings == [f"{route} was not raced: {reason}" for route in (PAY, RENAME)]
 
 
-@pytest.mark.integration
 def test_at_most_200_reasons_are_stored(dev):
     for number in range(201):
         dev.send(f"POST /{number}", status=500).close()
     assert len(dev.warnings) == len(dev.spans) == 200
 
 
-@pytest.mark.integration
 def test_a_pair_that_cannot_be_raced_is_named_by_both_routes(dev):
     pay = dev.send(PAY)
     dev.answer(pay, changes=[FEE])
@@ -225,7 +207,6 @@ def test_a_pair_that_cannot_be_raced_is_named_by_both_routes(dev):
     assert dev.warnings == [describe_skip([f"{PAY} with {RENAME}"], "pair", "it uses MySQL")]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(("free_bytes", "n_skips"), [(500, 0), (499, 1), (None, 1)])
 def test_no_fork_is_added_once_half_of_the_free_memory_is_gone(dev, free_bytes, n_skips):
     dev.send(PAY)
@@ -235,7 +216,6 @@ def test_no_fork_is_added_once_half_of_the_free_memory_is_gone(dev, free_bytes, 
     assert dev.list_skips() == [(RENAME, reason)] * n_skips
 
 
-@pytest.mark.integration
 def test_a_system_that_does_not_tell_its_memory_has_room(dev, tmp_path):
     dev.close()
     dev.free_bytes = None
@@ -245,7 +225,6 @@ def test_a_system_that_does_not_tell_its_memory_has_room(dev, tmp_path):
     assert dev.coordinator.read_progress().n_left == 2
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("harm", [Fork.close, lambda fork: fork.send(print)])
 def test_a_fork_that_is_killed_or_talks_nonsense_costs_only_its_own_jobs(dev, harm):
     pay, rename = dev.send(PAY), dev.send(RENAME)
@@ -255,14 +234,12 @@ def test_a_fork_that_is_killed_or_talks_nonsense_costs_only_its_own_jobs(dev, ha
     assert rename.hear_briefly() == ["/rename/1 /rename/1"]
 
 
-@pytest.mark.integration
 def test_a_fork_that_dies_before_its_request_ends_is_not_missed(dev):
     dev.connect().close()
     dev.end()
     assert dev.warnings == []
 
 
-@pytest.mark.integration
 def test_a_result_that_cannot_be_stored_costs_only_its_pair(dev):
     pay, rename = dev.send(PAY), dev.send(RENAME)
     dev.is_store_broken = True
@@ -287,7 +264,6 @@ def test_a_message_can_make_only_our_own_values():
 # The end
 
 
-@pytest.mark.integration
 def test_the_jobs_that_are_left_are_finished_and_the_forks_get_time_to_clean_up(dev):
     fork = dev.send(PAY)
     dev.end({3: lambda: fork.send(make_result(changes=[FEE], n_schedules=5)), 9: fork.close})
@@ -296,14 +272,12 @@ def test_the_jobs_that_are_left_are_finished_and_the_forks_get_time_to_clean_up(
     assert dev.seconds == pytest.approx(9, abs=0.3)
 
 
-@pytest.mark.integration
 def test_a_request_that_reports_after_the_end_is_still_raced(dev):
     fork = dev.connect()
     dev.end({3: lambda: fork.send(make_visit(PAY)), 4: lambda: fork.send(Result()), 5: fork.close})
     assert dev.list_records() == [Record(tried=(1, 1, 0))]
 
 
-@pytest.mark.integration
 def test_a_fork_that_connects_just_at_the_end_is_heard(dev):
     gone, late = dev.send(PAY, writes=()), dev.connect()
     gone.close()
@@ -312,14 +286,12 @@ def test_a_fork_that_connects_just_at_the_end_is_heard(dev):
     assert dev.list_skips() == [(PAY, FAILS)]
 
 
-@pytest.mark.integration
 def test_it_goes_on_without_work_while_the_application_runs(dev):
     dev._events = {5: dev.coordinator.skip}
     dev.coordinator._run()
     assert dev.seconds == pytest.approx(5, abs=0.3)
 
 
-@pytest.mark.integration
 def test_a_fork_that_does_not_end_is_left_after_20_seconds(dev):
     fork = dev.send(PAY)
     dev.answer(fork, changes=[FEE])
@@ -328,7 +300,6 @@ def test_a_fork_that_does_not_end_is_left_after_20_seconds(dev):
     assert dev.seconds == pytest.approx(20, abs=0.3)
 
 
-@pytest.mark.integration
 def test_ctrl_c_skips_the_rest_which_is_stored_without_a_warning(dev):
     forks = dev.send(PAY), dev.send(RENAME)
     dev.end({1: dev.coordinator.skip, 2: forks[0].close, 3: forks[1].close})
@@ -336,7 +307,6 @@ def test_ctrl_c_skips_the_rest_which_is_stored_without_a_warning(dev):
     assert dev.warnings == []
 
 
-@pytest.mark.integration
 def test_its_own_failure_is_reported_and_ends_the_forks(dev):
     fork = dev.send(PAY)
     dev.connect().send(make_visit(RENAME, writer="no version"))
@@ -345,7 +315,6 @@ def test_its_own_failure_is_reported_and_ends_the_forks(dev):
     assert (dev.list_skips(), fork.hear()[-1]) == ([(PAY, "spanproof failed")], END)
 
 
-@pytest.mark.integration
 def test_a_run_without_writes_says_so(dev):
     dev.end()
     nothing = Record(skipped=coordinating._NOTHING_RACED)

@@ -1,7 +1,5 @@
 """An obstacle is said once, and stored once the application has spans of its own."""
 
-import pytest
-
 from spanproof.probe.races.model import NotReplayedError
 from spanproof.probe.races.obstacles import OF_BUILD, OF_SQLITE
 from spanproof.serve.dev.races.storing import Obstacles
@@ -24,7 +22,6 @@ def test_nothing_is_stored_while_the_application_is_silent():
     assert (obstacles.flush(), obstacles.flush(), len(stored), len(warnings)) == (True, True, 1, 1)
 
 
-@pytest.mark.integration
 def test_each_process_and_each_request_repeat_it_in_vain(start):
     dev = start()
     for _process in range(2):
@@ -35,7 +32,6 @@ def test_each_process_and_each_request_repeat_it_in_vain(start):
     assert (dev.warnings, dev.list_skips()) == ([SENTENCE], [("", SENTENCE)])
 
 
-@pytest.mark.integration
 def test_sqlite_costs_nothing_if_the_requests_use_postgresql(start):
     dev = start()
     dev.tell(process := dev.connect(), make_obstacle(OF_SQLITE))
@@ -45,7 +41,6 @@ def test_sqlite_costs_nothing_if_the_requests_use_postgresql(start):
     assert dev.list_skips() == []
 
 
-@pytest.mark.integration
 def test_it_explains_a_run_without_replays(start):
     dev = start()
     dev.tell(process := dev.connect(), make_obstacle(OF_SQLITE))
