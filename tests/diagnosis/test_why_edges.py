@@ -20,7 +20,7 @@ from tests.support.field_worlds import (
     host,
 )
 from tests.support.incident_worlds import Period, compare, place
-from tests.support.properties import draw_seeds
+from tests.support.properties import count_examples, draw_seeds
 
 import spanproof
 
@@ -89,7 +89,7 @@ def test_many_harmless_shifts_hide_no_incident():
 
 def test_many_replicas_raise_no_alarm():
     machines = [Machine("api", {"service.instance.id": f"pod{nth}"}) for nth in range(300)]
-    for seed in draw_seeds(10):
+    for seed in range(count_examples(10)):
         draw = random.Random(seed)
 
         def request(world, at, _is_during, draw=draw):

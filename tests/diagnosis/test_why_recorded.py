@@ -8,7 +8,6 @@ import re
 import pytest
 from benchmarks.incident_scores import blames_in_quiet, score_incident, score_real
 from tests.support.paths import ROOT
-from tests.support.properties import draw_seeds
 from tests.support.shared import rows_in, shared
 
 import spanproof
@@ -50,7 +49,7 @@ def test_a_fault_of_the_shop_s_telemetry_is_no_incident(fault):
 
 
 @pytest.mark.extended
-@pytest.mark.parametrize("seed", draw_seeds(2))
+@pytest.mark.parametrize("seed", range(2))
 def test_simulated_systems(seed):
     assert score_incident(seed).place
     assert not blames_in_quiet(seed)

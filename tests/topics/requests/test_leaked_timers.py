@@ -16,7 +16,6 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL, MS, PRODUCER, T0, S, host
 from tests.support.parts import differences
-from tests.support.properties import draw_seeds
 from tests.support.rule_scenes import API, WEB, Scene
 
 import spanproof
@@ -103,7 +102,7 @@ def test_each_timer_of_a_service_is_a_finding():
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("seed", draw_seeds(3))
+@pytest.mark.parametrize("seed", range(3))
 def test_a_consumer_needs_no_steady_beat(seed):
     scene, draw = Scene(CODE), random.Random(seed)
     request = scene.serve(0, 25)

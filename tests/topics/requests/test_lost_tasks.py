@@ -6,7 +6,7 @@ from itertools import pairwise
 import pytest
 from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL, SERVER, Machine
 from tests.support.parts import differences
-from tests.support.properties import draw_seeds
+from tests.support.properties import count_examples
 from tests.support.request_worlds import asks
 from tests.support.rule_scenes import WEB, Scene, at_line
 from tests.support.spelled import Spelled
@@ -107,7 +107,7 @@ def test_a_timer_is_steadier_than_the_requests_that_it_seems_to_follow():
     assert not add_roots(scene, range(30, 20_000, 1000)).is_found()
 
 
-@pytest.mark.parametrize("seed", draw_seeds(12))
+@pytest.mark.parametrize("seed", range(count_examples(12)))
 def test_a_worker_that_is_busy_at_the_same_times_as_the_server_is_no_finding(seed):
     scene, chance = Scene("propagation.lost"), random.Random(seed)
     for burst in range(0, 100_000, 20_000):

@@ -7,7 +7,7 @@ import random
 import pytest
 from tests.support.field_worlds import CLIENT, MS, SERVER, T0, S, World, host
 from tests.support.parts import differences
-from tests.support.properties import draw_seeds
+from tests.support.properties import count_examples
 from tests.support.request_worlds import Script
 from tests.support.shared import shared
 
@@ -33,7 +33,7 @@ def list_queues(world):
 @pytest.mark.compiled
 def test_at_most_one_of_a_thousand_independent_bursts_is_a_queue():
     world = World()
-    for seed in draw_seeds(1000):
+    for seed in range(count_examples(1000)):
         draw = random.Random(seed)
         on, at = host(name_service(seed), rounds=draw.random() < 0.5), 0.0
         entry, length = world.span(on, "GET /", SERVER, T0, T0 + S), draw.choice(LENGTHS_MS)

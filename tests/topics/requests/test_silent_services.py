@@ -8,7 +8,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.field_worlds import CLIENT, INTERNAL, SERVER, host
 from tests.support.parts import differences
-from tests.support.properties import draw_seeds
 from tests.support.request_worlds import moved
 from tests.support.rule_scenes import API, WEB, Scene
 
@@ -91,7 +90,7 @@ def test_spans_that_come_back_are_said_to():
 
 @pytest.mark.integration
 @pytest.mark.parametrize("share", [0.05, 0.3, 0.5, 0.9])
-@pytest.mark.parametrize("seed", draw_seeds(2))
+@pytest.mark.parametrize("seed", range(2))
 def test_a_sampler_is_no_silence(share, seed):
     draw = random.Random(seed)
     assert not calling("".join("-+"[draw.random() < share] for _ in range(600)), 5000).is_found()
