@@ -189,8 +189,9 @@ def test_a_schedule_runs_if_the_definitions_let_it(seed: int) -> None:
     ends = [*laid.first[2::2].tolist(), laid.entry.size // 4]
     line = where.slot[execution.thread]
     for k, pair in enumerate(chosen):
-        for s, (begin, end) in enumerate(zip(laid.first[::2].tolist(), ends, strict=True)):
-            until[k, s] = chance.randint(begin, end)
+        for s, end in enumerate(ends):
+            # A line stops only before an event. The twin knows no entry for a thread's start.
+            until[k, s] = chance.choice([*laid.at[line == s], end])
         until[k, line[pair]] = laid.at[pair]
     runs = preserving.replayed(execution, where, laid, chosen, until)
     for k, (later, earlier) in enumerate(chosen.tolist()):
