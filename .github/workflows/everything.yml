@@ -16,7 +16,7 @@ jobs:
       matrix:
         stage: [
           lint, workflows, unit, integration, credentials, wheel, demo,
-          analysis, probe, server, runtime, pythons, site, sdk, interpreted, bounds,
+          analysis, theory, probe, server, runtime, pythons, site, sdk, interpreted, bounds,
           java, languages, collector, clusters, arm, wine,
         ]
     runs-on: ubuntu-24.04

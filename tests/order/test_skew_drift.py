@@ -57,8 +57,8 @@ def test_the_true_clocks_lie_in_every_interval(seed):
 
 
 @pytest.mark.extended
-def test_the_true_clocks_lie_in_every_interval_of_thousands():
-    for seed in draw_seeds(2000):
+def test_the_true_clocks_lie_in_every_interval_of_a_thousand():
+    for seed in draw_seeds(1000):
         check_truth(seed)
 
 

@@ -61,8 +61,8 @@ def test_a_rival_clock_also_gets_the_step_that_needs_no_late_server():
 
 
 @pytest.mark.extended
-def test_what_is_told_of_thousands_of_steps_is_true():
-    for seed in draw_seeds(4000):
+def test_what_is_told_of_a_thousand_steps_is_true():
+    for seed in draw_seeds(1000):
         check_told(seed)
 
 

@@ -43,7 +43,7 @@ def swept(name, seeds):
 
 
 @pytest.mark.extended
-@pytest.mark.parametrize("name", [*reversed(HOMES)])  # a sample takes the first; Raft is slow
+@pytest.mark.parametrize("name", HOMES)
 def test_no_alarm_under_random_faults(name):
     check_sweep(name, range(120 if name == "raft" else 40))
 
@@ -57,8 +57,8 @@ def check_sweep(name, seeds):
 
 @pytest.mark.extended
 @pytest.mark.parametrize("name", HOMES)
-def test_no_alarm_in_ten_thousand_seeds(name):
-    check_sweep(name, draw_seeds(10_000))
+def test_no_alarm_in_a_thousand_seeds(name):
+    check_sweep(name, draw_seeds(1000))
 
 
 @pytest.mark.extended

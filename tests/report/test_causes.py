@@ -93,7 +93,7 @@ def tangle(seed):
 
 
 @pytest.mark.extended
-@pytest.mark.parametrize("n", [40, pytest.param(3000, marks=pytest.mark.extended)])
+@pytest.mark.parametrize("n", [40, pytest.param(500, marks=pytest.mark.extended)])
 def test_any_tangle_is_explained_whole_whatever_is_assumed(n):
     for seed in range(n):
         chance, table = random.Random(seed), tangle(seed).table

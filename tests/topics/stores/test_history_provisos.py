@@ -190,6 +190,8 @@ def kept_together(parts, accesses) -> bool:
 def test_guarantees_together_are_what_their_definitions_say(n):
     dice, n_violated = random.Random(5), 0
     several = [parts for k in (2, 3, 4) for parts in combinations(GUARANTEES, k)]
+    # One implies the other, so `jointly` never asks for just these.
+    several.remove(("read-your-writes", "weak-read-your-writes"))
     for _ in range(n):
         accesses, parts = draw(dice), dice.choice(several)
         found = sessions.together(of_accesses(accesses), "a+b", frozenset(parts), Budget())
