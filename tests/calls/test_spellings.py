@@ -63,7 +63,7 @@ def make_loop(spell, n, length=2):
     return world
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("spell", SPELLINGS)
 def test_a_loop_has_its_statement_and_its_whole_cost(spell):
     (found,) = make_loop(spell, 10).findings()
@@ -73,7 +73,7 @@ def test_a_loop_has_its_statement_and_its_whole_cost(spell):
     assert make_loop(spell, 9).findings() == []
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("spell", SPELLINGS)
 def test_a_slow_query_is_found_on_its_first_run(spell):
     assert len(make_loop(spell, 1, 501).findings("pattern.slow_query")) == 1
@@ -198,7 +198,7 @@ def test_the_first_line_says_that_no_request_was_recorded(n_roots, is_said):
     assert describe_unchecked(world) == ("", "")
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("place", "write"),
     [

@@ -186,7 +186,7 @@ CASES = {  # spans, exclusive seconds, what was left out
 }
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("case", CASES)
 def test_what_counts(case: str) -> None:
     spans, seconds, waits = CASES[case]

@@ -117,7 +117,6 @@ def test_quiet_keeps_errors_and_warnings(folder):
     assert "warning:" in folder.run("spanproof order -q --keep-going two.jsonl").err
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("command", [name for name in sorted(HAVE["--color"]) if RUNS[name]])
 def test_color_changes_only_colours(command, folder):
     plain = folder.run(line(command)).out
@@ -188,7 +187,6 @@ def write_two_traces(folder: Folder) -> Path:
     return path
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("command", sorted(HAVE["--trace"]))
 def test_trace_restricts_a_command_to_one_trace(command, folder):
     write_two_traces(folder)
@@ -227,7 +225,6 @@ def test_trace_is_refused_where_the_answer_needs_the_rest(words, folder):
     assert (answer.status, "remove --trace" in answer.err) == (2, True)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("path", "more", "check"),
     [

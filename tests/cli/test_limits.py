@@ -39,7 +39,6 @@ def name_for(argument: FileArgument) -> str:
     return "input.ccs" if is_model else "input"
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("argument", READ, ids=str)
 def test_endless_input_is_refused_by_its_size(argument, folder, monkeypatch):
     for limit in (

@@ -42,7 +42,7 @@ def records(path: Path) -> list[object]:
 # -- terminals and shells
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("command", [name for name, run in RUNS.items() if run and ".jsonl" in run])
 def test_names_in_traces_reach_no_terminal(command, folder):
     source, *rest = RUNS[command].split()

@@ -66,7 +66,7 @@ def test_a_late_answer_can_hide_that_the_backend_discarded_a_unit(tmp_path, faul
     assert allows(tmp_path, scenario, WANTED, "refused", 0) == is_allowed
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("queue", ["off", "waiting"])
 @pytest.mark.parametrize("retries", ["off", "finite", "endless"])
 @pytest.mark.parametrize("other", ["stored", "off"])

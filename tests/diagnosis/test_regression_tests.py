@@ -33,7 +33,7 @@ def read_call(test):
     return [*map(ast.literal_eval, call.args)], keywords
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @given(st.text(max_size=20), st.text(max_size=20), st.binary(), st.sampled_from([FORM, JSON, ""]))
 def test_any_request_stays_text(path, query, body, kind):
     assert read_call(write(kind, body, f"/{path}", query))[0]

@@ -58,7 +58,6 @@ def at_cause(case):
     ]
 
 
-@pytest.mark.extended
 def test_a_seed_gives_the_same_case_and_it_can_be_pickled():
     first, second = make_incident(6), make_incident(6)
     assert pickle.dumps(first) == pickle.dumps(second)

@@ -41,7 +41,6 @@ def record(n=40, *, is_lost=False, query_ms=20, own_ms=30, n_audits=0, looping=(
     return world.table
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("fault", "code", "absent_route"),
     [

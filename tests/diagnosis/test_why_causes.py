@@ -141,7 +141,6 @@ def test_the_text_states_the_evidence_once(faults):
     assert "quotes_cause" not in report.json()
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("faults", "expected"),
     [

@@ -105,7 +105,6 @@ def test_a_repair_passes_the_gate_and_is_reported():
     )
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("before", "during", "status"),
     [

@@ -96,7 +96,6 @@ def test_victims_follow_their_holder():
     assert first.time_share > 0.5
 
 
-@pytest.mark.extended
 def test_each_mechanism_has_its_own_advice():
     cases = [*CASES, "lost index", "lock without spans"]
     advice = {case: answer(case).suspects[0].advice for case in cases}
@@ -114,7 +113,6 @@ def test_a_tenant_s_parameter_is_named_too():
     assert "url.query.limit=4000" in answer("tenant").suspects[0].summary
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     "query",
     ["jwt=s3cr3tV4lu3abcdef", "user%5Bpassword%5D=hunter", "sessionid=4711", "u=me%40example.org"],
@@ -236,7 +234,6 @@ def test_a_smaller_pool_has_no_holder_even_if_the_mix_changes():
     assert report.suspects[0].operation == "connect", report
 
 
-@pytest.mark.extended
 def test_a_surge_is_no_service_s_fault():
     report = compare(WORKERS, traffic=5)
     assert [(each.service, each.kind) for each in report.suspects] == [(None, "mix")], report
@@ -249,7 +246,6 @@ def test_a_fault_during_a_surge_is_still_named():
     )
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("fault", "note"),
     [

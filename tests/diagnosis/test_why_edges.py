@@ -199,7 +199,6 @@ def test_a_full_cpu_in_all_replicas_names_none():
     assert place(report) == ("cart", None, "GET /cart/items", "resource")
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("metric", "before", "during"),
     [(CPU, 0.2, 0.55), ("k8s.pod.cpu.utilization", 0.2, 0.95), ("process.cpu.utilization", 2, 3)],

@@ -22,7 +22,6 @@ def why(source, **question):
     return spanproof.why(source, names=False, **question)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     "faults",
     [SLOW, {"failing": {"stock-1": 0.5}}, {"n_queries": 0}, {"messages": {"stock-1": "no {}"}}],
@@ -60,7 +59,6 @@ def test_a_time_and_a_window_bound_both_periods():
     assert why(recording, at=at).during.requests == 100
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("by", ["service.version=1.1", "service.instance.id=cart-2"])
 def test_a_canary_is_compared_with_the_rest(by):
     versions = {"cart-2": "1.1", "web-1": "7.0"}

@@ -41,7 +41,6 @@ def test_the_shop_s_fault_is_named_first(fault, kind):
     assert (first.service, first.kind) == (truth["where"], kind)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("fault", ["clock", "time-zone", "clock-set", "replicas", "twice"])
 def test_a_fault_of_the_shop_s_telemetry_is_no_incident(fault):
     report = compare(fault)

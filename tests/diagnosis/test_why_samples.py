@@ -81,7 +81,6 @@ def why(source=None, memory=MEMORY, **question):
     return spanproof.why(source, names=False, memory=memory, **question)
 
 
-@pytest.mark.extended
 def test_input_that_fits_gives_the_same_bytes(save):
     given = {"before": save("a", Period(1, 20).mixed())}
     given["during"] = save("b", Period(2, 20, LATER, slow=SLOW).mixed())
@@ -119,7 +118,6 @@ def test_every_format_says_what_was_sampled(files):
         assert f"{sample.spans:,} of {n_spans:,} spans" in form
 
 
-@pytest.mark.extended
 def test_the_order_and_split_of_the_files_do_not_matter(files, save, tmp_path):
     given = {}
     for name, spans in zip(files, encode_periods(), strict=True):

@@ -81,7 +81,7 @@ def test_only_the_palette_has_colours():
     assert files_with(COLOUR, ".py", ".js", ".css", ".j2") == {"drawing/charts/palette.py"}
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_only_the_kit_writes_svg_files():
     assert files_with("www.w3.org/2000/svg", ".py") == {"drawing/charts/document.py"}
 

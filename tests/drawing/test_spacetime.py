@@ -202,7 +202,7 @@ def test_no_name_covers_another(table, width):
         assert covered(spanproof.draw(table).diagram, width) == []
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "path",
     [

@@ -43,7 +43,6 @@ def test_a_cp_store_is_silent_on_the_minority_side_and_linearizable(name, n, see
     assert [f[:2] for f in found.fates] == [f[:2] for f in run("lww", n, seed).fates]
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("name", "loses"), [("lww", True), ("quorum-no-write-back:1:1", True), ("crdt", False)]
 )
@@ -55,7 +54,6 @@ def test_an_ap_store_answers_everything_is_not_linearizable_and_converges(name, 
     assert any(fate.lost for fate in found.fates) == loses
 
 
-@pytest.mark.extended
 def test_strict_quorums_without_write_back_are_not_linearizable():
     schedule = Schedule(5, 0, 300, 500 * MS)
     store = schedule.store("quorum-no-write-back:1:5")
@@ -131,7 +129,6 @@ def test_the_json_has_the_levels_that_its_traces_have(tmp_path):
     assert "Last writer wins" in [each.text for each in ET.parse(tmp_path / "p.svg").iter()]
 
 
-@pytest.mark.extended
 def test_the_command_in_a_red_cell_fails_with_that_property(tmp_path):
     protocols = {name: protocol(name) for name in ("paxos", "two-phase-commit", "ben-or")}
     models = ["partition", "crash-stop", "crash-recovery"]

@@ -29,7 +29,7 @@ def explore(of, nodes=3, mutant="", **bounds):
     return explored(setup_of(of, nodes, mutant), usual._replace(**bounds), lambda _n: None)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("of", "nodes", "symmetry", "n_states"),
     [

@@ -105,7 +105,6 @@ def test_real_runs_decide_only_what_the_valence_allows(name):
     assert seen == {(ZERO, 0), (ONE, 1), (BOTH, 0), (BOTH, 1)}
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("name", REAL)
 def test_the_adversary_stays_bivalent_and_nobody_fails(name):
     found = proof(name)

@@ -103,7 +103,7 @@ def saved_again(**dialect) -> str:
     return text.getvalue()
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("name", READ)
 def test_what_clickhouse_writes_arrives_whole(name):
     reading = read(FILES[name])
@@ -141,7 +141,7 @@ VARIANTS = {
 }
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("variant", VARIANTS)
 def test_files_as_people_have_them(variant):
     assert in_full(read(VARIANTS[variant]()).table) == in_full(by_rows(ROWS))
@@ -208,7 +208,7 @@ def test_a_span_may_end_before_it_starts(duration):
     assert span["end_time_unix_nano"] - span["start_time_unix_nano"] == -5
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("column", "value", "found"),
     [

@@ -98,7 +98,7 @@ def test_logs_are_read_whole(name, given_):
     assert [len(by_host(events)) for events in got] == [int(row["hosts"]) for row in golden]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("name", LOGS)
 def test_clocks_of_logs_order_as_many_pairs_as_their_table_says(name):
     for row, events in zip(
@@ -156,7 +156,7 @@ def test_a_time_keeps_all_its_digits(name, first_ns):
     assert stamps.numbers("spans", "start_time_unix_nano")[0] == first_ns
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name",
     [
@@ -254,7 +254,7 @@ def written(shape: str, events=A_AND_B) -> str:
     )
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
 @pytest.mark.parametrize("before", ["", "# my system\n# version 3\n", "my system\n\nversion 3\n\n"])
 @pytest.mark.parametrize("shape", WRITTEN)

@@ -59,7 +59,7 @@ def test_the_corpus_is_whole():
     )  # the first, the one without scope attributes, unknown fields
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("name", CONTENT)
 def test_what_is_counted_is_what_was_written(name):
     reading, row = read(name), CONTENT[name]
@@ -74,7 +74,7 @@ def test_what_is_counted_is_what_was_written(name):
     assert dict(reading.signals) == signals
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(("name", "twin"), EQUAL)
 def test_files_equal_their_twins(name, twin):
     table, other = read(name).table, read(twin).table

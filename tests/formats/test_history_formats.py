@@ -84,7 +84,7 @@ def measured(corpus: str, history: History | Transactions) -> dict[str, int]:
     }
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "corpus",
     [

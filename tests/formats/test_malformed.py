@@ -77,7 +77,6 @@ def stands_within(place: str, low: str, high: str) -> bool:
     return place.endswith(low.removeprefix("…"))
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("name", REFUSED)
 def test_the_readable_rest_is_read_and_what_is_missing_is_named(name):
     wanted = CASES[name]["spans_with_keep_going"]

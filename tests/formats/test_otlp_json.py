@@ -199,7 +199,7 @@ def test_other_signals_are_counted() -> None:
     assert len(spans_of(message_of(wire))) == 11
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name",
     [

@@ -222,7 +222,7 @@ def test_stored_files_of_several_signals_are_read_by_row_group(stored):
     assert records(list(pieces.tables)) == records(list(read_mixed(stored).tables))
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("held", ["traces", "metrics", "logs", "all"])
 def test_a_file_that_duckdb_rewrote(path, tmp_path, held):
     duckdb = pytest.importorskip("duckdb")

@@ -67,7 +67,7 @@ CARRIERS = {
 }
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("carrier", CARRIERS)
 def test_every_format_is_read_through_every_carrier(carrier):
     for name, text in TEXTS.items():
@@ -76,7 +76,7 @@ def test_every_format_is_read_through_every_carrier(carrier):
         assert set(reading.table.attribute("resources", "service.name")) == {"shop"}, name
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("keep_going", [False, True])
 @pytest.mark.parametrize("name", ["otlp", "java", "python", "go, indented", "javascript"])
 def test_other_lines_are_counted_and_not_left_out(name, keep_going):
@@ -261,7 +261,7 @@ def test_no_damage_is_a_traceback():
         assert damaged
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("unit", ["{\n", "[\n", "{a: '", " x {\n", "x Span #1\ny Trace ID :\n"])
 def test_repeated_openings_hide_nothing(unit):
     """So many that time which grew with their square would be noticed."""

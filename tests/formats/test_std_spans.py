@@ -106,7 +106,7 @@ def _ops(text: str) -> set[int]:
     return set(std.execution_of(text).op.tolist())
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("path", SMALL, ids=lambda path: path.parent.name)
 def test_small_runs_are_the_same_from_their_spans(path: Path) -> None:
     for line in text_of(path).splitlines()[::5]:

@@ -51,7 +51,7 @@ def assert_answers(reader, model, trace_ids, draw):
     assert (usage.oldest_arrival, usage.damage) == (records[0].arrival, [])
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("seal_bytes", [1, 3000, 2**20])
 def test_old_and_new_readers_agree_with_a_list(tmp_path, seal_bytes):
     draw, model, reader = random.Random(seal_bytes), [], None

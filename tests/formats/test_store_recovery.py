@@ -81,7 +81,6 @@ class Crashes:
         return names
 
 
-@pytest.mark.extended
 @pytest.mark.skipif(os.name != "posix", reason="needs POSIX")
 def test_no_crash_loses_doubles_or_miscounts_a_request(tmp_path, monkeypatch):
     draw, store = random.Random(1), tmp_path / "store"

@@ -58,7 +58,6 @@ def test_good_ones_are_accepted(kind):
         assert found.order.size == N
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("kind", [*RULED, "kv"])
 @pytest.mark.parametrize("fault", [*FAULTS, "split", "skew"])
 def test_faults_are_found_where_they_are(kind, fault):

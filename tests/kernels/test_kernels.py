@@ -34,7 +34,7 @@ NUMBA = dict.fromkeys(("_numba.py", "_numba_lanes.py"), frozenset({"numba", "llv
 GUARD = 64
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_every_file_has_kernels_and_only_those_that_declare_them_import_numba():
     assert [path.name for path in FILES if "\n@kernel(" not in path.read_text("utf-8")] == []
     for path in FOLDER.glob("*.py"):

@@ -84,7 +84,6 @@ def test_a_finding_has_its_line_statement_cost_and_advice(folder, tools):
     assert "did you mean pattern.n_plus_one" in tools.fail("finding", id="n_plus_one")
 
 
-@pytest.mark.extended
 def test_many_findings_come_in_pages_and_none_is_lost(folder, tools):
     spans = [s for n in range(60) for s in make_request(n + 1, 10, 100 * n, spell_number(n))]
     pages = tools.read_pages("check", paths=write(folder, spans))
@@ -155,7 +154,6 @@ def test_a_trace_of_fifty_thousand_spans_stays_within_the_bound(shape, folder, t
     tools.ask("finding", id=list_ids(tools.ask("check", paths=paths))[0], paths=paths)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("unit", ["column_name, ", "日本語", '"\\', "9f", "\x1b"])
 def test_a_long_value_can_be_read_whole_in_pages(unit, folder, tools):
     value = f"{unit * (9000 // len(unit))}end"
@@ -203,7 +201,6 @@ def test_compare_counts_queries_if_the_requests_are_too_few_for_times(folder, to
     assert "Too few requests" in tools.ask("compare", before=before, after=after)
 
 
-@pytest.mark.extended
 def test_a_store_answers_as_its_files_do_and_stays_unchanged(folder, tools):
     with open_writer(folder / "store") as writer:
         writer.store(*(Request(*sent, [], []) for sent in read_shop_requests("demo")))
@@ -295,7 +292,6 @@ def test_settings_are_not_read_above_the_folder_and_run_no_code(folder, tools, m
     assert not (folder / "ran").exists()
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("tool", "arguments", "cause"),
     [

@@ -60,7 +60,7 @@ def test_under_steady_traffic_it_returns_and_names_the_spans_that_still_wait():
     assert "The next wait counts from" in text
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_a_server_that_checks_nothing_gives_no_pass():
     text = wait(Scripted(lambda _n: None))
     assert "the checks are not running" in text

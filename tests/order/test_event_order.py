@@ -237,7 +237,7 @@ def test_building_an_order_can_be_traced(builder):
 # -- vector clocks that were recorded
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize("file", LOGS)
 def test_logs_are_ordered_as_their_clocks_say_on_every_pair(file):

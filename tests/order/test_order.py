@@ -350,7 +350,7 @@ def test_a_chain_of_20000_parents_is_walked():
     assert reversed_pairs(build(backwards)) == (20000 * 19999 // 2, True)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_thousands_of_links_are_counted_as_bit_sets_count_them():
     table = read_file(str(GRAPHS / "links-many.jsonl.gz")).table

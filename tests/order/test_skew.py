@@ -115,7 +115,7 @@ def test_every_verdict_of_truth_csv(file):
         check_proofs(given, answer)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("file", files(sorted({row["file"] for row in OFFSETS})))
 def test_every_interval_of_offsets_csv(file):
     rows = [row for row in OFFSETS if row["file"] == file]

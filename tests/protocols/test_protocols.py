@@ -96,7 +96,6 @@ def test_a_restarted_leader_whose_removal_is_not_committed_campaigns():
     assert (len(replay.taken), judged(replay.world).violations) == (len(steps), [])
 
 
-@pytest.mark.extended
 def test_a_clock_that_is_set_back_breaks_a_lease_and_the_run_names_the_assumption(tmp_path):
     fault = '[[fault]]\nat = "500ms"\nnode = "leader"\nkind = '
     said = f'requests = 200\nduration = "1200ms"\n{fault}"jump"\namount = "-1s"\n'

@@ -121,7 +121,7 @@ def unexplained(name, cluster):
     return [each for each in differences(cluster) if (each.step, each.aspect) not in known]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ETCD | CCF)
 def test_our_raft_does_what_the_scenario_asserts(name):
     cluster = run(name)

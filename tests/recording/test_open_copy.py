@@ -67,7 +67,7 @@ OPEN = {
 }
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("ended_first", [False, True])
 @pytest.mark.parametrize("form", OPEN)
 def test_the_ended_copy_in_another_file_is_the_span(tmp_path, form, ended_first):

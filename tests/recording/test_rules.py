@@ -140,7 +140,7 @@ FILES = {
 }  # fmt: skip
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("file", FILES)
 def test_a_file_is_touched_by_these_rules_and_no_others(file: str) -> None:
     after, touched = normalise(read(file))
@@ -336,7 +336,7 @@ def test_the_first_of_equal_spans_stays(before: Table) -> None:
     assert change.count == kept.count(False)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "change",
     [

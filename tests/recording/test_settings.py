@@ -54,7 +54,7 @@ def test_the_table_is_found_from_a_subfolder_however_it_is_written(text):
     assert settings().tables == {"check": {"fail-on": "warning"}}
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_the_nearest_table_applies_alone_and_spanproof_toml_wins():
     assert spanproof.check(WARNS).verdict is Verdict.HOLDS
     write("../../pyproject.toml", STRICT)
@@ -169,7 +169,7 @@ UNREAD = (
 )
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("files", "options", "status", "notes"),
     [

@@ -81,7 +81,6 @@ def evict(directory, age):
     (directory / Evicted(end=1, spans=5, bytes=1, until=Clock(age)()).name).touch()
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("engine", ["memory", pytest.param("local", marks=pytest.mark.extended)])
 def test_the_report_is_that_of_the_same_data_in_a_file(tmp_path, engine):
     requests = list_requests("clock")
@@ -202,7 +201,6 @@ def test_only_parents_near_the_evicted_edge_are_excused(tmp_path, engine):
     assert "has evicted, or has yet to receive, 1 missing parent" in report.text()
 
 
-@pytest.mark.extended
 def test_evicted_spans_leave_no_gap_and_no_inconsistency(tmp_path):
     make_store(tmp_path, list_requests("slow")[51:])
     assert {"pattern.gap", ORPHAN} <= spanproof.check(tmp_path).counts.keys()
@@ -246,7 +244,6 @@ def test_a_whole_trace_id_is_looked_up_in_the_index(tmp_path, monkeypatch, comma
     assert len(offsets) == 1
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("command", ["history", "consistency", "conform"])
 def test_commands_that_also_read_other_things_take_a_store_for_traces(tmp_path, capsys, command):
     order = SHOP.parents[1] / "conformance/order"
@@ -258,7 +255,6 @@ def test_commands_that_also_read_other_things_take_a_store_for_traces(tmp_path, 
     assert answers[0] == answers[1]
 
 
-@pytest.mark.extended
 def test_two_runs_in_one_store_give_the_findings_of_each(tmp_path):
     make_store(tmp_path, list_requests("clock") + list_requests("race"))
     own = (Counter(spanproof.check(SHOP / f"{run}.jsonl.gz").counts) for run in ("clock", "race"))

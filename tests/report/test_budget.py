@@ -61,7 +61,7 @@ def test_calls_share_an_allowance_also_in_another_process():
         pickle.loads(pickle.dumps(allowance)).spend(abs, -3)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.usefixtures("_ticking")
 @pytest.mark.parametrize(
     ("name", "run", "home"),

@@ -225,7 +225,6 @@ def test_copies_that_differ_in_more_than_jaegers_warning_are_different_spans():
 # -- a report in Python
 
 
-@pytest.mark.extended
 def test_a_report_shows_itself_and_has_no_truth_value():
     world = calls((host("web"), host("<db>", offset_ns=-S)), times=30)
     report = spanproof.check(world.table)

@@ -85,7 +85,7 @@ def test_only_a_file_that_python_can_parse_is_edited(tmp_path):
     assert make_fix(tmp_path, f"{PLAIN}print(") == Fix(SourceLine("views.py", 1), SUMMARY, 1, JOIN)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(("n_bytes", "has_diff"), [(2**21 - 1, True), (2**21, False)])
 def test_only_a_file_below_two_megabytes_is_edited(n_bytes, has_diff, tmp_path):
     source = f"{PLAIN}\n\n".ljust(n_bytes, "#")

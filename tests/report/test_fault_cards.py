@@ -176,7 +176,7 @@ def test_a_timeline_shows_when_the_fault_began_despite_an_absurd_time():
     assert "1 case over a week" in card.timeline.note
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("service", "is_named"),
     [
@@ -256,7 +256,7 @@ def test_times_that_are_missing_still_draw():
     assert all(0 <= bar.left < bar.left + bar.width <= 100 for bar in bars)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_a_card_has_a_short_title_and_its_figures():
     cards = spanproof.check(RECORDED / "demo.jsonl.gz", draw="html").documents.findings.cards
     statement = "SELECT stars FROM reviews WHERE id = ?"
@@ -269,7 +269,7 @@ def test_a_card_has_a_short_title_and_its_figures():
     assert (cards[3].n_affected, cards[3].n_requests, cards[3].cost_ns) == (8, 8, 122_712_736)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_a_code_without_headings_has_its_kind_as_title_and_its_message_below():
     card = spanproof.check(RECORDED / "race.jsonl.gz", draw="html").documents.findings.cards[0]
     assert (card.title, card.gist) == ("Data race", card.message)

@@ -105,7 +105,7 @@ def test_unknown_is_named_with_its_reason():
     assert "\n- unknown: mine: no tenant\n" in text
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_one_run_writes_several_formats_and_points_to_the_source(tmp_path):
     folder = Folder(tmp_path)
     check = f"spanproof check {SHOP}/deadlock.jsonl.gz --only deadlock"
@@ -166,7 +166,7 @@ def test_sarif_is_cut_at_the_size_that_github_takes(monkeypatch):
     assert len(run["results"]) + run["properties"]["resultsLeftOut"] == 60
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_why_has_its_headline_and_its_table(tmp_path):
     answer = Folder(tmp_path).run(f"spanproof why {SHOP}/crash.jsonl.gz --format markdown")
     assert answer.out.startswith("## spanproof why\n\nPOST web `/cart/<name>` began to fail")

@@ -194,7 +194,7 @@ def test_a_minor_finding_fails_only_under_note_and_never_leads(
     assert report.text().startswith("failed: 1 note" if fails else "passed: only minor findings")
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("fail_on", "newer", "failing"),
     [
@@ -280,7 +280,7 @@ def test_a_rate_is_never_rounded_to_all_or_none(rate, words):
     assert str(Rate(*rate)) == words
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name",
     [
@@ -297,7 +297,7 @@ def test_a_healthy_real_system_has_only_minor_findings(name):
     assert {finding.harm for finding in report.findings} <= {Harm.MINOR}
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("package", ["report", "page", "serve", "cli"])
 def test_no_code_above_the_topics_names_a_code(package):
     named = {
@@ -337,7 +337,7 @@ def test_failures_that_are_not_listed_make_the_rate_a_lower_bound():
     assert spanproof.check(world.table, limit=1).text().startswith("at least 5 % of 20 requests")
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_a_report_stays_data_that_a_program_can_filter_and_dump():
     report = spanproof.check(ROOT / "examples/shop/recorded/clock.jsonl.gz")
     assert dataclasses.replace(report, findings=report.findings[1:]).faults == ()

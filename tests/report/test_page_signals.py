@@ -66,7 +66,6 @@ def test_a_trace_that_is_too_large_for_the_sample_is_counted(monkeypatch):
     assert (one.endpoint.traffic.calls, one.sampled_requests) == (1, 0)
 
 
-@pytest.mark.extended
 def test_an_endpoint_has_the_findings_of_its_traces():
     documents, details = describe(SHOP)
     card = next(one for one in documents.findings.cards if one.code == "pattern.n_plus_one")

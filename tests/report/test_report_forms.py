@@ -84,7 +84,7 @@ def test_json_says_exactly_the_interface() -> None:
     assert told["findings"][-1]["evidence"] == {"name": samples.HOSTILE, "weight": "NaN"}
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_json_writes_what_json_cannot_say() -> None:
     value = {"a": b"\x01\xff", "b": (float("inf"), -float("inf")), "c": Verdict.HOLDS, "d": {2, 1}}
     value |= {"e": Severity.NOTE, "f": 2**64, "g": "\udcff", "h": None, 3: True}

@@ -52,7 +52,6 @@ def test_a_failed_call_does_not_hide_where_most_time_goes():
     assert failing.text().splitlines()[1].startswith("most time: ")
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     "spans",
     [
@@ -87,7 +86,6 @@ def test_the_table_agrees_with_plain_counting():
         assert row.exclusive_ns == sum(lengths)
 
 
-@pytest.mark.extended
 def test_the_shares_are_those_of_critical_path():
     path = ROOT / "examples/shop/recorded/slow.jsonl.gz"
     rows = check(path, draw=True).overview.rows

@@ -132,7 +132,7 @@ def check(table, baseline, **options):
     return spanproof.check(table, only="pattern", baseline=baseline, fail_on="bug", **options)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_a_baseline_without_codes_has_the_threshold_of_its_release(write):
     for n, ms, fails in ((10, 1, False), (29, 1, False), (30, 1, True), (5, 20, True)):
         table = make_requests(("/a", [AUTHOR] * n, ms))
@@ -154,7 +154,7 @@ def test_a_threshold_that_the_user_set_holds_in_every_revision(write, tmp_path):
     assert check(table, write(), names=str(names)).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_later_findings_hide_no_failing_one_whatever_the_limit(write):
     later = [("/a", [AUTHOR] * 20, 1)] * 5  # together they cost more than the other loop
     table = make_requests(*later, ("/b", [COVER] * 30, 1))
@@ -181,7 +181,7 @@ def test_a_new_loop_fails_if_the_old_rule_found_any_of_its_series(write):
     assert (report.verdict, [len(f.series) for f in report.findings]) == (Verdict.VIOLATED, [2])
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_any_request_that_the_old_rule_found_fails_also_in_parts(write):
     table = make_requests(*[("/a", [AUTHOR] * 20, 1)] * 4, ("/a", [AUTHOR] * 5, 20))
     assert check(table, write()).verdict is Verdict.VIOLATED

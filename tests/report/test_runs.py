@@ -129,7 +129,6 @@ def verdicts(data, only):
     return tuple(spanproof.check(data, only=only, **each).verdict for each in options)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("later", "expected"),
     [

@@ -78,7 +78,7 @@ def describe(path, locations=()):
     return msgspec.json.decode(msgspec.json.encode(document), type=Services)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", draw_seeds(3))
 def test_the_figures_are_those_of_plain_counting_also_in_parts(tmp_path, seed):
     world = World(seed, "abcd", 40)

@@ -239,7 +239,7 @@ def test_a_broken_run_says_what_appeared_and_is_red_only_where_requests_fail():
     assert not why.better
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_a_slowdown_is_amber_and_its_end_green():
     slower, faster = (describe_why(compare(*p)) for p in permutations(("healthy", "slow")))
     assert (slower.tone, slower.suspects[0].tone, slower.better) == ("warning", "warning", [])

@@ -66,7 +66,6 @@ def test_wrong_names(project, name, expected):
     assert (answer.status, expected in answer.err) == (2, True), answer.err
 
 
-@pytest.mark.extended
 def test_nothing_is_imported_unless_it_is_named(project, monkeypatch):
     project.run(f"spanproof check {SHOP} --check queries --write-baseline known.json")
     report = pickle.dumps(spanproof.check(table_of("a@web 1-2"), checks="queries"))

@@ -34,7 +34,6 @@ def write_rule(folder, body="return []", check='Check("mine", codes=CODES, find=
     return f"{folder}/rules.py:MINE"
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("body", "expected"),
     [

@@ -242,7 +242,7 @@ def test_a_full_mailbox_holds_its_senders_up_and_a_cancelled_one_leaves_no_trace
     run(program)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_a_question_that_was_refused_is_forgotten(caplog):
     async def program(system):
         log = system.spawn(lambda: Log([], asyncio.Event()), capacity=1, overflow=Overflow.FAIL)

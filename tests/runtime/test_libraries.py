@@ -156,7 +156,6 @@ def test_a_fact_explains_the_hang(python: str, name: str, tmp_path: Path) -> Non
     assert_reported(tmp_path, FACTS[name], "facts", name, python=python)
 
 
-@pytest.mark.extended
 @pytest.mark.skipif(sys.version_info >= (3, 12), reason="later versions may not hang")
 @pytest.mark.parametrize("name", BUGS_OF_PYTHON)
 def test_a_hang_in_the_standard_library_is_explained(name: str, tmp_path: Path) -> None:

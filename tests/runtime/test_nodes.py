@@ -34,7 +34,7 @@ def test_the_command_offers_the_protocols_that_are_stores():
     assert set(STORES) == {name for name in HOMES if protocol(name).serves}
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("name", STORES)
 def test_every_message_and_record_comes_back_as_it_was(name):
     n = 0

@@ -295,7 +295,7 @@ def test_operations_count_towards_the_bound() -> None:
     assert (recorder.dropped, len(recorder.table())) == (15, 6)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("program", [*PROGRAMS, oddities, locking])
 def test_json_lines_equal_those_of_the_table(program: Program) -> None:
     recorder = Recorder()
@@ -434,7 +434,7 @@ def test_open_spans_stand_behind_the_others_and_have_no_end() -> None:
     assert [s["name"] for s in spans_of(recorder)] == ["waits"]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_eight_threads_lose_nothing_and_share_no_id() -> None:
     recorder = Recorder(spans_max=80_000)
     tracer = recorder.get_tracer("a")

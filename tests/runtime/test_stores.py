@@ -56,7 +56,6 @@ def test_a_planted_stale_read_is_caught(fault):
     assert verdict("replicas", "linearizable", faults=[fault], operations=600) is Verdict.VIOLATED
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("kind", "level", "faults"),
     [

@@ -228,7 +228,7 @@ def test_bad_scenarios_are_named_by_their_line(tmp_path, line, message):
     assert message in str(error.value)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_a_scenario_without_end_is_cut(tmp_path):
     path = tmp_path / "scenarios"
     endless = ', "start_failures": [["a", 2000000000]], "reasons": ["boom"]}'

@@ -139,7 +139,7 @@ def test_a_decision_against_the_rule_for_its_error_is_found(monkeypatch, kind, m
     assert [(e["expected"], e["recorded"]) for e in found] == [(must, did)] * (must is not did)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("n_seeds", [25, pytest.param(2000, marks=pytest.mark.extended)])
 def test_whatever_fails_when_the_judge_agrees_with_the_supervisor(n_seeds):
     errors = [OSError, OSError, OSError, KeyError, ValueError]

@@ -109,7 +109,6 @@ def test_other_spans_take_no_room():
     assert_same(300_000, table, "race,consistency")
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("lives", "only"),
     [
@@ -125,7 +124,6 @@ def test_restarts_and_runs_need_all_spans(lives, only):
     assert "must be checked together" in result.reason
 
 
-@pytest.mark.extended
 def test_processes_are_judged_apart_if_they_do_not_fit_together():
     steps = [access("a", n, n) for n in range(1, 40)]
     names = [{"service.instance.id": f"worker-{n}"} for n in range(24)]

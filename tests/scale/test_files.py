@@ -311,7 +311,6 @@ def sample(top, step):
     return [str(path) for path in paths[::step]]
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("top", ["ours", "otel", "field/traces"])
 def test_recordings_are_the_same_in_pieces(top):
     for path in sample(OURS / "otel", 12) if top == "ours" else sample(shared(top), 16):

@@ -33,7 +33,7 @@ def assert_same_spans(table: Table, whole: Table) -> None:
     assert (contents[len(whole) :] == contents[table.positions]).all()
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("n_parts", [1, 3, 50])
 @pytest.mark.parametrize("read", [lambda: spanproof.read(SHOP), with_residue])
 def test_each_part_receives_its_spans_from_all_senders(read, n_parts):

@@ -20,7 +20,6 @@ SIGNALS = [
 ]
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("n_parts", [1, 4])
 def test_spans_metrics_and_logs_are_counted_for_each_file(n_parts):
     whole = inputs(SIGNALS)

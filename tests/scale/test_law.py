@@ -67,7 +67,6 @@ def test_the_shop(path):
     assert differences(path, 3) == []
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("pattern", ["metrics/*.json", "otel/synthetic/logs/*.jsonl"])
 @pytest.mark.parametrize("limit", [1, None])
 def test_several_files_of_metrics_and_logs(pattern, limit):
@@ -123,7 +122,6 @@ def test_planted_faults_are_found_in_parts_that_finish_in_any_order(world):
     assert "seats-2" in report.html()
 
 
-@pytest.mark.extended
 def test_findings_are_ignored_one_by_one_beyond_the_limit(world):
     options = {"ignore": "causality.reversed_edge:seats", "limit": 3}
     assert differences(world[0], 3, **options) == []
@@ -146,7 +144,6 @@ def test_ids_cut_to_either_half_join_their_trace_and_so_do_links_to_them():
     assert_law(document(*spans), {"structure.cut_trace_id": 1, "causality.reversed_edge": 8})
 
 
-@pytest.mark.extended
 def test_a_missing_parent_is_found_in_a_trace_of_another_part():
     spans = [span(k, k, parent=k + 1) for k in range(1, 9)]
     assert_law(document(*spans), {"structure.missing_parent": 8})
@@ -171,7 +168,6 @@ def test_a_failure_passes_through_any_number_of_links_in_a_few_passes(n):
     assert len(engine.collected) < 16
 
 
-@pytest.mark.extended
 def test_more_findings_than_fit_are_counted_but_not_listed():
     source = document(*(span(k, k, parent=k + 1000) for k in range(1, 301)))
     check = partial(check_in_parts, source, 3, only="structure")
@@ -189,7 +185,6 @@ def test_scattered_rows_are_discarded_once_no_check_needs_them():
     assert not [channel for channel in engine.messages if channel.startswith("step")]
 
 
-@pytest.mark.extended
 def test_a_part_without_modern_times_does_not_count_from_zero():
     zero = {"startTimeUnixNano": 0, "endTimeUnixNano": 0}
     millis = {"startTimeUnixNano": NOW_NS // 10**6, "endTimeUnixNano": 7}

@@ -48,7 +48,7 @@ def test_the_shares_stay_within_the_bound(n_cores):
     assert (counts[0], counts[2] > 1, counts[-1]) == (1, n_cores > 1, n_cores)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("n_cores", [1, 2, 3, 16])
 @pytest.mark.parametrize("need", [50 * MB, 128 * MB, 241 * MB, 700 * MB, 5000 * MB])
 def test_a_large_task_fits_in_every_bound_from_the_advised_one_on(need, n_cores):
@@ -144,7 +144,7 @@ def test_a_tmpfs_is_recognised(kind, tmp_path):
 # -- files
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_there_is_one_compressed_file_for_each_task_and_channel(spill):
     plan = [[("a", to, bytes(10_000)) for to in range(500)]] * 2
     progress = []
@@ -160,7 +160,7 @@ def test_there_is_one_compressed_file_for_each_task_and_channel(spill):
     assert list(spill.iterdir()) == []
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_an_index_in_many_runs_keeps_the_order_of_messages(spill, monkeypatch):
     monkeypatch.setattr(index, "_RUN_BYTES", 300)
     plan = works.plan_messages(["a"], n_senders=9, n_receivers=6, n_messages=5)

@@ -150,7 +150,7 @@ def test_only_the_default_limit_on_size_leads_to_the_local_engine():
     assert not explain(at_default, max_bytes=2**30)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_sources_in_memory_are_checked_on_a_named_engine():
     table = spanproof.read(LATE_CLOCK)
     for source in (table, Path(LATE_CLOCK).read_bytes(), Recording(LATE_CLOCK)):
@@ -205,7 +205,7 @@ def test_one_trace_within_limits(monkeypatch):
         answer_for_trace(SHOP, "165046e9", **SMALL)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_the_command_writes_the_same_files_on_the_local_engine(tmp_path, capsys):
     def write(option, name, *more):
         cli.main(["check", str(LATE_CLOCK), option, str(tmp_path / name), *more])

@@ -35,7 +35,7 @@ def make_call(trace, child="db", at=NOW):
     return join(make_span("web", trace, 1, at=at), make_span(child, trace, 2, 1, at=at))
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("n_files", [1, 5])
 def test_the_lists_of_the_shop_are_those_of_a_twin(store, n_files):
     requests = read_shop("crash")

@@ -214,7 +214,7 @@ def decoded(monkeypatch):
     return requests
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("query", "n_decoded"),
     [

@@ -64,7 +64,6 @@ def test_processor_time_uses_up_the_usual_budget(store, monkeypatch):
     assert (store.counts, len(list_notices(store))) == ({}, 2)
 
 
-@pytest.mark.extended
 def test_a_users_check_that_waits_for_ever_is_still_stopped():
     check = make_check(lambda _recording: threading.Event().wait())
     recording = Recording(encode(make_request(1, 2)))
@@ -72,7 +71,6 @@ def test_a_users_check_that_waits_for_ever_is_still_stopped():
     assert judgement.stopped_by == "budget"
 
 
-@pytest.mark.extended
 def test_earlier_findings_stay_and_no_request_is_clean(store, monkeypatch):
     send(store, 1, "boom")
     with monkeypatch.context() as patch:

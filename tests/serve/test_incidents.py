@@ -137,7 +137,6 @@ def test_the_settings_switch_it_off(tmp_path, monkeypatch, settings):
         assert not [one for one in store.messages if isinstance(one, Notice)]
 
 
-@pytest.mark.extended
 def test_a_failing_comparison_is_reported_once_and_the_checks_go_on(tmp_path, monkeypatch):
     monkeypatch.setattr(incidents.IncidentWatch, "look", lambda *_arguments: 1 / 0)
     with judged_store(tmp_path, make_options(quiet=2)) as store:
@@ -156,7 +155,6 @@ def test_the_first_announcement_has_the_figures_since_the_onset(store):
     assert re.match(r"GET /orders went from [\d.]+ ms to 4\d\d ms;", incident.message)
 
 
-@pytest.mark.extended
 def test_an_incident_that_hurts_a_minority_says_how_slow_those_are(store):
     for _ in range(3):
         play(store, BEAT, orders_ns=400 * MS)

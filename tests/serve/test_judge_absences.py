@@ -30,7 +30,6 @@ def make_calls(scene, first_s, n):
     return own, served
 
 
-@pytest.mark.extended
 def test_a_timer_with_one_run_in_each_window_is_one_finding(store):
     scene = Scene("")
     send(store, [request := scene.serve(0, 25)], 3600)

@@ -112,7 +112,6 @@ def make_in_one_trace(number, **given):
     return [request.replace(own, shared) for request in make_chain(number, "aab", **given)]
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("weight", [3, 20_000])
 def test_a_trace_that_never_ends_is_checked_without_blame_for_its_cut(quick, monkeypatch, weight):
     for name in ("WEIGHT_MAX", "_BURST_WEIGHT_MAX"):

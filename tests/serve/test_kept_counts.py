@@ -93,7 +93,6 @@ def make_requests(traces):
     return batch([make("a", t, 1, 0, "x y", SERVER, at=NOW + t * SECOND) for t in traces], 1)
 
 
-@pytest.mark.extended
 def test_a_late_span_moves_its_trace_and_a_lost_file_takes_its_spans_along(tmp_path):
     answer = open_site(make_store(tmp_path, make_requests(range(1, 6)), seal_bytes=1))[1]
     assert b'"calls":5' in answer(ALL)[1][1]

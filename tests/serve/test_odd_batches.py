@@ -146,7 +146,7 @@ def draw_cases(signal, media_type, n):
     return [damage(draw, request) for _ in range(n)]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("n", [100, pytest.param(5000, marks=pytest.mark.extended)])
 @pytest.mark.parametrize("media_type", [PROTOBUF, JSON])
 @pytest.mark.parametrize("signal", REQUESTS)

@@ -30,7 +30,6 @@ def checked(monkeypatch):
     return sizes, stores
 
 
-@pytest.mark.extended
 def test_a_closed_window_does_not_depend_on_how_it_was_checked(tmp_path, checked):
     sizes, stores = checked
 

@@ -99,7 +99,6 @@ def test_the_index_gives_the_figures_of_the_shop(tmp_path):
     assert sum(row.share for row in counted.operations) == pytest.approx(1, abs=1e-3)
 
 
-@pytest.mark.extended
 @pytest.mark.kernels
 @pytest.mark.parametrize("seed", [0, 1, 3])
 def test_the_index_gives_the_figures_of_odd_traces(tmp_path, monkeypatch, seed):

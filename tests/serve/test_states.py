@@ -53,7 +53,6 @@ def decide(store, finding, state):
     return ask(store, f"/api/findings/{finding.fingerprint}/state", "POST", state=state)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("pause", [8, NEW_WINDOW], ids=["one window", "a window each"])
 def test_a_finding_follows_its_fix_and_its_relapse(store, pause):
     visit(store, "/books", BUG, BUG, BUG, pause=pause)
@@ -193,7 +192,6 @@ def test_a_late_log_record_is_no_relapse(store, pause):
     assert [(one.state, one.cases) for one in store.findings] == [("resolved", 1)]
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("fault", ["stale", "lost", "doubled"])
 def test_requests_after_the_witness_of_a_history_are_not_clean(tmp_path, fault):
     with judged_store(tmp_path, make_options()) as store:

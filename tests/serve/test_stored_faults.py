@@ -70,7 +70,6 @@ def count_cases(faults):
     return {card.code: card.n_cases for card in faults.describe(STATUS).cards}
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     "run", [run if run == "demo" else pytest.param(run, marks=pytest.mark.extended) for run in RUNS]
 )
@@ -109,7 +108,6 @@ def test_the_shop_has_the_cards_and_marks_of_its_report(tmp_path, faults, run):
     assert served == reported
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     "seed", [0, *(pytest.param(k, marks=pytest.mark.extended) for k in range(1, 30))]
 )
@@ -172,7 +170,6 @@ def test_a_period_has_only_its_own_cases(store, faults, monkeypatch):
     assert (traces, "too many cases" in note) == ([name(9)], True)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("limit", ["CASES_MAX", "ROWS_MAX"])
 def test_a_frequent_fault_loses_its_oldest_traces_but_not_their_count(
     store, faults, monkeypatch, limit

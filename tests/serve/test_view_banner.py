@@ -20,7 +20,7 @@ def describe(*cards, gaps=(), unchecked=(), **clearing):
     return describe_outcome(Listing([*cards], len(cards)), status)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_failed_calls_lead_unless_they_are_old_or_there_is_an_error():
     report = spanproof.check(ROOT / "examples/shop/recorded/demo.jsonl.gz", draw="html")
     cards = {card.code: card for card in report.documents.findings.cards}

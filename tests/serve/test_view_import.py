@@ -38,7 +38,7 @@ def list_findings(path):
     return sorted(one.code for one in spanproof.check(path, names=False).findings)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("form", ["shop", "std", "raft"])
 def test_the_store_gives_the_findings_of_the_file(tmp_path, monkeypatch, form):
     monkeypatch.setattr(import_conversion, "REQUEST_BYTES", 30_000)

@@ -184,7 +184,7 @@ def test_a_duration_or_status_alone_is_about_the_trace(world, monkeypatch, query
     assert keep_longest(hit for step in steps for hit in step["hits"]) == expected
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("items_max", [0, 1000], ids=["counted in the index", "analysed whole"])
 def test_each_operation_of_the_services_finds_its_own_traces(store, monkeypatch, items_max):
     """No batch has enough spans to infer their labels, and all start after their roots ended."""

@@ -35,7 +35,6 @@ def store(tmp_path):
         yield opened
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("context", [0, 2000])
 def test_a_message_has_the_figures_of_all_windows(store, monkeypatch, context):
     monkeypatch.setattr(window, "_CONTEXT_SPANS", context)
@@ -52,7 +51,6 @@ def test_a_message_has_the_figures_of_all_windows(store, monkeypatch, context):
     assert sorted((one.count, one.cases) for one in store.findings) == [(1, 3), (1, 4)]
 
 
-@pytest.mark.extended
 def test_a_template_gives_the_message_of_its_own_figures():
     findings = [
         *spanproof.check(RECORDED / "demo.jsonl.gz").findings,
@@ -113,7 +111,6 @@ def test_unreadable_findings_are_set_aside_and_found_again(store, has_deleted):
     assert path.with_name("unreadable.sqlite").read_bytes() == b"no database" * 999
 
 
-@pytest.mark.extended
 def test_the_findings_stay_within_their_size(tmp_path):
     options = make_options(only="structure")
     object.__setattr__(options, "bytes_max", 150_000)

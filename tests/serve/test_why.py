@@ -190,7 +190,6 @@ def test_the_view_has_the_suspect(shop, at):
     assert json.loads(answer.body)["suspects"][0]["place"].startswith("catalogue")
 
 
-@pytest.mark.extended
 def test_the_view_does_not_date_the_change_at_the_start_of_its_period(shop, at):
     task, periods = Task(directory=shop), Periods((0, at), (at, at + 3600 * SECOND))
     dated = compare_periods(task, periods, NOW).headline
@@ -272,7 +271,6 @@ def test_a_comparison_is_stopped_at_its_limit_and_frees_its_place(shop):
         assert (answer.status, b"stopped after 0 s" in answer.body) == (503, True)
 
 
-@pytest.mark.extended
 def test_a_busy_server_asks_for_a_retry(shop):
     answer = Site(WhyRoute(Task(directory=shop), Workers(0)).list_routes()).answer(
         Request("GET", "/api/why")

@@ -107,7 +107,7 @@ def reader(*, late):
     return Protocol(name="reader", node=Reader, settings={"late": (late,)}, space=space)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("late", "drift_ppm", "verdict"),
     [(False, 0, Verdict.HOLDS), (True, 0, Verdict.VIOLATED), (False, 10_000, Verdict.VIOLATED)],

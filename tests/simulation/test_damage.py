@@ -16,7 +16,7 @@ def misspelt(text, pattern):
     return [text[: word.end() - 1] + text[word.end() :] for word in re.finditer(pattern, text)]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "making",
     ["run paxos --mutant own-value --seed 1", "explore two-phase-commit --nodes 2 --stops 1"],

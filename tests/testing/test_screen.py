@@ -91,7 +91,6 @@ def test_a_query_that_is_slow_in_one_test_of_many_is_neither_unusual_nor_rare(tm
     assert screen(make_policy(tmp_path, "bug"), tests).keys() == set(range(30)) - {3}
 
 
-@pytest.mark.extended
 def test_known_findings_make_no_suspects(tmp_path):
     tests = [make_test(n, [1] * 5) for n in range(3)]
     assert compare(tests, tmp_path)["pattern.n_plus_one"] == 3

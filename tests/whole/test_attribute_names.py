@@ -15,7 +15,7 @@ from tests.support.paths import ROOT
 
 from spanproof.vocabulary import calls
 
-pytestmark = pytest.mark.extended
+pytestmark = pytest.mark.integration
 
 SOURCE = ROOT / "src/spanproof"
 VOCABULARY = "spanproof.vocabulary"
@@ -99,6 +99,7 @@ def readers():
     return dict(list_readers())
 
 
+@pytest.mark.extended
 def test_each_reader_of_a_deprecated_name_knows_its_replacement(readers):
     outdated = find_outdated(readers.items(), read_replacements())
     assert {

@@ -138,7 +138,7 @@ def test_an_object_shows_what_its_task_does_not(program, name):
 # -- faults
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("program", "code"),
     [
@@ -302,7 +302,7 @@ def test_a_closed_channel_may_have_been_drained_unseen():
     assert errors(table, complete=True) == {"channel.lost"}
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("program", [worlds.ping_pong, worlds.rendezvous, worlds.topic])
 def test_a_wait_at_a_channel_that_is_ready_is_no_deadlock(program):
     table = recorded(program, Way(sdk=True, traced=False))

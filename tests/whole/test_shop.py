@@ -62,13 +62,13 @@ def test_the_slow_dependency_leads_the_critical_path():
     assert first.operation == ("catalogue", "ask price service")
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("fault", FAULTS)
 def test_nothing_else_is_an_error(fault):
     assert run(fault).other_errors() == []
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name",
     [
@@ -96,7 +96,7 @@ def test_the_javascript_service_alone_lacks_only_its_callers():
 # -- the recordings show what their truths say, whatever spanproof makes of them
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("fault", FAULTS)
 def test_each_fault_struck_where_its_truth_says(fault):
     (truth,) = run(fault).faults.values()
@@ -180,7 +180,7 @@ def test_only_javascript_rounds_its_starts():
     assert {span["service"] for span in spans} - exact == {"payment"}
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_every_exporter_wrote_the_same_spans():
     ids = sorted(span["spanId"] for span in run("healthy").spans)
     text = {

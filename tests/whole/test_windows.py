@@ -53,7 +53,7 @@ def test_a_recording_says_what_may_be_missing():
 # -- the law
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_no_window_of_the_healthy_shop_fails():
     table = read(SHOP / "healthy.jsonl.gz")
     assert failures(table, seed=0, n=2) == []
@@ -70,7 +70,7 @@ def test_no_window_of_the_shop_fails_a_check_that_passes(path):
     assert [line for seed in range(3) for line in failures(read(path), seed)] == []
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_no_window_of_a_correct_program_fails():
     for seed, program in enumerate(worlds.CORRECT[::5]):
         assert failures(worlds.recorded(program, WAYS[seed % 2]), seed, n=1, only=THREADS) == []
@@ -84,14 +84,14 @@ def test_no_window_of_a_correct_program_fails_however_it_was_recorded(program):
         assert [line for seed in range(3) for line in failures(table, seed, only=THREADS)] == []
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("name", HOMES)
 def test_no_window_of_a_simulated_protocol_fails(name):
     table = table_of(trial(protocol(name), faults="random,duration=800ms").run(3).world, "")
     assert failures(table, seed=0, n=2, only="consensus,consistency") == []
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("make", "only"),
     [
@@ -218,7 +218,7 @@ def test_calls_outside_the_window_may_show_that_servers_start_early_by_habit():
     assert differences(one_call, 2, reading={"missing": "after"}, only="skew") == []
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_spans_outside_the_window_may_show_that_times_are_in_milliseconds():
     def request(n, early_ms):
         start = -NOW % MS + 20 * n * MS
@@ -291,7 +291,7 @@ def monitored(tmp_path, monitor, lines, missing="both") -> Verdict:
     return spanproof.check(tmp_path / "log", monitor=monitor, missing=missing).verdict
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("monitor", LOGS)
 def test_a_monitor_resumes_in_the_middle_of_a_log(tmp_path, monitor):
     right, wrong = LOGS[monitor]

@@ -201,7 +201,7 @@ def make_function(chance, name, n_steps):
     return function
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_each_covered_schedule_of_random_programs_ends_as_the_one_that_has_run():
     n_covered = 0
     for chance in map(random.Random, range(200)):

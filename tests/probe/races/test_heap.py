@@ -68,7 +68,6 @@ def test_the_first_instance_of_a_class_is_found(look):
     assert look() == ({id(handler)}, True)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("is_young", [False, True])
 def test_an_instance_that_has_replaced_another_is_found(look, is_young):
     kept, replaced = Handler(), Handler()
@@ -81,7 +80,6 @@ def test_an_instance_that_has_replaced_another_is_found(look, is_young):
     assert look() == ({id(kept), id(replaced)}, not is_young)
 
 
-@pytest.mark.extended
 def test_later_forks_find_the_same_aliases_and_those_of_new_modules(tmp_path, monkeypatch):
     def add_module(name):
         monkeypatch.setitem(sys.modules, name, module := ModuleType(name))

@@ -242,7 +242,7 @@ def test_during_a_pause_the_second_asks_only_where_it_might_have_to_give_way():
     assert [*map(count_questions, ("a b c d", "a b a d", "a b (m d"))] == [1, 2, 2]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("is_sqlite", [False, True])
 def test_a_leeway_changes_no_run(is_sqlite):
     parts = "r", "s", "w", "(m", "(m (m", "+x w commit", "+y r +z commit", "?k w !k"

@@ -151,7 +151,6 @@ def test_the_password_of_the_role_works_and_is_not_logged(grant, admin, login, d
     assert copy.login.password not in log
 
 
-@pytest.mark.extended
 def test_a_copy_is_dropped_although_its_session_has_ended(grant, admin, login):
     """The fixture `postgres` checks the databases and the roles."""
     grant("CREATEROLE")

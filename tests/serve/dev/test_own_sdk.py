@@ -99,7 +99,6 @@ def test_a_query_counts_once_and_only_requests_and_tasks_get_a_line(shop):
     assert {one.name: one.n_queries for one in lines} == {"GET /books": 1, "process mail": 0}
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("edited", "restarts", "expected"),
     [
@@ -123,7 +122,6 @@ def test_a_fix_needs_an_edit_and_a_restart(shop, edited, restarts, expected):
     assert (line.change, line.remark) == expected
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("keys", "change"), [("in (?)", "fixed"), ("= any (?)", "fixed"), ("=?", "same")]
 )

@@ -301,7 +301,7 @@ def test_traces_are_chosen_by_number_id_and_name():
         told("", "a@x 1-9")
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("path", sorted(GRAPHS.glob("*.jsonl")), ids=lambda path: path.stem)
 def test_strange_traces_differ_in_nothing_from_themselves(path):
     for match in ("auto", "place"):

@@ -222,7 +222,7 @@ CASES = {
 }
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("trace", CASES)
 def test_exactly_these_are_found(trace):
     assert counts(trace) == CASES[trace]
@@ -259,7 +259,7 @@ CORPUS = {
 LARGE = {"deep-chain-20000", "links-many"}
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name", [pytest.param(n, marks=[pytest.mark.compiled] if n in LARGE else []) for n in CORPUS]
 )
@@ -534,7 +534,7 @@ def test_a_witness_alone_still_violates(spans):
             assert counts(only(table, finding.rows))[finding.code] >= 1
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @examples(EXAMPLES // 2)
 @given(sketches(unique=True, n_max=6))
 @example(parse("a@x 0- <a ~b ~c; b@y 0- <c; c@x 1-"))  # a witness within another's spans

@@ -71,7 +71,6 @@ def test_a_clock_that_is_off_is_found_and_named_by_its_service(offset_ms, n):
     assert " api (3d3b8252)" in first.message
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("name", "n_findings"),
     [
@@ -122,7 +121,6 @@ def test_a_missing_parent_is_listed_before_any_number_of_minor_ones():
     assert check(world, limit=2, fail_on="bug").verdict is Verdict.HOLDS
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("first", "second", "n_clocks"),
     [

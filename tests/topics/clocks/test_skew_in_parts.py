@@ -131,7 +131,6 @@ def test_tangled_worlds(seed):
     assert_law(table, 2 + seed % 3, chance.choice([None, 1, 3]), **options)
 
 
-@pytest.mark.extended
 @seeds(2)
 def test_worlds_of_the_field(seed):
     assert_law(planted(seed)[0].table, 3, **OPTIONS[seed % len(OPTIONS)])
@@ -141,13 +140,11 @@ def stepped(seed):
     return table_of(skew_worlds.stepped(seed, drift=seed % 2 == 1).world.spans, hosts=True)
 
 
-@pytest.mark.extended
 @seeds(2)
 def test_stepped_clocks(seed):
     assert_law(stepped(seed), 3)
 
 
-@pytest.mark.extended
 def test_a_step_among_too_many_constraints_is_not_searched(monkeypatch):
     made = {"a": skew_worlds.Clock(), "b": skew_worlds.Clock(0, 0, skew_worlds.MODERN_NS + S, S)}
     table = table_of(skew_worlds.world(1, made, traces=30).spans, hosts=True)
@@ -231,7 +228,6 @@ def restarted(*, joined, padding=0):
     return world.table
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("joined", [False, True])
 def test_restarts(joined):
     assert ("skew.impossible" in assert_law(restarted(joined=joined), 3).counts) == joined
@@ -241,7 +237,6 @@ def _refuse(_part):
     raise LimitError("too large", hint="raise --memory")
 
 
-@pytest.mark.extended
 def test_runs_that_cannot_be_found_prove_no_error(monkeypatch):
     monkeypatch.setattr(rounds, "_select_all", _refuse)
     assert "skew.impossible" in judge_parts(restarted(joined=True), 3).counts
@@ -250,7 +245,6 @@ def test_runs_that_cannot_be_found_prove_no_error(monkeypatch):
     assert "may hold several runs" in found.lacking
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("joined", [False, True])
 def test_steps_and_runs_are_found_among_spans_whose_attributes_do_not_fit(joined):
     found = assert_law(restarted(joined=joined, padding=10_000), 8, task_bytes=600_000)

@@ -29,7 +29,6 @@ def short(name, seed=3, **more):
 # -- our own traces
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     ("name", "mutant"),
     [*((name, "") for name in HOMES), ("raft", "half-quorum"), ("paxos", "own-value")],

@@ -43,7 +43,7 @@ def test_the_kernel_s_numbers_are_the_vocabulary_s():
     assert [getattr(kernel, grade.name) for grade in Grade] == list(Grade)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("mutant", "expected"),
     [

@@ -97,7 +97,7 @@ def test_no_panic_is_a_pass_only_where_one_would_show(log):
     assert verdicts(log([FOLLOWS]))[PANIC] == "holds"
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("prefix", PREFIXES.values(), ids=PREFIXES)
 @pytest.mark.parametrize(
     "elect", [election, old_election, lambda host, term: election(host, term, hclog_json)]

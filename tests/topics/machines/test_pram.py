@@ -89,7 +89,7 @@ def test_a_program_is_right_in_as_many_steps_as_it_claims(name):
             assert len(alone) <= sum(map(len, steps))
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_a_program_is_legal_where_it_claims_and_reported_on_every_weaker_model(name):
     program = PROGRAMS[name]
@@ -201,7 +201,7 @@ def test_what_no_step_has_room_for():
 # -- traces
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_a_legal_run_passes_every_check(name, tmp_path):
     write_traces(played(PROGRAMS[name], [1, 3])[0], str(tmp_path / "run.json"))

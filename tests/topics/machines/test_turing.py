@@ -44,7 +44,7 @@ EVEN = Machine(  # accepts an even number of ones
 )
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "line",
     [

@@ -40,7 +40,7 @@ def agree(machine, word, max_steps):
     return ours
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("line", PUBLISHED)
 def test_records_that_no_engine_reaches(line):
     found = accelerate(parse(line))

@@ -118,7 +118,7 @@ def on_itself(line):
     return found.result, found.steps
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_the_universal_machine_runs_itself():
     assert on_itself("1RZ---") == ("halt", 274)

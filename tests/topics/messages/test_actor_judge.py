@@ -123,7 +123,7 @@ def limit(by):
     return init
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("mistake", "strategy", "n_ends", "told"),
     [
@@ -413,7 +413,7 @@ class Asker(Actor[object]):
         return await self.next.ask(message, timeout_s=self.patience_s)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("n_actors", [1, 2, 3])
 @pytest.mark.parametrize("closed", [True, False])
 def test_actors_that_ask_in_a_circle_are_found(n_actors, closed):
@@ -532,7 +532,7 @@ def test_a_message_to_nobody_is_a_dead_letter():
     assert table.numbers("spans", "status_code")[list(finding.rows)].tolist() == [2, 2, 2]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(("n_come", "grows"), [(2, True), (1, False), (0, False)])
 def test_a_mailbox_that_fills_faster_than_it_is_emptied_is_found(n_come, grows):
     async def program(system, clock):

@@ -58,7 +58,7 @@ def play(seed: int) -> tuple[list, set[tuple[str, int]], int]:
     return list(exporter.get_finished_spans()), lost, len(left)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("n_seeds", [20, pytest.param(2000, marks=pytest.mark.extended)])
 def test_exactly_what_was_left_unread_is_lost_and_a_sample_invents_nothing(n_seeds):
     n_lost = 0

@@ -156,7 +156,7 @@ def test_a_log_without_a_matching_line_is_no_pass(tmp_path):
         spanproof.check(tmp_path / "log", monitor="lockserver")
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_the_logs_of_pobserve():
     folder = shared("distributed/keyed-monitors")
     for row in rows_in(folder / "verdicts.csv"):

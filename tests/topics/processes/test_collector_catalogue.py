@@ -254,7 +254,7 @@ def minimal(facts):
 EXPORTERS = [row for row in catalogue.ROWS if row.role == "exporter" and row.behaviour]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("facts", EXPORTERS, ids=lambda facts: facts.type)
 def test_advice_names_only_keys_that_the_exporter_has(ask, facts):
     got = ask(config(processors="batch: ", exporter=minimal(facts), signal=facts.signals[0]))

@@ -98,7 +98,7 @@ KINDS = [
 ]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(("stages", "exporters", "holders"), KINDS)
 def test_who_is_stuck_at_a_shutdown(ask, stages, exporters, holders):
     got = ask(chain(stages, exporters), "--shutdown")

@@ -133,7 +133,7 @@ CASES = [
 ]  # fmt: skip
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("case", CASES, ids=lambda case: f"{case[0]}-{case[1]}")
 def test_a_note_has_its_run_and_spares_its_twin(ask, case):
     cause, component, words, end, text, twin = case

@@ -261,7 +261,7 @@ BOUNDARIES = [  # settings with a gap, a value that v0.165.0 accepts there, and 
 ]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(("build", "settings", "accepted", "refused"), BOUNDARIES)
 def test_sizes_that_contradict_each_other(ask, build, settings, accepted, refused):
     assert ask(build(settings % accepted))["well_formed"]

@@ -61,7 +61,7 @@ def verdicts(answers):
     return answer["exists"], answer["forall"]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("spans", "trace", "expected"),
     [

@@ -44,7 +44,7 @@ def process(text: str) -> CspProcess:
     return CspProcess(SCRIPT.process(text), "P")
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "text",
     [
@@ -144,7 +144,7 @@ def test_a_state_is_shown_as_it_is_written(text):
     assert system.show(system.initial) == text
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["abp.csp", "phils.fix.csp", "hanoi.fix.csp", "protocol.fix.csp"])
 def test_classic_scripts(name):
     rows, checker = rows_in(shared("algebra/cspm/assertions.csv")), Checker()

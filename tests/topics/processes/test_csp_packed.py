@@ -142,7 +142,6 @@ def evaluated(monkeypatch):
     return calls
 
 
-@pytest.mark.extended
 @pytest.mark.compiled
 @pytest.mark.parametrize(
     ("process", "n_states"),
@@ -187,7 +186,6 @@ def test_many_small_formats_give_way_to_the_interpreter():
     assert (result.verdict, result.visited[0]) == (Verdict.HOLDS, 300 * 9)
 
 
-@pytest.mark.extended
 @pytest.mark.compiled
 @pytest.mark.parametrize("bounds", [Bounds(), Bounds(states=9000)])
 def test_a_large_component_is_compressed_once_the_search_has_paid_for_it(bounds):
@@ -239,7 +237,6 @@ def test_choices_that_double_are_not_copied_into_a_format():
     assert checker.check(assertion).visited[0] == 2
 
 
-@pytest.mark.extended
 def test_an_infinite_process_is_searched_until_it_has_outrun_a_finite_specification():
     script = Script.of("""
     channel up

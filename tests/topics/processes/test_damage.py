@@ -104,7 +104,7 @@ def test_a_default_that_every_span_takes_can_pass(conform):
     assert "note: 1 event without attr:status (rule reply) used the default value" in notes
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(("text", "options"), [(CASE, []), (STREAM, ["--stream"])], ids=["", "s"])
 def test_a_misspelt_word_of_a_case(conform, text, options):
     assert conform(text, None, *options) == (1, set())

@@ -82,7 +82,7 @@ def test_dead_names_are_collected_and_global_names_are_not_captured():
     assert answer("a(b).Q", "a(c).b<>", text="Q = b<>").verdict is HOLDS
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_a_difference_may_lie_deeper_than_pythons_stack():
     assert len(answer("a<>." * 1100 + "0", "a<>." * 1101 + "0").trace) == 1101
 
@@ -106,7 +106,7 @@ def test_wrong_evidence_fails_its_replay(monkeypatch, broken, right):
         answer("a<>", right)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_the_shared_pairs_and_the_handover():
     for row in rows_in(shared("algebra/pi/pairs.csv")):
         for relation in RELATIONS:
@@ -121,7 +121,7 @@ def judged(table, term="Context"):
     return Judge(Specification(process, on_the_fly=True)).outcome(case)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("world", [Own, Sdk])
 @pytest.mark.parametrize("tasks", [True, False])
 def test_the_runtime_conforms_unless_it_sends_on_the_wrong_channel(world, tasks):

@@ -17,7 +17,6 @@ MODELS = Path(api.__file__).with_name("models")
 ASSERTION = re.compile(r"(?m)^(?:\*|--) assert (not )?(\S+) (\S+) (.+)$")
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("path", sorted(MODELS.glob("*.csp")), ids=lambda path: path.name)
 def test_scripts(path, capsys):
     assert main(["refine", str(path), "--format", "json"]) == 0
@@ -39,7 +38,6 @@ def test_assertions_in_comments(path):
         assert answer.verdict.value == ("violated" if negated else "holds"), (left, relation, right)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("name", ["peterson.ccs", "alternating-bit.csp", "handover.pi"])
 def test_a_run_is_a_sound_trace_and_its_seed_decides_its_bytes(name, tmp_path):
     def written(seed):
@@ -57,7 +55,6 @@ def test_a_run_is_a_sound_trace_and_its_seed_decides_its_bytes(name, tmp_path):
     assert table.links.num_rows > 2
 
 
-@pytest.mark.extended
 def test_known_verdicts_of_formulas(tmp_path):
     folder = shared("algebra/ccs")
     for case in json.loads((folder / "hml.json").read_text()):

@@ -194,7 +194,7 @@ def test_a_callee_that_answers_504_in_time_is_no_timeout_of_its_caller():
     assert first_line(world) == "1 request fails in api: HTTP 504 from GET /rate"
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_why_tells_a_shorter_limit_from_a_slower_callee():
     shorter = why(quotes(limit=1000), quotes(seed=1))
     assert shorter.service == "web"

@@ -241,7 +241,7 @@ def test_the_index_for_a_range_gives_its_order_too(postgres):
     assert compare(statement, postgres.read_catalog, postgres.scans, postgres.execute)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("column", "test"),
     [
@@ -278,7 +278,7 @@ def test_the_advice_is_plain_if_no_row_could_be_refused(postgres, column, index,
         postgres.execute("INSERT INTO t (a) VALUES (%s)", ["".join(widest)])
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("column", ["text", "bytea"])
 @pytest.mark.parametrize(
     ("clause", "changed"),

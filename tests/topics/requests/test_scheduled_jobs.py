@@ -130,7 +130,7 @@ def test_without_a_hook_a_job_looks_for_work_at_an_interval(first, ticks, is_fou
     assert count(schedule(["BEGIN", first, MAIL, MARK], {}, ticks=ticks)) == [(3, 3)] * is_found
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("marks", [INTERVAL, {}])
 def test_parts_give_the_report_of_the_whole(marks):
     world = schedule([READ, MAIL, MARK], marks)

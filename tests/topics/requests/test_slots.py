@@ -53,7 +53,7 @@ def test_a_slow_step_without_a_limit_is_no_queue(shape, load):
     assert not find(world, "queue")
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_parts_give_the_findings_of_the_whole():
     world = Servers()
     for seed, shape in enumerate(SHAPES):
@@ -63,7 +63,7 @@ def test_parts_give_the_findings_of_the_whole():
     assert differences(world.table, 3, only="pattern") == []
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("shape", ["span", "gap", "shared pool"])
 def test_why_names_a_limit_that_fell(shape):
     before, during = Servers(1), Servers(2)

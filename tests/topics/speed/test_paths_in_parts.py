@@ -60,7 +60,6 @@ def assert_law(source, n_parts, **options):
     return whole
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("n_parts", [2, 7])
 def test_ids_are_inferred_from_all_parts(n_parts):
     report = assert_law(requests(), n_parts)
@@ -69,7 +68,6 @@ def test_ids_are_inferred_from_all_parts(n_parts):
     assert (report.waiting_traces, report.gen_ai[0].calls) == (1, 64)
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize(
     "options",
     [
@@ -115,13 +113,11 @@ def test_the_shop_has_the_report_of_the_whole(name, n_parts, options):
     assert assert_law(SHOP / f"{name}.jsonl.gz", n_parts, **options).total_ns
 
 
-@pytest.mark.extended
 def test_the_demo_has_the_report_of_the_whole():
     (path,) = shared("otel/otel-demo").glob("**/otel-demo.jsonl.gz")
     assert assert_law(path, 3).total_ns
 
 
-@pytest.mark.extended
 def test_ordering_conflicts_are_counted_as_the_solver_counts_them():
     counts = []
     for seed in range(12):
@@ -176,7 +172,6 @@ def test_an_engine_lists_the_longest_traces_and_says_so(monkeypatch):
     assert "… 26 more traces: --top N shows up to 4 on this engine" in text(parts, by="trace")
 
 
-@pytest.mark.extended
 def test_what_is_too_large_for_an_engine_is_omitted_or_refused(monkeypatch):
     table = requests(40)
     monkeypatch.setattr(digest, "OPERATIONS_MAX", 7)
@@ -212,7 +207,6 @@ def test_the_page_has_the_overview_of_the_whole():
     assert (whole.n_errors, whole.n_traces) == (10, 64)
 
 
-@pytest.mark.extended
 def test_most_time_is_taken_from_the_same_sample(monkeypatch):
     table = traced(Span(99 * k, 100 * k + 9, {}, "get", SERVER, trace=k) for k in range(1, 41))
     lines = [spanproof.check(table).most_time()]

@@ -395,7 +395,6 @@ def test_a_loss_is_told_of_several_workers_alone():
     assert codes(**{"spanproof.sequential_time_ms": 80.0, "spanproof.workers": 1}) == set()
 
 
-@pytest.mark.extended
 def test_many_worker_counts_cost_no_more_than_some():
     runs = [run_of(n, 1000 * MS / n, 1000 * MS, row=n) for n in range(1, 1001)]
     found = scaling_of(Series("", "", "", ""), runs)

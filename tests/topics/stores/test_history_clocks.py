@@ -146,7 +146,7 @@ def off_by(plain: History, ahead: Longs, slack: int) -> tuple[History, Clocks]:
     return seen, Clocks(of=plain.process, names=names, estimate=ahead, between=between)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["register", "queue"])
 def test_known_offsets_change_no_verdict_and_unknown_ones_accuse_nobody(name: str) -> None:
     random = np.random.default_rng(7)

@@ -109,7 +109,6 @@ def can_be_completed(kind: str, operations: list[Operation]) -> bool:
     return linearizable(kind, OBJECTS[kind].initial, [*operations, *more])
 
 
-@pytest.mark.extended
 @seeds(12, 600)
 @pytest.mark.parametrize("kind", PAIRS)
 def test_a_window_fails_exactly_if_no_missing_operations_mend_it(kind, n):

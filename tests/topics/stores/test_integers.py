@@ -71,7 +71,7 @@ def test_json_lines_give_the_amount(fields, verdict):
     assert judge("\n".join(map(json.dumps, timed))) is verdict
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize(("twin", "change"), [("register", "write"), ("counter", "add")])
 def test_with_one_kind_of_change_it_is_a_simpler_object(twin, change):
     dice, seen = random.Random(3), set()

@@ -93,7 +93,7 @@ def check(told: Sequence[Transaction]) -> None:
         assert (replays if held else stands_alone)(level, told, answer), (level, answer)
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_labelled_histories_and_their_witnesses() -> None:
     for name, told, held in labelled():
         answers = judged(told)

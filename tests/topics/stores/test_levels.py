@@ -110,7 +110,7 @@ def test_labelled_verdicts() -> None:
     assert (len(labelled), wrong) == (163, [])
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_what_is_accused_violates_on_its_own_and_no_less_does() -> None:
     dice, seen = random.Random(5), 0
     while seen < 60:

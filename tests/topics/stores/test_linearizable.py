@@ -62,7 +62,7 @@ def cases(corpus):
     return [row for row in rows if row["question"] == "linearizable"]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", [kind for kind in KINDS if kind != "multi-register"])
 def test_objects(kind):
     want = {row["id"]: WORD[row["verdict"]] for row in cases("objects") if row["object"] == kind}

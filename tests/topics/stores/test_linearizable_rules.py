@@ -59,7 +59,7 @@ def verdicts(corpus):
     return [row for row in rows if row["question"] == "linearizable"]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", [*KINDS, "kv"])
 def test_objects(kind):
     want = {row["id"]: row["verdict"] == "yes" for row in verdicts("objects")}
@@ -72,7 +72,7 @@ def test_objects(kind):
     assert len(decided) > 5
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.compiled
 @pytest.mark.parametrize("folder", ["small", "simple", "stack", "stack-faulty"])
 def test_queues_and_stacks_of_real_libraries(folder):
@@ -117,7 +117,7 @@ def test_small_histories(kind):
     assert decided > len(seeds) / 4
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", KINDS)
 def test_intervals_moved_among_many(kind):
     """Near a correct history, so that some are violated by few operations, and some are not."""
@@ -245,7 +245,7 @@ def test_a_removal_without_an_answer_may_have_taken_what_is_missing():
     assert ruled(history_of("queue", [*lost, unknown, late])) is False
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", ["queue", "stack", "priority-queue"])
 def test_removals_without_an_answer_are_told_what_they_took(kind):
     for seed in range(4):

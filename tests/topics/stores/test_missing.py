@@ -29,7 +29,6 @@ def as_of_a_trace(found):
     return replace(found, complete=False, assumed=found.assumed | {Assumed.NO_REPEATS})
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("kind", linear_worlds.KINDS)
 def test_what_is_left_of_correct_operations_violates_nothing(kind):
     accused = 0
@@ -44,7 +43,6 @@ def test_what_is_left_of_correct_operations_violates_nothing(kind):
     assert accused
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("kind", ["transactions", "rw-register", "list-append"])
 def test_removing_transactions_violates_no_level_that_held(kind):
     accused = 0

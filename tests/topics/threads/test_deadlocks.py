@@ -70,7 +70,7 @@ def test_every_hand_made_trace_has_its_published_verdict(name: str) -> None:
         assert found["victims"] == row["actual_victims"]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("part", range(4))
 def test_every_random_trace_has_its_published_verdict(part: int) -> None:
     for row in small()[part::4]:
@@ -242,7 +242,7 @@ def test_who_reads_a_lock_and_asks_to_write_it_waits_for_other_readers_alone() -
     assert found.evidence["waits"][0]["held_by"] == ["T2"]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_causes_alone_keep_requests_apart_as_the_definition_has_it() -> None:
     """The cheap look at vector clocks: forks and joins, for every circle of locks."""
     # T2 has joined T1, and then one that knows less of T1.

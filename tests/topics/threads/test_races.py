@@ -107,7 +107,7 @@ CASES = gzip.decompress((FOLDER / "small.ndjson.gz").read_bytes()).splitlines()
 SMALL = [json.loads(line) for line in CASES]
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.parametrize("part", range(10))
 def test_small_traces_have_the_races_that_exhausting_them_found(part: int) -> None:
     for case in SMALL[part::10]:

@@ -99,7 +99,7 @@ def test_every_deadlock_is_drawn_with_its_members_and_victims(name):
     assert {lanes.names[who] for who in stuck} == on_locks
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 @pytest.mark.compiled
 def test_random_runs_wait_for_whom_they_are_said_to():
     n_drawn = 0
@@ -200,7 +200,7 @@ def drawn_by(execution: Execution) -> tuple[Picture, ...]:
 # -- a race
 
 
-@pytest.mark.extended
+@pytest.mark.integration
 def test_the_nearest_knowledge_of_another_thread_is_the_definition():
     n_met = 0
     for run in programs.runs(11, 60, conditions=False):
