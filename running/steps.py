@@ -3,9 +3,9 @@
 import re
 import subprocess
 import sys
-import threading
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager
 from typing import Any, Final
 
@@ -77,11 +77,13 @@ def showing(what: str, *command: str, **options: Any) -> None:
                 show()
 
     with started(*command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **options) as process:
-        reader = threading.Thread(target=follow, args=[process.stdout], daemon=True)
-        reader.start()
-        while reader.is_alive():
-            show()
-            reader.join(10)
+        assert process.stdout
+        # Leaving the pool waits for the reader, so Ctrl-C does not close the pipe under it.
+        with ThreadPoolExecutor() as pool:
+            reading = pool.submit(follow, process.stdout)
+            while not reading.done():
+                show()
+                wait([reading], 10)
     if process.returncode:
         raise StepError(process.returncode, "".join(lines))
 
