@@ -14,7 +14,7 @@ def reserve_port(port=0):
     """It stays reserved until this process ends."""
     holder = socket.socket()
     atexit.register(holder.close)
-    holder.bind(("127.0.0.1", port))  # without the option, it fails if another holder has the port
+    holder.bind(("127.0.0.1", port))  # before SO_REUSEADDR, so that it fails if the port is held
     holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     return holder.getsockname()[1]
 
