@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import weakref
+from importlib.util import find_spec
 
 import numpy as np
 import pytest
@@ -18,6 +19,7 @@ pytestmark = pytest.mark.integration
 
 CHECK = ("-m", "spanproof", "check", str(LATE_CLOCK))
 built = pytest.mark.skipif(_jit.engine("gather") != "library", reason="another engine runs")
+needs_numba = pytest.mark.skipif(not find_spec("numba"), reason="Numba is not installed")
 
 
 # -- a call
@@ -78,6 +80,7 @@ def installed(tmp_path):
 
 
 @pytest.mark.extended
+@needs_numba
 def test_in_a_checkout_a_changed_kernel_is_compiled_and_the_others_are_not(installed):
     (installed / "building").symlink_to(ROOT / "building")
     change(installed / KERNELS / "attributes.py", "count = 0", "count = 7")
@@ -117,6 +120,7 @@ def test_a_changed_step_outdates_the_modules_that_use_steps_and_no_others(instal
 
 
 @pytest.mark.extended
+@needs_numba
 def test_numba_s_cache_notices_a_changed_step(installed):
     (installed / KERNELS / "tiny.py").write_text(
         "from spanproof.kernels._jit import i8, kernel\n"
@@ -136,6 +140,7 @@ def test_an_unknown_engine_is_refused():
     assert "library, baseline, numba, python" in done.stderr
 
 
+@needs_numba
 def test_sums_have_the_same_bits_from_every_engine():
     code = (
         "import numpy as np; from spanproof.metrics import aggregate\n"
