@@ -18,8 +18,7 @@ def find_excuse(command):
 
 
 def normalise(answer):
-    """For both answers. Some releases of argparse quote the choices."""
-    answer = re.sub(r"\(choose from .*", lambda choices: choices[0].replace("'", ""), answer)
+    """For both answers."""
     if IS_WINDOWS:
         answer = answer.replace("\r\n", "\n")
         answer = re.sub(r"(--replay mutants)\\+", r"\1/", answer)

@@ -63,6 +63,8 @@ class Answer:
     def transcript(self) -> str:
         """Standard output, standard error behind `! `, the exit status."""
         err = "".join(f"! {line}\n".replace("! \n", "!\n") for line in self.err.splitlines())
+        # Only some releases of argparse quote the choices.
+        err = re.sub(r"\(choose from .*", lambda choices: choices[0].replace("'", ""), err)
         return f"{_ended(self.out)}{err}[exit {self.status}]\n"
 
     @property
