@@ -4,6 +4,7 @@ import json
 import pickle
 import subprocess
 import sys
+import traceback
 
 import pytest
 from tests.support.notation import table_of
@@ -11,6 +12,7 @@ from tests.support.paths import ROOT
 from tests.support.transcript import Folder
 
 import spanproof
+from spanproof.rules.loading import load_checks
 from spanproof.topics.registry import add_checks
 
 pytestmark = pytest.mark.integration
@@ -122,3 +124,10 @@ def test_another_process_loads_it_by_name_from_any_folder(project, monkeypatch):
         check=True,
     )
     assert done.stdout.strip() == b"{'queries.too_many': 8}"
+
+
+def test_the_traceback_of_a_file_shows_its_line_without_a_warning(tmp_path):
+    (tmp_path / "mine.py").write_text("LIMIT = 1 // 0\n")
+    with pytest.raises(spanproof.SpanproofError) as caught:
+        load_checks("mine.py:LIMIT", str(tmp_path))
+    assert "LIMIT = 1 // 0" in "".join(traceback.format_exception(caught.value))

@@ -8,7 +8,7 @@ import sys
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
 from pathlib import Path
-from traceback import extract_tb
+from traceback import walk_tb
 from typing import Any, TypeVar
 
 from spanproof.cli.terminal import unfiltered
@@ -68,9 +68,9 @@ def owned(place: str) -> Iterator[None]:
     except SpanproofError:
         raise
     except Exception as error:
-        lines = [
-            frame.lineno for frame in extract_tb(error.__traceback__) if frame.filename == path
-        ]
+        # Not `extract_tb`: Python 3.15 warns when it looks up the source of what `run_path` ran.
+        frames = walk_tb(error.__traceback__)
+        lines: list[int | None] = [n for frame, n in frames if frame.f_code.co_filename == path]
         if isinstance(error, SyntaxError) and error.filename == path:
             lines = [error.lineno]
         if not lines and _is_misfit(error, path):

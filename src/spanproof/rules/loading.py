@@ -11,6 +11,8 @@ from contextlib import contextmanager
 from dataclasses import replace
 from hashlib import sha256
 from importlib import import_module
+from importlib.machinery import ModuleSpec, SourceFileLoader
+from importlib.util import module_from_spec
 from pathlib import Path
 from types import ModuleType
 from typing import Final
@@ -99,7 +101,8 @@ def _run_file(name: str, path: Path) -> ModuleType:
     path = path.resolve()
     key = f"_spanproof_rules_{sha256(bytes(path) + source).hexdigest()[:16]}"
     if key not in sys.modules:
-        module = sys.modules[key] = ModuleType(key)  # dataclasses look their module up
+        spec = ModuleSpec(key, SourceFileLoader(key, str(path)))  # a traceback needs the loader
+        module = sys.modules[key] = module_from_spec(spec)  # dataclasses look their module up
         module.__file__ = str(path)
         try:
             with importing(name, str(path)), _searching(str(path.parent)):
