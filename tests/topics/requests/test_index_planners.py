@@ -69,6 +69,16 @@ def scans(planner, query, statement):
     return not (order and not has_lookup(planner.system, query) and planner.ask(statement).sorts)
 
 
+def serves_each_branch(planner, schema, query):
+    """PostgreSQL can join their indexes, though for few rows it may prefer to read one whole."""
+    if schema.system != "postgresql" or not query.branches:
+        return False
+    if any(level.method == "RANGE" for level in schema.levels):  # one may only prune partitions
+        return False
+    alone = (query._replace(branches=(one,), order=()) for one in query.branches)
+    return all(planner.ask(quote(one, planner.marks)).narrows for one in alone)
+
+
 def list_limits(schema, query):
     """Return the limits on the rule's page by which it may be silent about a scan."""
     used = [*(one.key for one in query.tests), *query.order[:1]]
@@ -172,6 +182,8 @@ def follow(planner, schema, query, statement, advice):
 def judge(planner, schema, query, statement, advice):
     if not scans(planner, query, statement):
         return "false alarm" if advice else "served"
+    if not advice and serves_each_branch(planner, schema, query):
+        return "served"
     limits = list_limits(schema, query)
     if not advice:
         return f"limit: {limits[0]}" if limits else "missed"
