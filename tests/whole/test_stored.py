@@ -11,6 +11,7 @@ from hashlib import sha256
 
 import pytest
 from tests.support.dev_runs import DEV
+from tests.support.doors import wait_until
 from tests.support.paths import ROOT
 from tests.support.ports import reserve_port
 from tests.support.server import PATIENCE_S, clean_environment, running_server
@@ -132,8 +133,14 @@ def test_dev_goes_on_with_its_directory(folder):
     done = run_dev(folder, "--data dev", "GET /books")
     assert "warning" not in done.stderr
     with running_server(folder.path / "dev") as server:
-        findings = server.get_json("/api/findings")["findings"]
-    assert {one["code"]: one["cases"] for one in findings} == {LOOP: 2, INDEX: 1, RACE: 1, CRASH: 1}
+
+        def count_cases():
+            findings = server.get_json("/api/findings")["findings"]
+            return {one["code"]: one["cases"] for one in findings}
+
+        # On a busy machine, `dev` can leave its last request to the next server's checks.
+        wait_until(lambda: count_cases()[LOOP] > 1)
+        assert count_cases() == {LOOP: 2, INDEX: 1, RACE: 1, CRASH: 1}
 
 
 @pytest.mark.extended
