@@ -38,9 +38,11 @@ def operations(r, kind, n, unknown=0.2, fault=0.3):
     for i in range(n):
         f = r.choice(functions)
         arg = argument(r, kind, f)
+        before = deepcopy(cell)
         try:
             ret = cell.do(f, arg)
         except Illegal:
+            cell = before  # a transaction may have written before its read failed
             if r.random() > fault:
                 continue
             ret = None
