@@ -138,7 +138,7 @@ def test_dev_goes_on_with_its_directory(folder):
             findings = server.get_json("/api/findings")["findings"]
             return {one["code"]: one["cases"] for one in findings}
 
-        # On a busy machine, `dev` can leave its last request to the next server's checks.
+        # The server checks in the background, so the new case may be counted late.
         wait_until(lambda: count_cases()[LOOP] > 1)
         assert count_cases() == {LOOP: 2, INDEX: 1, RACE: 1, CRASH: 1}
 
