@@ -84,6 +84,7 @@ def showing(what: str, *command: str, **options: Any) -> None:
             while not reading.done():
                 show()
                 wait([reading], 10)
+            reading.result()
     if process.returncode:
         raise StepError(process.returncode, "".join(lines))
 

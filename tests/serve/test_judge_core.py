@@ -74,6 +74,19 @@ def test_a_trace_is_checked_once_it_has_been_quiet(quick):
     assert finding.examples[0].trace_id == f"{256:032x}"
 
 
+@pytest.mark.parametrize("has_root", [True, False])
+def test_a_trace_that_was_read_is_due_once_it_has_been_quiet(quick, has_root):
+    """So `dev` goes on waiting for a judge that was busy until after that time."""
+    root, leaf = make_chain(1, "aa")
+    quick.send(root if has_root else leaf)
+    quick.wait(1)
+    quick.send(*make_chain(2, "aa"))
+    quick.wait(1)
+    assert quick.progress.due_since == START + 7 * SECOND
+    quick.settle(7)
+    assert (quick.progress.due_since, quick.progress.spans_waiting) == (None, int(not has_root))
+
+
 def test_a_trace_without_a_root_gets_a_minute(quick):
     slow, lost = make_chain(1, "aa"), make_chain(2, "bb")
     quick.send(slow[1], lost[1])

@@ -290,7 +290,11 @@ class Judge:
         left = [*window.entries[window.n_counted :], *state.ready]
         unseen = left[window.n_seen - window.n_counted :]
         due = [entry.arrival + self._waits_ns[entry.has_root] for entry in unseen[:1]]
-        due += [state.pending.clock] * self._intake.is_behind
+        # A trace may have become complete while the checks ran on others.
+        if oldest := next(iter(state.pending.active.values()), None):
+            due.append(oldest.arrival + self._waits_ns[True])
+        if self._intake.is_behind:
+            due.append(state.pending.clock)
         progress = Progress(
             due_since=min(due, default=None),
             spans_checked=self._count_checked(),

@@ -19,7 +19,7 @@ class Unchecked(NamedTuple):
 
 
 class Progress(msgspec.Struct, frozen=True, tag=True):
-    """`due_since` is when the oldest work that is left became due, in ns since the epoch."""
+    """`due_since` is when the oldest work that is left is or was due, in ns since the epoch."""
 
     due_since: int | None = None
     spans_checked: int = 0
