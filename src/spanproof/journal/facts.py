@@ -37,11 +37,12 @@ def _of_raft(journal: Journal) -> dict[str, int]:
     leaders = {(node, term) for _row, _kind, node, term, *_ in journal.rows(Kind.BECAME_LEADER)}
     own_terms = (journal.kind >= Kind.TERM_CHANGED) & (journal.kind <= Kind.VOTE_GRANTED)
     commits = np.isin(journal.kind, (Kind.ENTRY_COMMITTED, Kind.ENTRY_APPLIED))
+    last_commit = int(journal.index[commits].max(initial=0))
     summed = [s.index_ for s in journal.summaries if isinstance(s, Replication) and s.committed]
     return {
         "leaders": len(leaders),
-        "highest_term": journal.number(journal.term[own_terms].max(initial=0)),
-        "highest_commit": max([journal.number(journal.index[commits].max(initial=0)), *summed]),
+        "highest_term": journal.number(int(journal.term[own_terms].max(initial=0))),
+        "highest_commit": max([journal.number(last_commit), *summed]),
     }
 
 

@@ -94,8 +94,9 @@ def has_successive_lives(identity: Identity, records: Records) -> bool:
     start = table.numbers("spans", "start_time_unix_nano")
     end = np.maximum(start, table.numbers("spans", "end_time_unix_nano"))
     extents = _measure_extents(records.process_of(np.arange(len(table))), start, end, slot.size)
-    n_generations = _number_generations(slot, *extents).max(initial=0)
-    return n_generations > slot.max(initial=0) + 1 or len({life.simulation for life in lives}) > 1
+    n_generations = int(_number_generations(slot, *extents).max(initial=0))
+    n_slots = int(slot.max(initial=0)) + 1
+    return n_generations > n_slots or len({life.simulation for life in lives}) > 1
 
 
 def _number(values: list[object]) -> Int64:

@@ -291,15 +291,21 @@ def _measure_fit(
         ends = scene.instance[np.stack([effect.rows, np.where(answer >= 0, answer, effect.rows)])]
         touches = np.isin(ends, scene.instance[cause.rows]).any(axis=0)
         return np.inf if touches.mean() > _BELOW_SHARE else 0.0
-    if not cause.excess_ns.size:  # in all cases below, the cause acts through the time that it adds
-        return 0.0
+    return _measure_delay(split, effect, cause, reach, busy_ns) if cause.excess_ns.size else 0.0
+
+
+def _measure_delay(
+    split: Split, effect: Change, cause: Change, reach: _Reach, busy_ns: Float64
+) -> float:
+    """Return the fit of a cause that acts through the time that it adds."""
+    scene = split.scene
     if (
         effect.kind is Kind.GAP
         and cause.kind is Kind.OWN_TIME
         and cause.instance == effect.instance >= 0
     ):
         # A process that is paused or short of CPU is late at both ends of its calls, too.
-        return float(cause.excess_ns.sum() / (_PAUSED_SHARE * max(effect.excess_ns.sum(), 1)))
+        return float(cause.excess_ns.sum() / (_PAUSED_SHARE * max(int(effect.excess_ns.sum()), 1)))
     is_outward = effect.kind is Kind.GAP and (scene.service[effect.rows] == effect.service).any()
     if is_outward and cause.service == effect.service:  # being busy delays no call once it is made
         return 0.0

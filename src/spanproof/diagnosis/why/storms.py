@@ -60,7 +60,7 @@ def find_storms(split: Split, changes: list[Change]) -> Iterator[Change]:
     links = Groups.by(rows, scene.service[rows], scene.service_of_operation[callee])
     for peers in map(links.members, range(len(links))):
         before, during = split.divide(peers)
-        was, now = (each.size / max((~is_retry[each]).sum(), 1) for each in (before, during))
+        was, now = (each.size / max(int((~is_retry[each]).sum()), 1) for each in (before, during))
         counts = (each for own in (before, during) for each in (own[is_retry[own]], own))
         surprise = fisher_surprise(*map(scene.count_traces, counts))
         surprise += SURPRISE_MIN - split.surprise_min(len(links))

@@ -124,6 +124,6 @@ def queued_items(items: Any) -> list[Any]:
     if type(items) is not queue.SimpleQueue:
         return []
     found = [one for one in gc.get_referents(items) if one is not queue.SimpleQueue]
-    if sys.version_info >= (3, 13):
-        return found
-    return found[0][len(found[0]) - items.qsize() :]  # a list whose used entries are None
+    if sys.version_info < (3, 13):
+        found = found[0][len(found[0]) - items.qsize() :]  # a list whose used entries are None
+    return found

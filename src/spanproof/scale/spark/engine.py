@@ -222,7 +222,7 @@ class SparkEngine:
                     name, _Channel(pairs, len(outcomes), depth, counts[:0])
                 )
                 if receivers.max() >= channel.counts.size:
-                    channel.counts = _resized(channel.counts, receivers.max() + 1)
+                    channel.counts = _resized(channel.counts, int(receivers.max()) + 1)
                 channel.counts[receivers] += counts
                 channel.is_kept &= receivers.tolist() == [sender]
         self._channels |= written

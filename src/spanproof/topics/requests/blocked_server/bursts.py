@@ -174,7 +174,7 @@ class _Traffic:
             np.bincount(route[at], minlength=route.max() + 1)
             for at in (is_usual & ~mask_of(after, start.size), late[~is_holder[late]])
         )
-        due = n_due * n_usual / max(n_usual.sum(), 1)
+        due = n_due * n_usual / max(int(n_usual.sum()), 1)
         n_explained = np.minimum(n_late, _FACTOR * due).sum()
         # Chance leaves some slow requests undisturbed, so the route's other requests count too.
         own = (route == route[is_holder][0]) & (end - start >= self._soon * RESUMES)

@@ -246,7 +246,7 @@ def _are_pages(
         rows = own.members(nth)
         columns = attributes.statement, attributes.placeholder_hashes
         calls = zip(*(column.take(rows).to_list() for column in columns), strict=True)
-        answer = vary_like_pages(calls, attributes.returned_rows[rows].max(), limits[CALLS])
+        answer = vary_like_pages(calls, int(attributes.returned_rows[rows].max()), limits[CALLS])
         are_pages[nth] = are_pages[nth] if answer is None else answer
     return are_pages
 
