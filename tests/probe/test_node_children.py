@@ -43,6 +43,13 @@ def spool(tmp_path):
     return NodeSpool(folder, tmp_path)
 
 
+@pytest.fixture
+def node_22(spool, monkeypatch):
+    if newest := os.environ.get("SPANPROOF_NEWEST_NODE"):
+        monkeypatch.setenv("PATH", newest, prepend=os.pathsep)
+    spool.require_node_22()
+
+
 def start(spool, *words):
     """Return what the child has seen, with the environment that `dev` gives this command."""
     environment = spool.make_environment()
@@ -99,8 +106,8 @@ def test_a_thread_with_its_own_environment_gets_the_probe(spool):
     assert (seen["isProbed"], seen["A"], "PATH" in seen) == (True, "1", False)
 
 
+@pytest.mark.usefixtures("node_22")
 def test_node_may_run_the_script_itself(spool):
-    spool.require_node_22()
     assert start(spool, "node", "--run", "dev")["isProbed"]
 
 
@@ -118,8 +125,8 @@ def test_the_probe_needs_only_its_option_and_no_file_of_the_run(spool):
     assert subprocess.check_output(command, env=options)
 
 
+@pytest.mark.usefixtures("node_22")
 def test_other_programs_and_confined_children_get_nothing(spool):
-    spool.require_node_22()
     script = """for (const [file, ...words] of [["/usr/bin/env"], ["/bin/sh", "-c", "echo $PATH"],
         [process.execPath, "--permission", "--no-warnings", "-p", "process.env"]])
         console.log(`${child_process.execFileSync(file, words, { env: { PATH: "/bin" } })}`)"""
