@@ -346,7 +346,7 @@ REVISIONS: Final = {
     "pattern.slow_query": 3,
     # 2: an index of another method, collation or order. 3: MySQL's order by several columns, the
     #    collation of `lower(column)`, and a join from a partition.
-    "pattern.missing_index": 3,
+    "pattern.missing_index": 4,
     "pattern.duplicate_query": 3,  # 2: prepared statements. 3: those spellings.
     # Transactions without a BEGIN, and writes that an ORM delays.
     **dict.fromkeys(("pattern.call_in_transaction", "pattern.sent_before_commit"), 2),

@@ -271,6 +271,21 @@ def test_each_partition_that_is_read_needs_some_index(clause, other, needs):
     assert where(clause, index("slug", missing_in=(0,)), other, partitionings=(STATES,)) == needs
 
 
+@pytest.mark.parametrize(
+    ("clause", "revisions"),
+    [
+        ("made > ? OR slug = ?", {"made": 4, "slug": 4}),
+        ("made > ? OR (made < ? AND slug = ?)", {}),
+        ("slug = ? OR slug > ?", {}),
+        ("made > ? OR title = ?", {"made": 1, "title": 1}),
+    ],
+)
+def test_an_or_skips_partitions_only_by_one_level(clause, revisions):
+    table = make_table(partitionings=(MONTHS, partition(BY_RANGE, "slug")))
+    flaws = find_flaws(f"SELECT * FROM {table.name} WHERE {clause}", table)
+    assert {flaw.facts["column"]: flaw.revision for flaw in flaws} == revisions
+
+
 def test_a_join_from_a_partition_fails_no_older_baseline():
     person = make_table(name="person", partitionings=(MONTHS,))
     [flaw] = find_flaws(f"{JOINED} WHERE person.made > ?", make_table(), person)

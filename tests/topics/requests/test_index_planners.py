@@ -93,7 +93,6 @@ def list_limits(schema, query):
     indexed, dividing = {key.column for key in keys}, {level.key.column for level in schema.levels}
     leading = {index.keys[0].column for index in visible if not index.predicate}
     hashed = [index.keys[0] for index in visible if index.method == "hash"]
-    branched = {one.key.column for one in query.branches}
     in_some = {column for index in visible if index.leaves for column in index.columns}
     in_predicates = {column for index in visible for column in index.predicate_columns}
 
@@ -116,9 +115,6 @@ def list_limits(schema, query):
         "the pattern of LIKE": list_columns("like") & indexed,
         "another function": list_columns("function", "like")
         & {key.column for key in (*keys, *hashed) if key.function},
-        "an OR on two levels of partitions": schema.system == "postgresql"
-        and len(branched) > 1
-        and branched == {level.key.column for level in schema.levels if level.method == "RANGE"},
         "an order in some partitions, a range in the others": any(
             key.column in in_some for key in query.order[:1]
         )

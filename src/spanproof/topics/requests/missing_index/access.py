@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from itertools import chain
 from typing import Final, NamedTuple
 
@@ -105,14 +106,28 @@ def _add_order(need: Need, order: Condition | None) -> Need:
 
 def _find_starts(block: Block) -> set[str]:
     starts = _find_served(block, block.conditions)
-    for branches in block.alternatives:
-        # All branches must find their rows in the same way: by indexes, or by partitions.
-        for list_paths in (_list_indexes, _list_levels):
-            served = [_find_served(block, [*block.conditions, *b], list_paths) for b in branches]
-            starts = starts.union(*served) if all(served) else starts
+    # All branches of an OR must find their rows in one way: by indexes, or by the same level.
+    starts |= _find_served_by_or(block, _list_indexes)
+    for table in filter(None, block.sources.values()):
+        for level in _list_levels(table):
+            starts |= _find_served_by_or(block, partial(_list_level, level))
     # A subquery is judged by itself, and may have few rows.
     leading = {*[*block.sources][:1], *(join.start.source for join in block.joins)}
     return starts | {source for source in leading if block.sources[source] is None}
+
+
+def _find_served_by_or(block: Block, list_paths: _ListPaths) -> set[str]:
+    sources: set[str] = set()
+    for branches in block.alternatives:
+        served = [_find_served(block, [*block.conditions, *b], list_paths) for b in branches]
+        if all(served):
+            sources.update(*served)
+    return sources
+
+
+def mixes_levels(block: Block) -> bool:
+    """Whether each branch of an OR could skip partitions, but together they read all."""
+    return bool(_find_served_by_or(block, _list_levels) - _find_starts(block))
 
 
 def _has_few_values(table: Table, column: Column) -> bool:
@@ -135,6 +150,11 @@ def _list_indexes(table: Table) -> list[Index]:
 def _list_levels(table: Table) -> list[Index]:
     """Partitions serve like an index, but not those by a hash: each grows with the table."""
     return [level for level in table.partitionings if level.method != BY_HASH]
+
+
+def _list_level(chosen: Index, table: Table) -> list[Index]:
+    """Partitions that are divided in different ways may together make one level."""
+    return [level for level in _list_levels(table) if level == chosen or level.missing_in]
 
 
 def _list_paths(table: Table) -> list[Index]:

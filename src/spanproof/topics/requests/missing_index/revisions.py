@@ -11,11 +11,13 @@ from msgspec.structs import replace
 
 from spanproof.calls.catalog import Index, Table
 from spanproof.calls.query_blocks import ANY_COLLATION, Block, Column, Condition
-from spanproof.topics.requests.missing_index.access import list_needs
+from spanproof.topics.requests.missing_index.access import list_needs, mixes_levels
 
 
 def find_revision(block: Block, column: Column) -> int:
     """`column` is one for which the block needs an index."""
+    if mixes_levels(block):  # the third took that as served, so its baselines lack the finding
+        return 4
     second = _as_second(block)
     for revision, seen in ((1, _as_first(second)), (2, second)):
         if any(need.column == column for need in list_needs(seen)):
