@@ -56,7 +56,7 @@ def stage(tables, first, second=None, *, pause=1, paused="A", **of_all_steps):
     functions = dict(zip(NAMES, (first, second or first), strict=True))
     schedules = Schedule("A"), Schedule("B"), Schedule(paused, pause)
     *serial, run = (Database(tables, functions, of_all_steps).play(plan) for plan in schedules)
-    oracle = Oracle(serial, compares_counters=True)
+    oracle = Oracle(serial)
     assert not oracle.allows(run), "this schedule is no race"
     return Race(oracle.mask_run(run), oracle.serial, {}, Setup((5, 1)))
 

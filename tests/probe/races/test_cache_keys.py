@@ -70,19 +70,18 @@ def make_serial(first, second, *, key="tries:7", rows=(), reads=True, **of_steps
 
 
 @pytest.mark.parametrize(
-    ("runs", "in_dev", "in_a_test"),
+    ("runs", "is_compared"),
     [
-        ([make_serial("1", "2")], True, True),
-        ([make_serial("1", "1")], True, True),
-        ([make_serial("1", "2", rows=[ROW])], True, False),
-        ([make_serial("1", "1", rows=[ROW])], False, False),  # it is only filled
-        ([make_serial("1", "2", rows=[ROW], reads=False)], False, False),  # a copy of the row
-        ([make_serial("1", None, rows=[ROW])], False, False),
-        ([make_serial("1", "2", path=THROTTLE)], False, False),
-        ([make_serial("1", "2", key="django.sessions.cache7")], False, False),
-        ([make_serial("1", "2", key=f"code:{n}") for n in (1, 2)], False, False),
+        ([make_serial("1", "2")], True),
+        ([make_serial("1", "1")], True),
+        ([make_serial("1", "2", rows=[ROW])], True),
+        ([make_serial("1", "1", rows=[ROW])], False),  # it is only filled
+        ([make_serial("1", "2", rows=[ROW], reads=False)], False),  # a copy of the row
+        ([make_serial("1", None, rows=[ROW])], False),
+        ([make_serial("1", "2", path=THROTTLE)], False),
+        ([make_serial("1", "2", key="django.sessions.cache7")], False),
+        ([make_serial("1", "2", key=f"code:{n}") for n in (1, 2)], False),
     ],
 )
-def test_which_keys_are_compared(runs, in_dev, in_a_test):
-    chosen = [bool(choose_keys([runs], compares_counters=flag)) for flag in (True, False)]
-    assert chosen == [in_dev, in_a_test]
+def test_which_keys_are_compared(runs, is_compared):
+    assert bool(choose_keys([runs])) == is_compared

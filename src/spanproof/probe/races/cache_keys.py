@@ -90,7 +90,7 @@ def is_own_write(step: Step) -> bool:
     return rank_path(step.path) <= APPLICATION and not any(map(is_of_session, step.tables))
 
 
-def choose_keys(orders: list[list[Run]], *, compares_counters: bool) -> set[tuple[str, object]]:
+def choose_keys(orders: list[list[Run]]) -> set[tuple[str, object]]:
     """Return the keys to compare, each as its `Change.row`. `orders` has the runs of each order.
 
     If no row changes, those are all that the application writes. Beside rows, they are the
@@ -106,7 +106,7 @@ def choose_keys(orders: list[list[Run]], *, compares_counters: bool) -> set[tupl
     outcomes = (outcome for run in runs for outcome in (run.outcome, run.alone) if outcome)
     if all(change.is_in_cache for outcome in outcomes for change in outcome.changes):
         return keys
-    return keys.intersection(_list_counters(runs)) if compares_counters else set()
+    return keys.intersection(_list_counters(runs))
 
 
 def _list_keys(outcome: Outcome) -> set[tuple[str, object]]:

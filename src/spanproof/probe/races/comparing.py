@@ -50,9 +50,9 @@ class Oracle:
     is masked. `serial` has the first run of each order, masked, by the function that begins.
     """
 
-    def __init__(self, runs: list[Run], *, compares_counters: bool = False) -> None:
+    def __init__(self, runs: list[Run]) -> None:
         orders = [[run for run in runs if run.schedule.first == name] for name in NAMES]
-        self._keys = choose_keys(orders, compares_counters=compares_counters)
+        self._keys = choose_keys(orders)
         # The outcomes in one group should be equal: those of A then B, of B then A, of A, and of B.
         self._groups = [[run.outcome for run in order] for order in orders]
         self._groups += [[run.alone for run in order if run.alone] for order in orders]

@@ -74,7 +74,7 @@ def _is_prevented(
     stage = _add_hook(stage, partial(share_lock, names))
     clock = Clock(sleep=stage.timeline.skip) if stage.timeline.shift_ns else Clock()
     try:
-        search = Search(stage.play, clock, is_symmetric=is_symmetric, compares_counters=True)
+        search = Search(stage.play, clock, is_symmetric=is_symmetric)
         schedules = [race.run.schedule]
         for schedule in list_schedules(search.serial, NAMES[:1] if is_symmetric else NAMES):
             steps = search.serial[NAMES.index(schedule.first)].list_steps(schedule.first)

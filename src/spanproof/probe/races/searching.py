@@ -14,7 +14,6 @@ has one of the kinds in `reasons`. `find_race` is the whole search of a test. `d
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from functools import partial
 from typing import Final, NamedTuple
 
 from . import reasons
@@ -79,7 +78,6 @@ class Search:
 
     is_symmetric   the functions are equal, so a run in which A begins stands for B's too
     repeats_first  the first repetition runs before all else, to warm workers that are kept
-    compares_counters  as for `choose_keys`
     """
 
     def __init__(
@@ -89,10 +87,8 @@ class Search:
         *,
         is_symmetric: bool = False,
         repeats_first: bool = False,
-        compares_counters: bool = False,
     ) -> None:
         self._play, self._clock, self._is_symmetric = play, clock, is_symmetric
-        self._make_oracle = partial(Oracle, compares_counters=compares_counters)
         self.n_tried = self.n_covered = 0  # schedules; a run may cover several
         self._seconds, self._is_repeated_later = 0.0, False
         self._repeated = self._run_serial(1, []) if repeats_first else []
@@ -102,7 +98,7 @@ class Search:
         if len({_get_first_answer(run).has_request for run in self.serial}) > 1:
             self.serial = self._run_serial(0, self.serial)
         self._next_tick = clock.read_seconds() + _TICK_SECONDS
-        self._oracle = self._make_oracle(self.serial)
+        self._oracle = Oracle(self.serial)
 
     def find_races(self, schedules: list[Schedule], n_max: int, seconds: int) -> Iterator[Race]:
         """Yield a race for each wrong outcome. Raise NotReplayedError if there may be others.
@@ -199,7 +195,7 @@ class Search:
         self._learn_masks()
 
     def _learn_masks(self) -> None:
-        self._oracle = self._make_oracle(self.serial)
+        self._oracle = Oracle(self.serial)
         # If a serial order has no one outcome, nothing can be compared with it.
         if disagreement := self._oracle.find_disagreement():
             raise reasons.describe_disagreement(disagreement)

@@ -341,6 +341,24 @@ class Surroundings(Case):
         assert_no_race(lambda: (cache.add("tries:1", 0), cache.incr("tries:1")) and None)
         assert "without a query" in refusal(lambda: cache.set("tries:1", 1))
 
+    def test_a_count_in_the_cache_is_compared_beside_a_row_but_a_copy_of_the_row_is_not(self):
+        def count():
+            visit_safely()
+            cache.set("tries:1", cache.get("tries:1", 0) + 1)
+
+        def count_safely():
+            visit_safely()
+            cache.add("tries:1", 0)
+            cache.incr("tries:1")
+
+        def copy():
+            visit_safely()
+            cache.set("visits:1", Member.objects.get(pk=1).visits)
+
+        assert "the cache's key tries:? not set 2 2 1" in race(count, kind="lost update")
+        assert_no_race(count_safely)
+        assert_no_race(copy)
+
     def test_a_mock_for_a_look_up_stays_in_place(self):
         def check_host():
             assert socket.gethostbyname("hooks.test") == "192.0.2.1"

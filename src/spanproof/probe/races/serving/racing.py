@@ -154,13 +154,7 @@ def _do_job(site: Site, stage: Stage, job: Job) -> Result:
 def _race(stage: Stage, play: Play, job: Job) -> Result:
     reusing = play if isinstance(play, ReusingPlay) else None
     clock = Clock(sleep=stage.timeline.skip)
-    search = Search(
-        play,
-        clock,
-        is_symmetric=job.is_symmetric,
-        repeats_first=bool(reusing),
-        compares_counters=True,
-    )
+    search = Search(play, clock, is_symmetric=job.is_symmetric, repeats_first=bool(reusing))
     first, second = search.serial[:2]
     result = _describe_serial_runs(first, second)
     if obstacle := _find_obstacle(job, first, second):
