@@ -17,7 +17,7 @@ inputs:
   before:
     description: The traces of the base branch. With them, `paths` are compared by `spanproof why --counts` instead of checked, and the step fails only if a route makes more queries or calls.
   args:
-    description: More options, such as `--fail-on bug --baseline known.json`, quoted as in a shell.
+    description: More options, such as `--baseline known.json`, quoted as in a shell.
   working-directory:
     description: Where the command runs, and where paths and settings are looked for.
     default: .

@@ -13,15 +13,14 @@ def link(name: str) -> str:
 
 def index() -> str:
     """Every code, under the check that reports it."""
-    from spanproof.findings.harm import Impact
-    from spanproof.findings.verdicts import find_harm
     from spanproof.topics.registry import CHECKS
     from spanproof.vocabulary.habits import HABITS
 
     text = (
-        "# Finding codes\n\nEvery finding has a code and a severity. An error fails its check. "
-        "Warnings and notes do not,\nunless you pass `--fail-on`. A finding's "
-        "[harm](../verdicts.md#what-is-shown-first) can be less than its code's.\n"
+        "# Finding codes\n\nEvery finding has a code and a severity. Errors and warnings fail "
+        "the run, and notes do not.\nThe severity follows from the "
+        "[harm](../verdicts.md#what-is-shown-first), which in one finding can be less than its "
+        "code's.\n"
         "Each code links to the text that `spanproof explain CODE` prints.\n"
     )
     for check in CHECKS.values():
@@ -29,7 +28,7 @@ def index() -> str:
             (
                 link(name),
                 row.severity.label,
-                find_harm(row.severity, row, Impact()).label,
+                row.harm.label if row.harm else "",
                 row.title,
             )
             for name, row in check.codes.items()

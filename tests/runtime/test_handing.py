@@ -14,7 +14,7 @@ from functools import partial
 import pytest
 from tests.support.recorded import execution, instrumented
 
-from spanproof.findings.verdicts import Severity
+from spanproof.findings import Severity
 from spanproof.runtime import TracedCell
 from spanproof.topics.registry import CODES
 from spanproof.topics.threads.race import judge as race

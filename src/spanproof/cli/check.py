@@ -102,9 +102,9 @@ def _add_choice(parser: argparse.ArgumentParser) -> None:
     )
     group.add_argument(
         "--fail-on",
-        choices=("error", "warning", "bug", "note"),
-        help="the lowest severity that fails a check; bug: nearly every finding that is not minor "
-        "(default: error)",
+        choices=("error", "warning", "bug", "note", "never"),
+        help="the lowest severity that fails the run; never: only report (default: warning, which "
+        "bug names too)",
     )
     group.add_argument(
         "--budget",
@@ -276,7 +276,6 @@ def read_plan_options(args: argparse.Namespace) -> dict[str, Any]:
     """The keywords that `check` and `make_plan` share."""
     from spanproof.findings import FINDINGS_MAX
     from spanproof.recording.assumptions import Threads
-    from spanproof.report.gate import FAIL_ON
 
     return {
         "only": args.only,
@@ -291,7 +290,7 @@ def read_plan_options(args: argparse.Namespace) -> dict[str, Any]:
             non_reentrant=[n for n in args.non_reentrant.split(",") if n],
             exact=args.exact,
         ),
-        "fail_on": args.fail_on and FAIL_ON[args.fail_on],
+        "fail_on": args.fail_on,
         "limit": None if args.all else FINDINGS_MAX,
         "budget": args.budget,
         "checks": args.checks,

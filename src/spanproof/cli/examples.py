@@ -29,12 +29,12 @@ _TRACES: Final = {
         "--fail-on --baseline --output --http --install",
         "spanproof dev -- python manage.py runserver",
         "spanproof dev -- npm start",
-        "spanproof dev --fail-on bug -- pytest",
+        "spanproof dev -- pytest",
     ),
     "serve": Brief(
         "--data --http --max-size --webhook",
         "spanproof serve",
-        "spanproof serve --fail-on bug -o report.html -- go test ./...",
+        "spanproof serve -o report.html -- go test ./...",
         "spanproof serve --http 0.0.0.0:4318 --token-file token.txt",
     ),
     "mcp": Brief(

@@ -187,7 +187,6 @@ def _find_standing(finding: Finding, registry: Registry, *, is_local: bool) -> S
         kind=rank_kind(harm, about, is_local=is_local),
         minus_weight=-weigh_fault(finding.code, harm, finding.impact, n_cases, is_local=is_local),
         explains_nothing=not (finding.explains or about.cause),
-        minus_severity=-finding.severity,
         harm=harm,
     )
 

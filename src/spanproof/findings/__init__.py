@@ -1,13 +1,12 @@
 """Verdicts and findings as data, and safe formatting of times, counts and untrusted text."""
 
-from spanproof.findings.harm import Harm
+from spanproof.findings.harm import Harm, Severity
 from spanproof.findings.verdicts import (
     FINDINGS_MAX,
     ROWS_MAX,
     Code,
     Finding,
     Judgement,
-    Severity,
     Verdict,
 )
 

@@ -10,11 +10,11 @@ from spanproof.findings.cases import Cases
 from spanproof.findings.durations import plural
 from spanproof.findings.fixes import Fix
 from spanproof.findings.frames import CodeFrame, ShownFrame
-from spanproof.findings.harm import Harm, Impact, Rate
+from spanproof.findings.harm import Harm, Impact, Rate, Severity
 from spanproof.findings.printable import label, printable
 from spanproof.findings.spans import FormerSpan, SourceLine, SpanLine
 from spanproof.findings.templates import Template
-from spanproof.findings.verdicts import UNLISTED, Code, Severity, find_harm
+from spanproof.findings.verdicts import UNLISTED, Code, find_harm
 
 _TESTS_MAX: Final = 3  # in a sentence
 _CHAIN_MAX: Final = 8  # a program may pass any selection of findings, whose indexes then mislead

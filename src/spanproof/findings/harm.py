@@ -1,7 +1,4 @@
-"""Harm: how much the users of a system suffer from a finding. It decides the order of a report.
-
-Severity says something else: whether the finding fails a run by default.
-"""
+"""The scale of findings: harm orders a report, and the severity that follows decides the run."""
 
 from __future__ import annotations
 
@@ -40,6 +37,26 @@ def unite(affected: Iterable[Mapping[K, int]], join: Callable[[int, int], int] =
     return united
 
 
+class Severity(IntEnum):
+    """Whether a finding fails a run: by default, errors and warnings do.
+
+    - `ERROR`: users or data suffer.
+    - `WARNING`: something is wasted or hidden, and worth fixing.
+    - `NOTE`: it does not fail the run.
+
+    The members ascend, so they can be compared with a threshold.
+    """
+
+    NOTE = 1
+    WARNING = 2
+    ERROR = 3
+
+    @property
+    def label(self) -> str:
+        """The name in lower case."""
+        return self.name.lower()
+
+
 class Harm(IntEnum):
     """How much a finding hurts the users of the system. The members go from worst to least.
 
@@ -64,6 +81,13 @@ class Harm(IntEnum):
     def label(self) -> str:
         """The name in lower case."""
         return self.name.lower()
+
+    @property
+    def severity(self) -> Severity:
+        """The severity of a built-in finding with this harm."""
+        if self is Harm.MINOR:
+            return Severity.NOTE
+        return Severity.ERROR if self <= Harm.FAILURE else Severity.WARNING
 
 
 class Impact(NamedTuple):
@@ -146,11 +170,3 @@ def describe_share(
     """ "3 % of 2,400 requests", or "" unless there are several."""
     rate, noun = find_share(entered, received)
     return rate.spell(noun) if rate.n_requests > 1 else ""
-
-
-NO_BUGS: Final = frozenset({("convention.credentials", Harm.HYGIENE)})
-"""Codes, with a harm, that are shown but do not fail `--fail-on bug`.
-
-A secret in a statement is no bug of the program: a setting of the instrumentation records it, and
-those of a test run are made up.
-"""

@@ -35,7 +35,6 @@ class Standing(NamedTuple):
     kind: int
     minus_weight: int
     explains_nothing: bool
-    minus_severity: int
     harm: Harm
 
 

@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from enum import Enum, IntEnum
+from enum import Enum
 from typing import Any, Final, Literal, NamedTuple, cast
 
 from spanproof.findings.cases import Cases
 from spanproof.findings.fixes import Fix
 from spanproof.findings.frames import CodeFrame
-from spanproof.findings.harm import Harm, Impact
+from spanproof.findings.harm import Harm, Impact, Severity
 from spanproof.findings.spans import NamedSpan, SourceLine
 from spanproof.findings.templates import Template
 
@@ -49,22 +49,6 @@ class Verdict(Enum):
         return Verdict.HOLDS
 
 
-class Severity(IntEnum):
-    """Whether a finding fails a run: by default, only an error does. How much it hurts is its harm.
-
-    The members ascend, so they can be compared with a threshold.
-    """
-
-    NOTE = 1
-    WARNING = 2
-    ERROR = 3
-
-    @property
-    def label(self) -> str:
-        """The name in lower case."""
-        return self.name.lower()
-
-
 OF_ITS_CODE: Final = cast("Severity", None)  # replaced as soon as a user's check yields it
 
 
@@ -90,7 +74,7 @@ class Finding:
     - `headline`: internal; its title on the page, if the headings of its code cannot say it.
     - `frames`: internal; the lines at fault, if the rule knows more than `source`.
     - `series`: internal; if it joins several statements or routes, a finding for each.
-    - `impact`: internal; what decides its harm. A check lists its minor findings last.
+    - `impact`: internal; its harm, which sets `severity`. A check lists its minor findings last.
     - `services`: internal; those at fault, if its spans do not show that.
     - `calls`: internal; pairs of caller and callee at fault, if its spans do not show them.
     - `place`: internal; where it happens, for the first line of a report.
@@ -143,6 +127,10 @@ class Finding:
     common_identity: str = field(default="", compare=False, repr=False)
     template: Template | None = field(default=None, compare=False, repr=False)
 
+    def __post_init__(self) -> None:
+        if harm := Harm.MINOR if self.impact.is_rare else self.impact.harm:
+            object.__setattr__(self, "severity", harm.severity)
+
     @property
     def check(self) -> str:
         """The name of the check that found it."""
@@ -162,7 +150,7 @@ class Finding:
         evidence: Any,
         **more: Any,
     ) -> Finding:
-        """Internal: one of that code, with the code's severity."""
+        """Internal: one of that code, with the code's severity unless its impact has a harm."""
         severity = codes[code].severity
         return Finding(
             code=code, severity=severity, message=message, rows=rows, evidence=evidence, **more
@@ -186,7 +174,7 @@ class Code(NamedTuple):
     - `symptom`: leads the first line of a report that passed, with `{}` for a service.
     - `cause`: internal; its findings are listed before others, unless those are errors.
     - `undecided`: internal; why its check has no answer while it has a finding of this code.
-    - `harm`: internal; by default, a warning is damage and a note is hygiene.
+    - `harm`: internal; that of a built-in code, from which its severity follows.
     - `flag`: internal; the word or two at its spans, by default the second half of the code.
     - `picture`: internal; what its card draws. "conflict" reads the evidence's `constraints` or
       `early_ns`, "orphans" its `parent_span_id` and `children`, and "lanes" its `gap_ns`.
@@ -203,6 +191,7 @@ class Code(NamedTuple):
     - `warm_up_s`: internal; if not 0, the first request of a process may have it without harm, and
       that of a route for so long.
     - `form`: internal; whether a short report gives each finding only a "line", or all of them one.
+    - `keeps_line`: internal; whether a short report shows its findings even if they are minor.
     """
 
     severity: Severity
@@ -225,17 +214,26 @@ class Code(NamedTuple):
     measure: Measure = ""
     warm_up_s: float = 0
     form: Literal["", "line", "folded"] = ""
+    keeps_line: bool = False
+
+    @staticmethod
+    def of(harm: Harm, *texts: Any, **more: Any) -> Code:
+        """Internal: a built-in code."""
+        return Code(harm.severity, *texts, **more)._replace(harm=harm)
+
+
+_HARMS_OF_OWN_CODES: Final = {
+    Severity.ERROR: Harm.ERROR,
+    Severity.WARNING: Harm.DAMAGE,
+    Severity.NOTE: Harm.HYGIENE,
+}
 
 
 def find_harm(severity: Severity, about: Code, impact: Impact) -> Harm:
-    """What the finding states, or else what its code does."""
+    """What the finding states, or else its code. A user's code has only a severity."""
     if impact.is_rare:
         return Harm.MINOR
-    if impact.harm:
-        return impact.harm
-    if severity is Severity.ERROR:
-        return Harm.ERROR
-    return about.harm or (Harm.DAMAGE if severity is Severity.WARNING else Harm.HYGIENE)
+    return impact.harm or about.harm or _HARMS_OF_OWN_CODES[severity]
 
 
 CauseKey = tuple[str, tuple[int, ...], str]

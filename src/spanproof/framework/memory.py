@@ -16,13 +16,14 @@ from weakref import WeakKeyDictionary
 from opentelemetry.trace import Tracer
 
 from spanproof.errors import UsageError
-from spanproof.findings import Finding, Severity
+from spanproof.findings import Finding, Harm
 from spanproof.framework.traces import Trace, confirm, recording_of
 from spanproof.runtime import aio
 from spanproof.runtime.locks.lock_observer import LockObserver
 from spanproof.runtime.locks.mutex import Mutex, unwrap_lock
 from spanproof.runtime.patching import Function
 from spanproof.runtime.recorder import Recorder
+from spanproof.topics.registry import BUILT_IN
 from spanproof.topics.threads.deadlock import judge as deadlock
 from spanproof.topics.threads.race import judge as race
 
@@ -153,4 +154,5 @@ class DataRace(NamedTuple):
 
 
 def _errors(findings: tuple[Finding, ...]) -> list[Finding]:
-    return [finding for finding in findings if finding.severity is Severity.ERROR]
+    """The proven ones, without those that are only suspected."""
+    return [finding for finding in findings if BUILT_IN.about(finding.code).harm is Harm.ERROR]

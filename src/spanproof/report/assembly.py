@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 from spanproof.diagnosis.causes import fold_causes
-from spanproof.findings import Finding, Harm, Judgement, Severity, Verdict
+from spanproof.findings import Finding, Harm, Judgement, Verdict
 from spanproof.findings.credentials import hide_credentials, hide_in_data
 from spanproof.findings.faults import CasesByFinding, NamedFinding, describe_tests
 from spanproof.findings.frames import CodeFrame, parse_callers
@@ -39,7 +39,7 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
     if any(plan.known) or accepted:
         judgements = _leave_out_known(judgements, plan, name, left_out, accepted)
         judgements = [mark_later(each, plan.known.outdated) for each in judgements]
-        plan = replace(plan, gate=spare_later(plan.gate, judgements, plan.registry))
+        plan = replace(plan, gate=spare_later(plan.gate, judgements))
         judgements = [_limit_findings(each, plan.limit) for each in judgements]
     is_local = plan.project is not None
     findings, explained = fold_causes(
@@ -69,7 +69,6 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         n_traces=judged.n_traces,
         n_services=judged.n_services,
         fail_on=plan.gate.severity,
-        spares_minor=plan.gate.spares_minor,
         later_codes=plan.gate.later_codes,
         requests=tuple(sorted(judged.requests.items())),
         hides_minor=has_many and not plan.gate.counts_minor,
@@ -138,15 +137,13 @@ def _list_rows(judgement: Judgement, failing: set[str]) -> list[Judgement]:
 
 
 def _mark_minor(judgement: Judgement, *, can_be_rare: bool) -> Judgement:
-    """A minor finding is a note, and comes last. Only all parts together show what is rare."""
+    """Minor findings come last. Only all parts together show what is rare."""
 
     def mark(finding: Finding) -> Finding:
-        impact, n_cases = finding.impact, finding.cases.n if finding.cases else 1
-        if can_be_rare and n_cases < impact.rare_below:
-            impact = impact._replace(is_rare=True)
-        elif impact.harm is not Harm.MINOR:
-            return finding
-        return replace(finding, severity=Severity.NOTE, impact=impact)
+        n_cases = finding.cases.n if finding.cases else 1
+        if can_be_rare and n_cases < finding.impact.rare_below:
+            return replace(finding, impact=finding.impact._replace(is_rare=True))
+        return finding
 
     def is_minor(finding: Finding) -> bool:
         return finding.impact.is_rare or finding.impact.harm is Harm.MINOR
@@ -172,10 +169,7 @@ def _name(
     tests = hide_in_data(_list_tests(finding, own))
     impact, template = finding.impact, finding.template
     culprit = _find_culprit(finding, own)
-    series = (
-        replace(one, impact=one.impact._replace(harm=impact.harm, is_rare=impact.is_rare))
-        for one in finding.series
-    )
+    series = (_share_harm(finding, one) for one in finding.series)
     affected = dict(impact.requests)
     n_in_routes = sum(max(judged.in_routes[route], n) for route, n in affected.items())
     details = (*finding.details, *describe_place(finding, own, culprit))
@@ -228,6 +222,11 @@ def _name(
         template=template and template._replace(text=hide_credentials(template.text)),
     )
     return named if named.key else replace(named, key=subject(named))
+
+
+def _share_harm(finding: Finding, series: Finding) -> Finding:
+    impact = series.impact._replace(harm=finding.impact.harm, is_rare=finding.impact.is_rare)
+    return replace(series, severity=finding.severity, impact=impact)
 
 
 def _find_culprit(finding: Finding, spans: list[NamedSpan]) -> int:

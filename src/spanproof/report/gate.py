@@ -5,43 +5,50 @@ from __future__ import annotations
 from typing import Final, Literal, NamedTuple
 
 from spanproof.errors import UsageError
-from spanproof.findings import Harm, Severity
-from spanproof.findings.harm import NO_BUGS
+from spanproof.findings import Severity
 
-FailOn = Severity | Literal["bug"]
-FAIL_ON: Final[dict[str, FailOn]] = {
+FailOn = Severity | Literal["error", "warning", "bug", "note", "never"]
+FAIL_ON: Final[dict[str, Severity | None]] = {
     "error": Severity.ERROR,
     "warning": Severity.WARNING,
-    "bug": "bug",
+    "bug": Severity.WARNING,
     "note": Severity.NOTE,
+    "never": None,
 }
 
 
 class Gate(NamedTuple):
-    """`later_codes` fail nothing: their rules found none of this when the baseline was written."""
+    """`severity` is the lowest that fails, or None if none does.
 
-    severity: Severity = Severity.ERROR
-    spares_minor: bool = False
+    `later_codes` fail nothing: their rules found none of this when the baseline was written.
+    """
+
+    severity: Severity | None = Severity.WARNING
     later_codes: frozenset[str] = frozenset()
 
     @staticmethod
-    def of(fail_on: Severity | str, later_codes: frozenset[str]) -> Gate:
-        """Raises UsageError for a name that is not in `FAIL_ON`."""
-        if isinstance(fail_on, str) and fail_on not in FAIL_ON:
-            raise UsageError(
-                f"fail_on cannot be {fail_on!r:.40}", f"choose from {', '.join(FAIL_ON)}"
-            )
-        level = FAIL_ON[fail_on] if isinstance(fail_on, str) else fail_on
-        if level == "bug":
-            return Gate(Severity.NOTE, spares_minor=True, later_codes=later_codes)
-        return Gate(level, later_codes=later_codes)
+    def of(fail_on: object) -> Gate:
+        """Of a severity or its name; None is the default. Raises UsageError for anything else."""
+        if fail_on is None:
+            return Gate()
+        if isinstance(fail_on, Severity):
+            return Gate(fail_on)
+        if isinstance(fail_on, str) and fail_on in FAIL_ON:
+            return Gate(FAIL_ON[fail_on])
+        raise UsageError(f"fail_on cannot be {fail_on!r:.40}", f"choose from {', '.join(FAIL_ON)}")
+
+    @property
+    def label(self) -> str:
+        """Its value of `--fail-on`."""
+        return self.severity.label if self.severity else "never"
 
     @property
     def counts_minor(self) -> bool:
-        return self.severity <= Severity.NOTE and not self.spares_minor
+        return self.severity is Severity.NOTE
 
-    def stops(self, code: str, severity: Severity, harm: Harm) -> bool:
+    def counts(self, severity: Severity) -> bool:
+        return self.severity is not None and severity >= self.severity
+
+    def stops(self, code: str, severity: Severity) -> bool:
         """Whether such a finding fails its check."""
-        is_spared = code in self.later_codes or (harm is Harm.MINOR and not self.counts_minor)
-        is_spared = is_spared or (self.spares_minor and (code, harm) in NO_BUGS)
-        return severity >= self.severity and not is_spared
+        return self.counts(severity) and code not in self.later_codes

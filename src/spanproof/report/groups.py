@@ -51,6 +51,10 @@ class Group(NamedTuple):
     def is_symptom(self) -> bool:
         return bool(self.about.symptom) and self.harm is not Harm.MINOR
 
+    @property
+    def can_be_hidden(self) -> bool:
+        return self.harm is Harm.MINOR and not self.about.keeps_line
+
 
 def groups(report: Report, n_shown_max: int = sys.maxsize) -> list[Group]:
     """All that was found, worst first; what is explained comes last.
@@ -123,8 +127,7 @@ def causes(report: Report, n_shown_max: int = sys.maxsize) -> list[Group]:
 
 def choose_shown(report: Report, n_shown_max: int) -> list[Group]:
     """What a reader has to look at."""
-    hidden = Harm.MINOR if report.hides_minor else None
-    return [group for group in causes(report, n_shown_max) if group.harm is not hidden]
+    return [g for g in causes(report, n_shown_max) if not (report.hides_minor and g.can_be_hidden)]
 
 
 def describe_races_tried(report: Report) -> str:
@@ -148,7 +151,7 @@ def split_faults(group: Group) -> tuple[tuple[Fault, ...], tuple[Fault, ...]]:
 
 def count_minor(report: Report) -> str:
     """ "3 minor findings (pattern.gap, skew.rounded)", if the short forms hide any."""
-    minor = [group for group in causes(report) if group.harm is Harm.MINOR]
+    minor = [group for group in causes(report) if group.can_be_hidden]
     if not (minor and report.hides_minor):
         return ""
     codes = ", ".join(sorted({printable(group.code) for group in minor}))
@@ -159,7 +162,7 @@ def name_later_codes(report: Report) -> str:
     """The codes that would fail a check if the baseline were not older than they are."""
     gate = report.gate._replace(later_codes=frozenset())
     later = (group for group in causes(report) if group.code in report.gate.later_codes)
-    return ", ".join(sorted({g.code for g in later if gate.stops(g.code, g.severity, g.harm)}))
+    return ", ".join(sorted({g.code for g in later if gate.stops(g.code, g.severity)}))
 
 
 def heading(group: Group) -> str:
@@ -213,15 +216,7 @@ def outcome(report: Report) -> str:
 
 def headline(report: Report) -> str:
     """What was found in how much, after the outcome."""
-    every = severities(report)
-    grave = [(severity, n) for severity, n in every if severity > Severity.NOTE]
-    found = [plural(n, severity.label) for severity, n in grave or every]
-    summary = _amounts(report)
-    if not found:
-        amount = "only minor" if report.faults else "no new" if report.known else "no"
-        summary = f"{amount} findings in {summary}"
-    elif report.verdict is not Verdict.HOLDS:
-        summary = f"{' and '.join(found)} in {summary}"
+    summary = _count_findings(report)
     unanswered = [printable(r.check) for r in report.checks if r.verdict is Verdict.UNKNOWN]
     if first := next(
         (f for f in report.findings if "cone" in f.clues or f.check in ("monitor", "raft")), None
@@ -237,6 +232,18 @@ def headline(report: Report) -> str:
     elif unanswered:
         summary += f"; {', '.join(unanswered)} {'is' if len(unanswered) == 1 else 'are'} undecided"
     return summary + name_unread(report)
+
+
+def _count_findings(report: Report) -> str:
+    every, amounts = severities(report), _amounts(report)
+    if not every:
+        amount = "only minor" if report.faults else "no new" if report.known else "no"
+        return f"{amount} findings in {amounts}"
+    if report.verdict is Verdict.HOLDS:
+        return f"{uncounted} in {amounts}" if (uncounted := _name_uncounted(report)) else amounts
+    grave = [(severity, n) for severity, n in every if severity > Severity.NOTE]
+    found = (plural(n, severity.label) for severity, n in grave or every)
+    return f"{' and '.join(found)} in {amounts}"
 
 
 def describe_leadership(report: Report) -> list[str]:
@@ -267,23 +274,31 @@ def first_line(report: Report) -> tuple[str, str]:
         return lead, f"; {beside_symptoms(report)}"
     gate = report.gate
     counting = (fault for fault in report.faults if not fault.example.impact.is_later)
-    failing = [f for f in counting if gate.stops(f.example.code, f.severity, f.example.harm)]
-    errors = {fault.example.check for fault in failing if fault.severity is Severity.ERROR}
-    parts = describe_symptoms(failing, report), headline(report)
-    if errors:  # one in the traces themselves must not hide what happens to the system
-        parts = headline(report), describe_symptoms(report.faults, report) * (errors <= _OF_TRACES)
+    failing = [f for f in counting if gate.stops(f.example.code, f.severity)]
+    errors = {fault.example.check for fault in failing if fault.example.harm is Harm.ERROR}
+    if not errors:
+        parts = [describe_symptoms(failing, report), headline(report)]
+    elif errors <= _OF_TRACES:  # one in the traces must not hide what happens to the system
+        parts = [headline(report), describe_symptoms(report.faults, report)]
+    else:
+        parts = [headline(report)]
     return outcome(report), f": {'; '.join(filter(None, parts))}"
 
 
 def beside_symptoms(report: Report) -> str:
-    """What the other checks found, and in how much."""
-    found = causes(report)
-    n = sum(g.n for g in found if g.severity > Severity.NOTE and not g.is_symptom)
-    other = any(g.severity > Severity.NOTE and g.is_symptom for g in found)
-    rest = (
-        plural(n, "more warning" if other else "warning") if n else "this does not fail the check"
-    )
-    return f"{rest} ({_amounts(report)}){name_unread(report)}"
+    """Why the symptoms fail nothing, and in how much they were found."""
+    why = _name_uncounted(report) or "this does not fail the check"
+    return f"{why} ({_amounts(report)}){name_unread(report)}"
+
+
+def _name_uncounted(report: Report) -> str:
+    """The findings that would fail the run if `--fail-on` had not moved the line."""
+    found = [
+        plural(n, severity.label)
+        for severity, n in severities(report)
+        if severity > Severity.NOTE and not report.gate.counts(severity)
+    ]
+    return f"--fail-on {report.gate.label} lets {' and '.join(found)} pass" if found else ""
 
 
 def in_short(report: Report) -> str:

@@ -75,7 +75,7 @@ def _codes(
             listing = "\n".join(line for group in mine for line in _listing(group))
             severity = max(group.severity for group in mine)
             counts = result.verdict is Verdict.VIOLATED or not mine[0].explained_by
-            if report.gate.stops(code, severity, min(group.harm for group in mine)) and counts:
+            if report.gate.stops(code, severity) and counts:
                 _child(case, "failure", message, severity.label, listing)
             else:
                 ET.SubElement(case, "system-out").text = _text(f"{message}\n{listing}")

@@ -79,7 +79,7 @@ class Report:
     drawings: tuple[Drawing, ...] = ()
     threads: tuple[Picture, ...] = ()  # deadlocks, locks and races drawn
     n_traces: int = 0  # in all inputs; more than the drawings where not all are drawn
-    fail_on: Severity = Severity.ERROR  # the least severity that makes a check violated
+    fail_on: Severity | None = Severity.WARNING  # the least that makes a check violated, if any
     explained: dict[str, dict[str, int]] = field(default_factory=dict)  # code → cause → findings
     ignored: dict[str, int] = field(default_factory=dict)  # code → findings that are not counted
     known: dict[str, int] = field(default_factory=dict)  # the same, for being in the baseline
@@ -90,8 +90,7 @@ class Report:
     overview: Overview | None = None  # the operations of the page; filled like `drawings`
     documents: Embedded | None = field(default=None, compare=False)  # all that the page shows
     registry: Registry = field(default=BUILT_IN, compare=False)  # internal; without users' code
-    spares_minor: bool = False  # internal; as in `Gate`
-    later_codes: frozenset[str] = frozenset()  # likewise
+    later_codes: frozenset[str] = frozenset()  # internal; as in `Gate`
     requests: tuple[tuple[Receiver, int], ...] = ()  # internal; if a finding needs them
     hides_minor: bool = False  # internal; whether the short forms only count minor findings
     is_local: bool = False  # internal; whether `findings` have the order for a developer's requests
@@ -105,7 +104,7 @@ class Report:
     @property
     def gate(self) -> Gate:
         """Internal: all that decides which findings fail."""
-        return Gate(self.fail_on, self.spares_minor, self.later_codes)
+        return Gate(self.fail_on, self.later_codes)
 
     def text(self, *, every: bool = False, verbose: bool = False) -> str:
         """Return the report as `spanproof check` prints it. `every` corresponds to `--all`."""

@@ -8,10 +8,9 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from spanproof.errors import UsageError, suggestion
-from spanproof.findings import Severity
 from spanproof.recording.assumptions import assumptions, listed, vouched_for
 from spanproof.recording.settings import settings
-from spanproof.report.gate import FAIL_ON, FailOn
+from spanproof.report.gate import FAIL_ON
 from spanproof.report.known import known
 from spanproof.topics.registry import BUILT_IN, Registry
 from spanproof.vocabulary.thresholds import DEFAULT_THRESHOLDS, Thresholds
@@ -28,7 +27,7 @@ class Settled(NamedTuple):
     same_clock: tuple[tuple[str, ...], ...]
     ignore: list[str]
     only: list[str]
-    fail_on: FailOn
+    fail_on: str | None
     baseline: Path | None
     thresholds: Thresholds
 
@@ -72,7 +71,7 @@ def settled(
         same_clock=values.get("same-clock", ()),
         ignore=values.get("ignore", []),
         only=values.get("only", []),
-        fail_on=values.get("fail-on", Severity.ERROR),
+        fail_on=values.get("fail-on"),
         baseline=Path(found.path).parent / baseline if found and baseline else None,
         thresholds=values.get("thresholds", DEFAULT_THRESHOLDS),
     )
@@ -123,10 +122,10 @@ def _groups(value: Any) -> tuple[tuple[str, ...], ...]:
     return vouched_for((), value).same_clock
 
 
-def _fail_on(value: Any) -> FailOn:
+def _fail_on(value: Any) -> str:
     if not isinstance(value, str) or value not in FAIL_ON:
         raise UsageError(f"unknown severity {value!r}", f"choose from {', '.join(FAIL_ON)}")
-    return FAIL_ON[value]
+    return value
 
 
 def _path(value: Any) -> str:

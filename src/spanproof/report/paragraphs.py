@@ -54,15 +54,15 @@ class Line:
 def _head(group: Group | NamedFinding, said: str) -> Line:
     """On a terminal, a failure or a finding in the user's code begins with what it is."""
     code, text = printable(group.code), f": {printable(said, MESSAGE_MAX)}"
-    colour, kind = group.severity, ""
+    kind = ""
     findings = group.findings if isinstance(group, Group) else (group,)
     if group.harm is Harm.FAILURE:
-        colour, kind = Severity.ERROR, "failure"
+        kind = "failure"
     elif isinstance(group, Group) and group.about.form:  # its heading names the kind
         kind = "race"
     elif group.about.measure and any(one.excerpts for one in findings):
         kind = group.about.noun or name_flag(code, group.about)
-    style = "bold " + SEVERITY_STYLE[colour]
+    style = "bold " + SEVERITY_STYLE[group.severity]
     plain = ((kind, style), text, (f" [{code}]", "dim")) if kind else ()
     return Line(0, (group.severity.label, style), (f" {code}", "bold"), text, for_terminal=plain)
 

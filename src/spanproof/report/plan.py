@@ -87,11 +87,11 @@ def make_plan(
     file = usual.baseline if baseline is None else baseline or None
     left_out = known([*usual.ignore, *listed(ignore)], file, registry)
     yes, no = assumptions(trust), assumptions(distrust)
-    gate = Gate.of(fail_on or usual.fail_on, left_out.later_codes)
+    gate = Gate.of(usual.fail_on if fail_on is None else fail_on)
     return Plan(
         checks=tuple(chosen),
         codes=codes,
-        known=left_out if gate.spares_minor else left_out._replace(minor=frozenset()),
+        known=left_out._replace(minor=frozenset()) if gate.counts_minor else left_out,
         vouched=vouched_for(
             [*yes, *(name for name in usual.trust if name not in no)],
             same_clock,
@@ -101,7 +101,7 @@ def make_plan(
         usual_clocks=usual.same_clock,
         threads=threads,
         thresholds=usual.thresholds,
-        gate=gate,
+        gate=gate._replace(later_codes=left_out.later_codes),
         limit=limit,
         budget=budget,
         registry=registry,

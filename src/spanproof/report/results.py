@@ -7,12 +7,11 @@ from collections.abc import Set as AbstractSet
 from dataclasses import replace
 from typing import Any
 
-from spanproof.findings import Code, Harm, Judgement, Severity, Verdict
+from spanproof.findings import Code, Judgement, Severity, Verdict
 from spanproof.findings.durations import plural, unread
-from spanproof.findings.harm import Impact
-from spanproof.findings.verdicts import find_harm
 from spanproof.report.gate import Gate
 from spanproof.report.model import CheckResult, Report
+from spanproof.report.places import OF_REQUESTS
 from spanproof.topics.registry import REVISIONS, Registry
 
 
@@ -32,7 +31,7 @@ def find_failing(
         code
         for each in judgements
         for code in each.counts
-        if gate.stops(code, *_find_worst(each, code, registry))
+        if gate.stops(code, _find_worst(each, code, registry))
     }
     proving = {cause for each in judgements for by in each.explains.values() for cause in by}
     unknown = gate.later_codes - (proving & REVISIONS.keys())
@@ -45,18 +44,18 @@ def find_failing(
     return set(filter(fails, counts))
 
 
-def _find_worst(judgement: Judgement, code: str, registry: Registry) -> tuple[Severity, Harm]:
+def _find_worst(judgement: Judgement, code: str, registry: Registry) -> Severity:
     """Of the code's findings; where the worst may be unlisted, what the code says.
 
-    A user's check lists its worst first, as does that of Raft's logs, and every check lists its
-    minor findings last.
+    The checks of users, of requests and of Raft's logs list their worst first, and every check
+    lists its minor findings last.
     """
-    about, listed = registry.about(code), [f for f in judgement.findings if f.code == code]
-    harms = [find_harm(finding.severity, about, finding.impact) for finding in listed]
-    harm = min(harms, default=find_harm(about.severity, about, Impact()))
-    is_worst_first = registry.is_own(code) or bool(judgement.leadership)
-    has_worst = len(listed) == judgement.counts[code] or is_worst_first or harm is Harm.MINOR
-    return max(f.severity for f in listed) if listed and has_worst else about.severity, harm
+    usual = registry.about(code).severity
+    listed = [finding.severity for finding in judgement.findings if finding.code == code]
+    worst = max(listed, default=usual)
+    is_worst_first = registry.is_own(code) or judgement.check in OF_REQUESTS or judgement.leadership
+    has_worst = len(listed) == judgement.counts[code] or is_worst_first or worst is Severity.NOTE
+    return worst if has_worst else max(worst, usual)
 
 
 def verdict_of(judgement: Judgement, failing: AbstractSet[str]) -> Verdict:
@@ -76,7 +75,7 @@ def result_of(judgement: Judgement, failing: AbstractSet[str], registry: Registr
         case Verdict.UNKNOWN:
             reason = judgement.lacking or unread(judgement.covered["left_out"])
         case Verdict.HOLDS if titles:
-            reason = f"no errors in {_amount(judgement.covered)}; {'; '.join(titles)}"
+            reason = f"nothing that fails in {_amount(judgement.covered)}; {'; '.join(titles)}"
         case Verdict.HOLDS:
             reason = f"no findings in {_amount(judgement.covered)}"
     row = registry.check_of(judgement.check)

@@ -13,10 +13,9 @@ from dataclasses import replace
 from typing import Final
 
 from spanproof.findings import Finding, Judgement
-from spanproof.findings.verdicts import find_harm
 from spanproof.report.former_names import is_before_third_probes, was_unseen, was_unseen_by_second
 from spanproof.report.gate import Gate
-from spanproof.topics.registry import REVISIONS, Registry
+from spanproof.topics.registry import REVISIONS
 
 _NOTICE: Final = (
     "The rule did not find this when the baseline was written, so it does not fail the check."
@@ -53,13 +52,12 @@ def mark_later(judgement: Judgement, outdated: Mapping[str, int]) -> Judgement:
     return replace(judgement, findings=tuple(findings))
 
 
-def spare_later(gate: Gate, judgements: Iterable[Judgement], registry: Registry) -> Gate:
+def spare_later(gate: Gate, judgements: Iterable[Judgement]) -> Gate:
     """Return a gate that also lets a code pass if only its later findings would fail it."""
     later, failing = set(), set()
     for finding in (finding for each in judgements for finding in each.findings):
-        harm = find_harm(finding.severity, registry.about(finding.code), finding.impact)
         if finding.impact.is_later:
             later.add(finding.code)
-        elif gate.stops(finding.code, finding.severity, harm):
+        elif gate.stops(finding.code, finding.severity):
             failing.add(finding.code)
     return gate._replace(later_codes=gate.later_codes | (later - failing))

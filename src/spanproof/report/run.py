@@ -8,11 +8,12 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final, Literal, Unpack
 
-from spanproof.findings import FINDINGS_MAX, Harm, Severity, Verdict
+from spanproof.findings import FINDINGS_MAX, Harm, Verdict
 from spanproof.recording import Recording, Source
 from spanproof.recording.assumptions import NOTHING_KNOWN, Groups, Threads
 from spanproof.report import pictures
 from spanproof.report.assembly import assemble
+from spanproof.report.gate import FailOn
 from spanproof.report.judging import apply_plan, judge
 from spanproof.report.model import LazyText, Pictures, Report
 from spanproof.report.plan import Plan, make_plan
@@ -39,7 +40,7 @@ def check(
     same_clock: Groups = (),
     model: Literal["constant", "drift"] = "constant",
     threads: Threads = NOTHING_KNOWN,
-    fail_on: Severity | Literal["bug"] | None = None,
+    fail_on: FailOn | None = None,
     limit: int | None = FINDINGS_MAX,
     draw: bool | Literal["html"] = False,
     budget: float | None = None,
@@ -58,8 +59,8 @@ def check(
     - `same_clock`: names that belong to one clock ("web,db"), or a list of such groups.
     - `model`: with "drift", clocks may gain or lose up to 500 ppm.
     - `threads`: what you know about the recorded threads.
-    - `fail_on`: the lowest severity that fails a check. The default is error. With "bug", every
-      finding fails that is not minor, but for a secret in a statement.
+    - `fail_on`: the lowest severity that fails a check, or its name. The default is warning,
+      which "bug" names too. With "never", findings are only reported.
     - `limit`: how many findings of each code are listed, or None for all. Counts are not limited.
     - `draw`: fill the report's `drawings`, and prepare `html()`. With "html", only the latter.
     - `budget`: the seconds that each check may take. One that takes longer is stopped, and unknown.

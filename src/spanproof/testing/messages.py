@@ -35,7 +35,8 @@ _MESSAGE_MAX: Final = 1000
 
 def describe_report(report: Report, spans: Sequence[CapturedSpan], root: Path) -> str:
     """Return why the report did not pass. The first line is what pytest's summary shows."""
-    groups = sorted(_choose_groups(report), key=lambda group: not _has_failed(report, group))
+    stops = report.gate.stops
+    groups = sorted(_choose_groups(report), key=lambda one: not stops(one.code, one.severity))
     reasons = [r.reason for r in report.checks if r.verdict is Verdict.UNKNOWN]
     reasons = list(dict.fromkeys([*report.inputs[0].left_out, *reasons]))
     if report.verdict is Verdict.VIOLATED:
@@ -50,14 +51,7 @@ def describe_report(report: Report, spans: Sequence[CapturedSpan], root: Path) -
 def _choose_groups(report: Report) -> list[Group]:
     """A minor finding would only distract from the reason why the test fails."""
     groups = choose_shown(report, _FINDINGS_MAX)
-    return [one for one in groups if one.harm is not Harm.MINOR or _has_failed(report, one)]
-
-
-def _has_failed(report: Report, group: Group) -> bool:
-    return (
-        report.gate.stops(group.code, group.severity, group.harm)
-        or group.code == "pattern.n_plus_one"
-    )
+    return [one for one in groups if one.harm is not Harm.MINOR or report.gate.counts_minor]
 
 
 def list_findings(

@@ -54,9 +54,9 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     )
     add(
         "--spanproof-fail-on",
-        choices=("note", "bug", "warning", "error"),
-        help="the lowest severity that fails a test; bug: nearly every finding that is not minor "
-        "(default: warnings, and N+1 calls)",
+        choices=("error", "warning", "bug", "note", "never"),
+        help="the lowest severity that fails a test; never: only report (default: warning, which "
+        "bug names too)",
     )
     add("--spanproof-baseline", metavar="FILE", help="leave out the known findings in FILE")
     add(

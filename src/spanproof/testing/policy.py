@@ -1,7 +1,7 @@
 """Settings, options and markers → what is checked in a test, and what fails it.
 
-The closest marker wins, then the command line, then `[check]`. Three defaults differ from those of
-`spanproof check`: warnings fail, so do N+1 calls however fast they are, and services need no name.
+The closest marker wins, then the command line, then `[check]`. Two defaults differ from those of
+`spanproof check`: N+1 calls count however fast they are, and services need no name.
 """
 
 from __future__ import annotations
@@ -17,12 +17,10 @@ from typing import Any, Final, Literal, NamedTuple
 import pytest
 
 from spanproof.errors import UsageError, suggestion
-from spanproof.findings import Severity, Verdict
 from spanproof.findings.spans import SourceLine
 from spanproof.recording import Recording
 from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, listed
 from spanproof.recording.settings import FILE, PYPROJECT, settings
-from spanproof.report.gate import FAIL_ON, FailOn
 from spanproof.report.model import Report
 from spanproof.report.plan import Plan, make_plan
 from spanproof.report.results import add_losses
@@ -30,7 +28,6 @@ from spanproof.report.run import follow_plan
 from spanproof.rules.loading import load_checks
 from spanproof.testing.spans import CapturedSpan
 
-_N_PLUS_ONE: Final = "pattern.n_plus_one"
 _NAMELESS: Final = "convention.unknown_service"
 DEFAULTS: Final[dict[str, Any]] = {
     "only": (),
@@ -53,25 +50,13 @@ class Policy(NamedTuple):
 
     plan: Plan
     names: str | Literal[False]
-    fails_on_n_plus_one: bool
 
     def check(self, spans: Sequence[CapturedSpan], losses: Sequence[str] = ()) -> Report:
         """Return the report of these spans. With `losses`, it cannot pass."""
         source: Any = spans
         places = {f"{span.context.span_id:016x}": SourceLine(*span.place) for span in spans}
         report = follow_plan(replace(self.plan, places=places), Recording(source, names=self.names))
-        return add_losses(self.conclude(report), losses)
-
-    def conclude(self, report: Report) -> Report:
-        """Return the report with the verdict that it has in a test."""
-        loops = (f for f in report.findings if f.code == _N_PLUS_ONE and not f.explained_by)
-        if self.fails_on_n_plus_one and not all(loop.impact.is_later for loop in loops):
-            checks = tuple(
-                replace(result, verdict=Verdict.VIOLATED) if result.check == "pattern" else result
-                for result in report.checks
-            )
-            report = replace(report, verdict=Verdict.VIOLATED, checks=checks)
-        return report
+        return add_losses(report, losses)
 
 
 class Policies:
@@ -111,14 +96,10 @@ class Policies:
         return merged | ({"baseline": False} if self._writes_baseline else {})
 
     def _make(self, arguments: dict[str, Any]) -> Policy:
-        # A project that makes `check` stricter with "warning" must not make its tests laxer.
-        fails_on_n_plus_one = arguments["fail_on"] is None and self._table.get("fail-on") != "error"
-        is_default = arguments["fail_on"] is None and "fail-on" not in self._table
-        arguments["fail_on"] = Severity.WARNING if is_default else _parse(arguments["fail_on"])
         if _NAMELESS not in listed(arguments["only"] or self._table.get("only", ())):
             arguments["ignore"] = [*arguments["ignore"], _NAMELESS]
         plan = make_plan(self._names, limit=None, **arguments).adapt_to_development(self._root)
-        return Policy(plan, self._names, fails_on_n_plus_one)
+        return Policy(plan, self._names)
 
 
 def _read_marker(mark: pytest.Mark) -> dict[str, Any]:
@@ -160,14 +141,6 @@ def _has_right_type(key: str, value: object) -> bool:
         case "enabled":
             return isinstance(value, bool)
     return True  # `make_plan` checks the others
-
-
-def _parse(severity: object) -> FailOn | None:
-    if severity is None or isinstance(severity, Severity):
-        return severity
-    if isinstance(severity, str) and severity in FAIL_ON:
-        return FAIL_ON[severity]
-    raise UsageError(f"fail_on cannot be {severity!r:.40}", f"choose from {', '.join(FAIL_ON)}")
 
 
 def _find_settings(root: Path) -> str | Literal[False]:

@@ -180,7 +180,7 @@ CHECKS: Final = {
             sound=(
                 "yes, for the recorded operations: a level is violated only if no order of "
                 "operations explains the answers, whatever the clock offsets. If no level is "
-                "promised, no violation is an error"
+                "promised, only what no level allows is reported"
             ),
             complete="for the promised level, within the search budget",
             cost="O(operations log operations) if written values are unique; otherwise a search",

@@ -179,11 +179,9 @@ def _write_head(current: Report, settled: list[TerminalCard], n_requests: int) -
 def _explain_verdict(report: Report, current: Report) -> str:
     gate, serious = report.gate, _list_serious(current)
     if report.verdict is Verdict.HOLDS:
-        is_strict = gate.spares_minor or gate.counts_minor
-        hint = " unless you add --fail-on bug" * (not is_strict)
-        return f"these findings do not fail a run{hint}" * bool(serious)
+        return "these findings do not fail a run" if serious else ""
     if report.verdict is Verdict.UNKNOWN:
         return ""
-    if n := sum(gate.stops(f.example.code, f.severity, f.example.harm) for f in serious):
+    if n := sum(gate.stops(f.example.code, f.severity) for f in serious):
         return f"{plural(n, 'finding')} above {'fail' if n > 1 else 'fails'} the run"
     return "the exit status counts every finding of this run, also those not listed in full"

@@ -111,7 +111,7 @@ class StoredFault(NamedTuple):
             harm = Harm.ERROR if self.watch.exposures else Harm.FAILURE
             weight = summary.first.time_ns
         kind = rank_kind(harm, about, is_local=is_local)
-        standing = Standing(kind, -weight, not description.is_cause, -summary.severity, harm)
+        standing = Standing(kind, -weight, not description.is_cause, harm)
         return standing, description.order, summary.first.time_ns, self.id
 
     def rank_locally(self, overview: Overview) -> Standing:

@@ -140,7 +140,7 @@ class _Batch:
                 # The source is read for comments, and for excerpts, which only a failure shows.
                 is_read = any(map(has_comments, _list_files(judged, spans)))
                 own = replace(plan, places=places, project=plan.project if is_read else None)
-                report = self._policy.conclude(assemble(own, judged)[0])
+                report = assemble(own, judged)[0]
                 if not _names_environment(report):
                     yield n, report
 

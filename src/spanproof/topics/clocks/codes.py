@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.findings import Code, Harm, Severity
+from spanproof.findings import Code, Harm
 
 CODES: Final[dict[str, Code]] = {
-    "skew.impossible": Code(
-        Severity.ERROR,
+    "skew.impossible": Code.of(
+        Harm.ERROR,
         "no clock offset or drift explains the order of these spans",
         "Whatever offset and drift (up to 500 ppm) the clocks had, these spans cannot have "
         "happened as recorded: a timestamp, a parent or link, or a clock's name is wrong.",
@@ -19,57 +19,52 @@ CODES: Final[dict[str, Code]] = {
         picture="conflict",
         live="unsettled",
     ),
-    "skew.contradiction": Code(
-        Severity.WARNING,
+    "skew.contradiction": Code.of(
+        Harm.BROKEN_TRACE,
         "timestamps conflict, unless an assumption is wrong here",
         "These times conflict only if servers end before their callers, links are given as their "
         "spans begin, or clocks do not drift. The assumption is dropped, and the verdict rests on "
         "what is definite.",
         "If the assumption holds in your system, add --trust KIND; if not, --distrust KIND.",
-        harm=Harm.BROKEN_TRACE,
         flag="times conflict",
         picture="conflict",
         live="unsettled",
     ),
-    "skew.explained": Code(
-        Severity.WARNING,
+    "skew.explained": Code.of(
+        Harm.BROKEN_TRACE,
         "a clock offset explains spans in the wrong order",
         "The two clocks show different times: latencies between their spans are wrong by the "
         "offset.",
         "Synchronise the clocks (NTP, PTP); spanproof skew shows every offset.",
         cause=True,
-        harm=Harm.BROKEN_TRACE,
         flag="clock offset",
         picture="conflict",
     ),
-    "skew.rounded": Code(
-        Severity.NOTE,
+    "skew.rounded": Code.of(
+        Harm.MINOR,
         "rounded start times explain spans that seem to start early",
         "A start that is rounded down can precede its parent's start even if the clocks agree.",
         "Ignore differences below that unit.",
         cause=True,
-        harm=Harm.MINOR,
         flag="rounded time",
         picture="conflict",
     ),
-    "skew.adjusted": Code(
-        Severity.WARNING,
+    "skew.adjusted": Code.of(
+        Harm.BROKEN_TRACE,
         "another tool moved these timestamps",
         "Moved times hide a clock offset, and latencies between hosts are then guesses.",
         "Export the raw spans.",
         cause=True,
-        harm=Harm.BROKEN_TRACE,
         picture="conflict",
     ),
-    "skew.shared_name": Code(
-        Severity.WARNING,
+    "skew.shared_name": Code.of(
+        Harm.BROKEN_TRACE,
         "timestamps conflict, unless several machines share one service name",
         "Spans without a host or an instance id cannot be assigned to a machine, so no offset can "
         "be found or corrected.",
         "Set host.name or service.instance.id in the resource; if it is one machine, add "
         "--trust service-clock.",
         cause=True,
-        harm=Harm.BROKEN_TRACE,
         flag="several clocks",
         picture="conflict",
     ),

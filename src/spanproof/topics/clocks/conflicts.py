@@ -8,8 +8,9 @@ from typing import Any, Final
 import numpy as np
 
 from spanproof.arrays import Integers
-from spanproof.findings import Finding, Severity
+from spanproof.findings import Finding, Harm
 from spanproof.findings.durations import duration, plural
+from spanproof.findings.harm import Impact
 from spanproof.findings.templates import CASES, Sums, Template
 from spanproof.order.clocks import of_one_process
 from spanproof.order.relations import DEFINITE, Relation
@@ -227,4 +228,4 @@ def shared(scene: Scene, conflict: Conflict, rows: Integers) -> Finding:
         advice="give each program a name of its own with OTEL_SERVICE_NAME" if unnamed else "",
         subject=" ".join(sorted(names)),
     )
-    return replace(finding, severity=Severity.NOTE) if expected else finding
+    return replace(finding, impact=Impact(Harm.MINOR)) if expected else finding

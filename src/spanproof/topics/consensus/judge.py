@@ -16,7 +16,7 @@ import numpy as np
 
 from spanproof.arrays import Int64
 from spanproof.errors import LimitError
-from spanproof.findings import Finding, Judgement, Severity
+from spanproof.findings import Finding, Harm, Judgement
 from spanproof.journal import Journal
 from spanproof.journal.recorded import journals_of
 from spanproof.order.runs import UNCONFIRMED
@@ -180,9 +180,9 @@ def _combine(clusters: Sequence[_Cluster], limit: int | None) -> Judgement:
         parts = tuple(replace(part, covered=part.covered | runs) for part in parts)
     notes = [note for each in clusters for note in each.notes]
     # A split and lost state are causes, so they come before the properties that they break.
-    causes = [note for note in notes if note.severity is Severity.ERROR]
+    causes = [note for note in notes if note.impact.harm is Harm.ERROR]
     findings = [*causes, *(finding for each in clusters for finding in each.findings)]
-    rest = (note for note in notes if note.severity is not Severity.ERROR)
+    rest = (note for note in notes if note.impact.harm is not Harm.ERROR)
     findings += sorted(rest, key=attrgetter("severity"), reverse=True)
     return replace(
         Judgement.of(NAME, findings, limit),

@@ -16,8 +16,9 @@ from typing import Any, Final
 
 import numpy as np
 
-from spanproof.findings import Finding, Judgement, Severity
+from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.durations import count, duration, plural
+from spanproof.findings.harm import Impact
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
 from spanproof.table.metrics import POINTS, Metrics
@@ -141,7 +142,7 @@ def _finding(labels: Labels, stream: Stream, code: str, places: tuple[int, ...],
     finding = Finding.of(CODES, code, message, (), evidence, services=services)
     if len(told) > 1 and stream.temporality and not all(one["start_unix_ns"] for one in told):
         # They may have counted different stretches.
-        return replace(finding, severity=min(finding.severity, Severity.WARNING))
+        return replace(finding, impact=Impact(Harm.BROKEN_TRACE))
     return finding
 
 

@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.findings import Code, Harm, Severity
+from spanproof.findings import Code, Harm
 
-_RACE: Final = Code(
-    Severity.NOTE, "", harm=Harm.DAMAGE, flag="race", noun="race", measure="replay", gist="{gist}"
-)
+_RACE: Final = Code.of(Harm.DAMAGE, "", flag="race", noun="race", measure="replay", gist="{gist}")
 
 CODES: Final[dict[str, Code]] = {
     "replay.lasting_damage": _RACE._replace(

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.findings import Code, Harm, Severity
+from spanproof.findings import Code, Harm
 from spanproof.topics.requests.growth_codes import GROWTH_CODES
 
 _RELEASED: Final[dict[str, Code]] = {
-    "pattern.retry_storm": Code(
-        Severity.WARNING,
+    "pattern.retry_storm": Code.of(
+        Harm.DAMAGE,
         "retries multiply across layers, or run without a pause",
         "Retries add load to a service that is failing already, and can keep it from recovering.",
         "Retry in one layer only, a few times, with exponential backoff and jitter.",
@@ -21,8 +21,8 @@ _RELEASED: Final[dict[str, Code]] = {
         headings=("Retry storm in {operation}",),
         gist="{attempts} attempts for one call",
     ),
-    "pattern.abandoned_work": Code(
-        Severity.WARNING,
+    "pattern.abandoned_work": Code.of(
+        Harm.DAMAGE,
         "the callee kept working after the caller gave up",
         "The answer is never read, and a write may take effect although its caller saw a failure.",
         "Pass the deadline on and stop work when it expires; make retried writes idempotent.",
@@ -31,14 +31,13 @@ _RELEASED: Final[dict[str, Code]] = {
         headings=("Abandoned work in {operation}",),
         gist="{caller} gives up after {caller_ns}, but the work takes {callee_ns}",
     ),
-    "pattern.n_plus_one": Code(
-        Severity.NOTE,
+    "pattern.n_plus_one": Code.of(
+        Harm.TIME_LOST,
         "a request makes one query or call for each item (N+1)",
         "Each call costs a round trip, so the request gets slower as the list grows.",
         "Handle all items in one call.",
         symptom="N+1 calls in {}",
         measure="loops",
-        harm=Harm.TIME_LOST,
         flag="N+1",
         picture="lanes",
         headings=(
@@ -48,20 +47,19 @@ _RELEASED: Final[dict[str, Code]] = {
         ),
         gist="{calls} ×",
     ),
-    "pattern.queue": Code(
-        Severity.NOTE,
+    "pattern.queue": Code.of(
+        Harm.TIME_LOST,
         "work queues for a limited resource, such as a lock or a pool",
         "The time is spent waiting, so faster code elsewhere does not help, and more load makes "
         "it worse.",
         "Look for a lock or pool of that size, and enlarge it or hold it for less time.",
         symptom="queueing in {}",
-        harm=Harm.TIME_LOST,
         picture="lanes",
         headings=("Queue for {example}", "Queue for {operation}"),
         gist="waits of up to {wait_ns}, served {servers} at a time",
     ),
-    "pattern.gap": Code(
-        Severity.NOTE,
+    "pattern.gap": Code.of(
+        Harm.TIME_LOST,
         "much of a request's time is not covered by any span",
         "The trace cannot show why the request is slow.",
         "Add a span around the code that runs in the gap, or profile it.",
@@ -69,7 +67,6 @@ _RELEASED: Final[dict[str, Code]] = {
         noun="slow code",
         measure="time",
         warm_up_s=float("inf"),
-        harm=Harm.TIME_LOST,
         picture="lanes",
         live="refutable",
         headings=(
@@ -79,75 +76,71 @@ _RELEASED: Final[dict[str, Code]] = {
         ),
         gist="{gap_ns} of {span_ns} passes outside any traced query or call",
     ),
-    "pattern.serial_calls": Code(
-        Severity.NOTE,
+    "pattern.serial_calls": Code.of(
+        Harm.TIME_LOST,
         "slow reads run one after another",
         "Reads that do not depend on each other need only as long as the slowest.",
         "If the calls are independent, make them at the same time.",
         symptom="serial reads in {}",
         measure="time",
-        harm=Harm.TIME_LOST,
         picture="lanes",
         headings=("Serial calls in {operation}",),
         gist="{calls} reads run one after another",
     ),
-    "propagation.lost": Code(
-        Severity.WARNING,
+    "propagation.lost": Code.of(
+        Harm.BROKEN_TRACE,
         "a trace breaks in two",
         "The request's trace does not show this work, and sampling keeps or drops each half alone.",
         "Pass the trace context on to the thread, the callee or the message.",
         symptom="lost trace context in {}",
-        harm=Harm.BROKEN_TRACE,
         flag="context lost",
         picture="lanes",
         headings=("Context lost in {request}", "Context lost at {operation}"),
         gist="{operation} starts a new trace",
     ),
-    "propagation.leaked": Code(
-        Severity.WARNING,
+    "propagation.leaked": Code.of(
+        Harm.BROKEN_TRACE,
         "unrelated requests join one trace",
         "The trace grows without end, and its requests share one sampling decision and baggage.",
         "Restore the previous context when the span ends, also after an exception.",
         symptom="leaked trace context in {}",
-        harm=Harm.BROKEN_TRACE,
         flag="context leaked",
         picture="lanes",
         headings=("Context leaked from {parent}",),
     ),
-    "convention.unknown_service": Code(
-        Severity.NOTE,
+    "convention.unknown_service": Code.of(
+        Harm.HYGIENE,
         "a service has the SDK's default name",
         "All unnamed programs look like one service, in every backend and in these checks.",
         "Set OTEL_SERVICE_NAME for each program.",
     ),
-    "convention.id_in_name": Code(
-        Severity.NOTE,
+    "convention.id_in_name": Code.of(
+        Harm.HYGIENE,
         "span names contain ids",
         "Each name becomes an operation of its own, and a series of every metric made from spans.",
         "Name the span after its route or template, and put the id into an attribute.",
     ),
-    "convention.span_kind": Code(
-        Severity.NOTE,
+    "convention.span_kind": Code.of(
+        Harm.HYGIENE,
         "a remote call has spans of kind INTERNAL",
         "Service graphs and request metrics are made from CLIENT and SERVER spans.",
         "Give the caller's span the kind CLIENT, and the callee's SERVER.",
         picture="lanes",
     ),
-    "status.mismatch": Code(
-        Severity.NOTE,
+    "status.mismatch": Code.of(
+        Harm.DAMAGE,
         "client and server disagree about the outcome of a call",
         "One side counts a failure that the other does not, so their error rates differ.",
         "Check the proxies and middleware between the two.",
         symptom="client and server disagree on calls to {}",
-        harm=Harm.DAMAGE,
         flag="status differs",
         picture="lanes",
         live="refutable",
         headings=("Status differs in {operation}",),
         gist="the server answers {server_status}, but {caller} gets {client_status}",
     ),
-    "status.origin": Code(
-        Severity.NOTE,
+    "status.origin": Code.of(
+        Harm.FAILURE,
         "errors begin at these spans",
         "Callers pass an error up the trace; the deepest span that reports it is nearest to the "
         "cause.",
@@ -155,7 +148,6 @@ _RELEASED: Final[dict[str, Code]] = {
         symptom="errors in {}",
         noun="error",
         measure="error",
-        harm=Harm.FAILURE,
         flag="error origin",
         picture="path",
         live="refutable",
@@ -167,67 +159,62 @@ _RELEASED: Final[dict[str, Code]] = {
     ),
 }
 LATER_CODES: Final[dict[str, Code]] = {
-    "pattern.poison_message": Code(
-        Severity.NOTE,
+    "pattern.poison_message": Code.of(
+        Harm.DAMAGE,
         "a message fails again and again",
         "Each attempt repeats its side effects, and keeps a worker from other messages.",
         "Fix the error, and set aside a message after a few attempts.",
         symptom="a message keeps failing in {}",
-        harm=Harm.DAMAGE,
         flag="keeps failing",
         picture="lanes",
         headings=("A message keeps failing in {operation}",),
         gist="up to {failures} times",
     ),
-    "pattern.processed_twice": Code(
-        Severity.NOTE,
+    "pattern.processed_twice": Code.of(
+        Harm.DAMAGE,
         "a message is processed more than once",
         "Its effects, such as a payment or a mail, happen twice.",
         "Acknowledge each message as soon as its work is done and before its timeout, and skip "
         "those whose id was processed already.",
         symptom="messages processed twice in {}",
-        harm=Harm.DAMAGE,
         picture="lanes",
         headings=("Processed twice by {operation}",),
         gist="the work is done up to {deliveries} times",
     ),
-    "pattern.many_attempts": Code(
-        Severity.NOTE,
+    "pattern.many_attempts": Code.of(
+        Harm.DAMAGE,
         "one call is attempted very many times",
         "The caller waits long for an error, and the callee gets load when it is failing already.",
         "Limit the attempts, and retry in one layer only: the limits of the HTTP client, the SDK "
         "and your own code multiply.",
         symptom="many attempts of one call in {}",
-        harm=Harm.DAMAGE,
         picture="lanes",
         headings=("Many attempts at {operation}",),
         gist="{attempts} attempts",
     ),
-    "pattern.tool_loop": Code(
-        Severity.NOTE,
+    "pattern.tool_loop": Code.of(
+        Harm.DAMAGE,
         "an agent repeats one tool call with the same arguments",
         "Each round costs a call to the model, with a longer prompt, and brings nothing new.",
         "Answer a repeated call with a result that tells the model to do something else, and end "
         "the run if it goes on.",
         symptom="an agent loops in {}",
-        harm=Harm.DAMAGE,
         picture="lanes",
         headings=("Tool loop in {operation}",),
         gist="{calls} calls of {tool} have the same arguments",
     ),
-    "pattern.backlog": Code(
-        Severity.NOTE,
+    "pattern.backlog": Code.of(
+        Harm.TIME_LOST,
         "messages wait for a busy or stopped consumer",
         "Work arrives faster than it is done, so each message waits longer than the last.",
         "Make the work faster, or do more of it at once.",
         symptom="a backlog in {}",
-        harm=Harm.TIME_LOST,
         picture="lanes",
         headings=("Backlog for {operation}",),
         gist="messages wait up to {wait_ns}",
     ),
-    "pattern.blocked_server": Code(
-        Severity.NOTE,
+    "pattern.blocked_server": Code.of(
+        Harm.TIME_LOST,
         "one request blocks its server, as in a blocked event loop",
         "Every other request of that process waits, whatever its route.",
         "Move the blocking work off the event loop, or add workers.",
@@ -235,15 +222,14 @@ LATER_CODES: Final[dict[str, Code]] = {
         noun="blocked server",
         measure="presence",
         warm_up_s=0.5,
-        harm=Harm.TIME_LOST,
         flag="blocks the server",
         picture="lanes",
         live="refutable",
         headings=("{operation} blocks the server",),
         gist="for up to {held_ns}",
     ),
-    "pattern.slow_query": Code(
-        Severity.NOTE,
+    "pattern.slow_query": Code.of(
+        Harm.TIME_LOST,
         "a query is slow",
         "It takes much of its request, and occupies a connection and the database meanwhile.",
         "Look at the query's plan, and add an index or read fewer rows; if it is fast alone, it "
@@ -251,99 +237,92 @@ LATER_CODES: Final[dict[str, Code]] = {
         symptom="a slow query in {}",
         measure="time",
         warm_up_s=0.5,
-        harm=Harm.TIME_LOST,
         picture="lanes",
         headings=("Slow query in {operation}",),
         gist="{query_ns}",
     ),
-    "pattern.duplicate_query": Code(
-        Severity.NOTE,
+    "pattern.duplicate_query": Code.of(
+        Harm.TIME_LOST,
         "a request repeats a query with the same values",
         "Each repetition costs a round trip, and gives the rows that the request has already.",
         "Run it once and pass the result on, or cache it for the rest of the request.",
         symptom="duplicate queries in {}",
         noun="duplicate query",
         measure="repeats",
-        harm=Harm.TIME_LOST,
         flag="duplicate",
         picture="lanes",
         headings=("Duplicate query in {operation}",),
         gist="{queries} ×",
     ),
-    "pattern.call_in_transaction": Code(
-        Severity.NOTE,
+    "pattern.call_in_transaction": Code.of(
+        Harm.TIME_LOST,
         "a remote call is made while a transaction is open",
         "The transaction keeps its connection and its locks for as long as the callee takes.",
         "Make the call before the transaction begins, or after it has committed.",
         symptom="a remote call in a transaction in {}",
         noun="call in a transaction",
         measure="presence",
-        harm=Harm.TIME_LOST,
         flag="in a transaction",
         picture="lanes",
         headings=("Call in a transaction in {operation}",),
         gist="{call_ns}",
     ),
-    "pattern.redirect": Code(
-        Severity.NOTE,
+    "pattern.redirect": Code.of(
+        Harm.TIME_LOST,
         "calls are redirected and sent again",
         "Each call takes two round trips.",
         "Call the final URL directly; often a trailing slash or https is missing.",
         symptom="redirected calls in {}",
-        harm=Harm.TIME_LOST,
         picture="lanes",
         headings=("Redirected calls in {operation}",),
         gist="status {status}",
     ),
-    "pattern.new_connection": Code(
-        Severity.NOTE,
+    "pattern.new_connection": Code.of(
+        Harm.TIME_LOST,
         "each call opens a new connection",
         "Each call pays for a handshake, and under load the process runs out of ports.",
         "Keep connections alive, and share one client for all calls.",
         symptom="a new connection for each call in {}",
-        harm=Harm.TIME_LOST,
         picture="lanes",
         headings=("A new connection for each call to {address}",),
         gist="as in",
     ),
-    "propagation.wrong_parent": Code(
-        Severity.NOTE,
+    "propagation.wrong_parent": Code.of(
+        Harm.BROKEN_TRACE,
         "a SERVER span is not the child of its call",
         "Backends show a call without a callee, and charge its time to the wrong span.",
         "Inject the context after the CLIENT span has started, and extract all of it.",
         symptom="wrong parents below {}",
-        harm=Harm.BROKEN_TRACE,
         picture="lanes",
         live="refutable",
         headings=("Wrong parent for {callee}",),
     ),
-    "convention.credentials": Code(
-        Severity.NOTE,
+    "convention.credentials": Code.of(
+        Harm.DAMAGE,
         "spans hold a password, a token or a key",
         "Everyone who can read the traces can use it.",
         "Stop recording it, and replace the credential.",
         symptom="credentials in spans of {}",
-        harm=Harm.DAMAGE,
         headings=("Credentials in the spans of {operation}",),
         gist="in {attribute}",
+        keeps_line=True,
     ),
-    "convention.instrumented_twice": Code(
-        Severity.NOTE,
+    "convention.instrumented_twice": Code.of(
+        Harm.HYGIENE,
         "two libraries make a span for the same request or call",
         "Backends count each request twice, and store twice the data.",
         "Switch one of the two off, and keep the one that sends the trace context.",
         picture="lanes",
         headings=("{operation} is instrumented twice",),
     ),
-    "pattern.sent_before_commit": Code(
-        Severity.NOTE,
+    "pattern.sent_before_commit": Code.of(
+        Harm.DAMAGE,
         "a task, a message or a cache change is sent before its transaction commits",
         "Others act on it while they still see the old rows, and a rollback does not take it back.",
         "Send it after the transaction has committed.",
         symptom="a task, message or cache change before the commit in {}",
         noun="send before the commit",
         measure="presence",
-        harm=Harm.DAMAGE,
         flag="before the commit",
         picture="lanes",
         headings=(
@@ -352,28 +331,26 @@ LATER_CODES: Final[dict[str, Code]] = {
             "Cache changed before the commit in {operation}",
         ),
     ),
-    "pattern.database_deadlock": Code(
-        Severity.NOTE,
+    "pattern.database_deadlock": Code.of(
+        Harm.DAMAGE,
         "transactions deadlock in the database",
         "They wait for each other's locks, until the database aborts one and undoes its work.",
         "Lock tables and rows in the same order in every transaction, and retry one that is "
         "aborted.",
         symptom="a database deadlock in {}",
         noun="database deadlock",
-        harm=Harm.DAMAGE,
         flag="deadlock",
         picture="lanes",
         headings=("Database deadlock in {operation}",),
         gist="aborted after {wait_ns}",
     ),
     **GROWTH_CODES,
-    "propagation.silent_service": Code(
-        Severity.NOTE,
+    "propagation.silent_service": Code.of(
+        Harm.BROKEN_TRACE,
         "the spans of a service stop arriving",
         "Its errors and its slow requests go unseen, in every backend and in these checks.",
         "Read the log of its exporter, and check that it reaches its Collector or backend.",
         symptom="the spans of {} stopped arriving",
-        harm=Harm.BROKEN_TRACE,
         flag="no server span",
         picture="lanes",
         live="outage",
@@ -385,8 +362,8 @@ CODES: Final = _RELEASED | LATER_CODES
 
 INCIDENT: Final = "incident.detected"
 """The one code that no check has: a server raises it when it compares two periods."""
-ABOUT_INCIDENT: Final = Code(
-    Severity.NOTE,
+ABOUT_INCIDENT: Final = Code.of(
+    Harm.HYGIENE,
     "requests got worse, and a suspect is known",
     "Requests are much slower than a short time before, fail, or leave work undone.",
     "Follow the finding's advice, or compare both periods with spanproof why.",

@@ -144,6 +144,8 @@ def _describe(total: Total) -> Finding:
         cure = _STOP_CAPTURING.get(total.language, "stop recording the header {}").format(header)
     elif cures := _STOP_RECORDING.get(attribute):
         cure = next(cure for part, cure in cures.items() if part in facts["library"].lower())
+    # A secret in a statement is no bug of the program: a setting of the instrumentation records it,
+    # and those of a test run are made up.
     return total.finding(
         CODES,
         "convention.credentials",
@@ -151,7 +153,7 @@ def _describe(total: Total) -> Finding:
         {"spans": n},
         details=(f"{'One of them' if n > 1 else 'The span'} is {facts['operation']}.",),
         advice=f"{cure}; then replace the credential, since stored traces have it",
-        impact=Impact(Harm.HYGIENE if attribute in _STOP_RECORDING else None),  # see NO_BUGS
+        impact=Impact(Harm.MINOR if attribute in _STOP_RECORDING else None),
     )
 
 

@@ -4,110 +4,102 @@ from __future__ import annotations
 
 from typing import Final
 
-from spanproof.findings import Code, Harm, Severity
+from spanproof.findings import Code, Harm
 
 GROWTH_CODES: Final[dict[str, Code]] = {
-    "pattern.held_connection": Code(
-        Severity.NOTE,
+    "pattern.held_connection": Code.of(
+        Harm.DAMAGE,
         "a database connection is held while the response streams",
         "A few slow or listening clients empty the pool, and all other requests wait.",
         "Return the connection before the response streams.",
         symptom="a stream holds a connection in {}",
         noun="held connection",
         measure="stream",
-        harm=Harm.DAMAGE,
         flag="holds a connection",
         picture="lanes",
         headings=("{operation} holds a connection while it streams",),
     ),
-    "pattern.second_connection": Code(
-        Severity.NOTE,
+    "pattern.second_connection": Code.of(
+        Harm.DAMAGE,
         "a request holds a connection and takes another from the same pool",
         "Under load each request gets its first connection, and all wait for a second one.",
         "Use one connection, or return the first before you take the second.",
         symptom="a request takes two connections in {}",
         noun="second connection",
         measure="connection",
-        harm=Harm.DAMAGE,
         flag="two connections",
         picture="lanes",
         headings=("Second connection in {operation}",),
     ),
-    "pattern.pool_per_request": Code(
-        Severity.NOTE,
+    "pattern.pool_per_request": Code.of(
+        Harm.DAMAGE,
         "each request makes a connection pool of its own",
         "Each request has to connect, and under load the database runs out of connections.",
         "Make the pool once, and use it in all requests.",
         symptom="a pool for each request in {}",
         noun="pool per request",
         measure="pool",
-        harm=Harm.DAMAGE,
         flag="new pool",
         picture="lanes",
         headings=("A new pool for each {operation}",),
     ),
-    "pattern.pool_timeout": Code(
-        Severity.NOTE,
+    "pattern.pool_timeout": Code.of(
+        Harm.DAMAGE,
         "requests get no database connection, because others hold them all",
         "The requests that fail are not those at fault.",
         "Make the holders end their transaction and return the connection before they stream or "
         "wait; enlarge the pool only if they are busy with queries.",
         symptom="no connection is left in {}",
         noun="pool timeout",
-        harm=Harm.DAMAGE,
         flag="no connection",
         picture="lanes",
         headings=("{holder} empties the pool", "No connection for {operation}"),
     ),
-    "pattern.missing_index": Code(
-        Severity.NOTE,
+    "pattern.missing_index": Code.of(
+        Harm.TIME_LOST,
         "no index serves a query on a growing table",
         "The query reads the whole table, so it gets slower with every row that is added.",
         "Add an index that begins with that column.",
         symptom="a missing index in {}",
         noun="missing index",
         measure="index",
-        harm=Harm.TIME_LOST,
         flag="no index",
         picture="lanes",
         headings=("Missing index on {table} ({column})",),
         gist="in {operation}",
     ),
-    "pattern.multiplied_rows": Code(
-        Severity.NOTE,
+    "pattern.multiplied_rows": Code.of(
+        Harm.TIME_LOST,
         "a query joins two collections, so their rows multiply",
         "Two collections of 1,000 items make a million rows.",
         "Count or load each collection with a query or subquery of its own.",
         symptom="multiplied rows in {}",
         noun="multiplied rows",
         measure="shape",
-        harm=Harm.TIME_LOST,
         flag="rows multiply",
         picture="lanes",
         headings=("Multiplied rows in {operation}",),
     ),
-    "pattern.unbounded_result": Code(
-        Severity.NOTE,
+    "pattern.unbounded_result": Code.of(
+        Harm.MINOR,
         "a query loads a whole table that grows",
         "The request takes more time and memory with every row that is added.",
         "Load one page at a time.",
         symptom="a whole table is loaded in {}",
         noun="whole table",
         measure="shape",
-        harm=Harm.MINOR,
         flag="whole table",
         picture="lanes",
         headings=("{operation} loads all of {table}",),
     ),
-    "pattern.large_result": Code(
-        Severity.NOTE,
+    "pattern.large_result": Code.of(
+        Harm.TIME_LOST,
         "a query returns thousands of rows",
         "Sending the rows and turning them into objects takes time and memory.",
         "Count or sum in the database, or load one page at a time.",
         symptom="a large result in {}",
         noun="large result",
         measure="size",
-        harm=Harm.TIME_LOST,
         flag="large result",
         picture="lanes",
         headings=("Large result in {operation}",),

@@ -18,7 +18,7 @@ from typing import Any, Final
 
 from spanproof.arrays import Int64, Mask
 from spanproof.errors import TraceError
-from spanproof.findings import Finding, Judgement, Severity, Verdict
+from spanproof.findings import Finding, Harm, Judgement, Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.harm import Impact
 from spanproof.history import History, Outcome, Transactions, operation, transaction
@@ -239,7 +239,8 @@ def _violations(
             continue
         told.add(code)
         finding = _finding(recorded, answer, code, promised=promised)
-        yield replace(finding, impact=Impact(revision=_find_revision(recorded, timing, level)))
+        revision = _find_revision(recorded, timing, level)
+        yield replace(finding, impact=finding.impact._replace(revision=revision))
 
 
 def _find_revision(recorded: Recorded, timing: Timing, level: str) -> int:
@@ -264,7 +265,8 @@ def _finding(recorded: Recorded, answer: Answer, code: str, *, promised: bool) -
     verb = "is not" if are_adjectives([answer.level]) else "violates"
     return Finding(
         code=code,
-        severity=CODES[code].severity if promised else Severity.WARNING,
+        severity=CODES[code].severity,
+        impact=Impact(None if promised else Harm.DAMAGE),
         message=f"{recorded.title} {verb} {answer.level}: {name}{answer.reason}{unless}",
         rows=_spans(history, answer.rows),
         evidence={

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
-from spanproof.findings import Finding, Severity
+from spanproof.findings import Finding, Harm
+from spanproof.findings.harm import Impact
 from spanproof.journal.signs import Shows, Sign
 from spanproof.topics.consensus.leadership import splits
 from spanproof.topics.consensus.leadership.causes import (
@@ -29,13 +30,15 @@ _IF_SPLIT: Final = (
 _IF_UNINTENDED: Final = (
     "if that was not intended, keep the data directories on volumes that outlive a restart"
 )
+_GRADES: Final = {Harm.ERROR: "error", Harm.DAMAGE: "warning", Harm.MINOR: "note"}
+"""Part of a subject, so that a baseline with a possible fault does not excuse a proven one."""
 
 
 class _Hazard(NamedTuple):
     """`signs` begin with the line that the finding is about."""
 
     code: str
-    severity: Severity
+    harm: Harm
     node: str
     message: str
     signs: Sequence[Sign]
@@ -91,7 +94,7 @@ def _describe_split(timeline: Timeline, secession: Secession, rival: Rival) -> _
     ]
     signs = [won, timeline.signs[secession.start], rival.sign]
     evidence = {"nodes": [node, rival.leader], "voters": sorted(secession.voters)}
-    return _Hazard(_SPLIT, Severity.ERROR, node, message, signs, details, evidence)
+    return _Hazard(_SPLIT, Harm.ERROR, node, message, signs, details, evidence)
 
 
 def _describe_risk(timeline: Timeline, secession: Secession, others: list[str]) -> _Hazard:
@@ -99,7 +102,7 @@ def _describe_risk(timeline: Timeline, secession: Secession, others: list[str]) 
     detail = f"The logs do not show that {name_nodes(others)} stopped, so the cluster may be split."
     signs = [timeline.signs[secession.start], timeline.signs[secession.won]]
     evidence = {"nodes": [node], "voters": sorted(secession.voters)}
-    return _Hazard(_SPLIT, Severity.WARNING, node, message, signs, [detail], evidence, _IF_SPLIT)
+    return _Hazard(_SPLIT, Harm.DAMAGE, node, message, signs, [detail], evidence, _IF_SPLIT)
 
 
 def _describe_loss(loss: Loss) -> _Hazard:
@@ -125,10 +128,10 @@ def _describe_loss(loss: Loss) -> _Hazard:
     else:
         what = "it started with an empty data directory, but has already been bootstrapped"
         detail = "etcd refuses to start it, so the cluster survives one failure fewer."
-    severity = Severity.ERROR if loss.proof else Severity.WARNING
+    harm = Harm.ERROR if loss.proof else Harm.DAMAGE
     signs = [*filter(None, (loss.sign, loss.earlier, loss.proof))]
     message = f"node {node} lost its state: {what} ({where})"
-    return _Hazard(_LOST, severity, node, message, signs, [detail], evidence)
+    return _Hazard(_LOST, harm, node, message, signs, [detail], evidence)
 
 
 def _describe_new_run(sign: Sign) -> _Hazard:
@@ -139,7 +142,7 @@ def _describe_new_run(sign: Sign) -> _Hazard:
         "The two runs are checked separately.",
     ]
     evidence = {"cause": "started_anew"}
-    return _Hazard(_LOST, Severity.NOTE, "", message, [sign], details, evidence, _IF_UNINTENDED)
+    return _Hazard(_LOST, Harm.MINOR, "", message, [sign], details, evidence, _IF_UNINTENDED)
 
 
 def _to_finding(hazard: _Hazard, cluster: str, path: str) -> Finding:
@@ -153,10 +156,10 @@ def _to_finding(hazard: _Hazard, cluster: str, path: str) -> Finding:
     }
     return Finding(
         code=hazard.code,
-        severity=hazard.severity,
+        impact=Impact(hazard.harm),
         message=f"{cluster}: {hazard.message}" if cluster else hazard.message,
         evidence=evidence,
         details=tuple(hazard.details),
         advice=hazard.advice,
-        subject=f"{cluster} {hazard.severity.label} {hazard.node}".strip(),
+        subject=f"{cluster} {_GRADES[hazard.harm]} {hazard.node}".strip(),
     )

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 from functools import partial
-from itertools import chain, islice
+from itertools import islice
 from typing import Final
 
 import numpy as np
@@ -161,22 +161,7 @@ def judge_execution(
         ),
         "deadlock.lock_order": (
             len(ahead.circles) + len(ahead.class_pairs),
-            chain(
-                (
-                    sentences_predicted.order(
-                        names,
-                        ahead.requests,
-                        circle,
-                        ordered=ahead.ordered(circle),
-                        also=ahead.also(circle),
-                    )
-                    for circle in ahead.circles
-                ),
-                (
-                    sentences_predicted.by_class(names, ahead.requests, pair)
-                    for pair in ahead.class_pairs
-                ),
-            ),
+            _describe_orders(names, ahead),
         ),
     }
     lacking = [missing(execution)] if execution.lossy else []
@@ -198,6 +183,22 @@ def judge_execution(
         covered=_covered(execution),
         lacking="; ".join(lacking),
     )
+
+
+def _describe_orders(names: Names, ahead: _Ahead) -> Iterator[Finding]:
+    """The minor ones come last: cycles whose threads are kept apart, and classes of locks."""
+    kept_apart = []
+    for circle in ahead.circles:
+        ordered, also = ahead.ordered(circle), ahead.also(circle)
+        describe = partial(
+            sentences_predicted.order, names, ahead.requests, circle, ordered=ordered, also=also
+        )
+        if circle.guarded or ordered:
+            kept_apart.append(describe)
+        else:
+            yield describe()
+    yield from (describe() for describe in kept_apart)
+    yield from (sentences_predicted.by_class(names, ahead.requests, p) for p in ahead.class_pairs)
 
 
 class _Ahead:

@@ -11,8 +11,9 @@ from functools import cached_property
 from typing import Any, Final
 
 from spanproof.execution import Execution, Op
-from spanproof.findings import Finding, Severity
+from spanproof.findings import Finding, Harm
 from spanproof.findings.durations import plural
+from spanproof.findings.harm import Impact
 from spanproof.order.names import base
 from spanproof.topics.threads.deadlock.codes import CODES
 from spanproof.topics.threads.holds import Holds
@@ -64,14 +65,15 @@ class Names:
         message: str,
         events: Iterable[int],
         evidence: Evidence,
-        severity: Severity | None = None,
+        harm: Harm | None = None,
     ) -> Finding:
-        """With the spans of these events; of the code's severity unless another is given."""
+        """With the spans of these events; with the code's harm unless another is given."""
         row = self.execution.row
         rows = dict.fromkeys(int(row[e]) for e in events if row.size and row[e] >= 0)
         return Finding(
             code=code,
-            severity=severity or CODES[code].severity,
+            severity=CODES[code].severity,
+            impact=Impact(harm),
             message=message,
             rows=tuple(rows),
             evidence=evidence,

@@ -8,7 +8,7 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.findings import Finding, Severity
+from spanproof.findings import Finding, Harm
 from spanproof.order.names import base
 from spanproof.topics.threads.deadlock.classes import ClassPair
 from spanproof.topics.threads.deadlock.lock_graph import Circle, Requests
@@ -70,8 +70,8 @@ def order(names: Names, requests: Requests, circle: Circle, *, ordered: bool, al
         "asks": asks,
         **({"also": also} if also else {}),
     }
-    severity = Severity.NOTE if guards or ordered else None
-    return names.finding("deadlock.lock_order", said, events, evidence, severity)
+    harm = Harm.MINOR if guards or ordered else None
+    return names.finding("deadlock.lock_order", said, events, evidence, harm)
 
 
 def by_class(names: Names, requests: Requests, pair: ClassPair) -> Finding:
@@ -101,7 +101,7 @@ def by_class(names: Names, requests: Requests, pair: ClassPair) -> Finding:
             "ordered": False,
             "asks": asks,
         },
-        Severity.NOTE,
+        Harm.MINOR,
     )
 
 
