@@ -63,7 +63,7 @@ def measure_precision(_n_spans: int, _repeats: int) -> None:
     cases += [(path, []) for path in sorted(folder.glob("incidents-real/*-before.jsonl.gz"))]
     n_shown = n_named = n_noisy = n_failed = 0
     for path, faults in cases:
-        report = spanproof.check(path, fail_on=spanproof.Severity.WARNING)
+        report = spanproof.check(path)
         shown = list_shown(report.text())
         n_shown += len(shown)
         n_named += sum(any(re.search(fault, line) for line in shown) for fault in faults)
@@ -73,7 +73,7 @@ def measure_precision(_n_spans: int, _repeats: int) -> None:
     row(f"precision on {len(cases)} recordings of real systems", f"{n_named} of {n_shown}", "", "")
     row("recall on them", f"{n_named} of {n_faults}", "", "")
     row("healthy ones with a finding", f"{n_noisy} of {n_healthy}", "", "")
-    row("healthy ones that fail `--fail-on warning`", f"{n_failed} of {n_healthy}", "", "0")
+    row("healthy ones that fail", f"{n_failed} of {n_healthy}", "", "0")
 
 
 PARTS = {"precision": measure_precision}

@@ -19,7 +19,7 @@ def index() -> str:
     text = (
         "# Finding codes\n\nEvery finding has a code and a severity. Errors and warnings fail "
         "the run, and notes do not.\nThe severity follows from the "
-        "[harm](../verdicts.md#what-is-shown-first), which in one finding can be less than its "
+        "[harm](ranking.md), which in one finding can be less than its "
         "code's.\n"
         "Each code links to the text that `spanproof explain CODE` prints.\n"
     )

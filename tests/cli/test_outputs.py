@@ -82,7 +82,7 @@ def test_a_file_that_is_replaced_keeps_its_permissions(tmp_path):
     path = tmp_path / "report.json"
     path.touch(0o640)
     path.chmod(0o640)
-    assert cli.main(["check", SKEW, "-o", str(path)]) == 0
+    assert cli.main(["check", SKEW, "-o", str(path)]) == 1
     assert path.stat().st_mode & 0o777 == 0o640
 
 
@@ -137,7 +137,7 @@ def test_traces_are_listed_those_with_findings_first(capsys):
 
 
 def test_edges_that_nobody_could_compare_are_no_pass():
-    report = package.check(DATA / "synthetic" / "graphs" / "zero-start.jsonl")
+    report = package.check(DATA / "synthetic" / "graphs" / "zero-start.jsonl", fail_on="never")
     assert report.verdict is Verdict.UNKNOWN
     assert "no parent or link could be checked" in report.checks[0].reason
 

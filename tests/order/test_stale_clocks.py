@@ -97,7 +97,7 @@ def test_clocks_that_are_no_texts(kind, tmp_path):
     groups = [spans("a", 1, {"a": 2}), spans("b", 2, {"b": 1}, parentSpanId="0" * 15 + "1")]
     path = tmp_path / "t.json"
     path.write_text(json.dumps({"resourceSpans": groups}))
-    report = spanproof.check(path, only=["causality"])
+    report = spanproof.check(path, only=["causality"], fail_on="error")
     read = kind in ("map", "event")
     assert report.verdict is (spanproof.Verdict.HOLDS if read else spanproof.Verdict.UNKNOWN)
     assert report.counts.get("causality.stale_clock", 0) == (1 if kind == "map" else 0)

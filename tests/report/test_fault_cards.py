@@ -69,9 +69,9 @@ ROUNDED = (span(1, "web", (10.648, 20.3)), span(2, "db", (10, 15.7), 1))
 
 def test_the_cause_opens_the_page_with_its_picture_and_what_it_explains():
     page = show(*late_clock()).document
-    assert page.title.startswith("Passed with warnings: the clock of db (db-1)")
+    assert page.title.startswith("Failed: the clock of db (db-1)")
     (card,) = page.cards
-    assert (page.tone, card.advice.split()[0]) == ("warning", "synchronise")
+    assert (page.tone, card.advice.split()[0]) == ("error", "synchronise")
     assert read(card.sketches[0]) == ["parent op1", "child op2"]
     assert card.sketches[0].gap.text == "starts 40 ms before its parent"
     assert [(one.code, one.count) for one in card.explains] == [("causality.reversed_edge", 1)]
@@ -106,7 +106,7 @@ def test_a_note_is_green_and_the_title_names_what_failed():
 def test_an_error_is_drawn_from_its_root():
     above = (span(n, "web", (n + 0.1, 20 - n), n - 1) for n in range(1, 9))
     page = show(*above, span(9, "cart", (9.1, 10), 8, **FAILED)).document
-    assert (page.tone, page.title) == ("warning", "Errors in cart: no such host")
+    assert (page.tone, page.title) == ("error", "Failed: errors in cart: no such host")
     (sketch,) = page.cards[0].sketches
     assert read(sketch) == ["op1", "… 4 spans in between", "op6", "op7", "op8", "op9"]
     assert [bar.failed for line in sketch.lines for bar in line.bars] == [False] * 4 + [True]

@@ -116,15 +116,13 @@ def test_all_forms_and_the_server_show_the_same_faults_worst_first(tmp_path):
         (ORIGIN, "hygiene"), (ORIGIN, "minor"),
     ]  # fmt: skip
     messages, text = [one["message"] for one in listed], report.text()
-    assert re.findall(r"(?m)^note [\w.]+: (.*)", text) == messages[:-1]
+    assert re.findall(r"(?m)^(?:error|warning) [\w.]+: (.*)", text) == messages[:-1]
     assert text.startswith(
-        "2 % of 50 requests fail in calls to cart: HTTP 503 from GET cart/x; N+1"
+        "failed: 2 % of 50 requests fail in calls to cart: HTTP 503 from GET cart/x; N+1"
     )
     assert f"1 minor finding ({ORIGIN}): --all lists them" in text.splitlines()
     assert re.findall(r"(?m)^  - (.*)", report.text(every=True)) == messages
-    assert re.findall(r"### note `(.*?)`", report.markdown()) == [
-        one["code"] for one in listed[:-1]
-    ]
+    assert re.findall(r"### \w+ `(.*?)`", report.markdown()) == [one["code"] for one in listed[:-1]]
     page = read_documents(report.html()).findings
     assert [(card.id, card.harm) for card in page.cards] == [
         (f["identity"], f["harm"]) for f in listed
@@ -164,7 +162,7 @@ def test_three_faults_of_a_code_are_shown_in_full_and_the_others_in_one_line():
     for nth in range(3):
         add_gap(world, 10_000 + 1000 * nth)
     text = spanproof.check(world.table).text()
-    assert re.findall(r"(?m)^note .*(GET /\w(?= repeats)|is not traced).*\n( ?)", text) == [
+    assert re.findall(r"(?m)^warning .*(GET /\w(?= repeats)|is not traced).*\n( ?)", text) == [
         ("GET /a", " "), ("GET /b", " "), ("is not traced", " "), ("GET /c", " "),
         ("GET /d", ""), ("GET /e", ""), ("GET /f", ""),
     ]  # fmt: skip
@@ -198,7 +196,9 @@ def test_a_minor_finding_fails_only_under_note_and_never_leads(
 @pytest.mark.parametrize(
     ("fail_on", "newer", "failing"),
     [
-        ("warning", None, {OWN_PARENT}),
+        ("never", None, set()),
+        ("error", None, {OWN_PARENT}),
+        (None, None, {OWN_PARENT, LOOP}),
         ("bug", None, {OWN_PARENT, LOOP}),
         ("bug", OWN_PARENT, {LOOP}),
         ("note", LOOP, {OWN_PARENT, SECRET, ORIGIN}),
@@ -229,10 +229,10 @@ def test_the_checks_and_the_test_cases_that_fail_are_those_of_the_gate(
     assert report.hides_minor == (fail_on != "note")
 
 
-def test_the_first_line_names_the_note_that_fails_under_bug():
+def test_the_first_line_names_the_loop_that_fails():
     world = healthy()
     add_loop(world, "books", 5)
-    report = spanproof.check(world.table, fail_on="bug")
+    report = spanproof.check(world.table)
     assert report.verdict is Verdict.VIOLATED
     assert report.text().startswith("failed: N+1 calls in web, in 2 % of 41 requests: ")
     with pytest.raises(spanproof.UsageError, match="cannot be 'bugs'"):
@@ -333,8 +333,8 @@ def test_failures_that_are_not_listed_make_the_rate_a_lower_bound():
     world = healthy(18)
     for callee in ("cart", "mail"):
         add_error(world, callee, 503, fails=True)
-    assert spanproof.check(world.table).text().startswith("10 % of 20 requests fail")
-    assert spanproof.check(world.table, limit=1).text().startswith("at least 5 % of 20 requests")
+    assert spanproof.check(world.table).text().startswith("failed: 10 % of 20 requests fail")
+    assert "at least 5 % of 20 requests" in spanproof.check(world.table, limit=1).text()
 
 
 @pytest.mark.integration

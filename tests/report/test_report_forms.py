@@ -235,7 +235,8 @@ def test_the_fingerprint_is_of_the_spans_and_not_of_the_words() -> None:
 
 
 def test_junit() -> None:
-    root = ET.fromstring(junit.render(samples.report()))
+    report = dataclasses.replace(samples.report(), fail_on=Severity.ERROR)
+    root = ET.fromstring(junit.render(report))
     ran = {check.check for check in samples.report().checks}
     codes = {code for code in CODES if code.partition(".")[0] in ran}
     assert {k: root.get(k) for k in ("tests", "failures", "errors")} == {
@@ -254,9 +255,8 @@ def test_junit() -> None:
     assert unknown.get("message") == "unknown: 3 spans were dropped by the SDK"
 
 
-def test_junit_fails_from_the_severity_that_was_asked_for() -> None:
-    report = dataclasses.replace(samples.report(), fail_on=Severity.WARNING)
-    root = ET.fromstring(junit.render(report))
+def test_junit_fails_on_warnings_by_default() -> None:
+    root = ET.fromstring(junit.render(samples.report()))
     assert root.get("failures") == "5"
 
 

@@ -18,7 +18,6 @@ from spanproof.findings.spans import FormerSpan, NamedSpan, SpanLine
 from spanproof.report import revisions
 from spanproof.report.gate import Gate
 from spanproof.report.known import baseline_of
-from spanproof.topics.registry import BUILT_IN
 
 LOOP, GAP, SECRET = "pattern.n_plus_one", "pattern.gap", "convention.credentials"
 PLAIN, SEEN, UNSEEN = range(3)  # rows of spans; the last two say what the first probes made of them
@@ -32,7 +31,7 @@ SPANS = {
 def make_finding(code=LOOP, *, rows=(PLAIN,), series=(), **impact):
     return Finding(
         code=code,
-        severity=Severity.NOTE,
+        severity=Severity.WARNING,
         message="",
         details=("Its own.",),
         rows=rows,
@@ -93,18 +92,18 @@ def test_later_findings_come_last_and_all_keep_their_order():
         ("bug", [LATER, make_finding(GAP)], {LOOP}),
         ("bug", [LATER, make_finding(harm=Harm.MINOR)], {LOOP}),
         ("note", [LATER, make_finding(harm=Harm.MINOR)], set()),
-        ("warning", [LATER, OLD], {LOOP}),
-        ("bug", [make_finding(SECRET, is_later=True), make_finding(SECRET, harm=Harm.HYGIENE)],
+        ("error", [LATER, OLD], {LOOP}),
+        ("bug", [make_finding(SECRET, is_later=True), make_finding(SECRET, harm=Harm.MINOR)],
          {SECRET}),
-        ("note", [make_finding(SECRET, is_later=True), make_finding(SECRET, harm=Harm.HYGIENE)],
+        ("note", [make_finding(SECRET, is_later=True), make_finding(SECRET, harm=Harm.MINOR)],
          set()),
     ],
 )  # fmt: skip
 def test_a_code_is_spared_if_only_its_later_findings_would_fail(fail_on, findings, spared):
-    gate = Gate.of(fail_on, frozenset({"replay.harmless"}))
+    gate = Gate.of(fail_on)._replace(later_codes=frozenset({"replay.harmless"}))
     judgements = [Judgement(findings=(finding,)) for finding in findings]
     expected = gate._replace(later_codes={"replay.harmless", *spared})
-    assert revisions.spare_later(gate, judgements, BUILT_IN) == expected
+    assert revisions.spare_later(gate, judgements) == expected
 
 
 def make_requests(*loops):

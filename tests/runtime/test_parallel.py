@@ -130,7 +130,7 @@ def test_what_is_recorded_passes_every_check():
     tracer = recorder.get_tracer("tests")
     for on in ("threads", "asyncio"):
         execute(some(on, 4), on=on, workers=2, tracer=tracer, merge=sum, baseline="measure")
-    report = spanproof.check(recorder.table())
+    report = spanproof.check(recorder.table(), fail_on="error")
     assert report.verdict is spanproof.Verdict.HOLDS
     # Tasks that do nothing gain nothing, and a machine may be busy: that is no mistake of traces.
     assert set(report.counts) <= {"parallelism.loss", "parallelism.stragglers"}

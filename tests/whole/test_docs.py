@@ -115,7 +115,7 @@ def test_generated_pages_are_fresh() -> None:
             "replay-dev.md",
             "accuracy-methods.md",
         ),
-        "collector-balance.md",
+        *("collector-balance.md", "ranking.md", "builds.md"),
         *("upgrading.md", "changed-verdicts.md", "latest-verdicts.md"),
     }
 

@@ -16,7 +16,7 @@ from tests.support.executions import recorded_spans
 from tests.support.lossy_worlds import BY_NAME, CORRECT, Way, World, losses, sampled, without
 
 import spanproof
-from spanproof import Severity, Table, Threads, Verdict
+from spanproof import Harm, Table, Threads, Verdict
 from spanproof.recording.conversion import convert, write_traces
 from spanproof.vocabulary import concurrency as names
 from spanproof.vocabulary.attributes import LOGFIRE_SPAN_TYPE, SERVICE_INSTANCE_ID, THREAD_ID
@@ -35,7 +35,8 @@ def checked(table: Table, *, complete: bool = False, only: str = "") -> Any:
 
 
 def errors(table: Table, **options: Any) -> set[str]:
-    return {f.code for f in checked(table, **options).findings if f.severity is Severity.ERROR}
+    findings = checked(table, **options).findings
+    return {f.code for f in findings if f.harm is Harm.ERROR and f.about.harm is Harm.ERROR}
 
 
 def reason(table: Table, check: str, **options: Any) -> str:
@@ -383,4 +384,4 @@ def test_supervision_that_names_no_decision_is_not_judged(fields):
 
 def test_releases_alone_are_no_pass():
     table = recorded_spans(*((names.LOCK_RELEASE, at, at + 1, {}) for at in (1, 3)))
-    assert spanproof.check(table).verdict is spanproof.Verdict.UNKNOWN
+    assert spanproof.check(table, ignore="convention").verdict is spanproof.Verdict.UNKNOWN

@@ -64,7 +64,7 @@ def test_links_and_mentions_lead_somewhere():
         ("# pattern.gap", "# Gaps", "as the title"),
         ("## What to do", "## Advice", "its headings"),
         ("| Source |", "| Paper |", "the rows"),
-        ("| Severity | note", "| Severity | error", "must begin with note"),
+        ("| Severity | warning", "| Severity | error", "must begin with warning"),
         ("| Check | `pattern`", "| Check | `status`", "must begin with `pattern`"),
         ("A *sound* check", "A check", "soundness"),
         ("A long poll", "Events are written as", "if and only if"),

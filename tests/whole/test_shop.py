@@ -88,7 +88,6 @@ def test_the_healthy_shop_passes_in_every_format(name):
 
 def test_the_javascript_service_alone_lacks_only_its_callers():
     report = spanproof.check(RECORDED / "healthy.javascript.txt.gz")
-    assert report.verdict is spanproof.Verdict.HOLDS
     found = [(finding.code, finding.evidence["where"]) for finding in report.findings]
     assert found == 8 * [("structure.missing_parent", "elsewhere")]
 

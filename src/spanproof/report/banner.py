@@ -12,6 +12,7 @@ from spanproof.page.documents.pictures import Tone
 from spanproof.page.findings import DescribedFindings, describe_findings
 from spanproof.report import groups
 from spanproof.report.model import Report
+from spanproof.report.symptoms import describe_symptoms
 from spanproof.report.unchecked import partly_checked
 
 if TYPE_CHECKING:
@@ -57,7 +58,10 @@ def _name_cause(report: Report, cards: list[Card]) -> str:
     has_minor = not report.gate.counts_minor and report.faults
     found = [g for g in groups.causes(report) if g.harm is not Harm.MINOR or not has_minor]
     cards = cards if found else []
+    failing = groups.list_failing(report)
+    is_led_by_symptom = failing and failing[0].example.about.symptom
     sentences = [
+        *filter(None, [describe_symptoms(failing, report)] if is_led_by_symptom else ()),
         *(
             card.diagram.title
             for card in cards[:1]

@@ -268,13 +268,16 @@ def symptoms(report: Report) -> str:
     return describe_symptoms(report.faults, report) if is_passed else ""
 
 
+def list_failing(report: Report) -> list[Fault]:
+    counting = (fault for fault in report.faults if not fault.example.impact.is_later)
+    return [fault for fault in counting if report.gate.stops(fault.example.code, fault.severity)]
+
+
 def first_line(report: Report) -> tuple[str, str]:
     """(what leads the report, the rest of that line)."""
     if lead := symptoms(report):
         return lead, f"; {beside_symptoms(report)}"
-    gate = report.gate
-    counting = (fault for fault in report.faults if not fault.example.impact.is_later)
-    failing = [f for f in counting if gate.stops(f.example.code, f.severity)]
+    failing = list_failing(report)
     errors = {fault.example.check for fault in failing if fault.example.harm is Harm.ERROR}
     if not errors:
         parts = [describe_symptoms(failing, report), headline(report)]

@@ -1,4 +1,4 @@
-"""What happened to the user's system, in a few words: it leads a report without errors."""
+"""What happened to the user's system, in a few words: it stands in a report's first line."""
 
 from __future__ import annotations
 

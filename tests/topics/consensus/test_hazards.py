@@ -18,7 +18,7 @@ def judge(**logs):
 
 
 def grave(report):
-    return [(f.code, f.severity.label) for f in report.findings if f.code in (SPLIT, LOST)]
+    return [(f.code, f.harm.label) for f in report.findings if f.code in (SPLIT, LOST)]
 
 
 def follow(node, leader="b2", late=0):
@@ -39,7 +39,7 @@ NO_QUORUM = "b2 stepped down to follower since quorum is not active"
     ("later", "expected"),
     [
         ([(103, MISSES_A)], "error"),
-        ([(102, MISSES_A)], "warning"),  # whole seconds leave the order open
+        ([(102, MISSES_A)], "damage"),  # whole seconds leave the order open
         ([(99, MISSES_A)], None),  # it died before
         ([(103, MISSES_A), (106, REMOVED)], "error"),
         ([(103, MISSES_A), (104, REMOVED)], None),  # it learns of the new cluster, and exits
@@ -55,9 +55,9 @@ def test_a_split_needs_a_line_on_which_the_other_side_leads(later, expected):
     assert report.leadership[0]["forced"] == ["a1"]
 
 
-def test_a_forced_node_alone_is_a_warning_that_asks_for_the_other_logs():
+def test_a_forced_node_alone_is_a_suspicion_that_asks_for_the_other_logs():
     (finding,) = judge(a=FORCED).findings
-    assert (finding.code, finding.severity.label) == (SPLIT, "warning")
+    assert (finding.code, finding.harm.label) == (SPLIT, "damage")
     assert "nodes b2 and c3 stopped" in finding.details[0]
 
 
@@ -115,10 +115,10 @@ GOES_ON = (70, "b2 became follower at term 5")
     ("own", "others", "term", "expected"),
     [
         (HEARS, [GOES_ON], 4, None),
-        (HEARS, [GOES_ON], 3, "warning"),
+        (HEARS, [GOES_ON], 3, "damage"),
         (HEARS, [COUNTED, GOES_ON], 3, "error"),
         (WINS, [GOES_ON], 3, "error"),
-        (WINS, [], 1, "warning"),  # it may be the first node of a restore
+        (WINS, [], 1, "damage"),  # it may be the first node of a restore
     ],
 )
 def test_a_term_that_falls_at_a_restart(own, others, term, expected):
@@ -161,7 +161,7 @@ def test_a_member_of_hashicorp_raft_starts_blank(was_removed):
     own = [*at(0, configure(1, servers(1, 2, 3))), *at(60, configure(1, "[]", index=0))]
     removes = f'updating configuration: command=RemoveServer server-id=n1 servers="{servers(2, 3)}"'
     leader = [*at(0, configure(2, servers(1, 2, 3))), *[(30, removes)] * was_removed]
-    assert grave(judge(a=own, b=leader)) == ([] if was_removed else [(LOST, "warning")])
+    assert grave(judge(a=own, b=leader)) == ([] if was_removed else [(LOST, "damage")])
     assert grave(judge(a=own[2:])) == []  # a new server
 
 
@@ -233,12 +233,12 @@ def test_a_line_without_a_node_is_a_witness_unless_another_node_starts_then(seco
     assert grave(check(timed(sorted(lines, key=lambda line: line[0])))) == expected
 
 
-def test_other_logs_without_an_election_leave_the_warning():
+def test_other_logs_without_an_election_leave_the_suspicion():
     others = {
         n: [(0, f"{node} [commit: 9] restored snapshot ["), (115, MISSES_A)]
         for n, node in (("b", "b2"), ("c", "c3"))
     }
-    assert grave(judge(a=FORCED, **others)) == [(SPLIT, "warning")]
+    assert grave(judge(a=FORCED, **others)) == [(SPLIT, "damage")]
 
 
 def test_two_nodes_that_are_forced_at_once_are_split():
@@ -247,7 +247,7 @@ def test_two_nodes_that_are_forced_at_once_are_split():
 
 
 @pytest.mark.parametrize(
-    ("error", "expected"), [("connection refused", "warning"), ("i/o timeout", "error")]
+    ("error", "expected"), [("connection refused", "damage"), ("i/o timeout", "error")]
 )
 def test_the_others_start_again_after_the_forced_node_was_killed(error, expected):
     b = [*B_LEADS, *start(200, "b2", 2, "abc"), (202, "b2 became leader at term 4")]

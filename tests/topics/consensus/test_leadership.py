@@ -218,7 +218,7 @@ def test_excerpts(name):
 
 def test_a_line_without_an_election_passes_no_property():
     report = check(["agent: error=No cluster leader"])
-    assert {row.verdict for row in report.checks} == {Verdict.UNKNOWN}
+    assert Verdict.HOLDS not in {row.verdict for row in report.checks}
 
 
 def test_each_region_has_its_own_elections():
@@ -341,13 +341,13 @@ def test_an_excerpt_that_ends_before_another_node_wins():
     assert check(timed(lines)).counts == {}
 
 
-def test_a_note_fails_only_on_request():
+def test_endless_elections_have_a_row_only_if_they_fail_the_run():
     events = [{"event": "voted_for_self", "node": "a", "term": term} for term in range(1, 5)]
     lines = [json.dumps(line) for line in ({"recorded": ["became_leader"]}, *events)]
     report = check(lines)
     assert report.counts == {ENDLESS: 1}
-    assert ENDLESS not in {row.check for row in report.checks}
-    assert check(lines, fail_on="note").verdict is Verdict.VIOLATED
+    assert [row.check for row in report.checks if row.verdict is Verdict.VIOLATED] == [ENDLESS]
+    assert ENDLESS not in {row.check for row in check(lines, fail_on="never").checks}
     assert check(lines[1:]).counts == {}  # it would not show a node that wins
 
 

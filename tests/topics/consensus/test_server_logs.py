@@ -241,7 +241,7 @@ def test_a_term_that_falls_fails_unless_something_explains_it(log):
     assert failed(log([FOLLOWS, "a1 became follower at term 3"])) == {TERMS}
     assert verdicts(log([FOLLOWS, *start("a1", 5)]))[TERMS] == "holds"
     assert "after a restart" in reason(log([FOLLOWS, *start("a1", 4)]), TERMS)
-    assert failed(log([*start("a1", 5), *start("a1", 0)])) == {TERMS}
+    assert failed(log([*start("a1", 5), *start("a1", 0)])) == {TERMS, "raft.lost_state"}
     keys = {"last__term": 2, "term": 6}
     again = [tikv("became follower at term 6", 1), tikv("newRaft", 1, **keys)]
     again.append(tikv("newRaft", 1, **dict(reversed(keys.items()))))

@@ -11,6 +11,7 @@ from tests.support.request_worlds import Script, asks, moved
 
 import spanproof
 from spanproof import Harm
+from spanproof.report.groups import symptoms
 from spanproof.report.known import baseline_of
 from spanproof.report.text import render
 
@@ -23,7 +24,7 @@ def serves(route, status=200):
 
 
 def first_line(world, only="status"):
-    return render(spanproof.check(world.table, only=only)).partition("; this does not")[0]
+    return symptoms(spanproof.check(world.table, only=only, fail_on="never"))
 
 
 def origin(world):
@@ -145,7 +146,7 @@ def test_an_error_in_the_traces_does_not_hide_the_failed_requests():
     world = quotes()
     world.add(WEB, "early", INTERNAL, -500, 1, world.spans[0])
     line = render(spanproof.check(world.table)).partition("\n")[0]
-    assert line.startswith("failed: 1 error")
+    assert line.startswith("failed: 2 errors")
     assert "requests fail in calls to api" in line
 
 

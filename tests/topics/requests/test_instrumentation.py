@@ -243,7 +243,7 @@ def test_a_consumer_without_a_tie_to_the_producer_has_lost_its_context(
             {"db.query.text": "UPDATE users SET password = 'hunter2hunter2' WHERE id = 1"},
             "password in a statement",
             "pass values as parameters",
-            Harm.HYGIENE,
+            Harm.MINOR,
         ),
     ],
 )

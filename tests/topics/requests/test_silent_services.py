@@ -57,7 +57,7 @@ def test_the_service_is_named_and_its_requests_count_as_not_checked():
         "30 calls to it succeed with no server span"
     )
     first, *_rest = text = report.text().splitlines()
-    assert first.startswith("the spans of api stopped arriving")
+    assert first.startswith("failed: the spans of api stopped arriving")
     assert first.endswith("; not checked: 30 requests to api")
     assert any(line.startswith("partly checked: propagation, pattern") for line in text)
 

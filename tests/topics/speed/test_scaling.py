@@ -389,6 +389,35 @@ def test_a_claim_that_nobody_measured_is_held_against_the_tasks(n_recorded, said
     assert check(recorder.table()).verdict is verdict
 
 
+@pytest.mark.parametrize(
+    ("lengths_ms", "alone_ms", "verdict"),
+    [
+        ([300, 300], 201.0, Verdict.HOLDS),
+        ([300, 300], 200.0, Verdict.VIOLATED),
+        ([100, 100, 199], 399.0, Verdict.VIOLATED),
+        ([100, 100, 99], 299.0, Verdict.HOLDS),
+        ([100, 900], 1000.0, Verdict.HOLDS),
+    ],
+)
+def test_a_short_loss_or_wait_is_minor_and_so_is_a_wait_that_no_order_avoids(
+    lengths_ms, alone_ms, verdict
+):
+    """Two workers; a third task follows the first two."""
+    recorder = Recorder({"service.name": "tests"})
+    tracer = recorder.get_tracer("test")
+    said = {"spanproof.workers": 2, "spanproof.sequential_time_ms": alone_ms}
+    execution = tracer.start_span("parallel_execution", attributes=said, start_time=1000 * MS)
+    ends = []
+    for i, length in enumerate(lengths_ms):
+        start = 1000 + (lengths_ms[0] if i == 2 else 0)
+        task = tracer.start_span(f"task_{i}", set_span_in_context(execution), start_time=start * MS)
+        ends.append((start + length) * MS)
+        task.end(ends[-1])
+    execution.end(max(ends))
+    report = check(recorder.table(), only="parallelism")
+    assert (report.verdict, len(report.findings)) == (verdict, 1)
+
+
 def test_a_loss_is_told_of_several_workers_alone():
     assert codes(**{"spanproof.sequential_time_ms": 80.0}) == {"parallelism.loss"}
     assert codes(**{"spanproof.sequential_time_ms": 95.0}) == set()

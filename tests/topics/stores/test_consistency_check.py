@@ -11,7 +11,7 @@ from tests.support.history_worlds import CODES_HERE, PROMISED, examples
 from tests.support.span_worlds import REGISTER, Span, judged, reads, traced, write
 
 from spanproof import check
-from spanproof.findings import Severity, Verdict
+from spanproof.findings import Harm, Severity, Verdict
 from spanproof.formats.histories.spans_writer import spans_of
 from spanproof.history import History, operation
 from spanproof.history.recorded.accesses import accesses
@@ -48,11 +48,11 @@ def test_a_level_that_nobody_promised_is_no_error() -> None:
     assert sorted(finding.rows) == [0, 1, 2]
 
 
-def test_what_a_single_client_notices_is_a_warning_without_a_promise() -> None:
+def test_what_a_single_client_notices_is_damage_without_a_promise() -> None:
     spans = [write(0, 1, also=A), reads(2, 3, 1, also=B), reads(4, 5, 0, also=B)]
     told = judged(traced(spans), mappings=[REGISTER])
     assert told.counts == {"consistency.session": 1}
-    assert told.findings[0].severity is Severity.WARNING
+    assert told.findings[0].impact.harm is Harm.DAMAGE
 
 
 def test_a_promise_that_nobody_can_check_is_unknown() -> None:

@@ -69,6 +69,7 @@ CODES: Final[dict[str, Code]] = {
         todo="Fix it only if that answer or that record matters, or if you run several processes.",
         many="{} races look harmless",
         harm=Harm.MINOR,
+        severity=Harm.MINOR.severity,
         headings=("Race that looks harmless in {operation}",),
         form="line",
     ),

@@ -11,10 +11,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
+from operator import attrgetter
 from typing import Any, Final
 
-from spanproof.findings import Finding, Judgement
+from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.durations import duration, plural
+from spanproof.findings.harm import Impact
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
 from spanproof.table import Table
@@ -26,6 +28,7 @@ from spanproof.vocabulary import parallel as names
 
 LOSS: Final = 0.9  # a speed-up below that is none, and no noise
 IDLE: Final = 0.25  # of the time, after a worker found nothing left to do
+_NOTICEABLE_NS: Final = 10**8  # a busy machine can cost a run less than this
 _OPEN: Final = "open claims"  # a figure of parts, which adds up
 
 _Fault = tuple[str, dict[str, Any]]
@@ -54,12 +57,14 @@ def _judge_part(limit: int | None, recording: Recording) -> Judgement:
         "parallelism.stragglers": partial(_stragglers, is_window=recording.is_window),
     }
     positions = recording.positions
-    findings = (
-        _finding(code, run, *fault).within(positions, nth, int(positions[run.row]))
-        for nth, (code, rule) in enumerate(rules.items())
-        for run in runs
-        if (fault := rule(run))
-    )
+    findings = []
+    for nth, (code, rule) in enumerate(rules.items()):
+        for run in runs:
+            if fault := rule(run):
+                finding = _finding(code, run, *fault)
+                rank = nth, -finding.severity, int(positions[run.row])
+                findings.append(finding.within(positions, *rank))
+    findings.sort(key=attrgetter("rank"))
     return Judgement.of(
         "parallelism",
         findings,
@@ -80,7 +85,17 @@ def _finding(code: str, run: Run, message: str, evidence: dict[str, Any]) -> Fin
         message,
         (run.row,),
         {"workers": run.workers, "length_ns": run.length_ns, **evidence},
+        impact=Impact(Harm.MINOR if _is_minor(code, run) else None),
     )
+
+
+def _is_minor(code: str, run: Run) -> bool:
+    if code == "parallelism.loss":
+        return run.length_ns - (run.sequential_ns or 0) < _NOTICEABLE_NS
+    if code == "parallelism.stragglers":
+        starts_at_once = run.n_tasks <= (run.workers or 0)  # so no order of tasks is better
+        return starts_at_once or run.idle * run.length_ns < _NOTICEABLE_NS
+    return False
 
 
 def _loss(run: Run) -> _Fault | None:
