@@ -57,7 +57,7 @@ class Trial(NamedTuple):
 def list_entries(config, folder):
     """The findings and notes."""
     (path := folder / "asked.yaml").write_text(yaml.safe_dump(config))
-    report = ask("collector", path, "--shutdown")
+    report = ask("collector", path)
     assert report["well_formed"], (report, config)
     return [*report["findings"], *report["notes"]]
 

@@ -6,7 +6,7 @@ A call gives a set of (error or None, sorted events).
 from __future__ import annotations
 
 
-def fates(config, *, shutdown=False):
+def fates(config):
     """For each (receiver, signal), the set of sorted tuples of events."""
     pipelines = config["service"]["pipelines"]
 
@@ -24,7 +24,7 @@ def fates(config, *, shutdown=False):
 
     def outlet(name, signal):
         if name in config["exporters"]:
-            return exporter(name, config["exporters"][name] or {}, shutdown)
+            return exporter(name, config["exporters"][name] or {})
         kind, body = name.split("/")[0], config["connectors"][name]
         if kind == "routing":
             default = body.get("default_pipelines")
@@ -46,7 +46,7 @@ def fates(config, *, shutdown=False):
                 found[name, signal] = {
                     add(s, answer) for e, s in enter(first) for answer in answers(name, body, e)
                 } | ({("lost.statsd.crash",)} if name == "statsd" else set())
-                if shutdown and name in ("filelog", "journald"):
+                if name in ("filelog", "journald"):
                     found[name, signal].add((f"lost.{name}.shutdown",))
     return found
 
@@ -83,7 +83,7 @@ def processor(name, onward):
     }.get(kind, set())
 
 
-def exporter(name, body, shutdown):
+def exporter(name, body):
     queue, retry = body.get("sending_queue", {}), body.get("retry_on_failure", {})
     attempt = ok(f"out.{name}") | {("permanent", ())}
     if not retry.get("enabled", True):
@@ -97,7 +97,7 @@ def exporter(name, body, shutdown):
         return attempt | full
     if queue.get("storage"):
         return later(name, attempt) | full | ok(f"dup.{name}", f"out.{name}")
-    stopped = ok(f"lost.{name}.shutdown") if shutdown else set()
+    stopped = ok(f"lost.{name}.shutdown")
     return later(name, attempt) | full | ok(f"lost.{name}.crash") | stopped
 
 

@@ -25,7 +25,7 @@ class Allowed(NamedTuple):
 
 def allowed(path, faults):
     """`faults` are pairs of a kind (see terms.py) and a component's name, or None for any."""
-    model = Model(load(str(path)), shutdown=True, every_fault=True)
+    model = Model(load(str(path)), every_fault=True)
     exporters = sorted(model.config.used("exporter"))
     kinds = {kind for kind, _ in faults}
 

@@ -30,9 +30,9 @@ The fate of a unit of data is the set of all its events:
   lost.COMPONENT.CAUSE   it was lost
   drop.COMPONENT.CAUSE   it was dropped on purpose
 
-Exit status: 0 only a crash or a permanent error can lose data (with --against: no difference); 1
-other losses, a problem with replicas, routing or context, a difference or an invalid configuration;
-2 usage or unreadable input; 3 unknown.
+Exit status: 0 nothing is left to fix (with --against: no difference); 1 a loss without a crash or a
+permanent error, a shutdown that can hang, a problem with replicas, routing or context, a difference
+or an invalid configuration; 2 usage or unreadable input; 3 unknown.
 """
 
 
@@ -74,7 +74,7 @@ def parser() -> argparse.ArgumentParser:
         help="the Collector's release, as in v0.159.0 (default: the image's tag, or else v0.165.0)",
     )
     add = parser.add_argument_group("questions").add_argument
-    add("--shutdown", action="store_true", help="include losses at a graceful restart")
+    add("--shutdown", action="store_true", help=argparse.SUPPRESS)  # it is always included
     add("--fates", action="store_true", help="list the fates for each receiver and signal")
     add("--explore", action="store_true", help="search every state for deadlocks and stalls")
     add(
@@ -184,9 +184,7 @@ def _answer(
     from spanproof.topics.processes.collector.model import Model, two_tiers
 
     def model(config: Configuration) -> Model:
-        if gateway:
-            return two_tiers(config, gateway, args.via, shutdown=args.shutdown)
-        return Model(config, shutdown=args.shutdown)
+        return two_tiers(config, gateway, args.via) if gateway else Model(config)
 
     bounds = models.bounds(args)
     if other:

@@ -25,7 +25,7 @@ service:
   pipelines:
     traces: {receivers: [otlp], processors: [], exporters: [otlp]}
 """
-LOST = ["otlp.crash", "otlp.permanent", "otlp.retry_exhausted"]
+LOST = ["otlp.crash", "otlp.permanent", "otlp.retry_exhausted", "otlp.shutdown"]
 TRACES = "service::pipelines::traces"
 INSIDE = textwrap.indent(BASE, "    ")
 ONLY_TRACES = "        metrics: null\n        logs: null\n"
@@ -82,10 +82,15 @@ def test_the_labelled_configurations(ask):
         if row["error"]:
             assert f"{got['error']['kind']} {got['error'].get('name', '')}".strip() == row["error"]
             continue
-        for key in ("lost", "dropped", "refused", "retried", "caller_waits"):
+        # The labels leave out a shutdown, and clients that give up.
+        at_shutdown = [one for one in got["lost"] if one.endswith(".shutdown")]
+        has_repeats = any(one.get("cause") == "deadline" for one in got["notes"])
+        assert got["lost"] == sorted(row["lost"].split() + at_shutdown), row
+        for key in ("dropped", "refused", "retried", "caller_waits"):
             assert got[key] == sorted(row[key].split()), row
-        assert got["duplicates"] == (row["duplicates"] == "yes")
-        assert got["safe"] == (row["no_loss_without_crash_and_permanent_error"] == "yes")
+        assert got["duplicates"] == (row["duplicates"] == "yes" or has_repeats)
+        is_safe = row["no_loss_without_crash_and_permanent_error"] == "yes"
+        assert got["safe"] == (is_safe and not at_shutdown)
     for row in rows_in(folder / "pairs.csv"):
         got = ask(folder / row["left"], "--against", folder / row["right"])
         assert (got["verdict"] == "holds") == (row["equivalent"] == "yes")
@@ -161,11 +166,12 @@ def test_one_of_several_is_picked_by_name(ask, tmp_path):
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("limit", "safe"),
+    ("limit", "is_endless"),
     [("0s", True), ("0h0.0m", True), ("'${env:T:-0}'", True), ("1h30m", False), ("null", False)],
 )
-def test_only_zero_retries_for_ever(ask, limit, safe):
-    assert ask(exporting(f"{{retry_on_failure::max_elapsed_time: {limit}}}"))["safe"] == safe
+def test_only_zero_retries_for_ever(ask, limit, is_endless):
+    got = ask(exporting(f"{{retry_on_failure::max_elapsed_time: {limit}}}"))
+    assert ("otlp.retry_exhausted" not in got["lost"]) == is_endless
 
 
 def test_a_mappings_own_keys_beat_merged_ones(ask):
@@ -177,7 +183,7 @@ def test_a_mappings_own_keys_beat_merged_ones(ask):
 def test_variables_come_from_the_command_line_only(ask, monkeypatch):
     monkeypatch.setenv("ON", "false")
     text = exporting("{sending_queue::enabled: '${env:ON}', retry_on_failure::max_elapsed_time: 0}")
-    assert (ask(text)["verdict"], ask(text)["lost"]) == ("unknown", LOST[:2])
+    assert (ask(text)["verdict"], ask(text)["lost"]) == ("unknown", [*LOST[:2], LOST[3]])
     assert ask(text, "--env", "ON=false")["lost"] == []
 
 
@@ -290,8 +296,8 @@ def test_a_gateway_that_refuses_in_part_gets_duplicates(ask):
 @pytest.mark.integration
 def test_many_exporters_do_not_multiply(ask):
     endless = wide(12) + "exporters::otlp/3::retry_on_failure::max_elapsed_time: 0"
-    assert len(ask(endless)["lost"]) == 35
-    assert [one["total"] for one in ask(wide(12), "--against", endless)["differences"]] == [5**11]
+    assert len(ask(endless)["lost"]) == 47
+    assert [one["total"] for one in ask(wide(12), "--against", endless)["differences"]] == [6**11]
     bounded = ask(wide(12), "--against", endless, "--max-states", "100")
     assert bounded["differences"][0]["total"] is None
     assert "lost.otlp/3.retry_exhausted" in bounded["only_left"][0]

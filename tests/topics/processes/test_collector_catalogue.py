@@ -85,7 +85,9 @@ MAY_NOT_START = {
     "did you mean memory_limiter?": config(processors="memorylimiter: "),
     "belongs under connectors": config(exporter="forward: "),
     "use debug": config(exporter="logging: "),
-    "use block_on_overflow": config(exporter=f"otlp: {BLOCKING % 'blocking: true'}"),
+    "use block_on_overflow": config(
+        exporter=f"otlp: {BLOCKING % 'blocking: true, enabled: false'}"
+    ),
     "use readers": config(more="service::telemetry::metrics::address: a"),
     "no key topic": config("kafka: {topic: a, message_marking::after: true}"),
     "remove the quotes": config().replace("false", "'false'"),
@@ -172,7 +174,7 @@ def test_a_loss_that_rests_on_an_unread_variable_is_not_proven(ask):
             "logs",
             "crash permanent",
         ),
-        ("k8s_events: ", "logs", "limiter permanent"),
+        ("k8s_events: ", "logs", "limiter permanent shutdown"),
     ],
 )
 def test_when_receivers_acknowledge(ask, receiver, signal, lost):
@@ -182,60 +184,53 @@ def test_when_receivers_acknowledge(ask, receiver, signal, lost):
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("batch", "queue", "verdict"),
+    ("batch", "queue", "proven"),
     [
-        ("batch: ", "sizer: items", "violated"),
-        ("batch: {send_batch_size: 9, send_batch_max_size: 1000}", "sizer: items", "holds"),
-        ("batch: {send_batch_size: 9}", "sizer: items", "unknown"),
-        ("batch: ", "sizer: items, queue_size: '${env:N}'", "unknown"),
-        ("batch: ", "sizer: bytes", "unknown"),
-        ("", "sizer: bytes", "holds"),
+        ("batch: ", "sizer: items", [True]),
+        ("batch: {send_batch_size: 9, send_batch_max_size: 1000}", "sizer: items", []),
+        ("batch: {send_batch_size: 9}", "sizer: items", [False]),
+        ("batch: ", "sizer: items, queue_size: '${env:N}'", [False]),
+        ("batch: ", "sizer: bytes", [False]),
+        ("", "sizer: bytes", []),
     ],
 )
-def test_a_request_can_be_larger_than_a_blocking_queue(ask, batch, queue, verdict):
+def test_a_request_can_be_larger_than_a_blocking_queue(ask, batch, queue, proven):
     exporter = "otlp: " + BLOCKING % f"block_on_overflow: true, {queue}"
-    assert ask(config(processors=batch, exporter=exporter))["verdict"] == verdict
+    findings = ask(config(processors=batch, exporter=exporter))["findings"]
+    losses = [one for one in findings if (one["kind"], one["cause"]) == ("lost", "too_large")]
+    assert [one["proven"] for one in losses] == proven
 
 
 def test_queue_batch_acknowledges_first_unless_it_waits(ask):
     assert ask(config(processors="queue_batch: "))["lost"] == [
         "queue_batch.crash",
         "queue_batch.permanent",
+        "queue_batch.shutdown",
     ]
     assert ask(config(processors="queue_batch: {wait_for_result: true}"))["lost"] == []
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("top", "inner", "verdict", "lost"),
+    ("top", "inner", "lost"),
     [
-        ("retry_on_failure::enabled: true, sending_queue: ", "", "violated", "retry_exhausted"),
-        (
-            "retry_on_failure::enabled: true, sending_queue: ",
-            "sending_queue::enabled: false",
-            "holds",
-            "",
-        ),
-        ("sending_queue: ", "retry_on_failure::max_elapsed_time: 0", "violated", "queue_full"),
+        ("retry_on_failure::enabled: true, sending_queue: ", "", "retry_exhausted"),
+        ("retry_on_failure::enabled: true, sending_queue: ", "sending_queue::enabled: false", ""),
+        ("sending_queue: ", "retry_on_failure::max_elapsed_time: 0", "queue_full"),
         (
             "sending_queue: , retry_on_failure::enabled: true",
             "retry_on_failure::max_elapsed_time: 0",
-            "holds",
             "",
         ),
-        (
-            "timeout: 1s",
-            "retry_on_failure::max_elapsed_time: 0, sending_queue::storage: a",
-            "unknown",
-            "",
-        ),
+        ("timeout: 1s", "retry_on_failure::max_elapsed_time: 0, sending_queue::storage: a", ""),
     ],
 )
-def test_both_levels_of_a_load_balancer(ask, top, inner, verdict, lost):
+def test_both_levels_of_a_load_balancer(ask, top, inner, lost):
     exporter = f"load_balancing: {{resolver: {{dns: }}, {top}, protocol::otlp: {{{inner}}}}}"
     got = ask(config(exporter=exporter), "--explore", "--capacity", "1")
     causes = {name.partition(".")[2] for name in got["lost"]} - {"crash", "permanent"}
-    assert (got["verdict"], causes) == (verdict, set(lost.split()))
+    assert causes == {"shutdown", *lost.split()}  # each has a queue in memory
+    assert any("cause" not in one for one in got["notes"]) == ("storage" in inner)
 
 
 def test_a_connector_that_aggregates_passes_its_own_signal_on(ask):

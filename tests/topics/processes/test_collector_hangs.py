@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 import json
 import re
 from functools import partial
@@ -101,7 +100,7 @@ KINDS = [
 @pytest.mark.integration
 @pytest.mark.parametrize(("stages", "exporters", "holders"), KINDS)
 def test_who_is_stuck_at_a_shutdown(ask, stages, exporters, holders):
-    got = ask(chain(stages, exporters), "--shutdown")
+    got = ask(chain(stages, exporters))
     assert sorted(stuck(got)) == holders.split()
     assert not holders or (got["verdict"], got["safe"]) == ("violated", False)
     assert got["deadlock_free"] == (holders in ("", "servicegraph", "groupbytrace"))
@@ -110,17 +109,58 @@ def test_who_is_stuck_at_a_shutdown(ask, stages, exporters, holders):
 @pytest.mark.integration
 @pytest.mark.parametrize("queue", [BLOCKS, BLOCKS | STORED])
 @pytest.mark.parametrize("more", [(), ("--explore", "--capacity", "1")])
-def test_the_report_explains_the_hang_and_fails_only_when_asked(ask, queue, more):
+def test_the_report_explains_the_hang_and_its_json_agrees(ask, queue, more):
     config = chain("batch", otlp(queue))
-    plain = ask(config, *more, form="text")
-    asked = ask(config, "--shutdown", *more, form="text")
-    assert re.match("passed: .*notes on a shutdown during an outage, duplicates", plain)
-    assert re.match("failed: .*hangs, and loses the data in batch", asked)
-    for text in (plain, asked):
-        assert "batch waits for the full queue of otlp" in text
-        assert "run: 2 × ack.otlp, sigterm, stopped.otlp, no exit" in text
-        assert "no deadlock" not in text
-        assert "can hang" in text.splitlines()[-1]
+    text, got = ask(config, *more, form="text"), ask(config, *more)
+    assert re.match("failed: .*hangs, and loses the data in batch; .* on duplicates", text)
+    assert "batch waits for the full queue of otlp" in text
+    assert "run: 2 × ack.otlp, sigterm, stopped.otlp, no exit" in text
+    assert "no deadlock" not in text
+    assert "can hang" in text.splitlines()[-1]
+    assert (got["safe"], got["deadlock_free"], got["duplicates"]) == (False, False, True)
+    assert "batch.shutdown" in got["lost"]
+
+
+@pytest.mark.parametrize(("queue", "verdict"), [({}, "violated"), (STORED, "holds")])
+def test_a_queue_in_memory_fails_with_or_without_the_flag(ask, queue, verdict):
+    got = ask(config := chain("", otlp(queue)))
+    assert (got["verdict"], "otlp.shutdown" in got["lost"]) == (verdict, not queue)
+    assert ask(config, "--shutdown") == got
+
+
+@pytest.mark.parametrize(("release", "verdict"), [("0.165", "violated"), ("0.164", "holds")])
+def test_a_comparison_sees_a_hang_that_no_fate_shows(ask, tmp_path, release, verdict):
+    waits = {"wait_for_result": True}
+    (other := tmp_path / "b.yaml").write_text(json.dumps(chain("", otlp(waits))))
+    question = chain("", otlp(waits | {"batch": {}})), "--against", str(other), "--release", release
+    got = ask(*question)
+    assert (got["verdict"], got["only_left"], got["only_right"]) == (verdict, [], [])
+    stuck_sides = [(one["side"], one["component"]) for one in got["stuck"]]
+    assert stuck_sides == ([("left", "otlp")] if verdict == "violated" else [])
+    assert ("hang: shutdown → " in ask(*question, form="text")) == (verdict == "violated")
+
+
+@pytest.mark.parametrize(
+    ("stages", "queue", "verdict"),
+    [
+        ("tail_sampling", STORED | {"queue_size": 9000}, "holds"),
+        ("tail_sampling", STORED, "violated"),
+        ("tail_sampling", {"queue_size": 9000}, "violated"),
+        ("batch", STORED | {"queue_size": 9000}, "violated"),
+    ],
+)
+def test_a_loss_that_no_setting_prevents_passes_but_is_not_safe(ask, stages, queue, verdict):
+    got = ask(config := chain(stages, otlp(queue)))
+    assert (got["verdict"], got["safe"]) == (verdict, False)
+    assert f"{stages}.queue_full" in got["lost"]
+    headline = ask(config, form="text").splitlines()[0]
+    assert ("only if it fills a stored queue" in headline) == (verdict == "holds")
+
+
+@pytest.mark.parametrize(("timeout", "verdict"), [(30, "violated"), ("30s", "holds")])
+def test_a_duration_without_a_unit_fails(ask, timeout, verdict):
+    config = merge(chain("", otlp(STORED)), {"exporters": {"otlp": {"timeout": timeout}}})
+    assert ask(config)["verdict"] == verdict
 
 
 @pytest.mark.integration
@@ -150,24 +190,25 @@ def test_a_second_level_hangs_only_if_the_first_can_fail(ask, first, holders):
     ],
 )
 def test_a_call_that_waits_for_a_batch_outlasts_its_client(ask, stages, exporters, release, hangs):
-    got = ask(chain(stages, exporters), "--shutdown", "--release", release)
+    got = ask(chain(stages, exporters), "--release", release)
     assert (stuck(got), got["deadlock_free"]) == (["otlp"] if hangs else [], not hangs)
-    assert got["verdict"] == "holds" or not hangs  # no client was told that its data is safe
+    assert got["verdict"] == "violated" or not hangs
+    assert "otlp.shutdown" not in got["lost"]  # no client was told that its data is safe
 
 
 def test_a_holder_with_storage_hangs_without_a_loss(ask):
-    got = ask(chain("queue_batch/stored", SAFE), "--shutdown")
-    assert (got["verdict"], got["deadlock_free"]) == ("holds", False)
+    got = ask(chain("queue_batch/stored", SAFE))
+    assert (got["verdict"], got["deadlock_free"]) == ("violated", False)
 
 
 def test_a_hang_behind_an_unknown_processor_is_not_proven(ask):
-    got = ask(chain("batch acme", SAFE), "--shutdown")
-    assert (got["verdict"], stuck(got)) == ("unknown", ["batch"])
+    got = ask(chain("batch acme", SAFE))
+    assert (got["verdict"], stuck(got), got["deadlock_free"]) == ("unknown", ["batch"], None)
 
 
 def test_a_gateway_can_hang(ask, tmp_path):
     (gateway := tmp_path / "b.yaml").write_text(json.dumps(chain("batch", SAFE)))
-    got = ask(chain("", otlp(STORED)), "--shutdown", "--gateway", str(gateway))
+    got = ask(chain("", otlp(STORED)), "--gateway", str(gateway))
     assert (got["verdict"], stuck(got)) == ("violated", ["gateway:batch"])
 
 
@@ -180,7 +221,7 @@ def helps(got):
 def repaired(ask, config):
     """Follows the first help that changes something, until the check passes."""
     for _ in range(6):
-        if (got := ask(config, "--shutdown"))["verdict"] == "holds":
+        if (got := ask(config))["verdict"] == "holds":
             break
         edited = (followed(config, one) for one in helps(got) if one["cause"] != "crash")
         config = next((one for one in edited if one != config), config)
@@ -199,19 +240,27 @@ QUEUES = [
 SOURCES = [("otlp", "traces"), ("filelog", "logs"), ("statsd", "metrics")]
 
 
+def assert_advice_passes(ask, config):
+    assert "  help: " in ask(config, form="text") or ask(config)["verdict"] == "holds"
+    text = ask(repaired(ask, config), form="text")
+    assert text.startswith("passed"), text
+    assert "help: " not in text
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("stages", ["", "batch", "tail_sampling batch"])
+def test_the_advice_against_the_defaults_gives_a_file_that_passes(ask, stages):
+    assert_advice_passes(ask, chain(stages, {"otlp": {"endpoint": "a"}}))
+
+
 @pytest.mark.extended
-@pytest.mark.parametrize("queue", QUEUES)
-@pytest.mark.parametrize("stages", ["batch", "batch forward queue_batch"])
+@pytest.mark.parametrize("queue", [*QUEUES, STORED, {"wait_for_result": True, "batch": {}}])
+@pytest.mark.parametrize("stages", ["", "batch", "batch forward queue_batch", "batch spanmetrics"])
 @pytest.mark.parametrize("source", SOURCES)
 def test_the_advice_gives_a_file_that_passes(ask, source, stages, queue):
-    config = repaired(ask, chain(stages, otlp(queue, {}), *source))
-    for options in ((), ("--shutdown",)):
-        got = ask(config, *options)
-        if source[0] == "statsd" and queue.get("sizer") == "bytes":
-            assert got["verdict"] != "violated"
-        else:
-            assert got["verdict"] == "holds"
-        assert not stuck(got)
+    if source[1] != "traces":
+        stages = stages.replace("spanmetrics", "interval" if source[1] == "metrics" else "filter")
+    assert_advice_passes(ask, chain(stages, otlp(queue, {}), *source))
 
 
 @pytest.mark.integration
@@ -220,7 +269,7 @@ def test_one_help_replaces_a_blocking_queue_behind_batch(ask, queue):
     config = chain("batch", otlp(queue))
     (note,) = (one for one in ask(config)["notes"] if one["cause"] == "shutdown")
     assert note["help"].endswith("clients must retry")
-    got = ask(config := followed(config, note), "--shutdown")
+    got = ask(config := followed(config, note))
     assert (got["verdict"], got["refused"]) == ("holds", ["otlp.queue_full"])
     assert config["exporters"]["otlp"]["sending_queue"]["sizer"] == "bytes"
 
@@ -260,6 +309,21 @@ def test_no_two_helps_in_turn_lead_to_a_hang(ask, stages, exporters):
         level = list({json.dumps(one): one for one in edited if one not in level}.values())
 
 
+@pytest.mark.extended
+@pytest.mark.parametrize("exporters", EXPORTERS)
+@pytest.mark.parametrize("stages", ["", "batch", "queue_batch"])
+def test_the_advice_for_other_exporters_gives_a_file_that_passes(ask, stages, exporters):
+    assert_advice_passes(ask, chain(stages, exporters, "prometheus", "metrics"))
+
+
+@pytest.mark.parametrize(
+    ("stages", "exporter"), [("interval", "prometheusremotewrite"), ("", "elasticsearch")]
+)
+def test_an_exporter_that_no_setting_makes_safe_is_to_be_replaced(ask, stages, exporter):
+    text = ask(chain(stages, {exporter: {}}, signal="metrics"), form="text")
+    assert re.search("help: .*so send through an OTLP exporter instead", text)
+
+
 def test_a_queue_shared_with_a_pipeline_that_batches_is_not_told_to_block(ask):
     config = chain("", otlp({}), "statsd", "metrics")
     (alone,) = (one for one in ask(config)["findings"] if one["cause"] == "queue_full")
@@ -270,8 +334,8 @@ def test_a_queue_shared_with_a_pipeline_that_batches_is_not_told_to_block(ask):
 
 def test_no_branch_is_told_to_block(ask):
     exporters = otlp({}) | {"otlp/2": {"endpoint": "b"}}
-    for stages, options in itertools.product(("", "batch"), ((), ("--shutdown",))):
-        assert "block_on_overflow: true" not in ask(chain(stages, exporters), *options, form="text")
+    for stages in ("", "batch"):
+        assert "block_on_overflow: true" not in ask(chain(stages, exporters), form="text")
 
 
 @pytest.mark.parametrize(

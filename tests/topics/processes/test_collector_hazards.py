@@ -17,6 +17,7 @@ STORAGE = "extensions::file_storage:\nservice::extensions: [file_storage]"
 TWO = "resolver::static::hostnames: [a, b]"
 WAITS = f"protocol::otlp: {{sending_queue::enabled: false, {ENDLESS}}}"
 REMOTE_WRITE = f"prometheusremotewrite: {{remote_write_queue::enabled: false, {ENDLESS}}}"
+STORED = "storage: file_storage, queue_size: 9000"
 
 
 @pytest.fixture
@@ -60,8 +61,6 @@ CASES = [
     ("deadline", "otlp/a", "otlp/b gets a duplicate", "refuse.otlp.deadline out.otlp/b",
      config(exporter=f"otlp/a: {{{SAFE}}}, otlp/b: {{endpoint: a}}"),
      config(exporter=f"otlp/a: {{{SAFE}}}")),
-    ("deadline", "otlp", "that the backend has stored", "out.otlp refuse.otlp.deadline",
-     config(), config(exporter="otlp: {endpoint: a}")),
     ("disk_full", "otlp", "disk is full", "ack.otlp lost.otlp.disk_full",
      config(exporter="otlp: {endpoint: a, sending_queue::storage: file_storage}", more=STORAGE),
      config(exporter="otlp: {endpoint: a}")),
@@ -69,14 +68,9 @@ CASES = [
      config(), config(exporter="zipkin: {endpoint: a}")),
     ("late", "tail_sampling", "decision_wait (7s)", "lost.tail_sampling.late ack.otlp",
      sampler("latency"), sampler("probabilistic")),
-    ("restart", "filelog", "start_at", "lost.filelog.restart",
-     tail(), tail("storage: file_storage", more=STORAGE)),
     ("start", "filelog", "first start", "lost.filelog.start",
      tail("storage: file_storage", more=STORAGE),
      tail("storage: file_storage, start_at: beginning", more=STORAGE)),
-    ("restart", "k8sobjects", "no storage", "lost.k8sobjects.restart",
-     config("k8sobjects: {objects: [mode: watch]}", signal="logs"),
-     config("k8sobjects: {objects: [mode: pull]}", signal="logs")),
     ("oversized", "filelog", "splits a record above max_log_size (9KiB)", "",
      tail("max_log_size: 9KiB"), config()),
     ("oversized", "otlp", "no send_batch_max_size", "ack.otlp lost.batch.oversized",
@@ -140,19 +134,21 @@ def test_a_note_has_its_run_and_spares_its_twin(ask, case):
     note = notes(got := ask(text), component)[cause]
     assert words in note["message"]
     assert " ".join(note["run"]["trace"]).endswith(end) if end else note["run"] is None
-    assert not any(name.endswith(f".{cause}") for name in got["lost"] + got["dropped"])
+    assert (f"{component}.{cause}" in got["lost"] + got["dropped"]) == (cause == "shutdown")
     assert note["message"] in ask(text, form="text")
     assert cause not in notes(ask(twin), component)
 
 
 def test_every_cause_has_a_case():
-    assert {case[0] for case in CASES} == set(CAUSES)
+    assert {case[0] for case in CASES} | {"restart"} == set(CAUSES)
 
 
-def test_a_pass_names_its_notes_in_the_first_line(ask):
-    first = ask(sampler("latency"), form="text").splitlines()[0]
-    causes = "a shutdown during an outage, late spans, duplicates and partial success"
-    assert re.fullmatch(f"passed: neither .*; but see the notes on {causes}", first)
+def test_a_pass_names_its_notes_in_the_first_line_and_asks_for_no_change(ask):
+    text = ask(sampler("latency").replace("enabled: false", STORED) + STORAGE, form="text")
+    causes = "late spans, .* and partial success"
+    assert re.fullmatch(f"passed: .*; but see the notes on {causes}", text.splitlines()[0])
+    assert "optional: raise decision_wait" in text
+    assert "help:" not in text
 
 
 def test_what_is_particular_comes_first(ask):
@@ -160,17 +156,29 @@ def test_what_is_particular_comes_first(ask):
     assert text.index("start_at") < text.index("retries last") < text.index("\nnot checked")
 
 
-def test_a_restart_fails_the_check_only_when_asked(ask):
+@pytest.mark.parametrize("mode", ["watch", "pull"])
+def test_a_watch_misses_events_during_a_restart(ask, mode):
+    got = ask(config(f"k8sobjects: {{objects: [mode: {mode}]}}", signal="logs"))
+    assert ("k8sobjects.shutdown" in got["lost"]) == (mode == "watch")
+
+
+def test_that_clients_must_outlast_a_restart_is_a_note(ask):
+    got = ask(config())
+    assert got["verdict"] == "holds"
+    assert "restart" in [one["cause"] for one in got["notes"]]
+
+
+def test_a_receiver_that_forgets_its_position_fails_the_check(ask):
     retries = "retry_on_failure: {enabled: true, max_elapsed_time: 0}"
-    assert ask(tail(retries))["safe"]
-    assert "filelog.shutdown" in ask(tail(retries), "--shutdown")["lost"]
-    assert ask(tail(f"{retries}, storage: file_storage", more=STORAGE), "--shutdown")["safe"]
+    assert ask(tail(retries))["safe"] is False
+    assert "filelog.shutdown" in ask(tail(retries))["lost"]
+    assert ask(tail(f"{retries}, storage: file_storage", more=STORAGE))["safe"]
 
 
 @pytest.mark.parametrize("stores", [False, True])
 def test_the_charts_preset_can_store_positions(ask, stores):
     preset = f"logsCollection: {{enabled: true, storeCheckpoints: {stores}}}"
-    got = ask(f"mode: daemonset\npresets:\n  {preset}", "--shutdown")
+    got = ask(f"mode: daemonset\npresets:\n  {preset}")
     assert got["well_formed"]
     assert ("filelog.shutdown" in got["lost"]) != stores
     assert not notes(got, "debug")
@@ -195,7 +203,8 @@ def test_advice_for_a_balancer_ends_its_losses_and_names_its_cost(ask, resolver,
             hints += found[0]["help"]
             text = "\n".join(dict.fromkeys(text.splitlines()))
     got = ask(text)
-    assert (got["safe"], got["duplicates"]) == (True, resolver != TWO)
+    assert {name.partition(".")[2] for name in got["lost"]} <= {"crash", "permanent", "shutdown"}
+    assert got["duplicates"] == (resolver != TWO)
     assert ("duplicates" in hints) == got["duplicates"]
     assert "stuck" not in notes(got, "load_balancing")
 
@@ -209,10 +218,10 @@ def test_advice_for_a_balancer_keeps_its_queue_persistent(ask):
     ]
 
 
-def test_a_balancers_duplicates_do_not_fail_the_check(ask):
+def test_the_advice_ends_a_balancers_duplicates(ask):
     text = balancer(f"{TWO}, retry_on_failure::enabled: true, protocol::otlp::{ENDLESS}")
     got = ask(text)
-    assert (got["verdict"], got["duplicates"]) == ("holds", True)
+    assert got["duplicates"]
     hint = notes(got, "load_balancing")["part"]["help"]
     assert ask(applied(text, "load_balancing", hint))["duplicates"] is False
 
@@ -246,8 +255,10 @@ def test_endless_retries_do_not_pass_where_the_exporter_ends_them(ask):
     older = ("--release", "v0.163.0")
     assert ask(config(exporter=REMOTE_WRITE, signal="metrics"), *older)["verdict"] == "unknown"
     text = config(exporter="prometheusremotewrite: ", signal="metrics")
-    (loss,) = (one for one in ask(text, *older)["findings"] if one["cause"] == "retry_exhausted")
-    assert ask(applied(text, "prometheusremotewrite", loss["help"]), *older)["verdict"] == "holds"
+    for cause in ("retry_exhausted", "shutdown"):
+        (loss,) = (one for one in ask(text, *older)["findings"] if one["cause"] == cause)
+        text = applied(text, "prometheusremotewrite", loss["help"])
+    assert ask(text, *older)["verdict"] == "holds"
 
 
 def test_errors_are_named_or_assumed(ask):

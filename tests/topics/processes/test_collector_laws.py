@@ -119,10 +119,10 @@ def small(config):
 
 @pytest.mark.integration
 @examples(120)
-@given(configurations(), st.booleans())
-def test_fates_and_findings_are_the_twins(config, shutdown):
-    found = analyse(Model(read(config), shutdown=shutdown), fates=True)
-    known = twin.fates(config, shutdown=shutdown)
+@given(configurations())
+def test_fates_and_findings_are_the_twins(config):
+    found = analyse(Model(read(config)), fates=True)
+    known = twin.fates(config)
     assert {at: (n, set(fates)) for at, (n, fates) in found.fates.items()} == {
         at: (len(fates), fates) for at, fates in known.items()
     }

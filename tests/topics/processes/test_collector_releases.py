@@ -76,7 +76,10 @@ REMOVED = {  # the successor: the file, and the last release that starts with it
     "keepalive.enabled: false": (http("disable_keep_alives: true"), 164),
     "keepalive.idle_timeout": (serving("idle_timeout: 1s"), 164),
     "keepalive.enabled": (serving("keep_alives_enabled: true"), 164),
-    "queue_batch": (config(processors="queuebatch: {wait_for_result: true}"), 161),
+    "queue_batch": (
+        config(processors="queuebatch: {wait_for_result: true}", exporter="debug: "),
+        161,
+    ),
     "flatten.log": (config(processors="transform: {flatten_data: true}"), 164),
     "block_on_overflow": (http("sending_queue::blocking: true"), 128),
     "readers": (config(more="service::telemetry::metrics::address: a"), 127),

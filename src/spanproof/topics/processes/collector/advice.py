@@ -44,6 +44,15 @@ _ENDLESS: Final = "retry_on_failure: {enabled: true, max_elapsed_time: 0}"
 _BRANCHES: Final = (
     "if one branch then refuses data or makes clients wait, the others get duplicates"
 )
+LARGE_QUEUE: Final = (
+    "waiting for room is unsafe at a shutdown, so set a queue_size that is enough for the longest "
+    "outage"
+)
+_WITHOUT_LIMITER: Final = (
+    "this receiver cannot get the data again, so give it a pipeline without the limiter, and bound "
+    "its memory use by a stored queue"
+)
+_THROUGH_OTLP: Final = "so send through an OTLP exporter instead"
 DUPLICATES: Final = {
     "dup": "sends data again if the Collector crashes before deleting it from disk",
     "twice": "delivers data, or metrics made from it, once for every path that leads to it",
@@ -57,7 +66,7 @@ def message(event: Event) -> str:
     if event.kind in DUPLICATES:
         return f"{event.component} {DUPLICATES[event.kind]}"
     if event.cause == "shutdown" and event.component.role == "receiver":
-        return f"{event.component} {skipping(event.component)}"
+        return f"{event.component} {_skipping(event.component)}"
     when = _WHEN[event.cause].format(of=_of_others(event))
     if event.cause == "permanent" and all(one.facts.retries_all for one in event.blamed):
         when = f"that the backend{_of_others(event)} never accepts"
@@ -107,7 +116,7 @@ def _against_loss(event: Event, sites: Mapping[Component, Site], *, are_standard
         return own
     if cause == "limiter":
         if component.role == "receiver":
-            return "keep memory use below the limit: this receiver cannot get the data again"
+            return _WITHOUT_LIMITER
         return f"put the memory limiter before {component.name}, not after it"
     if cause == "crash" and (not component.queue or component.holds):
         return _removing(component, sites, are_standard=are_standard) if component.batch else ""
@@ -142,7 +151,9 @@ def preventing(
     hints = _edits(settings, exposed, about)
     if cause not in _SETTINGS:
         if limited := [one.name for one in known if one.facts.retry == "limited"]:
-            hints.append(f"no setting makes {', '.join(limited)} retry indefinitely")
+            hints.append(
+                f"no setting makes {', '.join(limited)} retry indefinitely, {_THROUGH_OTLP}"
+            )
         if any(one.facts.retries_all for one in known):
             hints.append("a request that the backend never accepts is then retried for ever")
     if any(one.levels and setting.startswith(_ENDLESS) for one, setting in settings.items()):
@@ -175,7 +186,7 @@ def _would_hold_caller(one: Component, cause: str) -> bool:
         return True
     if cause in ("crash", "shutdown"):  # these two kinds of queue are then turned off
         behind_waiting_queue = one.front and not queueing.refuses_when_full(one.front)
-        return one.facts.queue_key == "remote_write_queue" or bool(behind_waiting_queue)
+        return _cannot_store(one) or bool(behind_waiting_queue)
     if one.facts.retry == "limited":  # there is no such setting
         return False
     if one.nested and not one.front and one.levels and not one.levels.changing:
@@ -235,11 +246,11 @@ def _prices(exposed: Mapping[Component, Site]) -> list[str]:
         started = all(one.queue and one.queue.storage for one in standard)
         start = "" if started else "start a file_storage extension, and "
         prices.append(f"{start}keep the queue well below the free disk space")
+    awaited = (one for one, site in exposed.items() if site.needed)
+    if unstored := listed(one.name for one in awaited if _cannot_store(one)):
+        prices.append(f"the queue of {unstored} cannot use storage, {_THROUGH_OTLP}")
     if needed := listed(one.name for site in exposed.values() for one in site.needed):
-        prices.append(
-            f"a full queue still loses the data of {needed}, and waiting for room is unsafe at a "
-            "shutdown, so make the queue large enough for the longest outage"
-        )
+        prices.append(f"a full queue still loses the data of {needed}, and {LARGE_QUEUE}")
     elif any(site.should_block for site in exposed.values()):
         prices.append("then check again, because a receiver here cannot retry")
     elif standard:
@@ -249,12 +260,12 @@ def _prices(exposed: Mapping[Component, Site]) -> list[str]:
     return prices
 
 
-def skipping(receiver: Component) -> str:
+def _skipping(receiver: Component) -> str:
     why = "starts at the end (start_at)" if receiver.behaviour == "tail" else "watches from now on"
     return f"skips what was written before it starts or restarts: it has no storage, and {why}"
 
 
-def resuming(receiver: Component) -> str:
+def _resuming(receiver: Component) -> str:
     if receiver.behaviour == "tail":
         return f"{_STORAGE}, and start_at: beginning"
     return _STORAGE + needing(SINCE["watches_resume"], receiver.release)
@@ -280,13 +291,17 @@ def _retrying_each_backend(balancer: Component) -> str:
     return " and ".join(settings)
 
 
+def _cannot_store(exporter: Component) -> bool:
+    return exporter.facts.queue_key == "remote_write_queue"
+
+
 def _has_sending_queue(exporter: Component) -> bool:
     return bool(exporter.facts.queue) and exporter.facts.queue_key == "sending_queue"
 
 
 def _on_receiver(receiver: Component, cause: str) -> str:
     if cause == "shutdown":
-        return resuming(receiver)
+        return _resuming(receiver)
     if receiver.behaviour == "consume":
         return "set message_marking: {after: true, on_error: false} on the receiver"
     if receiver.datagrams:

@@ -19,11 +19,12 @@ from spanproof.topics.processes.collector import advice
 from spanproof.topics.processes.collector.configuration import Component
 from spanproof.topics.processes.collector.fates import Fates, Listing
 from spanproof.topics.processes.collector.hazards.excluded import trace_excluded_faults
-from spanproof.topics.processes.collector.hazards.hangs import Stuck, find_stuck, note_on
+from spanproof.topics.processes.collector.hazards.hangs import Stuck, find_stuck_in_tiers, note_on
+from spanproof.topics.processes.collector.hazards.hazard import Hazard
 from spanproof.topics.processes.collector.hazards.tracing import Traced, trace_hazards
 from spanproof.topics.processes.collector.model import Gateway, Inlet, Model
 from spanproof.topics.processes.collector.process import CAPACITY, Collector
-from spanproof.topics.processes.collector.queueing import Site, find_sites
+from spanproof.topics.processes.collector.queueing import Site, find_sites, is_safest
 from spanproof.topics.processes.collector.replicas import DUPLICATED
 from spanproof.topics.processes.collector.review import Review, review
 from spanproof.topics.processes.collector.stalls import Census, census, wait_for
@@ -52,6 +53,7 @@ class Finding(NamedTuple):
     # "unproven" if it needs an assumption; "assumed" if it is one, about an unknown component
     basis: Literal["proven", "unproven", "assumed"] = "proven"
     by_default: bool = False  # whether it follows from settings that the file leaves alone
+    is_unavoidable: bool = False  # whether it is the price of the safest settings
 
     @property
     def name(self) -> str:
@@ -60,6 +62,10 @@ class Finding(NamedTuple):
     @property
     def unsafe(self) -> bool:
         return self.kind == "lost" and self.cause not in EXCUSED
+
+    @property
+    def prevents_pass(self) -> bool:
+        return self.unsafe and not self.is_unavoidable
 
 
 @dataclass
@@ -77,27 +83,53 @@ class Analysis:
     lacking: list[str] = field(default_factory=list)
     hazards: list[Traced] = field(default_factory=list)
     stuck: list[Stuck] = field(default_factory=list)  # at a shutdown during an outage
+    has_followed_shutdown: bool = False
 
     def names(self, kind: str) -> list[str]:
         return sorted({finding.name for finding in self.findings if finding.kind == kind})
 
     @property
-    def losses(self) -> list[Finding]:
-        """The proven ways to lose data without a crash or a permanent error."""
-        return [one for one in self.findings if one.unsafe and one.basis == "proven"]
+    def lost(self) -> list[str]:
+        """Every way to lose data, with those at a shutdown that no fate shows."""
+        stuck = (f"{one.holder.name}.shutdown" for one in self.stuck if one.loses)
+        return sorted({*self.names("lost"), *stuck})
 
     @property
-    def lost_while_stuck(self) -> list[Stuck]:
-        """The proven losses at a shutdown that no fate shows, if they are asked for."""
-        return [one for one in self.stuck if self.model.shutdown and one.proven and one.loses]
+    def losses(self) -> list[Finding]:
+        """The proven ways to lose data that fail the check."""
+        return [one for one in self.findings if one.prevents_pass and one.basis == "proven"]
+
+    @property
+    def unavoidable_losses(self) -> list[Finding]:
+        return [one for one in self.findings if one.is_unavoidable and one.basis == "proven"]
+
+    @property
+    def proven_stuck(self) -> list[Stuck]:
+        return [one for one in self.stuck if one.proven]
+
+    @property
+    def faults(self) -> list[Hazard]:
+        return [hazard for hazard, _ in self.hazards if hazard.is_fault]
+
+    @property
+    def _has_something_to_fix(self) -> bool:
+        return bool(self.losses or self.proven_stuck or self.faults or self.review.proven)
+
+    @property
+    def may_have_something_to_fix(self) -> bool:
+        if self.model.unknown_pipelines or self.review.problems:
+            return True
+        entries = (*self.findings, *(hazard for hazard, _ in self.hazards))
+        return any(one.prevents_pass for one in entries)
 
     @property
     def safe(self) -> bool | None:
         """None if it is unknown."""
-        if self.losses or self.lost_while_stuck or self.review.proven:
+        if self._has_something_to_fix or self.unavoidable_losses:
             return False
-        doubted = self.model.unknown_pipelines or any(one.unsafe for one in self.findings)
-        return None if doubted or self.review.problems or self.doubts_outages else True
+        if self.may_have_something_to_fix or not self.has_followed_shutdown:
+            return None
+        return True
 
     @property
     def doubts_outages(self) -> bool:
@@ -113,23 +145,26 @@ class Analysis:
         copied += [certain for hazard, _ in self.hazards if hazard.duplicates]
         if "proven" in found or any(copied):
             return True
-        return None if found or copied or self.model.unknown_pipelines else False
+        is_incomplete = self.model.unknown_pipelines or not self.has_followed_shutdown
+        return None if found or copied or is_incomplete else False
 
     @property
-    def deadlock_free(self) -> bool:
-        """Follows from the absence of cycles (see `stalls`), which a census checks.
+    def deadlock_free(self) -> bool | None:
+        """None if it is unknown. Components form no cycle (see `stalls`), which a census checks.
 
-        A shutdown, if it is asked about, can close a cycle: see shutdown.py.
+        A shutdown can close one: see shutdown.py.
         """
-        hangs = self.model.shutdown and any(one.proven and one.hangs for one in self.stuck)
-        return not (hangs or (self.census and self.census.deadlocks))
+        hangs = [one.proven for one in self.stuck if one.hangs]
+        if any(hangs) or (self.census and self.census.deadlocks):
+            return False
+        return None if hangs or not self.has_followed_shutdown else True
 
     @property
     def verdict(self) -> Verdict:
-        if self.safe is False or (self.census and self.census.deadlocks):
+        if self._has_something_to_fix or self.deadlock_free is False:
             return Verdict.VIOLATED
-        doubted = self.lacking or not self.safe or any(note.guess for note in self.model.notes)
-        return Verdict.UNKNOWN if doubted else Verdict.HOLDS
+        is_incomplete = self.lacking or any(note.guess for note in self.model.notes)
+        return Verdict.UNKNOWN if is_incomplete or self.may_have_something_to_fix else Verdict.HOLDS
 
 
 def analyse(
@@ -197,14 +232,25 @@ def _findings(model: Model, sites: Mapping[Component, Site], bounds: Bounds) -> 
         hint = advice.remedy(event, reached, sites)
         finding = Finding(kind, event.component, cause, run.fault, hint, run)
         finding = finding._replace(by_default=_is_by_default(event))
+        if _is_unavoidable(event, sites):
+            finding = finding._replace(is_unavoidable=True, help=advice.LARGE_QUEUE)
         if not event.component.known or not any(c.known for c in event.blamed or [event.component]):
             yield finding._replace(basis="assumed", help="")
         else:
             yield finding if key in proven else finding._replace(basis="unproven")
 
 
+def _is_unavoidable(event: Event, sites: Mapping[Component, Site]) -> bool:
+    """A sampler cannot tell a client of a full queue, and would hang a shutdown if it waited."""
+    if event.kind != "lost" or event.cause != "queue_full":
+        return False
+    return all(is_safest(one, sites.get(one, Site()), event.component) for one in event.blamed)
+
+
 def _is_by_default(event: Event) -> bool:
-    """A full queue and the end of retries are in every file that leaves its exporters alone."""
+    """A queue in memory and the end of retries are in each file that leaves its exporters alone."""
+    if event.cause == "shutdown" and event.component.role == "exporter":
+        return not event.component.body.at(event.component.facts.queue_key).value
     if event.cause == "queue_full":
         return not any(one.body.at(one.facts.queue_key).value for one in event.blamed)
     limits = (one.body.at(one.facts.retry_key, "max_elapsed_time") for one in event.blamed)
@@ -222,15 +268,14 @@ def _shows(trace: tuple[str, ...], event: Event) -> bool:
 def _add_excluded_faults(
     analysis: Analysis, sites: Mapping[Component, Site], bounds: Bounds
 ) -> None:
-    """Notes on what the findings assume away. Each tier is stopped alone, with its clients."""
-    model, traced = analysis.model, list[Traced]()
+    """What the findings assume away."""
+    model = analysis.model
+    analysis.stuck = find_stuck_in_tiers(model, bounds)
+    analysis.has_followed_shutdown = True
+    analysis.hazards[:0] = [note_on(one, sites) for one in analysis.stuck]
     linked = [one for one in model.components if model.target_of(one)]
-    for config in (model.config, *([model.gateway.model.config] if model.gateway else [])):
-        tier = Model(config, every_fault=True)
-        analysis.stuck += find_stuck(tier, bounds)
-        traced += trace_excluded_faults(tier, sites, linked, bounds)
-    hangs = [note_on(one, sites) for one in analysis.stuck]
-    analysis.hazards = [*hangs, *analysis.hazards, *traced]
+    for tier in model.tiers_with_every_fault:
+        analysis.hazards += trace_excluded_faults(tier, sites, linked, bounds)
 
 
 def _add_waits(analysis: Analysis, bounds: Bounds) -> None:
@@ -260,7 +305,7 @@ def _add_waits(analysis: Analysis, bounds: Bounds) -> None:
 
 def _losses_apart(model: Model, gateway: Gateway, bounds: Bounds) -> list[str]:
     """The loss paths of the agent alone, and of the gateway alone where the agent sends to it."""
-    agent, witnesses = Model(model.config, shutdown=model.shutdown), Witnesses(bounds)
+    agent, witnesses = Model(model.config), Witnesses(bounds)
     bound = {
         Inlet(gateway.links[exporter.name], pipeline.signal)
         for name, exporter in model.config.used("exporter").items()

@@ -91,10 +91,10 @@ class Instance:
         missed = self._meets("crash", "crash before the call"), self._fails("crash")
         return fan_out([Choice(call, missed) for call in calls])
 
-    def receives(self, onward: Term, *, shutdown: bool) -> Thread:
+    def receives(self, onward: Term) -> Thread:
         if self.component.behaviour == "push":
             return self._thread(self._answers(onward), "client")
-        return self._thread(self._reads(onward, shutdown=shutdown), "source")
+        return self._thread(self._reads(onward), "source")
 
     def processes(self, onward: Term) -> Term:
         passes = self._does("pass"), onward
@@ -142,13 +142,13 @@ class Instance:
         too_large = self._does("the request is larger than the queue"), self._fails("too_large")
         return Choice((self._does("the request fits"), call), too_large)
 
-    def queues(self, send: Term, *, shutdown: bool) -> Term:
+    def queues(self, send: Term) -> Term:
         """`send` with the component's hazards, behind its queues if it has any."""
         one, send = self.component, self._risks(send)
         if one.nested and one.queue:
-            send = self._queue(self._as_seen_from_top(one.queue), send, shutdown=shutdown)
+            send = self._queue(self._as_seen_from_top(one.queue), send)
         send, outer = self._splits(send), one.front if one.nested else one.queue
-        return self._queue(outer, send, shutdown=shutdown) if outer else send
+        return self._queue(outer, send) if outer else send
 
     def _answers(self, onward: Term) -> Term:
         start = _hidden(f"send {self.scope}", "client", str(self))
@@ -158,7 +158,7 @@ class Instance:
             work = on_error(work, Return, Choice((self._does("answer"), DONE), *self._escapes()))
         return do(start, on_error(work, self._refuses, acknowledges))
 
-    def _reads(self, onward: Term, *, shutdown: bool) -> Term:
+    def _reads(self, onward: Term) -> Term:
         receiver, done = self.component, self._shows("ack")
         if receiver.rereads:
             restart = self._meets("crash", "restart and read from the beginning")
@@ -167,7 +167,7 @@ class Instance:
         work = on_error(onward, self._keeps, done)
         if receiver.holds:
             work = Choice((self._does("pass"), work), self._crash())
-        if shutdown and receiver.skips_downtime:
+        if receiver.skips_downtime:
             restart = self._meets("shutdown", "restart at the end")
             skipped = restart, self._shows("lost", Result("shutdown"))
             work = Choice((self._does("keep running"), work), skipped)
@@ -239,7 +239,7 @@ class Instance:
 
     def _splits(self, send: Term) -> Term:
         """`send`, unless one part of the unit is delivered and another fails."""
-        if not (hazard := next((one for one in self.hazards if one.duplicates), None)):
+        if not (hazard := next((one for one in self.hazards if one.repeats_part), None)):
             return send
         if hazard.effect == "resend":
             again = Bind(self._shows("dup", Result(hazard.cause)), lambda _: send)
@@ -266,7 +266,7 @@ class Instance:
             return Choice((self._does("back off"), kept), give_up)
         return kept if retry == "endless" else self._shows("lost", error)
 
-    def _queue(self, queue: Queue, send: Term, *, shutdown: bool) -> Term:
+    def _queue(self, queue: Queue, send: Term) -> Term:
         enqueue = self._does("enqueue")
         overflow = self._meets("overflow", "queue is full"), self._fails("queue_full")
         if queue.waits:  # other callers may have filled it
@@ -275,16 +275,16 @@ class Instance:
         if queue.storage:
             consumer = self._thread(self._consumes_from_disk(send), "stored")
         else:
-            consumer = self._thread(self._consumes(send, shutdown=shutdown), "memory")
+            consumer = self._thread(self._consumes(send), "memory")
         offer = Offer(consumer, enqueue, None if queue.blocks else overflow, self._escapes())
         if not (queue.storage and self.every_fault):
             return offer
         no_space = self._meets("disk", "the disk is full"), self._fails("disk_full")
         return Choice((self._does("the disk has room"), offer), no_space)
 
-    def _consumes(self, send: Term, *, shutdown: bool) -> Term:
+    def _consumes(self, send: Term) -> Term:
         branches = [(self._does("dequeue"), self._unheard(send)), self._crash()]
-        if shutdown and send.backends:
+        if send.backends:
             stops = self._meets("shutdown", "shut down while the backend is down")
             branches.append((stops, self._shows("lost", Result("shutdown"))))
         return Choice(*branches)

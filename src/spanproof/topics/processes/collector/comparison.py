@@ -1,7 +1,8 @@
 """Do two configurations treat data alike?
 
-Equal fate sets for each receiver and signal; on demand also branching bisimilarity of the
-processes with bounded buffers, which sees when a choice is made and how much is buffered.
+Equal fate sets for each receiver and signal, and the same components stuck at a shutdown; on demand
+also branching bisimilarity of the processes with bounded buffers, which sees when a choice is made
+and how much is buffered.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from spanproof.topics.processes.collector.analysis import within_bounds
 from spanproof.topics.processes.collector.catalogue import canonical
 from spanproof.topics.processes.collector.configuration import Component, Configuration
 from spanproof.topics.processes.collector.fates import Fate, Fates
+from spanproof.topics.processes.collector.hazards.hangs import Stuck, find_stuck_in_tiers
 from spanproof.topics.processes.collector.model import Inlet, Model
 from spanproof.topics.processes.collector.process import Collector, Script
 from spanproof.topics.processes.collector.stalls import independent, part
@@ -45,6 +47,7 @@ class Comparison:
     capacity: int | None = None
     branching: list[tuple[list[Inlet], Answer]] = field(default_factory=list)
     lacking: list[str] = field(default_factory=list)
+    stuck: dict[str, list[Stuck]] = field(default_factory=dict)  # at a shutdown of one side only
 
     @property
     def verdict(self) -> Verdict:
@@ -55,6 +58,9 @@ class Comparison:
         for surplus in (surplus for side in self.only.values() for surplus in side):
             if not any(one.meets_unknown(surplus.inlet) for one in models):
                 verdicts.append(Verdict.VIOLATED)
+        for one in (one for side in self.stuck.values() for one in side):
+            is_certain = one.proven and not any(model.unknown_pipelines for model in models)
+            verdicts.append(Verdict.VIOLATED if is_certain else Verdict.UNKNOWN)
         if self.lacking or any(note.guess for one in models for note in one.notes):
             verdicts.append(Verdict.UNKNOWN)
         return Verdict.of(verdicts)
@@ -90,6 +96,9 @@ def compare(
                     fault = f"only {mine.config.place.path} has this fate"
                     runs = [run._replace(fault=fault) for run in surplus.runs]
                     found.only[side].append(surplus._replace(runs=runs))
+    with within_bounds(found.lacking):
+        lefts, rights = find_stuck_in_tiers(left, bounds), find_stuck_in_tiers(right, bounds)
+        found.stuck = {"left": _subtract(lefts, rights), "right": _subtract(rights, lefts)}
     if capacity and not any(found.only.values()) and not found.lacking:
         from spanproof.topics.processes.bisimulation import comparison
 
@@ -99,6 +108,11 @@ def compare(
                 answer = comparison.compare(one, other, "branching", "equivalence", bounds)
                 found.branching.append((inlets, answer))
     return found
+
+
+def _subtract(mine: list[Stuck], theirs: list[Stuck]) -> list[Stuck]:
+    shared = {(one.holder.name, one.hangs, one.loses) for one in theirs}
+    return [one for one in mine if (one.holder.name, one.hangs, one.loses) not in shared]
 
 
 def _surplus(

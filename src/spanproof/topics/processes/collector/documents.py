@@ -51,6 +51,7 @@ def of_analysis(analysis: Analysis) -> Document:
         "well_formed": _well_formed([analysis.model]),
         "error": None,
         **{kind: analysis.names(kind) for kind in _LISTS},
+        "lost": analysis.lost,
         "duplicates": analysis.duplicates,
         "safe": analysis.safe,
         "deadlock_free": analysis.deadlock_free,
@@ -61,7 +62,7 @@ def of_analysis(analysis: Analysis) -> Document:
     document["notes"] += map(_hazard, analysis.hazards)
     document["not_checked"] = not_checked(analysis.model.components)
     if gateway := analysis.model.gateway:
-        add_up = analysis.losses_apart == document["lost"]
+        add_up = analysis.losses_apart == analysis.names("lost")
         document["tiers"] = {"links": dict(gateway.links), "losses_add_up": add_up}
     if analysis.census:
         document["explored"] = analysis.census._asdict()
@@ -85,6 +86,11 @@ def of_comparison(comparison: Comparison) -> Document:
             f"only_{side}": list(dict.fromkeys(fate for one in found for fate in one.fates))
             for side, found in only
         },
+        "stuck": [
+            {"side": side, "component": one.holder.name, "hangs": one.hangs, "run": _run(one.run)}
+            for side, found in comparison.stuck.items()
+            for one in found
+        ],
         **_caveats(comparison.models.values(), comparison.lacking),
         "differences": [
             {"side": side, **one.inlet._asdict(), "total": one.total, "listed": len(one.fates)}

@@ -55,12 +55,11 @@ class Model:
         config: Configuration,
         gateway: Gateway | None = None,
         *,
-        shutdown: bool = False,
         cautious: bool = False,
         hazards: Mapping[Component, Sequence[Hazard]] | None = None,
         every_fault: bool = False,
     ) -> None:
-        self.config, self.gateway, self.shutdown = config, gateway, shutdown
+        self.config, self.gateway = config, gateway
         self._cautious, self._hazards, self._every_fault = cautious, hazards or {}, every_fault
         self._assumes = bool(config.unknown_pipelines)
         self.notes: list[Note] = [*config.notes, *(gateway.model.notes if gateway else ())]
@@ -78,8 +77,7 @@ class Model:
                 onward = self._enters(instance, fed)
                 self.receivers[Inlet(receiver.name, signal)] = Callee(instance, onward)
         self.inlets = {
-            inlet: instance.receives(onward, shutdown=shutdown)
-            for inlet, (instance, onward) in self.receivers.items()
+            inlet: instance.receives(onward) for inlet, (instance, onward) in self.receivers.items()
         }
         if any(thread.work.length > _STEPS_MAX for thread in self.inlets.values()):
             raise BoundError(f"one unit of data can take more than {_STEPS_MAX:,} steps")
@@ -106,12 +104,18 @@ class Model:
         gateway = self.gateway and self.gateway._replace(model=self.gateway.model.proven)
         if not self._assumes and gateway == self.gateway:
             return self
-        return Model(self.config, gateway, shutdown=self.shutdown, cautious=True)
+        return Model(self.config, gateway, cautious=True)
+
+    @cached_property
+    def tiers_with_every_fault(self) -> list[Model]:
+        """Each Collector alone."""
+        behind = self.gateway.model.tiers_with_every_fault if self.gateway else []
+        return [Model(self.config, every_fault=True), *behind]
 
     def with_hazards(self, hazards: Mapping[Component, Sequence[Hazard]]) -> Model:
         behind = self.gateway
         gateway = behind and behind._replace(model=behind.model.with_hazards(hazards))
-        return Model(self.config, gateway, shutdown=self.shutdown, hazards=hazards)
+        return Model(self.config, gateway, hazards=hazards)
 
     def target_of(self, exporter: Component) -> Component | None:
         """The gateway's receiver to which an exporter sends."""
@@ -151,7 +155,7 @@ class Model:
         for processor, batch in zip(processors[::-1], batches[-2::-1], strict=True):
             instance = self._instance(processor, pipeline.id)
             work = instance.processes(instance.calls(callees))
-            queued = Callee(instance, instance.queues(work, shutdown=self.shutdown))
+            queued = Callee(instance, instance.queues(work))
             callees = [self._sized(queued, batch)]
         return callees
 
@@ -182,7 +186,7 @@ class Model:
             else:
                 instance = self._instance(self.config.components["exporter", name], signal)
                 term = instance.sends(self._next_tier(instance.component, signal))
-            queued = instance.queues(term, shutdown=self.shutdown)
+            queued = instance.queues(term)
             self._outlets[name, signal] = Callee(instance, queued)
         return self._outlets[name, signal]
 
@@ -225,9 +229,7 @@ class Model:
         return []
 
 
-def two_tiers(
-    agent: Configuration, gateway: Configuration, via: Sequence[str] = (), *, shutdown: bool = False
-) -> Model:
+def two_tiers(agent: Configuration, gateway: Configuration, via: Sequence[str] = ()) -> Model:
     """The agent sending to the gateway, whose components are then called gateway:NAME.
 
     Each of `via` is EXPORTER[=RECEIVER]; what it leaves out must be the only OTLP one.
@@ -239,7 +241,7 @@ def two_tiers(
         exporter, _, receiver = link.partition("=")
         sender = _end(agent, "exporter", "send", exporter)
         links[sender] = _end(gateway, "receiver", "push", receiver)
-    return Model(agent, Gateway(Model(gateway, shutdown=shutdown), links), shutdown=shutdown)
+    return Model(agent, Gateway(Model(gateway), links))
 
 
 def _end(config: Configuration, role: str, behaviour: str, wanted: str) -> str:

@@ -12,7 +12,7 @@ from spanproof.topics.processes.collector.analysis import Analysis, Finding
 from spanproof.topics.processes.collector.comparison import Comparison, Surplus
 from spanproof.topics.processes.collector.configuration import Mistake, Note
 from spanproof.topics.processes.collector.coverage import not_checked
-from spanproof.topics.processes.collector.hazards.hazard import CAUSES
+from spanproof.topics.processes.collector.hazards.hazard import CAUSES, Hazard
 from spanproof.topics.processes.collector.model import Inlet, Model
 from spanproof.topics.processes.collector.nodes import Place
 from spanproof.topics.processes.collector.problems import Problem, listed
@@ -22,6 +22,8 @@ from spanproof.topics.processes.lts.runs import Run
 _HEADINGS: Final = {  # what is particular to a file comes before what most files have
     "unsafe": "lost without a crash",
     "stuck": "at a shutdown during an outage",
+    "faults": "mistaken settings",
+    "unavoidable": "lost only if an outage fills a stored queue, which no setting prevents",
     "duplicates": "delivered more than once",
     "hazards": "notes on what depends on the data, its timing or the kind of error",
     "dropped": "dropped on purpose",
@@ -34,6 +36,7 @@ _HEADINGS: Final = {  # what is particular to a file comes before what most file
     "retried": "kept by the receiver for a retry",
     "caller_waits": "callers wait, shown with buffers of capacity {capacity}",
 }
+_UNEXCUSED: Final = "to lose data without a crash or a permanent error"
 _MISSING: Final = {"stall": ("a call with no answer",), "hang": ("no exit",)}  # by kind of run
 
 
@@ -78,16 +81,26 @@ def _sections(analysis: Analysis, path: str, *, runs: bool) -> dict[str, list[st
     lines: dict[str, list[str]] = {section: [] for section in _HEADINGS}
     for one in analysis.findings:
         if one.basis != "assumed":
-            lines[_section_of(one)] += _finding(one, path, runs=runs)
+            lines[_section_of(one)] += _finding(one, path, runs=runs, counts=one.prevents_pass)
     for hazard, run in analysis.hazards:
         note = Finding("note", hazard.component, hazard.cause, hazard.message, hazard.help, run)
-        section = "common" if hazard.common else "hazards"
-        lines["stuck" if hazard.cause == "shutdown" else section] += _finding(note, path, runs=runs)
+        shown = _finding(note, path, runs=runs, counts=hazard.prevents_pass)
+        lines[_section_of_hazard(hazard)] += shown
     lines["notes"] += _note_lines(analysis.model.notes, path)
     return lines
 
 
+def _section_of_hazard(hazard: Hazard) -> str:
+    if hazard.cause == "shutdown":
+        return "stuck"
+    if hazard.is_fault:
+        return "faults"
+    return "common" if hazard.common else "hazards"
+
+
 def _section_of(finding: Finding) -> str:
+    if finding.is_unavoidable:
+        return "unavoidable"
     if finding.unsafe:
         return "by_default" if finding.by_default else "unsafe"
     return "resent" if finding.cause == "resent" else finding.kind
@@ -111,7 +124,7 @@ def _summary(analysis: Analysis) -> Iterator[str]:
             yield "these states leave out the shutdown, which can hang (see above)"
     elif hangs:
         yield "a shutdown can hang (see above)"
-    else:
+    elif analysis.has_followed_shutdown:
         stalls = analysis.names("caller_waits") or analysis.model.unknown_pipelines
         no_deadlock = "no deadlock between components (they form no cycle)"
         yield no_deadlock if stalls else f"no stalls, {no_deadlock}"
@@ -141,7 +154,7 @@ def _headline_of_problems(analysis: Analysis) -> str:
     review, topic = analysis.review, "with replicas, routing or request context"
     found = review.proven or review.problems
     problems = plural(len(found), "problem" if review.proven else "possible problem")
-    loses = analysis.losses or analysis.lost_while_stuck
+    loses = _list_failures(analysis)
     if loses and not review.proven:
         return f"{_losses(analysis)}; {problems} {topic}"
     more = loses or analysis.model.unknown_pipelines
@@ -151,8 +164,8 @@ def _headline_of_problems(analysis: Analysis) -> str:
 def _list_topics_of_notes(analysis: Analysis) -> str:
     """What is particular to the file comes first."""
     hazards = sorted((hazard for hazard, _ in analysis.hazards), key=lambda one: one.common)
-    causes = [one.cause for one in hazards if one.is_in_headline]
-    if analysis.lost_while_stuck:  # the headline has it already
+    causes = [one.cause for one in hazards if one.is_in_headline and not one.is_fault]
+    if analysis.proven_stuck:  # the headline has it already
         causes = [cause for cause in causes if cause != "shutdown"]
     return listed((CAUSES[cause] for cause in causes), len(CAUSES))
 
@@ -166,23 +179,33 @@ def _problems(problems: Sequence[Problem], path: str) -> list[str]:
     return _section("replicas, routing and request context", lines)
 
 
+def _list_failures(analysis: Analysis) -> list[str]:
+    failures = [f"{plural(len(analysis.losses), 'way')} {_UNEXCUSED}"] if analysis.losses else []
+    hangs = any(one.hangs for one in analysis.proven_stuck)
+    if holders := listed(one.holder.name for one in analysis.proven_stuck if one.loses):
+        ending = "hangs, and loses" if hangs else "loses"
+        failures.append(f"a shutdown during an outage {ending} the data in {holders}")
+    elif hangs:
+        failures.append("a shutdown during an outage hangs")
+    if faults := listed(CAUSES[one.cause] for one in analysis.faults):
+        failures.append(faults)
+    return failures
+
+
 def _losses(analysis: Analysis) -> str:
-    unexcused = "to lose data without a crash or a permanent error"
-    proven = [f"{plural(len(analysis.losses), 'way')} {unexcused}"] if analysis.losses else []
-    if stuck := analysis.lost_while_stuck:
-        hangs = "hangs, and " if any(one.hangs for one in stuck) else ""
-        holders = listed(one.holder.name for one in stuck)
-        proven.append(f"a shutdown during an outage {hangs}loses the data in {holders}")
-    if proven:
-        return "; ".join(proven)
+    if failures := _list_failures(analysis):
+        return "; ".join(failures)
     if unknown := analysis.model.unknown_pipelines:
         return f"{plural(len(unknown), 'pipeline')} could not be checked"
     if analysis.doubts_outages:
         return "an exporter may not outlast an outage"
-    if not analysis.safe:
+    if analysis.may_have_something_to_fix:
         return "whether data is lost depends on the size of requests"
     if analysis.verdict is not Verdict.HOLDS:
-        return f"found no way {unexcused}, but the check is incomplete (see below)"
+        return f"found no way {_UNEXCUSED}, but the check is incomplete (see below)"
+    if unavoidable := analysis.unavoidable_losses:
+        holders = listed(one.component.name for one in unavoidable)
+        return f"an outage loses the data of {holders} only if it fills a stored queue"
     if any(not one.common or one.cause not in PERMANENT for one, _ in analysis.hazards):
         return "neither an outage nor a full queue loses data"
     if analysis.names("lost"):
@@ -200,6 +223,9 @@ def of_comparison(comparison: Comparison, *, runs: bool) -> Iterator[str]:
         for one in found:
             heading = f"only in {paths[side]} ({side}), for {_inlet(one.inlet)}"
             yield from _section(heading, list(_surplus(one, runs=runs)))
+    for side, stuck in comparison.stuck.items():
+        heading = f"only in {paths[side]} ({side}), at a shutdown during an outage"
+        yield from _section(heading, [one.run.fault for one in stuck])
     for inlets, answer in comparison.branching:
         if answer.formula and answer.side:
             lines = [f"only {paths[answer.side]} satisfies", *answer.formula.splitlines()]
@@ -216,6 +242,8 @@ def _difference(comparison: Comparison) -> str:
     bisimilar = f"branching bisimilar with buffers of capacity {comparison.capacity}"
     if any(comparison.only.values()):
         return "data can have different fates"
+    if any(comparison.stuck.values()):
+        return "a shutdown during an outage ends differently"
     if comparison.verdict is Verdict.VIOLATED:
         return f"the same fates, but not {bisimilar}"
     if comparison.verdict is Verdict.UNKNOWN:
@@ -231,7 +259,7 @@ def _surplus(surplus: Surplus, *, runs: bool) -> Iterator[str]:
     yield from _more(surplus.total, len(surplus.runs))
 
 
-def _finding(finding: Finding, path: str, *, runs: bool) -> Iterator[str]:
+def _finding(finding: Finding, path: str, *, runs: bool, counts: bool) -> Iterator[str]:
     doubt = "" if finding.basis == "proven" else " (not proven)"
     yield f"{_where(finding.component.place, path)}: {finding.message}{doubt}"
     if run := finding.run:
@@ -242,7 +270,12 @@ def _finding(finding: Finding, path: str, *, runs: bool) -> Iterator[str]:
         if run.fault != finding.message:
             yield f"  {run.fault}"
     if finding.help:
-        yield f"  help: {finding.help}"
+        yield _advise(finding.help, counts=counts)
+
+
+def _advise(advice: str, *, counts: bool) -> str:
+    """Only what counts against a pass gets a `help`."""
+    return f"  {'help' if counts else 'optional'}: {advice}"
 
 
 def _steps(run: Run) -> Iterator[str]:
@@ -259,7 +292,7 @@ def _note_lines(notes: Iterable[Note], path: str) -> Iterator[str]:
     for note in sorted(set(notes)):
         yield f"{_where(note.place, path)}: {note.message}"
         if note.help:
-            yield f"  help: {note.help}"
+            yield _advise(note.help, counts=note.guess)
 
 
 def _section(heading: str, lines: Sequence[str]) -> list[str]:

@@ -1,7 +1,8 @@
 # A Collector with limiter, batch processor and exporter at their defaults.
-# An outage loses data in two ways: the retries run out, and batch cannot report a full queue.
+# An outage loses data in three ways: the retries run out, batch cannot report a full queue, and a
+# shutdown discards the queue.
 #
-# assert lost: [batch.crash, batch.queue_full, otlp.crash, otlp.permanent, otlp.retry_exhausted]
+# assert lost: [batch.crash, batch.queue_full, otlp.crash, otlp.permanent, otlp.retry_exhausted, otlp.shutdown]
 # assert refused: [otlp.limiter]
 # assert duplicates: false
 # assert deadlock_free: true

@@ -36,7 +36,7 @@ _GENERAL: Final = {  # by cause; they need no configuration
     "not_retried": _ENDLESS,
     "shutdown": _STORAGE,
     "crash": "let the Collector shut down, and keep data in queues with storage, not in memory",
-    "hang": "run spanproof collector CONFIG --shutdown, which shows what a shutdown can wait for",
+    "hang": "run spanproof collector CONFIG, which shows what a shutdown can wait for",
     "limiter": "put memory_limiter first in the pipeline, before any processor that holds data",
     "disk_full": _BELOW_DISK,
     "skipped": _BELOW_DISK,

@@ -85,14 +85,18 @@ def _find_losses(
 def _find_repeats(inlets: list[Thread], bounds: Bounds) -> dict[Component, list[_Case]]:
     """The deliveries that a client repeats, by the component at which it gave up.
 
-    A deadline at the receiver itself is left out: that needs no wait, only a slow network.
+    A deadline at the receiver itself is left out: that needs no wait, only a slow network. So is a
+    repeat by the exporter at which the client waits: that takes a late answer, which can repeat
+    data in any configuration, and which the report lists as not checked.
     """
     clients = [inlet for inlet in inlets if inlet.kind == "client" and inlet.work.waits_for]
     repeats: dict[Component, list[_Case]] = {}
     for possible in (_is_deadline_at_holder, _is_deadline_at_queue):
         for case in _list_cases(clients, possible, bounds):
-            if case.event.kind == "resent":
-                repeats.setdefault(faults_of(case.way)[0].component, []).append(case)
+            if case.event.kind != "resent":
+                continue
+            if (waiter := faults_of(case.way)[0].component) is not case.event.component:
+                repeats.setdefault(waiter, []).append(case)
     return dict(sorted(repeats.items()))
 
 
@@ -108,21 +112,16 @@ def _is_deadline_at_queue(fault: Fault) -> bool:
 def _note_deadline(
     waiter: Component, cases: list[_Case], sites: Mapping[Component, Site]
 ) -> Hazard:
-    repeated = sorted({case.event.component for case in cases})
     if waiter.behaviour == "hold":
         what = (
             "makes clients wait past their deadline during an outage, and still takes each request "
             "that they give up and repeat, so the backend gets duplicates"
         )
-    elif others := [one.name for one in repeated if one is not waiter]:
+    else:
+        others = listed(one.name for one in sorted({case.event.component for case in cases}))
         what = (
             "makes clients wait past their deadline during an outage; they repeat their requests, "
-            f"and each time the backend of {listed(others)} gets a duplicate"
-        )
-    else:
-        what = (
-            "makes clients wait for its backend; if they give up at their deadline and repeat a "
-            "request that the backend has stored, it gets a duplicate"
+            f"and each time the backend of {others} gets a duplicate"
         )
     awaited = sorted({one for case in cases for one in case.inlet.work.waits_for if one.known})
     return Hazard(waiter, "deadline", "other", what, advice.ending_waits(awaited, sites, waiter))

@@ -50,6 +50,11 @@ class _Case(NamedTuple):
     ending: Ending
 
 
+def find_stuck_in_tiers(model: Model, bounds: Bounds) -> list[Stuck]:
+    """Each tier is stopped alone, with its clients. Raises BoundError."""
+    return [one for tier in model.tiers_with_every_fault for one in find_stuck(tier, bounds)]
+
+
 def find_stuck(tier: Model, bounds: Bounds) -> list[Stuck]:
     """Those of one Collector with `every_fault`. Raises BoundError."""
     cases: dict[Component, list[_Case]] = {}

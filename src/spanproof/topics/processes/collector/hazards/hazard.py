@@ -56,5 +56,18 @@ class Hazard(NamedTuple):
         return not self.common or self.cause == "partial"
 
     @property
-    def duplicates(self) -> bool:
+    def is_fault(self) -> bool:
+        """Whether the file alone shows a mistake, whatever the data and the backend."""
+        return self.cause == "unit"
+
+    @property
+    def prevents_pass(self) -> bool:
+        return self.is_fault or self.cause in ("shutdown", "outage")
+
+    @property
+    def repeats_part(self) -> bool:
         return self.effect in ("partial", "resend")
+
+    @property
+    def duplicates(self) -> bool:
+        return self.repeats_part or self.cause in ("deadline", "disk_full")

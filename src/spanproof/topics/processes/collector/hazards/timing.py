@@ -8,17 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from spanproof.topics.processes.collector import advice
 from spanproof.topics.processes.collector.configuration import Component
 from spanproof.topics.processes.collector.hazards.hazard import Hazard
 from spanproof.topics.processes.collector.routing import samples_by_trace_id
 
 
-def of_receiver(one: Component, *, shutdown: bool) -> Iterator[Hazard]:
-    if one.skips_downtime:
-        if not shutdown:  # else it is a loss in the plain model
-            yield Hazard(one, "restart", "discard", advice.skipping(one), advice.resuming(one))
-    elif shutdown and one.behaviour in ("push", "listen"):
+def of_receiver(one: Component) -> Iterator[Hazard]:
+    if one.skips_downtime:  # that is a loss in the plain model
+        return
+    if one.behaviour in ("push", "listen"):
         what = "does not listen during a restart, so a client that does not retry loses its data"
         hint = "let clients retry failed connections, or restart several replicas in turn"
         yield Hazard(one, "restart", "other", what, hint, common=True)

@@ -34,7 +34,7 @@ def trace_hazards(model: Model, sites: Mapping[Component, Site], bounds: Bounds)
     # A receiver's own errors go apart: they would be the shortest runs for an exporter's too.
     runs = _find_runs(model, [one for one in hazards if one.component.role == "receiver"], bounds)
     runs |= _find_runs(model, [one for one in hazards if one.component.role != "receiver"], bounds)
-    found = [Traced(one, runs.get(one)) for one in hazards if one in runs or not one.duplicates]
+    found = [Traced(one, runs.get(one)) for one in hazards if one in runs or not one.repeats_part]
     return sorted(found, key=lambda one: one.hazard.component)
 
 
@@ -86,7 +86,7 @@ def _of_component(
 
     yield from slips.of_component(one, signals)
     if one.role == "receiver":
-        yield from timing.of_receiver(one, shutdown=model.shutdown)
+        yield from timing.of_receiver(one)
         yield from sizes.of_receiver(one)
         return
     yield from timing.of_holder(one)
