@@ -177,6 +177,20 @@ def test_a_second_level_hangs_only_if_the_first_can_fail(ask, first, holders):
     assert stuck(ask(config)) == holders
 
 
+def test_a_second_level_gets_no_duplicate_of_what_a_client_has_given_up(ask):
+    second = otlp({"enabled": False})["otlp"]
+    config = chain("", otlp({"enabled": False}, {"enabled": False}) | {"otlp/2": second})
+    assert "a duplicate" in ask(config, form="text")  # as a second branch
+    levels = {"traces/1": "otlp", "traces/2": "otlp/2"}
+    settings = {"priority_levels": [[one] for one in levels], "sending_queue": {"enabled": False}}
+    config["connectors"]["failover"] = settings
+    config["service"]["pipelines"]["traces"]["exporters"] = ["failover"]
+    for name, exporter in levels.items():
+        config["service"]["pipelines"][name] = {"receivers": ["failover"], "exporters": [exporter]}
+    assert "a duplicate" not in ask(config, form="text")
+    assert ask(config)["duplicates"] is False
+
+
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("stages", "exporters", "release", "hangs"),

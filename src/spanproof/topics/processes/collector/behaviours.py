@@ -55,6 +55,7 @@ _DROPPING: Final[dict[str, tuple[str, FaultKind]]] = {
 }
 _STAYS_SINCE: Final = 165  # before that release, a caller of wait_for_result could always leave
 # Neither their callers nor their Shutdown wait for an export (contrib, with default settings).
+FAILS_OVER: Final = "fail over"
 DETACHED: Final = ("groupbytrace", "service_graph")
 
 
@@ -116,7 +117,7 @@ class Instance:
         return Choice(*branches) if total else Choice(*branches, self._drops("unrouted"))
 
     def fails_over(self, level: Term, rest: Term) -> Term:
-        fallback = do(self._does("fail over"), rest)
+        fallback = do(self._does(FAILS_OVER), rest)
         return on_error(level, lambda _: fallback)
 
     def sends(self, gateway: Sequence[Callee] | None) -> Term:

@@ -31,7 +31,7 @@ _GAPS: Final[dict[str, Callable[[Component], object]]] = {  # with the component
     "whether the storage of {} has room, outlives the pod, and can be read back": lambda one: (
         one.body.at("storage").value or one.body.at("sending_queue", "storage").value
     ),
-    "duplicates after an answer to {} is lost, or comes after the sender has given up": lambda one: (
+    "duplicates after an answer to {} is lost, or comes after its sender gave up": lambda one: (
         one.behaviour == "send"
     ),
     "whether the backend of {} is reached, takes this signal, and keeps all that it accepts": (

@@ -30,6 +30,11 @@ class Assumption(NamedTuple):
     help: str = ""
 
 
+def label_advice(*, counts: bool) -> str:
+    """Only what counts against a pass gets a `help`."""
+    return "help" if counts else "optional"
+
+
 def listed(things: Iterable[object], most: int = _NAMED_MAX) -> str:
     """ "a, b and c", without repeats, and cut short."""
     names = list(dict.fromkeys(map(str, things)))

@@ -15,7 +15,7 @@ from spanproof.topics.processes.collector.coverage import not_checked
 from spanproof.topics.processes.collector.hazards.hazard import CAUSES, Hazard
 from spanproof.topics.processes.collector.model import Inlet, Model
 from spanproof.topics.processes.collector.nodes import Place
-from spanproof.topics.processes.collector.problems import Problem, listed
+from spanproof.topics.processes.collector.problems import Problem, label_advice, listed
 from spanproof.topics.processes.collector.terms import PERMANENT
 from spanproof.topics.processes.lts.runs import Run
 
@@ -270,12 +270,7 @@ def _finding(finding: Finding, path: str, *, runs: bool, counts: bool) -> Iterat
         if run.fault != finding.message:
             yield f"  {run.fault}"
     if finding.help:
-        yield _advise(finding.help, counts=counts)
-
-
-def _advise(advice: str, *, counts: bool) -> str:
-    """Only what counts against a pass gets a `help`."""
-    return f"  {'help' if counts else 'optional'}: {advice}"
+        yield f"  {label_advice(counts=counts)}: {finding.help}"
 
 
 def _steps(run: Run) -> Iterator[str]:
@@ -292,7 +287,7 @@ def _note_lines(notes: Iterable[Note], path: str) -> Iterator[str]:
     for note in sorted(set(notes)):
         yield f"{_where(note.place, path)}: {note.message}"
         if note.help:
-            yield _advise(note.help, counts=note.guess)
+            yield f"  {label_advice(counts=note.guess)}: {note.help}"
 
 
 def _section(heading: str, lines: Sequence[str]) -> list[str]:

@@ -10,12 +10,14 @@ from spanproof.drawing.charts.palette import css_variables
 from spanproof.findings.printable import escaped, printable
 from spanproof.topics.processes.collector.balance import svg, text
 from spanproof.topics.processes.collector.balance.result import (
+    LOSSES,
     Balance,
     Entry,
     Gap,
     Row,
     count_items,
 )
+from spanproof.topics.processes.collector.problems import label_advice
 
 _WIDTHS_PX: Final = {"wide": 1080, "medium": 690, "narrow": 320}  # the window shows one of them
 _PARTS: Final = ("delivered", "held", "dropped", "lost")  # of what was accepted
@@ -190,17 +192,17 @@ def _write_entry(entry: Entry, balance: Balance) -> Iterator[str]:
     place = f'<span class="soft">line {line}:</span> ' if line else ""
     yield f"<h3>{place}{_show(text.describe(entry))}</h3>"
     yield from (f"<p><code>{_show(text.cite(one))}</code></p>" for one in entry.evidence)
-    yield from _write_help(entry.help)
+    yield from _write_help(entry.help, counts=entry.fate in LOSSES)
 
 
 def _write_gaps(gaps: Sequence[Gap]) -> Iterator[str]:
     yield f"<h2>{text.GAPS_HEADING}</h2>"
     for gap in gaps:
         yield f'<div class="card">{_show(text.describe_gap(gap))}'
-        yield from _write_help(gap.help)
+        yield from _write_help(gap.help, counts=gap.uncertain)
         yield "</div>"
 
 
-def _write_help(advice: str) -> Iterator[str]:
+def _write_help(advice: str, *, counts: bool) -> Iterator[str]:
     if advice:
-        yield f"<p><b>help:</b> {_show(advice)}</p>"
+        yield f"<p><b>{label_advice(counts=counts)}:</b> {_show(advice)}</p>"

@@ -127,6 +127,7 @@ class Row(NamedTuple):
     lost_later: Cell = ()  # what the log shows after the last scrape
 
 
+LOSSES: Final = ("lost", "doubtful")  # the fates that prevent a pass
 COLUMNS: Final = ("accepted", "delivered", "held", "refused", "dropped", "lost")
 
 

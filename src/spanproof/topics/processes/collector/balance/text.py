@@ -11,6 +11,7 @@ from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.collector.balance.holding import COLLECTOR
 from spanproof.topics.processes.collector.balance.result import (
     COLUMNS,
+    LOSSES,
     Amount,
     Balance,
     Cell,
@@ -24,7 +25,7 @@ from spanproof.topics.processes.collector.balance.result import (
     Row,
     count_items,
 )
-from spanproof.topics.processes.collector.problems import listed
+from spanproof.topics.processes.collector.problems import label_advice, listed
 
 HEADINGS: Final[dict[Fate, str]] = {
     "lost": "lost",
@@ -93,7 +94,7 @@ def write_lines(balance: Balance) -> Iterator[str]:
     for gap in balance.gaps:
         yield f"  {describe_gap(gap)}"
         if gap.help:
-            yield f"    help: {gap.help}"
+            yield f"    {label_advice(counts=gap.uncertain)}: {gap.help}"
 
 
 def write_headline(balance: Balance) -> str:
@@ -201,7 +202,7 @@ def _write_entry(entry: Entry, balance: Balance) -> Iterator[str]:
     yield f"line {line}: {describe(entry)}" if line else describe(entry)
     yield from (f"  {cite(one)}" for one in entry.evidence)
     if entry.help:
-        yield f"  help: {entry.help}"
+        yield f"  {label_advice(counts=entry.fate in LOSSES)}: {entry.help}"
 
 
 def cite(evidence: Evidence) -> str:

@@ -7,9 +7,11 @@ loses or repeats data.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
+from itertools import dropwhile
 from typing import NamedTuple
 
 from spanproof.topics.processes.collector import advice, queueing
+from spanproof.topics.processes.collector.behaviours import FAILS_OVER
 from spanproof.topics.processes.collector.configuration import Component
 from spanproof.topics.processes.collector.hazards.hazard import Hazard
 from spanproof.topics.processes.collector.hazards.tracing import Traced
@@ -93,11 +95,18 @@ def _find_repeats(inlets: list[Thread], bounds: Bounds) -> dict[Component, list[
     repeats: dict[Component, list[_Case]] = {}
     for possible in (_is_deadline_at_holder, _is_deadline_at_queue):
         for case in _list_cases(clients, possible, bounds):
-            if case.event.kind != "resent":
+            if case.event.kind != "resent" or _is_sent_after_giving_up(case):
                 continue
             if (waiter := faults_of(case.way)[0].component) is not case.event.component:
                 repeats.setdefault(waiter, []).append(case)
     return dict(sorted(repeats.items()))
+
+
+def _is_sent_after_giving_up(case: _Case) -> bool:
+    """A failover's next level is called when the client has gone, so only a buffer takes it."""
+    own = [step for thread, step in scheduled(case.inlet, case.way) if thread is case.inlet]
+    later = dropwhile(lambda step: step.parties[0].event != FAILS_OVER, own)
+    return any(step.label == f"out.{case.event.component.name}" for step in later)
 
 
 def _is_deadline_at_holder(fault: Fault) -> bool:
