@@ -266,7 +266,7 @@ def test_a_card_has_a_short_title_and_its_figures():
         ("Context lost in GET /", "GET catalogue /products/<name> starts a new trace", "", "web"),
         ("N+1 query in GET /reviews", "60 ×", statement, "catalogue"),
     ]
-    assert (cards[3].n_affected, cards[3].n_requests, cards[3].cost_ns) == (8, 8, 122_712_736)
+    assert (cards[3].n_affected, cards[3].n_requests, cards[3].cost_ns) == (8, 32, 122_712_736)
 
 
 @pytest.mark.integration

@@ -19,7 +19,7 @@ from tests.support.viewer import read_documents
 
 import spanproof
 from spanproof import Harm, Severity, Verdict
-from spanproof.findings.harm import Impact, Rate
+from spanproof.findings.harm import Impact
 from spanproof.findings.standings import rank_kind, weigh_fault
 from spanproof.page.faults.titles import write_title
 from spanproof.report import json_report, junit
@@ -268,18 +268,6 @@ def test_a_baseline_without_codes_implies_those_of_its_release():
     )
 
 
-@pytest.mark.parametrize(
-    ("rate", "words"),
-    [
-        ((72, 2400), "3 % of 2,400 requests"), ((2, 5), "2 of 5 requests"), ((1, 1), "1 request"),
-        ((999, 1000), "99 % of 1,000 requests"), ((50, 50), "100 % of 50 requests"),
-        ((1, 2400), "0.04 % of 2,400 requests"), ((1, 10**6), "1 of 1,000,000 requests"),
-    ],
-)  # fmt: skip
-def test_a_rate_is_never_rounded_to_all_or_none(rate, words):
-    assert str(Rate(*rate)) == words
-
-
 @pytest.mark.integration
 @pytest.mark.parametrize(
     "name",
@@ -327,14 +315,6 @@ def test_a_minor_finding_in_a_baseline_hides_no_outage_from_bug(tmp_path):
         spanproof.check(world.table, baseline=known, fail_on=fail_on).known
         for world, fail_on in ((before, "bug"), (after, "bug"), (after, Severity.NOTE))
     ] == [{ORIGIN: 1}, {}, {ORIGIN: 1}]
-
-
-def test_failures_that_are_not_listed_make_the_rate_a_lower_bound():
-    world = healthy(18)
-    for callee in ("cart", "mail"):
-        add_error(world, callee, 503, fails=True)
-    assert spanproof.check(world.table).text().startswith("failed: 10 % of 20 requests fail")
-    assert "at least 5 % of 20 requests" in spanproof.check(world.table, limit=1).text()
 
 
 @pytest.mark.integration

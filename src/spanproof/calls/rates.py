@@ -10,27 +10,18 @@ import numpy as np
 from spanproof.arrays import Int32, Integers, distinct
 from spanproof.calls.requests import Requests, find_tops
 from spanproof.calls.routes import name_requests
-from spanproof.findings.harm import Receiver
+from spanproof.findings.rates import LISTED_MAX, Entered, Members, Receiver, Route
 from spanproof.table.grouping import Groups
 from spanproof.vocabulary.otlp import SpanKind
 
 
-def count_received(requests: Requests) -> Counter[Receiver]:
-    """Count all requests by their receiver."""
-    alike, receivers = _group(requests, requests.list_entries())
+def count_received(requests: Requests, entries: Int32) -> Counter[Receiver]:
+    """Count the requests with these entries by their receiver."""
+    alike, receivers = _group(requests, entries)
     counts = Counter[Receiver]()
     for receiver, n in zip(receivers, alike.sizes.tolist(), strict=True):
         counts[receiver] += n
     return counts
-
-
-def count_in_routes(
-    requests: Requests, wanted: frozenset[tuple[Receiver, str]]
-) -> Counter[tuple[Receiver, str]]:
-    """Count the requests of these receivers and routes."""
-    entries, routes = requests.list_entries(), {route for _receiver, route in wanted}
-    entries = entries[name_requests(requests, entries).matches(routes.__contains__)]
-    return RequestCounter(requests, entries).count(np.arange(entries.size))
 
 
 def find_entering(requests: Requests) -> Int32:
@@ -48,20 +39,31 @@ class RequestCounter:
     def __init__(self, requests: Requests, spans: Integers) -> None:
         self._requests, self._spans = requests, spans
         entries, self._request = np.unique(requests.entry[spans], return_inverse=True)
-        route = name_requests(requests, entries)
+        self._entries, route = entries, name_requests(requests, entries)
         alike, receivers = _group(requests, entries, route.codes)
         self._keys = list(zip(receivers, map(route.at, alike.first.tolist()), strict=True))
         self._numbers = np.empty(entries.size, np.int64)
         self._numbers[alike.rows] = alike.number
 
-    def count(self, places: Integers) -> Counter[tuple[Receiver, str]]:
+    def count(self, places: Integers) -> Counter[Route]:
         """Count the requests of the spans at these places of `spans`, each request once."""
         numbers = self._numbers[distinct(self._request[places])] if places.size else places
         return Counter(map(self._keys.__getitem__, numbers.tolist()))
 
-    def count_entered(self, places: Integers) -> Counter[tuple[Receiver, str]]:
-        """The same for the requests by which those entered the system."""
-        return (self._outer or self).count(places)
+    def list_entered(self, places: Integers) -> Entered:
+        """Return the requests by which those entered the system."""
+        return (self._outer or self)._list_requests(places) if places.size else Entered()  # noqa: SLF001 - its own class
+
+    def _list_requests(self, places: Integers) -> Entered:
+        own = distinct(self._request[places])
+        own = own[np.argsort(self._numbers[own], kind="stable")]
+        positions, at = self._requests.positions[self._entries[own]].astype(np.int64), 0
+        routes = []
+        for number, n in Counter(self._numbers[own].tolist()).items():
+            listed = positions[at : at + n].tobytes() if n <= LISTED_MAX else b""
+            routes.append((self._keys[number], Members(n, listed)))
+            at += n
+        return Entered.add([routes])
 
     def name_tests(self, places: Integers) -> frozenset[str]:
         """Return the tests during which the requests of the spans at these places began."""

@@ -10,8 +10,9 @@ from spanproof.findings.cases import Cases
 from spanproof.findings.durations import plural
 from spanproof.findings.fixes import Fix
 from spanproof.findings.frames import CodeFrame, ShownFrame
-from spanproof.findings.harm import Harm, Impact, Rate, Severity
+from spanproof.findings.harm import Harm, Impact, Severity
 from spanproof.findings.printable import label, printable
+from spanproof.findings.rates import Rate
 from spanproof.findings.spans import FormerSpan, SourceLine, SpanLine
 from spanproof.findings.templates import Template
 from spanproof.findings.verdicts import UNLISTED, Code, find_harm
@@ -46,7 +47,6 @@ class NamedFinding:
     is_own: bool = field(default=False, compare=False, repr=False)  # of a user's check
     impact: Impact = field(default=Impact(), repr=False)
     rate: Rate | None = field(default=None, repr=False)
-    rate_in_routes: Rate | None = field(default=None, compare=False, repr=False)
     blamed: tuple[str, ...] = field(default=(), compare=False, repr=False)  # `Finding.services`
     calls: tuple[tuple[str, str], ...] = field(default=(), compare=False, repr=False)
     place: str = field(default="", compare=False, repr=False)
@@ -65,7 +65,6 @@ class NamedFinding:
     common_identity: str = field(default="", compare=False, repr=False)
     template: Template | None = field(default=None, compare=False, repr=False)
     brief: str = field(default="", compare=False, repr=False)
-    share: str = field(default="", compare=False, repr=False)  # of what entered the system
     tests: tuple[str, ...] = field(default=(), compare=False, repr=False)  # its example's first
     former: tuple[FormerSpan, ...] = field(default=(), compare=False, repr=False)  # of its spans
 
@@ -81,6 +80,11 @@ class NamedFinding:
     def harm(self) -> Harm:
         """How much it hurts the users of the system. An effect has the harm of its cause."""
         return find_harm(self.severity, self.about, self.impact)
+
+    @property
+    def shown_rate(self) -> str:
+        """In words, unless there is only one request, or those that a suite happens to make."""
+        return str(self.rate) if self.rate and self.rate.n_requests > 1 and not self.tests else ""
 
     @property
     def time_ns(self) -> int:

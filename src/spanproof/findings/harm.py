@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
 from enum import IntEnum
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
-from spanproof.findings.durations import plural
-from spanproof.vocabulary.otlp import SpanKind
+from spanproof.findings.rates import Entered, Route
 from spanproof.vocabulary.thresholds import Threshold
 
-K = TypeVar("K")
 RARE_CASES: Final = Threshold(
     "rare-cases",
     3,
@@ -21,20 +17,6 @@ RARE_CASES: Final = Threshold(
 RARE_REQUESTS: Final = Threshold(
     "rare-requests", 20, "requests in which events can be rare, and minor findings are not listed"
 )
-_PERCENT_FROM: Final = 20  # requests
-
-Receiver = tuple[str, int, bool]
-"""What a request is counted under: its entry's service and kind, and whether that is a root."""
-Affected = tuple[tuple[tuple[Receiver, str], int], ...]
-"""Numbers of requests by receiver and route. Findings in different routes share no request."""
-
-
-def unite(affected: Iterable[Mapping[K, int]], join: Callable[[int, int], int] = max) -> Counter[K]:
-    """The least number of requests that these can be together; with `add`, of separate ones."""
-    united = Counter[K]()
-    for key, n in (item for counts in affected for item in counts.items()):
-        united[key] = join(united[key], n)
-    return united
 
 
 class Severity(IntEnum):
@@ -95,12 +77,12 @@ class Impact(NamedTuple):
 
     harm        if it is not that of its code
     cost_ns     the time lost over all requests
-    requests    how many it affects
+    requests    how many it affects, by the service and route in which it occurs
     rare_below  with fewer cases it is minor, if there were enough requests to tell
     is_rare     whether that is so; only the whole input shows it, so the report sets it
     revision    the first revision of its rule that finds it (report/revisions.py)
     is_later    whether the baseline is older than that revision; the report sets it
-    entered     how many of the requests that entered the system lead to `requests`, if known
+    entered     the requests by which those entered the system; its rate counts these
     n_repeats   of a loop or a duplicate query: how many calls it makes in its worst request
     is_cached   whether those are commands of a cache, which cost far less than queries
     is_background  whether work fails that its requests do not wait for, while those succeed
@@ -108,65 +90,12 @@ class Impact(NamedTuple):
 
     harm: Harm | None = None
     cost_ns: int = 0
-    requests: Affected = ()
+    requests: tuple[tuple[Route, int], ...] = ()
     rare_below: int = 0
     is_rare: bool = False
     revision: int = 1
     is_later: bool = False
-    entered: Affected = ()
+    entered: Entered = Entered()
     n_repeats: int = 0
     is_cached: bool = False
     is_background: bool = False
-
-
-class Rate(NamedTuple):
-    """So many of the requests that the same services received are affected."""
-
-    n_affected: int
-    n_requests: int
-
-    @staticmethod
-    def of(affected: Mapping[tuple[Receiver, str], int], received: Mapping[Receiver, int]) -> Rate:
-        receivers = {receiver for receiver, _route in affected}
-        return Rate(sum(affected.values()), sum(received.get(one, 0) for one in receivers))
-
-    def __str__(self) -> str:
-        return self.spell("request")
-
-    def spell(self, noun: str) -> str:
-        """ "3 % of 2,400 requests", "2 of 5 requests". Only all of them are 100 %."""
-        n, whole = self
-        if whole < _PERCENT_FROM:
-            return plural(n, noun) if whole == 1 else f"{n} of {plural(whole, noun)}"
-        percent = 100 * n / whole
-        if percent >= 1:
-            return f"{min(round(percent), 99 + (n == whole))} % of {plural(whole, noun)}"
-        return f"{f'{percent:.1g} %' if percent >= 0.01 else f'{n:,}'} of {plural(whole, noun)}"
-
-
-def find_share(
-    entered: Mapping[tuple[Receiver, str], int], received: Mapping[Receiver, int]
-) -> tuple[Rate, str]:
-    """Return the rate among the users' requests if any is affected, and a noun for what it counts.
-
-    What a server begins by itself is no request. Without a server, the roots are all there is.
-    """
-
-    def name(receiver: Receiver) -> str:
-        service, kind, _is_root = receiver
-        if kind == SpanKind.CONSUMER:
-            return "delivery"
-        is_own = kind != SpanKind.SERVER and (service, SpanKind.SERVER, True) in received
-        return "background task" if is_own else "request"
-
-    nouns = {name(receiver) for receiver, _route in entered}
-    noun = "request" if "request" in nouns else min(nouns, default="request")
-    return Rate.of({key: n for key, n in entered.items() if name(key[0]) == noun}, received), noun
-
-
-def describe_share(
-    entered: Mapping[tuple[Receiver, str], int], received: Mapping[Receiver, int]
-) -> str:
-    """ "3 % of 2,400 requests", or "" unless there are several."""
-    rate, noun = find_share(entered, received)
-    return rate.spell(noun) if rate.n_requests > 1 else ""

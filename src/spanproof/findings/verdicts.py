@@ -262,6 +262,7 @@ class Judgement:
     - `explains`, `causes`: internal; for codes of other checks, how many findings each of its
       codes accounts for, and the cause of each listed finding.
     - `spans`: internal; the spans that findings refer to, by position.
+    - `unlisted`: internal; the findings that `cut` has taken out. The first line counts them.
     """
 
     check: str = ""
@@ -278,6 +279,7 @@ class Judgement:
     explains: dict[str, dict[str, int]] = field(default_factory=dict)
     causes: dict[CauseKey, CauseKey] = field(default_factory=dict, repr=False)
     spans: dict[int, NamedSpan] = field(default_factory=dict, repr=False)
+    unlisted: tuple[Finding, ...] = field(default=(), compare=False, repr=False)
 
     @staticmethod
     def of(check: str, findings: Iterable[Finding], limit: int | None, **more: Any) -> Judgement:
@@ -320,6 +322,13 @@ class Judgement:
             assumed=tuple(dict.fromkeys(text for part in parts for text in part.assumed)),
             properties=tuple(Judgement.merged(*each, limit) for each in properties.items()),
         )
+
+    def cut(self, limit: int | None) -> Judgement:
+        """Internal: with only the first `limit` findings of each code listed."""
+        listed = Judgement.of(self.check, self.findings, limit).findings
+        kept = set(map(id, listed))
+        rest = (finding for finding in self.findings if id(finding) not in kept)
+        return replace(self, findings=listed, unlisted=(*self.unlisted, *rest))
 
     def plus(self, other: Judgement, limit: int | None = None) -> Judgement:
         """Internal: `merged` of two."""

@@ -13,7 +13,8 @@ from spanproof.findings import Finding, Harm, Judgement, Verdict
 from spanproof.findings.credentials import hide_credentials, hide_in_data
 from spanproof.findings.faults import CasesByFinding, NamedFinding, describe_tests
 from spanproof.findings.frames import CodeFrame, parse_callers
-from spanproof.findings.harm import RARE_REQUESTS, Rate, describe_share
+from spanproof.findings.harm import RARE_REQUESTS
+from spanproof.findings.rates import measure_rate
 from spanproof.findings.spans import NamedSpan
 from spanproof.report.fingerprints import subject
 from spanproof.report.judging import Judged
@@ -22,6 +23,7 @@ from spanproof.report.places import choose_source, describe_callers, describe_pl
 from spanproof.report.plan import Plan
 from spanproof.report.results import find_failing, result_of
 from spanproof.report.revisions import mark_later, spare_later
+from spanproof.report.symptoms import outline_unlisted
 from spanproof.topics.registry import Registry
 
 
@@ -74,6 +76,7 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         hides_minor=has_many and not plan.gate.counts_minor,
         is_local=is_local,
         accepted=tuple(accepted.values()),
+        unlisted=tuple(outline_unlisted(judgements, plan.registry)),
         registry=Registry(tuple(replace(c, find=None, concerns=None) for c in plan.registry.own)),
     )
     return report, drop_own_evidence(findings, plan.registry)
@@ -148,7 +151,8 @@ def _mark_minor(judgement: Judgement, *, can_be_rare: bool) -> Judgement:
     def is_minor(finding: Finding) -> bool:
         return finding.impact.is_rare or finding.impact.harm is Harm.MINOR
 
-    return replace(judgement, findings=tuple(sorted(map(mark, judgement.findings), key=is_minor)))
+    findings = tuple(sorted(map(mark, judgement.findings), key=is_minor))
+    return replace(judgement, findings=findings, unlisted=tuple(map(mark, judgement.unlisted)))
 
 
 def drop_own_evidence(findings: list[Finding], registry: Registry) -> list[Finding]:
@@ -170,8 +174,6 @@ def _name(
     impact, template = finding.impact, finding.template
     culprit = _find_culprit(finding, own)
     series = (_share_harm(finding, one) for one in finding.series)
-    affected = dict(impact.requests)
-    n_in_routes = sum(max(judged.in_routes[route], n) for route, n in affected.items())
     details = (*finding.details, *describe_place(finding, own, culprit))
     details = (describe_tests(tests), *details) if tests else details
     named = NamedFinding(
@@ -195,16 +197,12 @@ def _name(
         about=registry.about(finding.code),
         is_own=registry.is_own(finding.code),
         impact=impact,
-        rate=Rate.of(affected, judged.requests) if affected else None,
-        rate_in_routes=Rate(sum(affected.values()), n_in_routes)
-        if affected and not tests
-        else None,
+        rate=measure_rate(impact.entered, judged.requests),
         blamed=finding.services,
         calls=finding.calls,
         place=finding.place,
         callee=finding.callee,
         brief=hide_credentials(finding.brief),
-        share="" if tests else describe_share(dict(impact.entered) or affected, judged.requests),
         tests=tuple(tests),
         former=tuple(span.former for span in own if span.former),
         culprit=min(culprit, max(len(own) - 1, 0)),
@@ -341,11 +339,8 @@ def _leave_out_known(
 
 def _limit_findings(judgement: Judgement, limit: int | None) -> Judgement:
     """List at most `limit` findings of each code. All were listed for the baseline's sake."""
-    return replace(
-        judgement,
-        findings=Judgement.of(judgement.check, judgement.findings, limit).findings,
-        properties=tuple(_limit_findings(one, limit) for one in judgement.properties),
-    )
+    properties = tuple(_limit_findings(one, limit) for one in judgement.properties)
+    return replace(judgement.cut(limit), properties=properties)
 
 
 def _keep_series(finding: Finding, new: tuple[Finding, ...]) -> Finding:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 from spanproof.drawing.json_text import written
 from spanproof.findings.faults import NamedFinding, identify
 from spanproof.findings.fixes import Fix
+from spanproof.findings.rates import Rate
 from spanproof.findings.spans import SpanLine
 from spanproof.report.model import SCHEMA, CheckResult, Report
 
@@ -90,7 +91,7 @@ def _finding(told: NamedFinding) -> dict[str, Any]:
         "spans": [_span(span) for span in told.spans],
         "evidence": dict(told.evidence),
         **_some(
-            rate=told.rate and {"affected": told.rate.n_affected, "requests": told.rate.n_requests},
+            rate=told.rate and _rate(told.rate),
             location=told.source and told.source._asdict(),
             fix=told.fix and _fix(told.fix),
             series=[_finding(one) for one in told.series],
@@ -100,6 +101,11 @@ def _finding(told: NamedFinding) -> dict[str, Any]:
             explained_by=told.explained_by,
         ),
     }
+
+
+def _rate(rate: Rate) -> dict[str, Any]:
+    counts = {"affected": rate.n_affected, "requests": rate.n_requests}
+    return counts | _some(at_least=not rate.is_exact)
 
 
 def _fix(fix: Fix) -> dict[str, Any]:

@@ -14,7 +14,7 @@ import numpy as np
 from spanproof.calls.funnels import Sending, find_funnels
 from spanproof.drawing.spans import SpanLines
 from spanproof.findings import FINDINGS_MAX, Harm, Judgement
-from spanproof.findings.harm import Receiver
+from spanproof.findings.rates import Receiver
 from spanproof.findings.spans import FormerSpan, NamedSpan, SourceLine
 from spanproof.guards.budget import Budget
 from spanproof.order.clocks import clocks_of
@@ -50,7 +50,6 @@ class Judged(NamedTuple):
     n_traces: int
     n_services: int
     requests: Counter[Receiver]  # if the harm of a finding depends on them
-    in_routes: Counter[tuple[Receiver, str]]  # the requests of the routes that have findings
 
 
 class _Overview(NamedTuple):
@@ -101,9 +100,8 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
     checks = plan.checks or [name for name in registry.checks if name in overview.checks]
     judgements, repairs = _run_checks(plan, recording, checks)
     judgements = [_restrict(each, plan) for each in judgements]
-    counts = _count_requests(judgements, registry), _count_in_routes(judgements)
-    judgements, requests, in_routes = recording.run(
-        together([_name_spans(judgements, plan), *counts])
+    judgements, requests = recording.run(
+        together([_name_spans(judgements, plan), _count_requests(judgements, registry)])
     )
     inputs, remarks = recording.inputs, [_ONE_TRACE] if recording.trace else []
     if with_mappings:  # a name may be misspelt
@@ -116,7 +114,7 @@ def judge(plan: Plan, recording: Recording | Parted) -> Judged:
         inputs = tuple(replace(r, facts=of_spans.get(r.path, {}) | r.facts) for r in inputs)
     if remarks and inputs:  # those about the whole recording go with its first input
         inputs = (replace(inputs[0], remarks=(*inputs[0].remarks, *remarks)), *inputs[1:])
-    amounts = overview.n_traces, len(overview.services), requests, in_routes
+    amounts = overview.n_traces, len(overview.services), requests
     return Judged(tuple(judgements), inputs, repairs, *amounts)
 
 
@@ -293,22 +291,7 @@ def _count_requests(judgements: list[Judgement], registry: Registry) -> Steps[Co
 def _count_own_requests(recording: Recording) -> Counter[Receiver]:
     from spanproof.calls.rates import count_received
 
-    return count_received(recording.requests)
-
-
-def _count_in_routes(judgements: list[Judgement]) -> Steps[Counter[tuple[Receiver, str]]]:
-    findings = (finding for each in judgements for finding in each.findings)
-    if not (wanted := frozenset(key for one in findings for key, _n in one.impact.requests)):
-        return Counter()
-    return (yield from collect(partial(_count_in_own_routes, wanted), add))
-
-
-def _count_in_own_routes(
-    wanted: frozenset[tuple[Receiver, str]], recording: Recording
-) -> Counter[tuple[Receiver, str]]:
-    from spanproof.calls.rates import count_in_routes
-
-    return count_in_routes(recording.requests, wanted)
+    return count_received(recording.requests, recording.requests.list_entries())
 
 
 def _read_former(recording: Recording, row: int, *, with_first: bool) -> FormerSpan | None:

@@ -117,8 +117,8 @@ def _write_places(finding: NamedFinding, root: Path | None) -> Iterator[str]:
         yield "\n    ".join((f"fix at {place}, {escape_markdown(fix.summary, _TEXT_MAX)}", *diff))
     elif source := find_source(finding, root) or finding.source:
         yield "at " + code_span(str(source), _TEXT_MAX)
-    if finding.share:
-        yield f"affects {finding.share}"
+    if finding.shown_rate:
+        yield f"affects {finding.shown_rate}"
     for span in finding.spans[:1]:
         names = (
             " · ".join(filter(None, (span.service, span.name))),

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from spanproof.findings import Severity, Verdict
 from spanproof.findings.faults import CasesByFinding, Fault, NamedFinding, group_faults
-from spanproof.findings.harm import Receiver
 from spanproof.findings.printable import escaped
+from spanproof.findings.rates import Receiver
 from spanproof.report.gate import Gate
 from spanproof.topics.registry import BUILT_IN, Registry
 
@@ -96,6 +96,7 @@ class Report:
     is_local: bool = False  # internal; whether `findings` have the order for a developer's requests
     cases: CasesByFinding = field(default_factory=CasesByFinding, compare=False)  # internal
     accepted: tuple[NamedFinding, ...] = ()  # internal; by the comment that is their `source`
+    unlisted: tuple[NamedFinding, ...] = ()  # internal; outlines, which the first line counts
     faults: tuple[Fault, ...] = field(init=False, compare=False)  # internal; of `findings`
 
     def __post_init__(self) -> None:

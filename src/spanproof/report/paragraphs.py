@@ -241,8 +241,8 @@ def _where(finding: NamedFinding, indent: int, more: str, *, spans: bool) -> Ite
     source = finding.clues.get("input")
     if isinstance(source, str):
         place += f" in {printable(source)}"
-    if finding.share:
-        place = f"in {finding.share}; {place}"
+    if finding.shown_rate:
+        place = f"in {finding.shown_rate}; {place}"
     if place := (place + more).strip():
         yield Line(indent, (place, "dim"))
     if frontier := finding.clues.get("cone_frontier"):

@@ -27,7 +27,8 @@ from spanproof.calls.routes import name_requests
 from spanproof.findings import ROWS_MAX, Code, Finding
 from spanproof.findings.cases import CaseColumns, Cases, add_cases
 from spanproof.findings.durations import plural
-from spanproof.findings.harm import Harm, Impact, Receiver, unite
+from spanproof.findings.harm import Harm, Impact
+from spanproof.findings.rates import Entered, Route, unite_counts
 from spanproof.findings.spans import SourceLine
 from spanproof.findings.templates import CASES, COST_NS, SPANS, Sums, Template
 from spanproof.table.grouping import Groups, number_keys
@@ -90,11 +91,11 @@ class Total(NamedTuple):
     language: str
     cases: Cases
     partners: frozenset[str] = frozenset()
-    requests: Counter[tuple[Receiver, str]] = Counter()  # noqa: RUF012 - never changed
+    requests: Counter[Route] = Counter()  # noqa: RUF012 - never changed
     n_expected: int = 0
     revision: int = 1
     lines: Counter[SourceLine] = Counter()  # noqa: RUF012 - never changed
-    entered: Counter[tuple[Receiver, str]] = Counter()  # noqa: RUF012 - never changed
+    entered: Entered = Entered()
     n_unclear: int = 0
     n_at_start: int = 0
     outside: Outside = {}  # noqa: RUF012 - never changed
@@ -116,7 +117,7 @@ class Total(NamedTuple):
             cases=add_cases((self.cases, other.cases)),
             partners=self.partners | other.partners,
             requests=self.requests + other.requests,
-            entered=self.entered + other.entered,
+            entered=Entered.add((self.entered, other.entered)),
             n_expected=self.n_expected + other.n_expected,
             n_unclear=self.n_unclear + other.n_unclear,
             n_at_start=self.n_at_start + other.n_at_start,
@@ -140,7 +141,7 @@ class Total(NamedTuple):
         impact = more.pop("impact", Impact())._replace(
             cost_ns=self.cost_ns,
             requests=tuple(sorted(self.requests.items())),
-            entered=tuple(sorted(self.entered.items())) if self.requests else (),
+            entered=self.entered if self.requests else Entered(),
             revision=self.revision,
         )
         if worst.source and worst.source != self.source:
@@ -180,10 +181,10 @@ def join_names(names: Iterable[str]) -> str:
 
 def unite_totals(totals: Sequence[Total]) -> Total:
     """Their sum, if one request may have cases in several of them."""
-    bare = (total._replace(requests=Counter(), entered=Counter()) for total in totals)
+    bare = (total._replace(requests=Counter(), entered=Entered()) for total in totals)
     return reduce(Total.plus, bare)._replace(
-        requests=unite(total.requests for total in totals),
-        entered=unite(total.entered for total in totals),
+        requests=unite_counts(total.requests for total in totals),
+        entered=Entered.unite(total.entered for total in totals),
     )
 
 
@@ -398,7 +399,7 @@ def sum_cases(
             own = np.concatenate(members[name])
             found[name] = total._replace(
                 requests=counter.count(own),
-                entered=counter.count_entered(own),
+                entered=counter.list_entered(own),
                 cases=total.cases.with_tests(counter.name_tests(own)),
             )
     return found

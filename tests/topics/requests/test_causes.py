@@ -496,4 +496,4 @@ def test_a_failure_counts_for_the_request_that_entered_the_system():
     world = Errors()
     world.fail("no price", route="/items", on=CART, parent=world.call(""))
     impact = world.finding.impact
-    assert [(route, n) for (_receiver, route), n in impact.entered] == [("GET /a", 1)]
+    assert [(route, own.n) for (_receiver, route), own in impact.entered] == [("GET /a", 1)]

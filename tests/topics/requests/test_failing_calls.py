@@ -104,7 +104,7 @@ def test_the_callees_errors_in_calls_that_were_given_up_are_no_second_finding():
     for answer in [span for span in world.spans if span.on is API and span.kind == SERVER][:5]:
         answer.error = "the client is gone"
     finding = origin(world)
-    assert (len(finding.series), finding.rate) == (2, (40, 40))
+    assert (len(finding.series), finding.rate[:2]) == (2, (40, 40))
 
 
 @pytest.mark.parametrize(("n_slow", "revisions"), [(4, []), (8, [2]), (30, [1])])
@@ -367,7 +367,7 @@ def test_a_rate_counts_the_requests_that_entered():
         first_line(world)
         == "errors in calls to ads, in 25 % of 40 requests: HTTP 503 from GET ads/x"
     )
-    assert origin(world).rate == (30, 30)
+    assert origin(world).rate[:2] == (30, 30)
 
 
 @pytest.mark.parametrize(("shape", "share"), [("parent", "requests"), ("link", "deliveries")])

@@ -134,7 +134,7 @@ def test_the_example_is_the_error_that_failed_its_request():
         call = world.add(WEB, "GET", CLIENT, at, 5, entry, asks("api/item", 404), error="")
         calls[status] = call
     (finding,) = world.findings("status")
-    assert (finding.spans[0].span_id, finding.rate) == (calls[500].id.hex(), (1, 100))
+    assert (finding.spans[0].span_id, finding.rate[:2]) == (calls[500].id.hex(), (1, 100))
     assert finding.details[-1] == "2 of them are handled or expected."
 
 

@@ -104,7 +104,7 @@ class Card(Struct, frozen=True):
     """One fault. `culprit` is the span to open, and `ignore` the lines for `spanproof.toml`.
 
     A list shows its `title`, `gist` and `statement`. `flag` names its kind, as at its spans.
-    It has `n_affected` of the `n_requests` to its routes; on a server, in its latest window.
+    Its `rate` says in words that it has `n_affected` of `n_requests` (findings/rates.py).
     """
 
     id: str

@@ -14,6 +14,7 @@ from spanproof.findings.durations import roughly
 from spanproof.findings.faults import Fault, NamedFinding, name_flag, write_help
 from spanproof.findings.frames import keep_shown
 from spanproof.findings.printable import label, printable, words
+from spanproof.findings.rates import Rate
 from spanproof.page.documents.findings import (
     MESSAGE_MAX,
     Card,
@@ -49,12 +50,12 @@ def outline_card(fault: Fault) -> Card:
     """The card without pictures and evidence."""
     finding, code = fault.example, fault.example.about
     culprit = list_spans(finding, finding.culprit + 1)[-1:]
-    title, (n_affected, n_requests) = write_title(finding), finding.rate_in_routes or (0, 0)
+    title = write_title(finding)
     test = str(finding.clues.get("regression_test", ""))
     reference = culprit[0].reference if culprit else None
     if reference and code.measure == "replay":  # its own span has only the record
         reference = replace(reference, **finding.clues["request"], name=title.operation)
-    return Card(
+    card = Card(
         id=fault.id,
         code=printable(finding.code),
         severity=name_level(fault.severity),
@@ -76,7 +77,6 @@ def outline_card(fault: Fault) -> Card:
         n_instances=len(fault.own),
         location=printable(str(finding.source or ""), MESSAGE_MAX),
         harm=name_harm(finding.harm),
-        rate=str(finding.rate_in_routes) if n_requests > 1 else "",
         title=title.text,
         gist=title.gist,
         statement=title.statement,
@@ -84,13 +84,21 @@ def outline_card(fault: Fault) -> Card:
         service=title.service,
         operation=title.operation,
         cost_ns=min(sum(one.impact.cost_ns for one in fault.own), _MOMENT_NS),
-        n_affected=n_affected,
-        n_requests=n_requests,
         fix=printable(str(finding.fix or ""), MESSAGE_MAX),
         diff=finding.fix.diff if finding.fix else "",
         frames=[*map(keep_shown, finding.excerpts)],
         test="\n".join(printable(line, MESSAGE_MAX) for line in test.splitlines()[:_ITEMS_MAX]),
         is_brief=bool(code.form),
+    )
+    return add_rate(card, finding.rate) if finding.rate and not finding.tests else card
+
+
+def add_rate(card: Card, rate: Rate) -> Card:
+    return replace(
+        card,
+        rate=str(rate) if rate.n_requests > 1 else "",
+        n_affected=rate.n_affected,
+        n_requests=rate.n_requests,
     )
 
 

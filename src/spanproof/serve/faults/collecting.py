@@ -28,6 +28,7 @@ from spanproof.report.known import list_entries
 from spanproof.serve.faults.cases import CASE, spell_ids
 from spanproof.serve.faults.exposure import Affected
 from spanproof.serve.faults.occurrences import NO_CASES, NO_EVIDENCE, Occurrence, Place, summarize
+from spanproof.serve.faults.rates import Suffered
 from spanproof.serve.faults.summaries import (
     ENTRIES_MAX,
     SERVICES_MAX,
@@ -188,6 +189,7 @@ def _describe_fault(fault: Fault, findings: list[NamedFinding], place: int) -> S
         harm=int(replace(example, impact=example.impact._replace(is_rare=False)).harm),
         rare_below=example.impact.rare_below,
         cost_ns=example.impact.cost_ns,
+        suffered=Suffered.of(example.impact.entered),
         n_repeats=example.impact.n_repeats,
         is_cached=example.impact.is_cached,
         entries=[

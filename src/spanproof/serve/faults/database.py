@@ -104,6 +104,8 @@ class Database:
 
     def show_from(self, position: int) -> None:
         """Add up only the occurrences from there on. A fault that recurs is then new again."""
+        received = self.overview.received
+        received.hidden = received.closed if position > self.overview.shown_from else {}
         self.overview.shown_from = position
         self.occurrences.forget_sums()
         self.occurrences.changed.update(self._rows)
@@ -188,6 +190,7 @@ class Database:
         self.occurrences.close_window(window, self.overview.shown_from)
         self.overview.n_requests += self.overview.n_open_requests
         self.overview.n_open_requests = 0
+        self.overview.received.close_window()
         for name, row in self._rows.items():
             if row.closed_watch != row.fault.watch:
                 self._rows[name] = row._replace(closed_watch=row.fault.watch)

@@ -18,6 +18,7 @@ from spanproof.findings.durations import moment
 from spanproof.findings.faults import name_flag, name_kind
 from spanproof.findings.printable import printable
 from spanproof.page.documents.findings import MESSAGE_MAX, Card, Location, name_harm
+from spanproof.page.faults.cards import add_rate
 from spanproof.page.faults.timelines import add_timeline
 from spanproof.serve.faults import tables
 from spanproof.serve.faults.cases import CASE, spell_ids
@@ -164,8 +165,9 @@ def _update_card(card: Card, fault: StoredFault, snapshot: Snapshot, *, is_refut
     if is_refuted:
         card = _drop_example(card, fault)
     is_edited = fault.watch.is_edited
-    if card.n_cases != summary.n_cases and not is_edited:
-        card = replace(card, rate="")  # it is that of one window
+    rate = snapshot.overview.received.find_rate(summary.suffered)
+    if rate and card.n_requests and not is_edited:  # a finding of tests has none
+        card = add_rate(card, rate)
     if summary.is_group and (summary.template or not is_refuted):
         card = replace(card, message=printable(finding.message, MESSAGE_MAX))
     if not summary.times.counts:  # it names no span

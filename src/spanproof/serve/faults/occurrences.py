@@ -69,8 +69,8 @@ class Occurrence:
     def remove(self, ids: Numbers, *, are_refuted: bool) -> Occurrence | None:
         """Without what it has in these traces and places; itself if that is nothing.
 
-        A group's finding stays for as long as any of its cases does. Its sums and its cost are
-        shared out evenly among them.
+        A group's finding stays for as long as any of its cases does. Its sums, its cost and its
+        requests are shared out evenly among them.
         """
         is_case_gone = are_among(self.cases["trace"], ids)
         is_place_gone = are_among(parse_ids(place.id for place in self.places), ids)
@@ -87,7 +87,10 @@ class Occurrence:
             summarize(self.summary, places, cases),
         )
         summary = msgspec.structs.replace(
-            summary, sums=summary.sums.times(share), cost_ns=summary.cost_ns * share
+            summary,
+            sums=summary.sums.times(share),
+            cost_ns=summary.cost_ns * share,
+            suffered=summary.suffered.times(share),
         )
         shown = [self.card.culprit.trace_id] if self.card and self.card.culprit else []
         is_refuted = self.is_refuted or (are_refuted and are_among(parse_ids(shown), ids).any())

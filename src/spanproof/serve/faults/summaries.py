@@ -13,6 +13,7 @@ from spanproof.findings.templates import Sums, Template
 from spanproof.page.documents.findings import Location
 from spanproof.report.known import BaselineEntry
 from spanproof.serve.faults.findings import Example
+from spanproof.serve.faults.rates import Suffered
 from spanproof.topics.requests.codes import INCIDENT
 
 EXAMPLES_MAX: Final = 5
@@ -66,6 +67,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     upgraded_at  the last arrival of which a release without cards kept only examples, or 0
     n_repeats    as in `Impact`, and so is `is_cached`; the newest, as on its card
     renamed      by the identity of an entry: those that it had before a probe renamed its request
+    suffered     the requests that its rate counts
     """
 
     description: Description
@@ -92,6 +94,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     n_repeats: int = 0
     is_cached: bool = False
     renamed: dict[str, list[str]] = {}
+    suffered: Suffered = Suffered()
 
     @property
     def count(self) -> int:
@@ -138,6 +141,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
             harm=most_harmful.harm,
             rare_below=most_harmful.rare_below,
             cost_ns=old.cost_ns + new.cost_ns,
+            suffered=old.suffered.plus(new.suffered),
             entries=sorted(entries.values())[:ENTRIES_MAX],
             upgraded_at=max(old.upgraded_at, new.upgraded_at),
             renamed=dict([*(old.renamed | new.renamed).items()][:ENTRIES_MAX]),

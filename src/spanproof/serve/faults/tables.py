@@ -25,6 +25,7 @@ from spanproof.page.documents.findings import Card
 from spanproof.serve.faults.cases import CASE
 from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.faults.occurrences import Occurrence, Place
+from spanproof.serve.faults.rates import Received
 from spanproof.serve.faults.states import Decision, Watch, find_state
 from spanproof.serve.faults.summaries import Summary
 from spanproof.topics.registry import BUILT_IN
@@ -70,6 +71,7 @@ class Overview(msgspec.Struct):
     n_many       from so many requests on, an event can be rare
     shown_from   the position from which the occurrences in `faults` are added up
     file_id      tells this file from one that it has replaced
+    received     the totals of rates
     """
 
     period: tuple[int, int] | None = None
@@ -78,6 +80,7 @@ class Overview(msgspec.Struct):
     n_many: int | None = None
     shown_from: int = 0
     file_id: bytes = b""
+    received: Received = msgspec.field(default_factory=Received)
 
     @property
     def has_many_requests(self) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
@@ -11,6 +12,7 @@ from spanproof.calls.unfinished import count_unfinished, describe_unfinished
 from spanproof.findings.faults import NamedFinding
 from spanproof.findings.harm import RARE_REQUESTS
 from spanproof.findings.histogram import find_extent
+from spanproof.findings.rates import Receiver
 from spanproof.findings.replays import RECORD
 from spanproof.formats.store.reader import StoreReader
 from spanproof.recording import Recording
@@ -21,6 +23,7 @@ from spanproof.serve.faults.collecting import Collected, Scope, collect_occurren
 from spanproof.serve.faults.database import Database
 from spanproof.serve.faults.exposure import WindowRequests
 from spanproof.serve.faults.identities import identify_fault
+from spanproof.serve.faults.rates import count_new_requests
 from spanproof.serve.faults.summaries import Arrival
 from spanproof.serve.judge.checking import Answer, choose_checks, is_of_histories, run_checks
 from spanproof.serve.judge.fetching import date_traces, fetch_tables
@@ -97,6 +100,7 @@ class Inspection:
         database.occurrences.replace(
             window.number, TRACES, collected.occurrences, own, answer.stopped
         )
+        database.overview.received.open = dict(_count_new(recording, window.entries))
         self._note_unknown(TRACES, answer)
         if window.lacks_points and "metric" in checks:
             state.open_unchecked[TRACES].append(Unchecked("metric", _TOO_MANY_SERIES, 0))
@@ -133,6 +137,7 @@ class Inspection:
             scope, recording, findings, answer.faults, database.identities.assign_fault, drawn
         )
         database.occurrences.extend(window.number, TRACES, collected.occurrences)
+        database.overview.received.extend_window(_count_new(recording, entries))
         if not (requests := _list_requests(recording, entries)):
             return bool(late)
         was_checked = self._test_checked(None, {*_OF_CLOCKS, *dict(answer.unknown)})
@@ -297,6 +302,13 @@ class Inspection:
         n_spans = count_spans(self._state.window.entries)
         self._state.open_unchecked[part] = [Unchecked(*gap, n_spans) for gap in answer.unknown]
         self._state.open_mistakes[part] = list(answer.mistakes)
+
+
+def _count_new(recording: Recording, entries: Sequence[Entry]) -> Counter[Receiver]:
+    n_arrived = Counter[str]()
+    for entry in entries:
+        n_arrived[entry.key.hex()] += entry.spans
+    return count_new_requests(recording, n_arrived) if len(recording.spans) else Counter()
 
 
 def _list_requests(recording: Recording, entries: Sequence[Entry]) -> WindowRequests | None:

@@ -72,11 +72,11 @@ def analyse_rules(check: str, codes: Iterable[str], limit: int | None) -> Steps[
     return Judgement.of(
         check,
         sorted(findings, key=_rank),
-        limit,
+        None,
         covered=total([covered, *(result.covered for result in results)]),
         lacking="; ".join(lacking),
         assumed=(_BUSY,) if is_busy and check == "pattern" else (),
-    )
+    ).cut(limit)
 
 
 def _rank(finding: Finding) -> tuple[bool, bool, Harm, int]:

@@ -133,8 +133,7 @@ function drawCard(context, card) {
       "div",
       "card figures",
       drawFigure(card.n_cases === 1 ? "case" : "cases", formatCount(card.n_cases)),
-      of &&
-        drawFigure(`${of} ${card.n_requests > 1 ? "requests" : "request"} to its routes`, share),
+      of && drawFigure(`${of} ${card.rate.match(/ of \S+ (.+)/)?.[1] ?? "request"}`, share),
       card.cost_ns > 0 && drawFigure("time lost", formatDuration(card.cost_ns)),
       drawTime("first seen", card.first_seen_us),
       drawTime("last seen", card.last_seen_us),

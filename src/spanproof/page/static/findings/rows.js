@@ -26,12 +26,17 @@ import { chooseAxis, drawTrend } from "./trend.js";
 const N_BARS = 24;
 const PARTS = ["", "Last seen over 15 minutes before those above", "No longer open"];
 
-/** The share of the requests to its routes that have it, and of how many. @param {Doc.Card} card */
-export function describeRate({ n_affected: n, n_requests: all }) {
+/**
+ * The share of the requests that have it, rounded as in the text report, and of how many.
+ * @param {Doc.Card} card
+ */
+export function describeRate({ n_affected: n, n_requests: all, rate }) {
   if (all < 1) return ["–", ""];
   const share = n / all;
   const rounded = share > 0.99 ? share : Number(share.toPrecision(2));
-  return [formatShare(rounded), `${formatCount(n)} of ${formatCount(all)}`];
+  const percent = rate.match(/\S+ %/)?.[0] ?? formatShare(rounded);
+  const least = rate.startsWith("at least") ? "≥ " : "";
+  return [least + percent, `${formatCount(n)} of ${formatCount(all)}`];
 }
 
 /**
@@ -48,7 +53,7 @@ export function drawRows(context, name, cards) {
   const heads = [
     ["what", "Finding", ""],
     ["cases", "Cases", "How often it occurred; one request can have several"],
-    ["rate", "Rate", `Of the requests to its own routes${isLive ? ", around its last case" : ""}`],
+    ["rate", "Rate", "Of the requests that entered the system at the same service"],
     ["cost", "Cost", "The time lost, over all cases"],
     ["when", "Trend", axis ? formatPeriod(...axis) : ""],
     ...(isLive

@@ -31,7 +31,8 @@ from spanproof.findings import Finding
 from spanproof.findings.cases import add_cases
 from spanproof.findings.durations import plural, roughly
 from spanproof.findings.frames import label_place
-from spanproof.findings.harm import Harm, Impact, unite
+from spanproof.findings.harm import Harm, Impact
+from spanproof.findings.rates import Entered, unite_counts
 from spanproof.findings.spans import SourceLine
 from spanproof.recording.steps import Steps, collect
 from spanproof.rules.searches import Across, Rule
@@ -111,8 +112,8 @@ def _describe_loop(series: list[Total], names: tuple[str, ...]) -> Finding:
     whole = lead._replace(
         n_cases=sum(one.n_cases for one in busiest.values()),
         n_at_start=sum(one.n_at_start for one in busiest.values()),
-        requests=unite(one.requests for one in series),
-        entered=unite(one.entered for one in series),
+        requests=unite_counts(one.requests for one in series),
+        entered=Entered.unite(one.entered for one in series),
         n_spans=sum(one.n_spans for one in series),
         cost_ns=sum(one.cost_ns for one in series),
         cases=add_cases(

@@ -16,7 +16,7 @@ import numpy as np
 from spanproof.calls.rates import RequestCounter
 from spanproof.calls.routes import name_requests
 from spanproof.findings import Harm
-from spanproof.findings.harm import Receiver
+from spanproof.findings.rates import Entered, Route
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
 from spanproof.table.grouping import Groups
@@ -27,7 +27,6 @@ _REQUESTS_MIN: Final = 10
 _PERIOD_MIN_NS: Final = 5 * 10**9  # a shorter burst is a hiccup
 _SHARE_MIN: Final = 0.8
 
-_Route = tuple[Receiver, str]
 _Periods = dict[tuple[str, ...], tuple[int, int, set[str]]]  # with its routes, by origin
 
 
@@ -52,11 +51,11 @@ def raise_constant_errors(found: Origins) -> Steps[Origins]:
     return found
 
 
-def _count_requests(periods: _Periods, part: Recording) -> Counter[tuple[tuple[str, ...], _Route]]:
+def _count_requests(periods: _Periods, part: Recording) -> Counter[tuple[tuple[str, ...], Route]]:
     requests = part.requests
     entries = requests.list_entries()
     counter, start, end = RequestCounter(requests, entries), requests.start, requests.end
-    counts = Counter[tuple[tuple[str, ...], _Route]]()
+    counts = Counter[tuple[tuple[str, ...], Route]]()
     names = name_requests(requests, entries)
     alike = Groups.by(np.arange(entries.size), names.codes)
     number = {name: nth for nth, name in enumerate(names.take(alike.first).to_list())}
@@ -70,10 +69,8 @@ def _count_requests(periods: _Periods, part: Recording) -> Counter[tuple[tuple[s
 
 def _raise(origin: Origin) -> Origin:
     harm = Outcome.CONSTANT.harm
-    requests, entered = (
-        Counter({(int(harm), route): n for (_harm, route), n in counts.items()})
-        for counts in (origin.requests, origin.entered)
-    )
+    requests = Counter({(int(harm), route): n for (_harm, route), n in origin.requests.items()})
+    entered = dict.fromkeys(origin.entered, Entered()) | {harm: origin.entered[Harm.MINOR]}
     return origin._replace(
         worst=origin.worst._replace(harm=harm, outcome=Outcome.CONSTANT),
         n_by_harm=Counter({int(harm): origin.n_spans}),

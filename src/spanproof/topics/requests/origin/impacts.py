@@ -10,12 +10,11 @@ from collections.abc import Iterable
 from operator import add
 
 from spanproof.findings import Harm
-from spanproof.findings.harm import RARE_CASES, Impact, Receiver, unite
+from spanproof.findings.harm import RARE_CASES, Impact
+from spanproof.findings.rates import Entered, Members, Route, is_root, unite_counts
 from spanproof.topics.requests.origin.outcomes import Outcome
 from spanproof.topics.requests.origin.search import Origin, RequestsByHarm
 from spanproof.vocabulary.thresholds import Thresholds
-
-_Requests = Counter[tuple[Receiver, str]]  # numbers of requests, by receiver and route
 
 
 def find_worst(origins: list[Origin]) -> Origin:
@@ -34,7 +33,7 @@ def measure_impact(origins: list[Origin], limits: Thresholds) -> Impact:
     return Impact(
         harm,
         requests=tuple(sorted(harmed_requests.items())),
-        entered=tuple(sorted(_count_user_requests(origins, harm, harmed_requests).items())),
+        entered=_list_user_requests(origins, harm, harmed_requests),
         rare_below=_find_rare_limit(origins, limits),
         revision=_find_revision(origins, harm),
         is_background=all(
@@ -45,18 +44,24 @@ def measure_impact(origins: list[Origin], limits: Thresholds) -> Impact:
     )
 
 
-def _count_user_requests(origins: list[Origin], harm: Harm, harmed: _Requests) -> _Requests:
+def _list_user_requests(origins: list[Origin], harm: Harm, harmed: Counter[Route]) -> Entered:
     """Return the users' requests that lead to the `harmed` ones, for the rate in the report.
 
     If a user calls a gateway, and that calls a shop which handles the error, then the shop's
     request is harmed, and the gateway's is the user's.
     """
-    if harm is Harm.FAILURE and (lost := _keep_roots(harmed)):
-        return lost  # users' own requests fail, so those count, and not the ones that survive
-    return _count_requests((origin.entered for origin in origins), harm)
+    if not harmed:
+        return Entered()
+    if harm is not Harm.FAILURE:
+        return Entered.unite(origin.entered[harm] for origin in origins)
+    if lost := [(route, Members(n)) for route, n in harmed.items() if is_root(route)]:
+        return Entered.add(
+            [lost]
+        )  # users' own requests fail, so the ones that survive do not count
+    return Entered.add(origin.entered[harm] for origin in origins)
 
 
-def _count_requests(by_origin: Iterable[RequestsByHarm], harm: Harm) -> _Requests:
+def _count_requests(by_origin: Iterable[RequestsByHarm], harm: Harm) -> Counter[Route]:
     """Return how many requests of each route suffer this harm from any of the origins."""
     if harm is Harm.MINOR:
         return Counter()  # none suffers; they were counted only to find constant errors
@@ -65,17 +70,7 @@ def _count_requests(by_origin: Iterable[RequestsByHarm], harm: Harm) -> _Request
         for counts in by_origin
     )
     # A failed request counts for one origin, but one that succeeds may have handled several.
-    return unite(harmed, add if harm is Harm.FAILURE else max)
-
-
-def _keep_roots(requests: _Requests) -> _Requests:
-    """Return those requests that no other span called."""
-    roots: _Requests = Counter()
-    for (receiver, route), n in requests.items():
-        _service, _kind, is_root = receiver
-        if is_root:
-            roots[receiver, route] = n
-    return roots
+    return unite_counts(harmed, add if harm is Harm.FAILURE else max)
 
 
 def _find_rare_limit(origins: list[Origin], limits: Thresholds) -> int:

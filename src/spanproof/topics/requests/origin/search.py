@@ -25,7 +25,7 @@ from spanproof.calls.requests import Requests
 from spanproof.calls.routes import name_requests
 from spanproof.findings import Harm
 from spanproof.findings.cases import CaseColumns, Cases, add_cases
-from spanproof.findings.harm import Receiver
+from spanproof.findings.rates import Entered, Route
 from spanproof.table.facts import has_start
 from spanproof.table.grouping import Groups, mask_of, rows_where
 from spanproof.table.identity import Identity
@@ -82,7 +82,7 @@ class Crash(NamedTuple):
     status: int  # 0 without a response
 
 
-RequestsByHarm = Counter[tuple[int, tuple[Receiver, str]]]  # by harm, and by receiver and route
+RequestsByHarm = Counter[tuple[int, Route]]  # by harm and route
 
 
 class Origin(NamedTuple):
@@ -100,7 +100,7 @@ class Origin(NamedTuple):
     worst: WorstSpan
     n_by_harm: Counter[int]  # of spans
     requests: RequestsByHarm  # those that fail or handle the error
-    entered: RequestsByHarm  # the same, counted where they entered the system
+    entered: dict[Harm, Entered]  # the same, where they entered the system
     calls: tuple[FailingCall, ...]  # a sample
     entries: frozenset[str]  # the span names of the jobs that these errors fail
     is_lone: bool  # each span that fails its root is a call that is that root
@@ -135,7 +135,9 @@ class Origin(NamedTuple):
             worst=min(self.worst, other.worst),
             n_by_harm=self.n_by_harm + other.n_by_harm,
             requests=self.requests + other.requests,
-            entered=self.entered + other.entered,
+            entered={
+                harm: Entered.add((own, other.entered[harm])) for harm, own in self.entered.items()
+            },
             calls=merge_samples((*self.calls, *other.calls)),
             entries=self.entries | other.entries,
             is_deadlock=self.is_deadlock and other.is_deadlock,
@@ -317,10 +319,6 @@ def list_origins(
             (Harm.HYGIENE, own[harm == Harm.HYGIENE]),
             (Harm.MINOR, own[outcomes.is_hidden[own]]),
         )
-        n_requests, n_entered = (
-            Counter({(int(kind), key): n for kind, at in affected for key, n in count(at).items()})
-            for count in (counter.count, lambda at: counter.count_entered(at[~is_repeat[at]]))
-        )
         yield Origin(
             failure=failure,
             released=as_released,
@@ -340,8 +338,14 @@ def list_origins(
                 Outcome(outcomes.outcome[worst]),
             ),
             n_by_harm=Counter(harm.tolist()),
-            requests=n_requests,
-            entered=n_entered,
+            requests=Counter(
+                {
+                    (int(kind), key): n
+                    for kind, at in affected
+                    for key, n in counter.count(at).items()
+                }
+            ),
+            entered={kind: counter.list_entered(at[~is_repeat[at]]) for kind, at in affected},
             calls=sample,
             entries=frozenset(filter(None, job.take(own).to_list())),
             is_lone=bool(outcomes.is_lone_call[own[harm == Harm.FAILURE]].all()),
