@@ -16,6 +16,7 @@ from spanproof.findings import Verdict
 from spanproof.guards import budget
 from spanproof.guards.budget import Allowance, OutOfTimeError, check_deadline, time_limit
 from spanproof.recording import Recording
+from spanproof.report import failures
 from spanproof.topics.registry import CHECKS
 
 SHOP = ROOT / "examples/shop/recorded"
@@ -24,8 +25,19 @@ STOPPED = "stopped after its budget"
 
 @pytest.fixture
 def _ticking(monkeypatch):
-    """A second passes whenever somebody looks at the clock."""
-    monkeypatch.setattr(budget, "monotonic", count().__next__)
+    """A second of work passes whenever somebody looks at the wall clock."""
+    now = [0]
+
+    def tick():
+        now[0] += 1
+        return now[0]
+
+    monkeypatch.setattr(budget, "monotonic", tick)
+    monkeypatch.setattr(failures, "thread_time", lambda: now[0])
+
+
+def read_work():
+    return failures.thread_time()
 
 
 def list_stopped(report) -> set[str]:
@@ -34,7 +46,7 @@ def list_stopped(report) -> set[str]:
 
 @pytest.mark.usefixtures("_ticking")
 def test_the_earlier_of_two_limits_counts_and_none_outlasts_its_block():
-    with time_limit(3), time_limit(100), time_limit(None):
+    with time_limit(3, read_work), time_limit(100, read_work):
         check_deadline()
         with pytest.raises(OutOfTimeError):
             check_deadline()
@@ -55,7 +67,7 @@ def test_a_limit_on_a_slower_clock_ends_only_by_that_clock():
 
 @pytest.mark.usefixtures("_ticking")
 def test_calls_share_an_allowance_also_in_another_process():
-    allowance = Allowance(5)
+    allowance = Allowance(5, read_work)
     assert [allowance.spend(abs, -1), allowance.spend(abs, -2)] == [1, 2]
     with pytest.raises(OutOfTimeError):
         pickle.loads(pickle.dumps(allowance)).spend(abs, -3)
@@ -78,7 +90,7 @@ def test_a_check_stops_within_its_work_and_leaves_the_recording_usable(name, run
     recording, places = Recording(path), set()
     for seconds in (round(1.5**k) for k in range(1, 40)):
         try:
-            with time_limit(seconds):
+            with time_limit(seconds, read_work):
                 CHECKS[name].judge(recording)
             break
         except OutOfTimeError as error:
@@ -95,6 +107,14 @@ def test_the_other_checks_give_their_answers():
     assert (list_stopped(report), report.verdict) == ({"consistency"}, Verdict.UNKNOWN)
     assert report.counts == spanproof.check(path, only="causality,structure").counts != {}
     assert "unknown: consistency: stopped after its budget of 40 s" in report.text()
+
+
+@pytest.mark.parametrize(("step_s", "stopped"), [(0, set()), (60, {"structure"})])
+def test_only_processor_time_uses_up_a_budget(monkeypatch, step_s, stopped):
+    monkeypatch.setattr(budget, "monotonic", count(step=60).__next__)
+    monkeypatch.setattr(failures, "thread_time", count(step=step_s).__next__)
+    report = spanproof.check(SHOP / "one.jsonl.gz", only="structure", budget=10)
+    assert list_stopped(report) == stopped
 
 
 @pytest.mark.extended

@@ -48,6 +48,7 @@ def test_each_error_has_its_kind(monkeypatch, error, stopped_by):
 
 def test_a_check_is_stopped_by_its_budget_only_if_that_runs_out(monkeypatch):
     monkeypatch.setattr(budget, "monotonic", count().__next__)
+    monkeypatch.setattr("spanproof.report.failures.thread_time", count().__next__)
     assert judge_skew(seconds=0.5).stopped_by == "budget"
     assert judge_skew(seconds=10**6).stopped_by == ""
 

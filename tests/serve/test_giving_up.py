@@ -10,7 +10,6 @@ from tests.support.judged_store import START, judged_store, make_chain, make_opt
 from tests.support.own_checks import make_check
 
 from spanproof.guards import budget
-from spanproof.guards.budget import ProcessorTime
 from spanproof.recording import Recording
 from spanproof.report import failures
 from spanproof.serve.judge import inspection
@@ -46,15 +45,11 @@ def list_notices(store):
     return [one.text for one in store.messages if isinstance(one, Notice)]
 
 
-@pytest.mark.parametrize(("limit", "found"), [(BUDGET, {FAILS: 1}), (10, {})])
-def test_only_a_budget_that_the_user_gives_counts_the_wall_clock(
-    tmp_path, monkeypatch, limit, found
-):
+def test_waiting_for_a_processor_uses_up_no_budget(store, monkeypatch):
     monkeypatch.setattr(budget, "monotonic", count(step=60).__next__)
     monkeypatch.setattr(failures, "thread_time", lambda: 0)
-    with judged_store(tmp_path, make_options(only="status", budget=limit)) as store:
-        send(store, 1, "boom")
-        assert (store.counts, bool(list_notices(store))) == (found, not found)
+    send(store, 1, "boom")
+    assert (store.counts, list_notices(store)) == ({FAILS: 1}, [])
 
 
 def test_processor_time_uses_up_the_usual_budget(store, monkeypatch):
@@ -67,7 +62,7 @@ def test_processor_time_uses_up_the_usual_budget(store, monkeypatch):
 def test_a_users_check_that_waits_for_ever_is_still_stopped():
     check = make_check(lambda _recording: threading.Event().wait())
     recording = Recording(encode(make_request(1, 2)))
-    judgement = recording.run(failures.judge_or_give_up(check, 10, 0, ProcessorTime(0.05)))
+    judgement = recording.run(failures.judge_or_give_up(check, 10, 0, 0.05))
     assert judgement.stopped_by == "budget"
 
 

@@ -110,8 +110,8 @@ def _add_choice(parser: argparse.ArgumentParser) -> None:
         "--budget",
         type=float,
         metavar="SECONDS",
-        help="stop each check that takes longer by the wall clock, and report it as unknown "
-        "(default: no limit; 10 s of processor time for the live checks of `serve` and `dev`)",
+        help="stop each check that needs more processor time, and report it as unknown "
+        "(default: no limit; 10 for the live checks of `serve` and `dev`)",
     )
     group.add_argument(
         "--baseline", metavar="FILE", help="leave out the known findings that FILE lists"

@@ -5,8 +5,8 @@ and on every system, and a computation ends only where it has said that it can: 
 by then is whole. The price is that it overruns by one step, such as one call of a kernel. Users'
 code does not look at the deadline, so `interrupting` stops it where signals allow that.
 
-A limit counts the time of the wall clock, unless it is given another clock, which must not be
-faster.
+A limit has its own clock, such as a thread's processor time, which must not be faster than the wall
+clock.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from math import inf
 from time import monotonic
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, TypeVar
 
 T = TypeVar("T")
 Clock = Callable[[], float]
@@ -28,26 +28,16 @@ class OutOfTimeError(Exception):
     """Internal: the time is up. It is no SpanproofError, since the input is not at fault."""
 
 
-class ProcessorTime(NamedTuple):
-    """A budget of which a busy machine uses up no more than an idle one."""
-
-    seconds: float
-
-
-Budget = float | ProcessorTime
-"""A plain number is in seconds on the wall clock."""
-
-
 class _Limit:
     """`earliest` is the time on the wall clock before which it cannot be over."""
 
-    def __init__(self, seconds: float, clock: Clock | None) -> None:
+    def __init__(self, seconds: float, clock: Clock) -> None:
         self.earliest = monotonic() + seconds
-        self._clock, self._end = clock, clock() + seconds if clock else 0
+        self._clock, self._end = clock, clock() + seconds
 
     def is_over(self) -> bool:
-        """Other clocks take longer to read, so they are read only when it matters."""
-        if (now := monotonic()) >= self.earliest and self._clock:
+        """Its own clock takes longer to read, so it is read only when it matters."""
+        if (now := monotonic()) >= self.earliest:
             self.earliest = now + self._end - self._clock()
         return now >= self.earliest
 
@@ -56,13 +46,12 @@ _LIMITS: Final[ContextVar[tuple[_Limit, ...]]] = ContextVar("limits", default=()
 
 
 @contextmanager
-def time_limit(seconds: float | None, clock: Clock | None = None) -> Iterator[None]:
-    """Within it, in this thread, `check_deadline` raises after so many seconds; never for None.
+def time_limit(seconds: float, clock: Clock) -> Iterator[None]:
+    """Within it, in this thread, `check_deadline` raises after so many seconds.
 
     Of nested limits, the one that ends first counts.
     """
-    own = () if seconds is None else (_Limit(seconds, clock),)
-    token = _LIMITS.set((*_LIMITS.get(), *own))
+    token = _LIMITS.set((*_LIMITS.get(), _Limit(seconds, clock)))
     try:
         yield
     finally:
@@ -119,16 +108,15 @@ def interrupting() -> Iterator[None]:
 class Allowance:
     """Seconds that several calls share; the time between them is free. It can be pickled."""
 
-    def __init__(self, seconds: float, clock: Clock | None = None) -> None:
+    def __init__(self, seconds: float, clock: Clock) -> None:
         self._left, self._clock = seconds, clock
 
     def spend(self, function: Callable[..., T], *arguments: Any) -> T:
         """Call it with what is left as its limit. Raises OutOfTimeError if nothing is."""
-        clock = self._clock or monotonic
-        begun = clock()
+        begun = self._clock()
         try:
             with time_limit(self._left, self._clock):
                 check_deadline()
                 return function(*arguments)
         finally:
-            self._left -= clock() - begun
+            self._left -= self._clock() - begun

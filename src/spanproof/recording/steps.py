@@ -154,11 +154,11 @@ def together(analyses: Iterable[Steps[Any]]) -> Steps[list[Any]]:
         ready = [place for place, steps in waiting.items() if not answered.isdisjoint(steps)]
 
 
-def limit_time(analysis: Steps[T], seconds: float, clock: Clock | None = None) -> Steps[T]:
+def limit_time(analysis: Steps[T], seconds: float, clock: Clock) -> Steps[T]:
     """The same analysis, which raises OutOfTimeError once it has taken so many seconds.
 
     Its own time counts, and that of its steps in this process. In another process, a step has
-    for each part what was left when it began. Without a `clock`, that of the wall counts.
+    for each part what was left when it began.
     """
     allowance = Allowance(seconds, clock)
     limited: dict[Step, Step] = {}

@@ -7,7 +7,7 @@ from time import thread_time
 
 from spanproof.errors import CheckError, TraceError, UsageError, locate
 from spanproof.findings import Judgement
-from spanproof.guards.budget import Budget, OutOfTimeError, ProcessorTime
+from spanproof.guards.budget import OutOfTimeError
 from spanproof.guards.stopwatch import read_own_clock
 from spanproof.kernels import KernelsError
 from spanproof.recording import Recording
@@ -26,7 +26,7 @@ def concerns(check: Check, recording: Recording) -> bool:
 
 
 def judge_or_give_up(
-    check: Check, limit: int | None, n_left_out: int, budget: Budget | None = None
+    check: Check, limit: int | None, n_left_out: int, budget: float | None = None
 ) -> Steps[Judgement]:
     """Its answer, or why there is none. A bug of ours is a RuntimeWarning too.
 
@@ -36,7 +36,9 @@ def judge_or_give_up(
     try:
         return (yield from _limit(check, analysis, budget))
     except OutOfTimeError:
-        return Judgement(check=check.name, lacking=_describe_budget(budget), stopped_by="budget")
+        spent = f"{budget:g} s of processor time"
+        lacking = f"stopped after its budget of {spent}; help: raise --budget"
+        return Judgement(check=check.name, lacking=lacking, stopped_by="budget")
     except (UsageError, KernelsError):
         raise
     except Exception as error:
@@ -45,19 +47,12 @@ def judge_or_give_up(
         return _give_up(check.name, error)
 
 
-def _limit(check: Check, analysis: Steps[Judgement], budget: Budget | None) -> Steps[Judgement]:
-    if isinstance(budget, ProcessorTime):
-        # A user's check may wait for ever without using a processor, so its sleep counts too.
-        return limit_time(analysis, budget.seconds, read_own_clock if check.find else thread_time)
-    return analysis if budget is None else limit_time(analysis, budget)
-
-
-def _describe_budget(budget: Budget | None) -> str:
-    if isinstance(budget, ProcessorTime):
-        # The option counts the wall clock, so a number that is a little larger may give less.
-        advice = f"start again with --budget {60 * budget.seconds:g}"
-        return f"stopped after its budget of {budget.seconds:g} s of processor time; help: {advice}"
-    return f"stopped after its budget of {budget:g} s; help: raise --budget"
+def _limit(check: Check, analysis: Steps[Judgement], budget: float | None) -> Steps[Judgement]:
+    if budget is None:
+        return analysis
+    # A user's code may wait for ever without using a processor, so its sleep counts too.
+    is_users = bool(check.find) or check.name == "monitor"
+    return limit_time(analysis, budget, read_own_clock if is_users else thread_time)
 
 
 def _give_up(check: str, error: Exception) -> Judgement:

@@ -16,7 +16,6 @@ from spanproof.drawing.spans import SpanLines
 from spanproof.findings import FINDINGS_MAX, Harm, Judgement
 from spanproof.findings.rates import Receiver
 from spanproof.findings.spans import FormerSpan, NamedSpan, SourceLine
-from spanproof.guards.budget import Budget
 from spanproof.order.clocks import clocks_of
 from spanproof.order.vouched import Vouched
 from spanproof.recording import Recording
@@ -155,7 +154,7 @@ def run_checks(
     recording: Recording | Parted,
     checks: Iterable[str],
     limit: int | None,
-    budget: Budget | None = None,
+    budget: float | None = None,
     registry: Registry = BUILT_IN,
     *,
     at_once: bool = False,

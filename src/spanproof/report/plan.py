@@ -10,7 +10,6 @@ from typing import Literal
 
 from spanproof.errors import UsageError
 from spanproof.findings.spans import SourceLine
-from spanproof.guards.budget import Budget
 from spanproof.order.vouched import Vouched
 from spanproof.recording.assumptions import Groups, Threads, assumptions, listed, vouched_for
 from spanproof.report.gate import FailOn, Gate
@@ -34,7 +33,7 @@ class Plan:
     thresholds: Thresholds
     gate: Gate
     limit: int | None
-    budget: Budget | None = None  # for each check
+    budget: float | None = None  # seconds of processor time for each check
     registry: Registry = BUILT_IN
     n_threads: int = 1  # that may run the checks of a large recording in memory
     project: Path | None = None  # the only folder whose source may be read

@@ -63,7 +63,7 @@ def check(
       which "bug" names too. With "never", findings are only reported.
     - `limit`: how many findings of each code are listed, or None for all. Counts are not limited.
     - `draw`: fill the report's `drawings`, and prepare `html()`. With "html", only the latter.
-    - `budget`: the seconds that each check may take. One that takes longer is stopped, and unknown.
+    - `budget`: the seconds of processor time for each check. One that needs more is unknown.
     - `checks`: your own checks, to run beside the built-in ones. Each is a `Check`, or a name as
       `--check` takes it.
     - `names`: the settings file to use instead of the project's. Arguments override its `[check]`.

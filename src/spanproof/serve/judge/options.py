@@ -5,13 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, Literal
 
-from spanproof.guards.budget import Budget, ProcessorTime
-
 if TYPE_CHECKING:
     from spanproof.report.plan import Plan
     from spanproof.serve.dev.restarts import Run
 
-BUDGET: Final = ProcessorTime(10)
+BUDGET: Final = 10.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,7 +19,7 @@ class JudgeOptions:
     - `names`: the settings file, None for the project's, or False for none.
     - `quiet`: how long nothing must arrive of a trace with a root. SDKs export every 5 s.
     - `rootless`: the same for a trace without a root.
-    - `budget`: how long one check may take on one window.
+    - `budget`: the seconds of processor time that one check may take on one window.
     - `bytes_max`: for the stored findings.
     - `awaits_tests`: while only tests send traces, a window is not checked until it is full.
     - `run`: that of `dev`, whose command may export its spans itself.
@@ -31,7 +29,7 @@ class JudgeOptions:
     names: str | Literal[False] | None = None
     quiet: float = 7
     rootless: float = 60
-    budget: Budget = BUDGET
+    budget: float = BUDGET
     bytes_max: int | None = None
     awaits_tests: bool = False
     run: Run | None = None

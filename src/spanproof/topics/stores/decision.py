@@ -16,8 +16,8 @@ _EXCUSE: Final = "; a missing operation can explain that; help: record every ope
 class Budget(NamedTuple):
     """Limits for a search.
 
-    Limits on steps and bytes give repeatable verdicts, and a limit on seconds does not. A value of
-    0 for `seconds` means no limit.
+    Limits on steps and bytes give repeatable verdicts, and a limit on seconds does not. `seconds`
+    counts processor time, and 0 means no limit.
     """
 
     steps: int = 200_000_000

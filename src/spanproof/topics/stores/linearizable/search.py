@@ -6,7 +6,7 @@ the operations mean.
 
 from __future__ import annotations
 
-from time import monotonic
+from time import thread_time
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -86,14 +86,14 @@ class Search:
         if optional is not None:
             may = optional[self._ready.entry] * np.uint8(kernel.OPTIONAL)
             columns[8] = columns[8] | may
-        until = monotonic() + self._budget.seconds if self._budget.seconds else 0.0
+        until = thread_time() + self._budget.seconds if self._budget.seconds else 0.0
         limit, lacking, status = 0, "", kernel.SPENT
         while status not in {kernel.DONE, kernel.VIOLATED}:
             check_deadline()
             if status == kernel.SPENT:
                 if limit >= self._budget.steps:
                     lacking = "steps"
-                elif until and limit and monotonic() > until:
+                elif until and limit and thread_time() > until:
                     lacking = "seconds"
                 limit = min(limit + _AT_ONCE, self._budget.steps)
             elif status == kernel.FULL:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from time import monotonic
+from time import thread_time
 
 from spanproof.guards.budget import check_deadline
 from spanproof.topics.stores.decision import Budget
@@ -13,7 +13,7 @@ class Purse:
 
     def __init__(self, budget: Budget) -> None:
         self.steps = budget.steps
-        self._end = monotonic() + budget.seconds if budget.seconds else float("inf")
+        self._end = thread_time() + budget.seconds if budget.seconds else float("inf")
 
     def pay(self, steps: int) -> None:
         """Take so many steps off."""
@@ -23,4 +23,4 @@ class Purse:
     @property
     def empty(self) -> bool:
         """Nothing is left, of steps or of time."""
-        return self.steps <= 0 or monotonic() > self._end
+        return self.steps <= 0 or thread_time() > self._end

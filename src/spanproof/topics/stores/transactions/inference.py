@@ -153,7 +153,7 @@ def follow(state: Following, until: float) -> Clash | None:
         state.events.add(*found)
         edges = sum(one.earlier.size for one in state.events.rounds)
         steps += edges * (1 + state.n_chains // 128)  # a step: some 128 comparisons
-        if 0 < state.budget.steps < steps or time.monotonic() > until:
+        if 0 < state.budget.steps < steps or time.thread_time() > until:
             raise ExhaustedError(
                 "the steps ran out while inferring dependencies from the reads; help: raise "
                 "consistency --budget steps=N"

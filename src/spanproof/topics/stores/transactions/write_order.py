@@ -39,7 +39,7 @@ def decide(observed: Observed, budget: Budget, rule: Rule) -> Decision:
 
     What follows is found in polynomial time and settles nearly everything; the rest is a search.
     """
-    until = time.monotonic() + (budget.seconds or np.inf)
+    until = time.thread_time() + (budget.seconds or np.inf)
     state = begin(observed, rule, budget)
     if not isinstance(state, Following):
         return state
@@ -83,7 +83,7 @@ class Search:
             np.empty(2 * size + 2, np.int64),
         )
         most = self._budget.steps or 2**62
-        while time.monotonic() < until and self._tally[STEPS] < most:
+        while time.thread_time() < until and self._tally[STEPS] < most:
             check_deadline()
             value = np.full(n, -1, np.int32)
             self._tally[MOST] = min(most, self._tally[STEPS] + SLICE)

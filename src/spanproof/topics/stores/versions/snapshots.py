@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from math import inf
-from time import monotonic
+from time import thread_time
 
 import numpy as np
 
@@ -42,10 +42,10 @@ def by_snapshots(
         return [dependencies] if versions.total else None
     if write < 0 or not versions.total:
         return _explained(versions, events) if write < 0 else None
-    late = monotonic() + (budget.seconds or inf)
+    late = thread_time() + (budget.seconds or inf)
     rounds = budget.steps // (10 * versions.owner.size + versions.history.items.size + 1)
     waiting, closed = [*_either_way(dependencies, events, write)], list[Dependencies]()
-    while waiting and rounds and monotonic() < late:
+    while waiting and rounds and thread_time() < late:
         check_deadline()
         rounds -= 1
         case = waiting.pop()
