@@ -255,11 +255,13 @@ def test_a_trace_that_does_not_fit_is_named(save):
         why(save("a.pb", spans), 300_000)
 
 
-def test_python_samples_only_if_asked_and_the_command_by_itself(files, monkeypatch, capsys):
+def test_python_and_the_command_sample_by_themselves(files, monkeypatch, capsys):
     monkeypatch.setattr("spanproof.report.why.opening._SMALL_BYTES", 0)
     monkeypatch.setattr(machine, "measure_free_memory", lambda: 10**6)
+    assert spanproof.why(**files).sample
+    opened = {period: spanproof.Recording(path) for period, path in files.items()}
     with pytest.raises(spanproof.LimitError, match="why works in memory"):
-        why(memory=None, **files)
+        spanproof.why(**opened)
     assert main(["why", "--before", files["before"], "--during", files["during"]]) == 1
     assert "bad.pb --engine local --trace" in (text := capsys.readouterr().out)
     assert "does not fit in 1.5 MB (--memory)" in text

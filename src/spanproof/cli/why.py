@@ -76,7 +76,6 @@ def parser() -> argparse.ArgumentParser:
     )
     parser.add_argument_group("large input").add_argument(
         "--memory",
-        default="auto",
         metavar="SIZE",
         help="use at most this much memory for all processes, such as 600MB or 2GiB, and compare a "
         "sample of whole traces if the input needs more (default, if it does not fit: half of what "

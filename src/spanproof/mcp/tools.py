@@ -152,7 +152,7 @@ class Tools:
         names = next(inputs.names for inputs in every if inputs)
         at, window = call.at or None, call.window or None
         compare = partial(why, both, before=before, during=after, at=at, window=window)
-        compare = partial(compare, names=names, memory="auto", keep_going=call.keep_going)
+        compare = partial(compare, names=names, keep_going=call.keep_going)
         can_count = at or before  # counting does not search for the moment
         return describe_why(count_if_too_few(compare) if can_count else compare())
 

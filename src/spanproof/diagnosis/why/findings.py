@@ -1,9 +1,9 @@
 """New findings of `check`, as changes.
 
-A pattern such as a queue appears when a threshold is crossed, which chance can do. So it is a cause
-by itself only in an operation that is new. Elsewhere it is evidence for a measured change.
+A finding's harm decides. An error that the data proves, such as a deadlock, is a cause by itself.
+Other findings appear when a threshold is crossed, which chance can do. So they are causes by
+themselves only in an operation that is new, and elsewhere evidence for a measured change.
 Retries and abandoned work count by themselves too, if a request failed and no span did before.
-The codes that were added after `why` was released are only evidence, and change no exit status.
 """
 
 from __future__ import annotations
@@ -17,9 +17,8 @@ from spanproof.arrays import Int32
 from spanproof.diagnosis.why.changes import BEFORE, DURING, SURPRISE_MIN, Change, Split, find_only
 from spanproof.diagnosis.why.model import Kind
 from spanproof.diagnosis.why.statistics import fisher_surprise
-from spanproof.findings import Severity
+from spanproof.findings import Harm
 from spanproof.table.grouping import rows_where
-from spanproof.topics.requests.codes import LATER_CODES
 
 _KINDS: Final = {"pattern.queue": Kind.QUEUE, "pattern.n_plus_one": Kind.CALLS}
 _AT_CALLEE: Final = ("pattern.abandoned_work", "pattern.retry_storm")
@@ -29,7 +28,7 @@ class NewFinding(NamedTuple):
     """A finding of the second period, whose code the first does not have in that service."""
 
     code: str
-    severity: Severity
+    harm: Harm
     message: str
     advice: str
     rows: Int32
@@ -54,7 +53,7 @@ def place_findings(
         during = peers[split.side[peers] == DURING]
         is_new = during.size == peers.size and _is_new(split, during)
         has_failed = bool(scene.request_failed[scene.trace[rows]].any())
-        if finding.severity is Severity.ERROR:
+        if finding.harm is Harm.ERROR:
             stands_alone = True
         elif finding.code in _AT_CALLEE:
             is_repeated = rows.size > 2  # more than one call and its answer
@@ -62,7 +61,7 @@ def place_findings(
             is_first = split.share == 1 and not scene.failed[split.side == BEFORE].any()
             stands_alone = has_failed and is_repeated and is_first
         else:
-            stands_alone = is_new and finding.code not in LATER_CODES
+            stands_alone = is_new and finding.harm is not Harm.MINOR
         if not stands_alone and service not in changed:
             continue
         rows = during if is_new else np.union1d(rows[scene.operation[rows] == operation], [row])
@@ -71,7 +70,7 @@ def place_findings(
         excess_ns = np.zeros(0, np.int64)
         if is_new and finding.cost_ns > 0:  # without a baseline, only the finding knows the cost
             excess_ns = np.full(rows.size, finding.cost_ns // rows.size)
-        weight = 1.0 if finding.severity is Severity.ERROR else 0.2
+        weight = 1.0 if finding.harm is Harm.ERROR else 0.2
         yield Change(
             kind=_KINDS.get(finding.code, Kind.FINDING),
             service=service,

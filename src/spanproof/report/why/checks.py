@@ -20,6 +20,7 @@ from spanproof.diagnosis.why.model import Diagnosis, FindingLine
 from spanproof.diagnosis.why.statistics import fisher_surprise
 from spanproof.findings import FINDINGS_MAX, Finding, Harm, Judgement
 from spanproof.findings.credentials import hide_credentials
+from spanproof.findings.verdicts import find_harm
 from spanproof.recording import Recording
 from spanproof.recording.assumptions import NOTHING_KNOWN
 from spanproof.report.failures import concerns
@@ -199,8 +200,16 @@ def _list_lasting(
 ) -> Iterator[Finding]:
     """Those that are shown, and too frequent for a hiccup of the machine."""
     for finding, _service in _list_shown(plan, recording, judgements):
-        if sum(n for _route, n in finding.impact.requests) >= finding.impact.rare_below:
+        if not _is_rare(finding):
             yield finding
+
+
+def _is_rare(finding: Finding) -> bool:
+    return sum(n for _route, n in finding.impact.requests) < finding.impact.rare_below
+
+
+def _find_harm(finding: Finding) -> Harm:
+    return find_harm(finding.severity, CODES[finding.code], finding.impact)
 
 
 def _list_lines(recording: Recording, findings: Iterable[Finding]) -> _Lines:
@@ -250,7 +259,7 @@ def _list_shown(
     for finding in (f for each in judgements for f in each.findings if f.rows):
         code, service = finding.code, _name_service(recording, finding.rows[0])
         is_ignored = code in plan.known.codes or service in plan.known.of.get(code, ())
-        if not is_ignored and not finding.explained_by and finding.impact.harm is not Harm.MINOR:
+        if not is_ignored and not finding.explained_by and _find_harm(finding) is not Harm.MINOR:
             yield finding, service
 
 
@@ -258,7 +267,7 @@ def _convert(finding: Finding, offset: int) -> NewFinding:
     advice = finding.advice or CODES[finding.code].todo
     return NewFinding(
         finding.code,
-        finding.severity,
+        Harm.MINOR if _is_rare(finding) else _find_harm(finding),
         finding.message,
         f"{advice} More: spanproof explain {finding.code}",
         np.array(finding.rows, np.int32) + offset,

@@ -58,7 +58,7 @@ def run_opened(
         if sys.platform == "win32":
             raise UsageError("--memory needs Linux or macOS", "leave it out, or use WSL")
         return _compare_within(compare, recordings, memory, narrow)
-    may_sample = can_sample and memory == _AUTO and sys.platform != "win32"
+    may_sample = can_sample and sys.platform != "win32"
     if reason := _explain_size(paths, files, recordings[0]):
         if not may_sample:
             raise LimitError(

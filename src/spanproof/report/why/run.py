@@ -66,13 +66,12 @@ def why(
 
     `names` is the settings file to use instead of the project's.
 
-    `memory`, in bytes or as a text such as "600MB", bounds the memory for input that is given as
-    paths. If it does not fit, whole traces are sampled, and the report's `sample` says how many.
-    "auto", the command's default, sets the bound of `check` if the input does not fit in the free
-    memory.
+    If input that is given as paths does not fit in memory, whole traces are sampled, and the
+    report's `sample` says how many. `memory` sets the bound, in bytes or as a text such as "600MB".
+    By default, or with "auto", input that exceeds the free memory gets the bound of `check`.
 
     Raises UsageError for arguments that do not fit together or do not fit the data, TraceError for
-    unreadable input, and LimitError for input that does not fit in memory and is not sampled.
+    unreadable input, and LimitError for input that neither fits in memory nor can be sampled.
     """
     _validate(source, before, during, at, window, by)
     if counts and source is not None and at is None and by is None:
