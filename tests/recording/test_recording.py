@@ -72,13 +72,13 @@ def test_what_was_left_out_is_known(tmp_path):
         assert verdict_of(merged, set()) is spanproof.Verdict.UNKNOWN, name
 
 
-def test_settings_that_lie_there_are_for_checks_alone(tmp_path, monkeypatch):
+def test_settings_that_lie_there_are_for_every_analysis(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "spanproof.toml").write_text('[map]\n"get" = "lock_acquire"\n')
     path = LATE_CLOCK
     assert Recording(path).mentions("lock_acquire")
     assert not Recording(path, names=False).mentions("lock_acquire")
-    assert "lock_acquire" not in str(spanproof.draw(path))
+    assert "lock_acquire" in str(spanproof.draw(path))
 
 
 def test_a_file_of_another_kind_hides_no_race(tmp_path):

@@ -165,13 +165,14 @@ def _judged(args: argparse.Namespace, summary: Summary) -> Iterator[Judged]:
             "--trace does not work with --stream, with cases, or with `by` in the map",
             "remove --trace",
         )
+    options.report_config(args)
     with options.reading(args, *args.paths) as how:
         if how["where"] and are_cases:
             raise UsageError("cases cannot be filtered", "to check traces, add --spec FILE.csp")
         if args.stream:
             from spanproof.topics.processes.conformance.streams import streamed
 
-            yield from streamed(args.paths, how, args.window, judges, mapping, summary)
+            yield from streamed(args.paths, how, args.window, judges, mapping, summary, args.config)
         elif are_cases:
             for path in args.paths:
                 yield from judges.cases(read_cases(path, args.max_bytes))
@@ -179,7 +180,7 @@ def _judged(args: argparse.Namespace, summary: Summary) -> Iterator[Judged]:
             from spanproof.recording import Recording
             from spanproof.topics.processes.conformance.recordings import Recordings
 
-            recording = Recording(args.paths, names=False, trace=args.trace, **how)
+            recording = Recording(args.paths, names=args.config, trace=args.trace, **how)
             yield from Recordings(judges, mapping, summary).whole(recording)
     if keys := sorted(judges.ignored_keys):
         summary.ignored.append(f"ignored these keys of the cases: {', '.join(keys)}")

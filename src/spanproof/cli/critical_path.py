@@ -87,6 +87,7 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.speed.critical.text import text
 
     output = options.output(args, args.paths)
+    options.report_config(args)
     with options.reading(args, *args.paths) as how:
         report = critical_path(
             args.paths,
@@ -96,6 +97,7 @@ def run(args: argparse.Namespace) -> int:
             what_if=args.what_if,
             correct_skew=args.correct_skew,
             keep_waits=args.keep_waits,
+            names=args.config,
             **read_scaling(args),
             **how,
         )

@@ -61,6 +61,7 @@ def parser() -> argparse.ArgumentParser:
     )
     parser.add_argument("--all", action="store_true", help="list every difference, one by one")
     options.add_output(parser, FORMATS)
+    options.add_config(parser)
     options.add_reading(parser)
     return parser
 
@@ -70,16 +71,15 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.causality.diff.report import json, text
 
     output = options.output(args, [args.a, args.b])
-    with options.reading(args, args.a, args.b) as how:
+    with options.analysing(args, args.a, args.b) as open_:
         report = diff(
-            args.a,
-            args.b,
+            open_(args.a),
+            open_(args.b),
             trace=args.trace,
             trace_b=args.trace_b,
             match=args.match,
             causal=args.causal,
             every=args.all,
-            **how,
         )
     forms: Forms = {"text": lambda: text(report, every=args.all), "json": lambda: json(report)}
     return output.write(Answer(forms, report.exit_status))

@@ -101,14 +101,13 @@ def run(args: argparse.Namespace) -> int:
 
 def _diagram(args: argparse.Namespace, spans_max: int) -> Answer:
     from spanproof.drawing.spacetime.text import print_diagram
-    from spanproof.recording import Recording
     from spanproof.recording.files import can_look_up
     from spanproof.report.picture import draw
 
     trace = args.trace if can_look_up(args.paths, args.trace) else ""
-    with options.reading(args, *args.paths) as how, guard_output(args):
+    with options.analysing(args, *args.paths) as open_, guard_output(args):
         picture = draw(
-            Recording(args.paths, names=args.config or False, trace=trace, **how),
+            open_(args.paths, trace=trace),
             args.trace,
             axis=args.axis,
             spans_max=spans_max,
@@ -132,13 +131,11 @@ def _diagram(args: argparse.Namespace, spans_max: int) -> Answer:
 
 
 def _threads(args: argparse.Namespace) -> Answer:
-    from spanproof.recording import Recording
     from spanproof.topics.threads.answer import draw_threads
     from spanproof.topics.threads.pictures.svg import svg
     from spanproof.topics.threads.pictures.text import print_pictures
 
-    options.report_config(args)
-    with options.reading(args, *args.paths) as how:
-        pictures = draw_threads(Recording(args.paths, names=args.config, **how), by=args.by)
+    with options.analysing(args, *args.paths) as open_:
+        pictures = draw_threads(open_(args.paths), by=args.by)
     text = Styled(partial(print_pictures, pictures, ascii_only=options.ascii_only(args)))
     return Answer({"text": lambda: text, "svg": lambda: svg(pictures, width=args.width)})

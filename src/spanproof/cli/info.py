@@ -28,9 +28,10 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.scale.info import inputs
 
     output = options.output(args, args.paths)
+    options.report_config(args)
     with options.reading(args, *args.paths) as how:
         how["warn"] = None  # the answer names what was skipped
-        read = inputs(args.paths, trace=args.trace, **read_scaling(args), **how)
+        read = inputs(args.paths, names=args.config, trace=args.trace, **read_scaling(args), **how)
     return output.write(
         Answer({"text": lambda: text.inputs(read), "json": lambda: json_report.inputs(read)})
     )

@@ -83,15 +83,14 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.metrics.summaries import STEPS_MAX
 
     output = options.output(args, args.paths)
-    with options.reading(args, *args.paths) as how:
+    with options.analysing(args, *args.paths) as open_:
         report = metric_report(
-            args.paths,
+            open_(args.paths),
             by=None if args.series else [key for key in args.by.split(",") if key],
             names=args.metric,
             quantiles=args.quantiles,
             steps_max=metrics_svg.STEPS_MAX if output.format == "svg" else STEPS_MAX,
             traces=args.traces,
-            **how,
         )
     forms: Forms = {
         "text": lambda: metrics.text(report, width=output.width(metrics.WIDTH_PIPED), top=args.top),

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import argparse
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -15,7 +16,7 @@ from spanproof.cli.progress import doing
 from spanproof.cli.terminal import speaks_unicode
 
 if TYPE_CHECKING:
-    from spanproof.recording import Options
+    from spanproof.recording import Options, Recording
 
 _FILE_HELP: Final = "write the answer to FILE (default: -, standard output)"
 _SECONDS_MAX: Final = 1e9  # 30 years; clocks of some systems have room for no more
@@ -144,7 +145,7 @@ def report_config(args: argparse.Namespace) -> None:
     with suppress(UsageError):  # a mistake in the file matters only if the input needs settings
         found = settings()
         is_wanted = found.path.startswith("..") or getattr(args, "verbose", False)
-        if found.text and is_wanted and not args.quiet:
+        if found.text and is_wanted and not getattr(args, "quiet", False):
             sys.stderr.write(f"note: found settings in {found.path}\n")
     if unread := find_unread_file():
         sys.stderr.write(
@@ -246,6 +247,16 @@ def reading(args: argparse.Namespace, *paths: str) -> Iterator[Options]:
         "warn": _warn,
     }
     doing("writing the answer")
+
+
+@contextmanager
+def analysing(args: argparse.Namespace, *paths: str) -> Iterator[Callable[..., Recording]]:
+    """As `reading`, but it gives a function that opens paths under the project's settings."""
+    from spanproof.recording import Recording
+
+    report_config(args)
+    with reading(args, *paths) as how:
+        yield partial(Recording, names=args.config, **how)
 
 
 def _warn(sentence: str) -> None:

@@ -63,15 +63,14 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.causality.order.answer import causal_order
 
     output = options.output(args, args.paths)
-    with options.reading(args, *args.paths) as how:
+    with options.analysing(args, *args.paths) as open_:
         report = causal_order(
-            args.paths,
+            open_(args.paths),
             edges=args.edges,
             trace=args.trace,
             span=args.span,
             why=args.why,
             draw=output.format == "dot",
-            **how,
         )
     forms: Forms = {
         "text": lambda: order.text(report, top=args.top),

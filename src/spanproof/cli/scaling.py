@@ -80,14 +80,13 @@ def run(args: argparse.Namespace) -> int:
     from spanproof.topics.speed.scaling.answer import scaling
 
     output = options.output(args, args.paths)
-    with options.reading(args, *args.paths) as how:
+    with options.analysing(args, *args.paths) as open_:
         report = scaling(
-            args.paths,
+            open_(args.paths),
             run=args.run,
             workers=args.workers,
             predict=args.predict,
             trace=args.trace,
-            **how,
         )
     return output.write(answer_of(report, top=args.top, ascii_only=options.ascii_only(args)))
 

@@ -67,8 +67,8 @@ def _list(args: argparse.Namespace) -> Answer:
     from spanproof.recording.selection import only
     from spanproof.report.picture import traces
 
-    with options.reading(args, *args.paths) as how, guard_output(args):
-        listed = list(traces(args.paths, checks=args.checks, **how))
+    with options.analysing(args, *args.paths) as open_, guard_output(args):
+        listed = list(traces(open_(args.paths), checks=args.checks))
     if args.trace:
         ids = {row: trace.trace_id for row, trace in enumerate(listed)}
         listed = [listed[only(ids, args.trace, "trace")]]
@@ -93,14 +93,14 @@ def _waterfall(args: argparse.Namespace) -> Answer:
     from spanproof.report.picture import waterfall
 
     limit = ROWS_MAX if args.rows is None and not args.all else args.rows
-    with options.reading(args, *args.paths) as how, guard_output(args), ExitStack() as stack:
+    with options.analysing(args, *args.paths) as open_, guard_output(args), ExitStack() as stack:
         trace = args.trace if can_look_up(args.paths, args.trace) else ""
-        source = Recording(args.paths, names=False, trace=trace, **how)
+        source = open_(args.paths, trace=trace)
         if _names_engine(args):
             from spanproof.scale.opening import opened
 
             scaling = read_scaling(args)
-            one = stack.enter_context(opened(args.paths, trace=args.trace, scaling=scaling, **how))
+            one = stack.enter_context(opened(source, trace=args.trace, scaling=scaling))
             assert isinstance(one, Recording)  # as one trace always is
             source = one
         drawing, n_traces = waterfall(

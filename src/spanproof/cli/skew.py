@@ -54,15 +54,14 @@ def parser() -> argparse.ArgumentParser:
 
 
 def run(args: argparse.Namespace) -> int:
-    from spanproof.recording import Recording
     from spanproof.topics.clocks.answer import skew
     from spanproof.topics.clocks.report import WIDTH_PIPED, json, text
     from spanproof.topics.clocks.svg import svg
 
     output = options.output(args, args.paths)
-    with options.reading(args, *args.paths) as how:
+    with options.analysing(args, *args.paths) as open_:
         report = skew(
-            Recording(args.paths, names=False, trace=args.trace, **how),
+            open_(args.paths, trace=args.trace),
             model=args.model,
             resolution=args.resolution,
             reference=args.reference,

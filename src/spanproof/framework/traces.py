@@ -18,7 +18,9 @@ def recording_of(trace: Trace) -> Recording:
 
     Raises UsageError for a recorder whose spans cannot be read back.
     """
-    return Recording.of(trace.read_back() if isinstance(trace, Recorder) else trace)
+    if isinstance(trace, Recorder):  # its names are those of the conventions
+        return Recording(trace.read_back(), names=False)
+    return Recording.of(trace)
 
 
 def confirm(found: list[T], judgement: Judgement, recording: Recording) -> list[T]:

@@ -119,11 +119,11 @@ class Recording:
 
     @staticmethod
     def of(
-        source: Source, names: str | Literal[False] | None = False, /, **options: Unpack[Options]
+        source: Source, names: str | Literal[False] | None = None, /, **options: Unpack[Options]
     ) -> Recording:
         """Internal: the recording that a question is given, or that of its source."""
         if not isinstance(source, Recording):
-            How(**options)  # `names=` is no option: not every question may rename
+            How(**options)  # `names=` is an argument of a recording, and no option of a question
             return Recording(source, names=names, **options)
         if names or How(**options) != AS_USUAL:
             raise UsageError("the recording is open already", "give options to Recording(…)")

@@ -99,7 +99,7 @@ def waterfall(
 def _open(source: Source, trace_id: str, options: Options) -> Recording:
     """Of a server's store only that trace is read, if the index can find it."""
     if not isinstance(source, Recording) and can_look_up(source, trace_id):
-        return Recording(source, names=False, trace=trace_id, **options)
+        return Recording(source, trace=trace_id, **options)
     return Recording.of(source, **options)
 
 

@@ -25,7 +25,7 @@ def run_opened(
     work: Callable[[Recording | Parted], T],
     source: Source | Parted,
     *,
-    names: Names = False,
+    names: Names = None,
     trace: str = "",
     scaling: Scaling | None = None,
     **options: Unpack[Options],
@@ -64,7 +64,7 @@ def _explain(recording: Recording, error: MemoryError | LimitError) -> str:
 def opened(
     source: Source | Parted,
     *,
-    names: Names = False,
+    names: Names = None,
     trace: str = "",
     scaling: Scaling | None = None,
     **options: Unpack[Options],

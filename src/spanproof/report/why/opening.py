@@ -44,7 +44,7 @@ def run_opened(
 ) -> WhyReport:
     """`memory` is as for `why`. Raises UsageError, TraceError and LimitError."""
     recordings = [
-        Recording.of(each, False if isinstance(each, Recording) else names, **options)
+        Recording.of(each, None if isinstance(each, Recording) else names, **options)
         for each in sources
     ]
     paths = [each.source for each in recordings if plainly_paths(each.source)]

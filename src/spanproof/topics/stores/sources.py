@@ -132,7 +132,8 @@ def histories_in(
     mappings = [_changed(each, kind, initial) for each in mappings]
     given: Source = list(source) if isinstance(source, Iterator | AbstractSet) else source
     if not plainly_paths(given):
-        recording = Recording.of(given, **options).in_spans
+        names = None if isinstance(given, Recording) else mapping or config
+        recording = Recording.of(given, names, **options).in_spans
         if not mappings:
             mappings = given.mappings if isinstance(given, Recording) else read_mappings(config)
         path = ", ".join(read.path for read in recording.inputs)
@@ -154,7 +155,7 @@ def histories_in(
                 del traces[name]
                 _refuse_filter(name, how)
                 yield from (_found(name, id_, known.of(history)) for id_, history in found)
-        read = _trace(traces, options) if traces else None
+        read = _trace(traces, mapping or config, options) if traces else None
     if read:
         yield from _recorded(
             ", ".join(traces), read, mappings or read_mappings(config), initial, known, runs
@@ -185,11 +186,13 @@ def _named(source: Paths, *, stores: bool) -> Iterator[str]:
         seen.update(run.resolve() for run in runs)
 
 
-def _trace(files: dict[str, NotATraceError | None], options: Options) -> Recording:
+def _trace(
+    files: dict[str, NotATraceError | None], names: str | None, options: Options
+) -> Recording:
     """The files as one trace, read now: an exporter may have begun a new
     file at any time. Where one is no trace either, what was said of it as a history is told."""
     try:
-        return Recording.of(list(files), **options).in_spans
+        return Recording.of(list(files), names, **options).in_spans
     except NotATraceError as error:
         raise files.get(error.path) or error from None
 

@@ -25,7 +25,7 @@ def draw_threads(
     `by`: a lane of the timeline is a lock, or a thread. Raises as `check`, UsageError where no
     thread did anything to a lock or to shared memory.
     """
-    recording = Recording.of(source, None, **options)
+    recording = Recording.of(source, **options)
     findings: list[Finding] = []
     for name, check in (("deadlock", deadlock), ("race", race)):
         recording.how.progress(f"checking {name}")

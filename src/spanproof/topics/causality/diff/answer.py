@@ -58,11 +58,12 @@ def diff(
     Raises UsageError and TraceError as `check` does, and UsageError if the choice of traces is
     ambiguous.
     """
-    if isinstance(a, str) and a == b == "-":
+    recordings = [Recording.of(source, **options) for source in (a, b)]
+    if all(isinstance(each.source, str) and each.source == "-" for each in recordings):
         raise UsageError("standard input can be one of the two only", "name a file")
     sides, left_out = [], 0
-    for source in (a, b):
-        recording = Recording.of(source, **options).in_spans
+    for each in recordings:
+        recording = each.in_spans
         left_out += len(recording.left_out)
         sides.append(_Traces(recording.identity, _name(recording.source)))
     one, two = sides

@@ -10,6 +10,7 @@ from typing import Final
 from spanproof.errors import UsageError
 from spanproof.formats.reading import Reading
 from spanproof.recording import Recording
+from spanproof.recording.names import read_names, rename_reading
 from spanproof.table import Table
 from spanproof.topics.processes import loading
 from spanproof.topics.processes.conformance.judges import Judges
@@ -59,12 +60,13 @@ class Recordings:
         summary.span_names = recording.spans.codes("spans", "name")[1][:_NAMES].to_pylist()
         yield from map(judge.judged, mapped.cases())
 
-    def streamed(self, windows: Iterable[Reading]) -> Iterator[Judged]:
+    def streamed(self, windows: Iterable[Reading], names: str | None) -> Iterator[Judged]:
         if self._how.by != BY_TRACE:
             raise UsageError(
                 "--stream cannot group events across traces", "remove `by` from the map"
             )
-        for table in settled(map(self._spans, windows)):
+        ours = read_names(names)
+        for table in settled(self._spans(rename_reading(window, ours)) for window in windows):
             yield from self.whole(Recording(table, names=False))
 
     def _spans(self, window: Reading) -> Table:

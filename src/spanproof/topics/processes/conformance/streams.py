@@ -106,8 +106,9 @@ def streamed(
     judges: Judges,
     mapping: EventMap | None,
     summary: Summary,
+    names: str | None = None,
 ) -> Iterator[Judged]:
-    """The first line of the first input says what all of them hold."""
+    """The first line of the first input says what all of them hold. `names` is as for `check`."""
     how, paths = How(**options), expand(paths)
     if how.where:
         raise UsageError("a filter needs all of the input at once", "remove --stream")
@@ -116,4 +117,4 @@ def streamed(
     if holds_cases(decoded(first.first[:HEAD])):
         return (judged for stream in streams for judged in stream.cases(judges))
     windows = (each for stream in streams for each in stream.windows(window))
-    return Recordings(judges, mapping, summary).streamed(windows)
+    return Recordings(judges, mapping, summary).streamed(windows, names)

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 
 from spanproof.errors import UsageError
+from spanproof.recording import Recording
 from spanproof.runtime.parallel.outcomes import Execution
 from spanproof.runtime.parallel.series import TASKS_MAX, series
 from spanproof.runtime.parallel.work import Work
@@ -67,7 +68,7 @@ def run_parallel(
                 recorder.dump(output)
     if wrong is not None:
         _raise(wrong, name)
-    return scaling(recorder.table(), told=progress)
+    return scaling(Recording(recorder.table(), names=False, told=progress))
 
 
 @contextmanager
