@@ -28,7 +28,9 @@ HAVE = {
     "--json": ALL - NO_ANSWER - {"record", "convert", "show", "draw", "lts draw", "lts convert"},
     "--quiet": ALL - {"node", "mcp"},
     "--color": {"check", "show", "draw", "consistency", "workload", "explain", "serve", "dev"},
-    "--config": {"check", "draw", "consistency", "history", "dev", "serve", "why", *NAMING_SOURCES},
+    "--config": {
+        "check", "draw", "diff", "consistency", "history", "dev", "serve", "why", *NAMING_SOURCES,
+    },
     "--trace": {
         "check", "info", "show", "draw", "order", "critical-path", "scaling", "diff", "skew",
         "convert", "conform",

@@ -35,15 +35,16 @@ def once(_nth):
     return 1
 
 
-def list_causes(during):
-    report = spanproof.why(before=record(home=once), during=during, names=False)
+def list_causes(during, names=False):
+    report = spanproof.why(before=record(home=once), during=during, names=names)
     return [one.kind for one in report.suspects]
 
 
 @pytest.mark.parametrize(("n_affected", "causes"), [(40, ["finding"]), (2, []), (0, [])])
-def test_a_finding_in_a_new_route_is_a_cause_unless_it_is_rare(n_affected, causes):
-    during = record(home=once, new=lambda nth: 8 if nth < n_affected else 1)
-    assert list_causes(during) == causes
+def test_a_finding_in_a_new_route_is_a_cause_unless_it_is_rare(tmp_path, n_affected, causes):
+    (settings := tmp_path / "a.toml").write_text('check.ignore = ["pattern.n_plus_one"]')
+    during = record(home=once, new=lambda nth: 5 if nth < n_affected else 1)
+    assert list_causes(during, str(settings)) == causes
 
 
 @pytest.mark.parametrize("harm", Harm)

@@ -13,6 +13,8 @@ from spanproof.cli.progress import doing
 from spanproof.errors import UsageError
 
 if TYPE_CHECKING:
+    from spanproof.topics.processes.conformance.judges import Judges
+    from spanproof.topics.processes.conformance.maps import EventMap
     from spanproof.topics.processes.conformance.results import Judged
     from spanproof.topics.processes.conformance.summary import Summary
 
@@ -182,6 +184,10 @@ def _judged(args: argparse.Namespace, summary: Summary) -> Iterator[Judged]:
 
             recording = Recording(args.paths, names=args.config, trace=args.trace, **how)
             yield from Recordings(judges, mapping, summary).whole(recording)
+    _note_ignored(judges, mapping, summary)
+
+
+def _note_ignored(judges: Judges, mapping: EventMap | None, summary: Summary) -> None:
     if keys := sorted(judges.ignored_keys):
         summary.ignored.append(f"ignored these keys of the cases: {', '.join(keys)}")
     if mapping and mapping.rules and summary.n_traces and not summary.rules:

@@ -111,11 +111,13 @@ def _judged(
     Raises UsageError if a user's check goes wrong, since a picture cannot say so.
     """
     registry, recording = add_checks(own), recording.in_spans
+    skipped = {"status"}  # pictures mark errors themselves
+    if any(one.found_at and ":" in one.object for one in recording.mappings):
+        skipped.add("consistency")  # it would refuse to import code from settings that nobody named
     checks = [
         name
         for name, check in registry.checks.items()
-        if check.signal == "traces" and concerns(check, recording)
-        if name != "status"  # pictures mark errors themselves
+        if check.signal == "traces" and name not in skipped and concerns(check, recording)
     ]
     judgements = recording.run(run_checks(recording, checks, None, registry=registry))
     for each in judgements:

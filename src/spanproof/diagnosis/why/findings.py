@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from spanproof.arrays import Int32
+from spanproof.arrays import Int32, Int64
 from spanproof.diagnosis.why.changes import BEFORE, DURING, SURPRISE_MIN, Change, Split, find_only
 from spanproof.diagnosis.why.model import Kind
 from spanproof.diagnosis.why.statistics import fisher_surprise
@@ -21,6 +21,7 @@ from spanproof.findings import Harm
 from spanproof.table.grouping import rows_where
 
 _KINDS: Final = {"pattern.queue": Kind.QUEUE, "pattern.n_plus_one": Kind.CALLS}
+_NO_COST: Final = np.zeros(0, np.int64)
 _AT_CALLEE: Final = ("pattern.abandoned_work", "pattern.retry_storm")
 
 
@@ -53,24 +54,12 @@ def place_findings(
         during = peers[split.side[peers] == DURING]
         is_new = during.size == peers.size and _is_new(split, during)
         has_failed = bool(scene.request_failed[scene.trace[rows]].any())
-        if finding.harm is Harm.ERROR:
-            stands_alone = True
-        elif finding.code in _AT_CALLEE:
-            is_repeated = rows.size > 2  # more than one call and its answer
-            # A sample without a failure does not show that the period had none.
-            is_first = split.share == 1 and not scene.failed[split.side == BEFORE].any()
-            stands_alone = has_failed and is_repeated and is_first
-        else:
-            stands_alone = is_new and finding.harm is not Harm.MINOR
+        stands_alone = _stands_alone(split, finding, rows, is_new=is_new, has_failed=has_failed)
         if not stands_alone and service not in changed:
             continue
         rows = during if is_new else np.union1d(rows[scene.operation[rows] == operation], [row])
         # If its other messages fail too, the poison message is only one of them.
         is_poisoned = finding.code == "pattern.poison_message" and service not in failing
-        excess_ns = np.zeros(0, np.int64)
-        if is_new and finding.cost_ns > 0:  # without a baseline, only the finding knows the cost
-            excess_ns = np.full(rows.size, finding.cost_ns // rows.size)
-        weight = 1.0 if finding.harm is Harm.ERROR else 0.2
         yield Change(
             kind=_KINDS.get(finding.code, Kind.FINDING),
             service=service,
@@ -80,12 +69,35 @@ def place_findings(
             surprise=None,
             rows=rows.astype(np.int32),
             peers=peers,
-            excess_ns=excess_ns,
+            excess_ns=_share_cost(finding, rows.size) if is_new else _NO_COST,
             fails=stands_alone and has_failed,
-            weight=weight if stands_alone else 0.0,
+            weight=_weigh(finding) if stands_alone else 0.0,
             is_reason=finding.code == "deadlock.actual" or is_poisoned,
             advice=finding.advice,
         )
+
+
+def _weigh(finding: NewFinding) -> float:
+    return 1.0 if finding.harm is Harm.ERROR else 0.2
+
+
+def _share_cost(finding: NewFinding, n_rows: int) -> Int64:
+    """Without a baseline, only the finding knows the cost."""
+    return np.full(n_rows, finding.cost_ns // n_rows) if finding.cost_ns > 0 else _NO_COST
+
+
+def _stands_alone(
+    split: Split, finding: NewFinding, rows: Int32, *, is_new: bool, has_failed: bool
+) -> bool:
+    """Whether it is a cause without a measured change. `is_new` is about its operation."""
+    if finding.harm is Harm.ERROR:
+        return True
+    if finding.code in _AT_CALLEE:
+        is_repeated = rows.size > 2  # more than one call and its answer
+        # A sample without a failure does not show that the period had none.
+        is_first = split.share == 1 and not split.scene.failed[split.side == BEFORE].any()
+        return has_failed and is_repeated and is_first
+    return is_new and finding.harm is not Harm.MINOR
 
 
 def _is_new(split: Split, during: Int32) -> bool:

@@ -124,18 +124,10 @@ def histories_in(
         _refuse_filter("a history", how)
         yield _found("history", None, known.of(source))
         return
-    mappings = read_mappings(mapping) if mapping else []
-    if config:
-        read_mappings(config)  # a mistake in it is reported even if no input is a trace
-    if mapping and not mappings:
-        raise UsageError(f"{mapping} describes no history", "add a table [history.NAME]")
-    mappings = [_changed(each, kind, initial) for each in mappings]
+    mappings = [_changed(each, kind, initial) for each in _read_named(mapping, config)]
     given: Source = list(source) if isinstance(source, Iterator | AbstractSet) else source
     if not plainly_paths(given):
-        names = None if isinstance(given, Recording) else mapping or config
-        recording = Recording.of(given, names, **options).in_spans
-        if not mappings:
-            mappings = given.mappings if isinstance(given, Recording) else read_mappings(config)
+        recording, mappings = _open_held(given, mappings, mapping or config, options)
         path = ", ".join(read.path for read in recording.inputs)
         yield from _recorded(path, recording, mappings, initial, known, runs)
         return
@@ -160,6 +152,25 @@ def histories_in(
         yield from _recorded(
             ", ".join(traces), read, mappings or read_mappings(config), initial, known, runs
         )
+
+
+def _read_named(mapping: str | None, config: str | None) -> list[Mapping]:
+    """The histories that the file `mapping` describes."""
+    mappings = read_mappings(mapping) if mapping else []
+    if config:
+        read_mappings(config)  # a mistake in it is reported even if no input is a trace
+    if mapping and not mappings:
+        raise UsageError(f"{mapping} describes no history", "add a table [history.NAME]")
+    return mappings
+
+
+def _open_held(
+    source: Source, mappings: list[Mapping], names: str | None, options: Options
+) -> tuple[Recording, list[Mapping]]:
+    """Spans in memory, and the histories in them. A recording brings its own settings."""
+    if isinstance(source, Recording):
+        return Recording.of(source, **options).in_spans, mappings or source.mappings
+    return Recording.of(source, names, **options).in_spans, mappings or read_mappings(names)
 
 
 def _refuse_filter(name: str, how: How) -> None:

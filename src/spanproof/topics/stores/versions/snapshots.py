@@ -42,9 +42,16 @@ def by_snapshots(
         return [dependencies] if versions.total else None
     if write < 0 or not versions.total:
         return _explained(versions, events) if write < 0 else None
+    return _try_both_ways([*_either_way(dependencies, events, write)], versions, kinds, budget)
+
+
+def _try_both_ways(
+    waiting: list[Dependencies], versions: Versions, kinds: int, budget: Budget
+) -> Explained | list[Dependencies] | None:
+    """As `by_snapshots`, from the cases that wait to be tried."""
     late = thread_time() + (budget.seconds or inf)
     rounds = budget.steps // (10 * versions.owner.size + versions.history.items.size + 1)
-    waiting, closed = [*_either_way(dependencies, events, write)], list[Dependencies]()
+    closed: list[Dependencies] = []
     while waiting and rounds and thread_time() < late:
         check_deadline()
         rounds -= 1
