@@ -147,7 +147,8 @@ def test_color_never_wins_over_the_environment(words, capsys, monkeypatch):
 def test_config_replaces_the_projects_settings(command, folder):
     (folder.path / "spanproof.toml").write_text("[broken")
     (folder.path / "other.toml").write_text("[wrong]")
-    run = f"spanproof {command} examples/consistency/stale-read.jsonl --config"
+    files = ["examples/consistency/stale-read.jsonl"] * (2 if command == "diff" else 1)
+    run = f"spanproof {command} {' '.join(files)} --config"
     if command in ("dev", "serve"):
         answer = folder.run("spanproof serve --config examples/consistency/spanproof.toml -- true")
         assert "sent no telemetry" in answer.err
