@@ -38,7 +38,8 @@ def index() -> str:
     text += (
         "\n## Known habits\n\nspanproof knows these spans by their names. A span that *schedules* "
         "awaits no answer, and a *backdated* one may\nstart before its parent. A *long poll* has "
-        "no gap, and may be cancelled. The errors of a *probe* are minor, and a\nspan that "
+        "no gap, and may be cancelled. A *keep-alive* is one that may also end with\n"
+        "`UNAVAILABLE`. The errors of a *probe* are minor, and a span that "
         "*connects* is no request. One that *recurs* is not reported as leaked context.\n\n"
     )
     return text + table(

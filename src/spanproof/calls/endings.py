@@ -6,6 +6,8 @@ CLIENT ROLLBACK                    ✗        so does any other call with that d
 
 CLIENT GET /a        ━━━━━━━ 200
 CLIENT GET /b         ━━━━━━✗               it *loses a race*, and is cancelled on purpose
+
+A call is *hedged* if it is cancelled as soon as it has lost, and its request succeeds.
 """
 
 from __future__ import annotations
@@ -14,8 +16,8 @@ from typing import Final
 
 import numpy as np
 
-from spanproof.arrays import Int32, Mask, is_among
-from spanproof.calls.errors import RPC_CANCELLED, RPC_DEADLINE, read_errors
+from spanproof.arrays import Int32, Int64, Mask, is_among
+from spanproof.calls.errors import RPC_CANCELLED, RPC_DEADLINE, are_cancelled, read_errors
 from spanproof.calls.keys import number_targets
 from spanproof.calls.reasons import GAVE_UP, is_timeout
 from spanproof.calls.requests import Requests
@@ -83,6 +85,22 @@ def have_lost_races(requests: Requests, rows: Int32) -> Mask:
 
     Either both are queries or neither is: the query of a handler is no rival of a mail.
     """
+    return _have_winners(requests, rows, requests.start[rows])
+
+
+def are_hedged(requests: Requests, rows: Int32) -> Mask:
+    """Which of these failed calls are given up because another call has just answered."""
+    is_late, gave_up = read_endings(requests, rows)
+    is_cancelled = are_cancelled(requests.attributes, rows) | (gave_up & ~is_late)
+    has_served = ~requests.attributes.failed[requests.entry[rows]]
+    # An answer that came long before is not the reason, but a busy machine delays the cancellation.
+    delay_ns = (requests.duration[rows] // 2).clip(WAIT_MIN_NS, _ATTEMPT_MAX_NS)
+    since_ns = np.maximum(requests.start[rows], requests.end[rows] - delay_ns)
+    return is_cancelled & has_served & _have_winners(requests, rows, since_ns)
+
+
+def _have_winners(requests: Requests, rows: Int32, since_ns: Int64) -> Mask:
+    """Which of these spans have a rival that succeeded between that time and their end."""
     attributes, entry = requests.attributes, requests.entry
     won = rows_where(requests.is_call & mask_of(entry[rows], len(requests))[entry])
     won = won[~attributes.failed[won] & ~attributes.prepared.is_step[won]]
@@ -92,8 +110,8 @@ def have_lost_races(requests: Requests, rows: Int32) -> Mask:
             continue
         rivals = Groups.numbered(own, entry[own], len(requests)).sort(*[requests.end] * 3)
         low, high = (
-            rivals.search(requests.end[rivals.rows], entry[rows], time[rows])
-            for time in (requests.start, requests.end)
+            rivals.search(requests.end[rivals.rows], entry[rows], time)
+            for time in (since_ns, requests.end[rows])
         )
         has_lost |= protocol[rows] & (low < high)
     return has_lost

@@ -25,7 +25,7 @@ from spanproof.vocabulary import calls as names
 from spanproof.vocabulary.attributes import ERROR_STACK, ERROR_TEXT, ERROR_TYPE
 from spanproof.vocabulary.otlp import SpanKind
 
-RPC_CANCELLED, RPC_DEADLINE = "1", "4"
+RPC_CANCELLED, RPC_DEADLINE, RPC_UNAVAILABLE = "1", "4", "14"
 _IN_LOGS: Final = ("exception.message", "exception.type", ERROR_STACK)
 
 Logged = dict[int, tuple[int, tuple[str, ...]]]

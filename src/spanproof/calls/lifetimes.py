@@ -18,7 +18,7 @@ import numpy as np
 
 from spanproof.arrays import Int64, Integers, Mask, is_in
 from spanproof.calls.requests import Requests
-from spanproof.table.grouping import Groups
+from spanproof.table.grouping import Groups, rows_where
 from spanproof.table.identity import NO_PARENT
 from spanproof.vocabulary.calls import PROBE_SCOPE
 from spanproof.vocabulary.otlp import SpanKind
@@ -32,12 +32,16 @@ _NEVER: Final = 2**63 - 1
 
 
 class Work(NamedTuple):
-    """Cases of one process outside its requests. `tasks` are the names of their roots."""
+    """Cases of one process outside its requests. `tasks` are the names of their roots.
+
+    `callees` are the addresses that they call, with "" if one calls none.
+    """
 
     first_start_ns: int
     first_end_ns: int
     last_end_ns: int
     tasks: frozenset[str]
+    callees: frozenset[str]
 
     def plus(self, other: Work) -> Work:
         return Work(
@@ -45,6 +49,7 @@ class Work(NamedTuple):
             min(self.first_end_ns, other.first_end_ns),
             max(self.last_end_ns, other.last_end_ns),
             self.tasks | other.tasks,
+            self.callees | other.callees,
         )
 
 
@@ -53,7 +58,10 @@ Outside = dict[int, Work]
 
 
 class Lifetime(NamedTuple):
-    """What a recording has of one process. `later_tasks` has the last start of some roots."""
+    """What a recording has of one process. `later_tasks` has the last start of some roots.
+
+    `first_answers` has the end of the first call that succeeds, for some addresses.
+    """
 
     first_ns: int
     last_ns: int
@@ -62,10 +70,12 @@ class Lifetime(NamedTuple):
     n_requests: int
     n_failed: int
     later_tasks: dict[str, int]
+    first_answers: dict[str, int]
     edges: Edges
 
     def plus(self, other: Lifetime) -> Lifetime:
         both = self.later_tasks, other.later_tasks
+        answers = sorted([*self.first_answers.items(), *other.first_answers.items()], reverse=True)
         return Lifetime(
             min(self.first_ns, other.first_ns),
             max(self.last_ns, other.last_ns),
@@ -74,6 +84,7 @@ class Lifetime(NamedTuple):
             self.n_requests + other.n_requests,
             self.n_failed + other.n_failed,
             {task: max(own.get(task, 0) for own in both) for task in {*both[0], *both[1]}},
+            dict(answers),
             Edges(*map(any, zip(self.edges, other.edges, strict=True))),
         )
 
@@ -98,6 +109,15 @@ def is_at_start(work: Work, life: Lifetime) -> bool:
     # Any recording of an idle server may begin with a job. That of a busy one begins with requests.
     is_soon = life.first_request_ns - work.last_end_ns <= _WAIT_MAX_NS
     return is_soon or life.n_requests >= _MANY_REQUESTS
+
+
+def waits_for_callees(work: Work, life: Lifetime) -> bool:
+    """Return whether these calls only come too early: their callees start a little later."""
+    if life.edges.has_past:
+        return False  # the first span of a window is not that of the process
+    if work.last_end_ns - life.first_ns > _WAIT_MAX_NS:
+        return False
+    return all(life.first_answers.get(callee, 0) >= work.last_end_ns for callee in work.callees)
 
 
 def is_at_end(work: Work, life: Lifetime) -> bool:
@@ -127,12 +147,14 @@ def list_work(requests: Requests, rows: Integers, end: Int64) -> Outside:
     """Of spans that are outside any request, and the end of each."""
     entry, process = requests.entry[rows], requests.hashes.of_processes(rows)
     task = requests.attributes.name.take(entry).only(~requests.is_call[entry])
+    callee = requests.attributes.read_addresses(rows).only(requests.is_call[rows])
     return {
         int(process[own[0]]): Work(
             int(requests.start[rows[own]].min()),
             int(end[own].min()),
             int(end[own].max()),
             frozenset(filter(None, task.take(own).to_list())),
+            frozenset(name or "" for name in callee.take(own).to_list()),
         )
         for own in _split_by_process(requests, rows)
     }
@@ -156,6 +178,8 @@ def find_lifetimes(requests: Requests, edges: Edges, wanted: list[Outside]) -> L
     process, name = requests.hashes.of_processes(entries), requests.attributes.name.take(entries)
     is_request, is_task = _are_requests(requests, entries), name.matches(tasks.__contains__)
     start, end, found = requests.start[entries], requests.end[entries], Lifetimes()
+    callees = {name for one in wanted for work in one.values() for name in work.callees}
+    answers = _find_first_answers(requests, processes, callees)
     for own in _split_by_process(requests, entries):
         served, runs = own[is_request[own]], own[is_task[own]]
         runs = runs[np.argsort(start[runs])]
@@ -167,8 +191,25 @@ def find_lifetimes(requests: Requests, edges: Edges, wanted: list[Outside]) -> L
             n_requests=served.size,
             n_failed=int(requests.attributes.failed[entries[served]].sum()),
             later_tasks=dict(zip(name.take(runs).to_list(), start[runs].tolist(), strict=True)),
+            first_answers=answers.get(int(process[own[0]]), {}),
             edges=edges,
         )
+    return found
+
+
+def _find_first_answers(
+    requests: Requests, processes: Int64, callees: set[str]
+) -> dict[int, dict[str, int]]:
+    """By the hash of a process."""
+    rows = rows_where(requests.is_call & requests.timed & ~requests.attributes.failed)
+    rows = rows[is_in(requests.hashes.of_processes(rows), processes)]
+    callee, process = requests.attributes.read_addresses(rows), requests.hashes.of_processes(rows)
+    places = rows_where(callee.matches(callees.__contains__))
+    alike = Groups.by(places, requests.process[rows[places]], callee.codes[places])
+    first_ns = -alike.max(-requests.end[rows[alike.rows]])
+    found: dict[int, dict[str, int]] = {}
+    for at, end_ns in zip(alike.first.tolist(), first_ns.tolist(), strict=True):
+        found.setdefault(int(process[at]), {})[callee.at(at)] = end_ns
     return found
 
 

@@ -10,13 +10,23 @@ class Habit(NamedTuple):
     """`name` is a regular expression that is searched in the name of a span.
 
     A span that *schedules* awaits no answer from the SERVER span below it. A *backdated* span may
-    start before its parent. A *long poll* waits by design, and is often cancelled. A *probe* is a
+    start before its parent. A *long poll* waits by design, and is often cancelled. A *keep-alive*
+    is a long poll whose server may report an error when its client leaves. A *probe* is a
     health check, which is searched in paths too. A span that *connects* is no request, even if it
     is a root. A *replayed* span may run again for one message by design. A span that
     *recurs* is a library's own timer, which keeps one trace whatever the application does.
     """
 
-    kind: Literal["schedules", "backdated", "long poll", "probe", "connects", "replayed", "recurs"]
+    kind: Literal[
+        "schedules",
+        "backdated",
+        "long poll",
+        "keep-alive",
+        "probe",
+        "connects",
+        "replayed",
+        "recurs",
+    ]
     name: str
     meaning: str
     source: str
@@ -63,6 +73,12 @@ HABITS: Final = (
         "common names of HTTP endpoints that hold a request open",
     ),
     Habit(
+        "keep-alive",
+        r"^[\w.]++/(?=\w*+$)\w*?Keep[Aa]live(?![a-z])",
+        "an RPC method whose name has the word KeepAlive",
+        "recordings of etcd 3.6, whose LeaseKeepAlive ends with UNAVAILABLE if its client leaves",
+    ),
+    Habit(
         "probe",
         r"(?i)^(?:GET |HEAD )?(?:/[a-z_-]++\d?){0,3}"
         r"/(?:health(?:_?check|y|z)?|readiness|liveness|readyz|livez)"
@@ -94,8 +110,8 @@ HABITS: Final = (
 )
 
 
-def _compile(kind: str) -> re.Pattern[str]:
-    names = (habit.name for habit in HABITS if habit.kind == kind)
+def _compile(*kinds: str) -> re.Pattern[str]:
+    names = (habit.name for habit in HABITS if habit.kind in kinds)
     return re.compile(
         "|".join(f"(?i:{n[4:]})" if n.startswith("(?i)") else f"(?:{n})" for n in names)
     )
@@ -103,7 +119,8 @@ def _compile(kind: str) -> re.Pattern[str]:
 
 SCHEDULES: Final = _compile("schedules")
 BACKDATED: Final = _compile("backdated")
-LONG_POLL: Final = _compile("long poll")
+LONG_POLL: Final = _compile("long poll", "keep-alive")
+KEEP_ALIVE: Final = _compile("keep-alive")
 PROBE: Final = _compile("probe")
 CONNECTS: Final = _compile("connects")
 REPLAYED: Final = _compile("replayed")

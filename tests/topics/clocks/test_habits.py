@@ -176,3 +176,13 @@ def test_a_tracer_may_start_a_child_slightly_early(kind, lead_us, length_ms, is_
     assert (report.verdict is Verdict.HOLDS) == is_habit
     assert report.counts["skew.explained"] == 1
     assert report.counts.get("skew.impossible", 0) == (not is_habit)
+
+
+@pytest.mark.parametrize(("early_ms", "verdict"), [(0.9, Verdict.HOLDS), (1.1, Verdict.VIOLATED)])
+def test_clocks_that_agree_within_a_millisecond_fail_no_build(early_ms, verdict):
+    world, web, api = World(0), host("web"), host("api")
+    for start in range(T0 + 1234, T0 + S, 100 * MS + 7):
+        call = world.span(web, "GET", CLIENT, start, start + 9 * MS)
+        world.span(api, "GET /a", SERVER, start - round(early_ms * MS) + 1, start + 5 * MS, call)
+    report = check(world)
+    assert (report.findings[0].code, report.verdict) == ("skew.explained", verdict)

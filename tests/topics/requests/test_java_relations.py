@@ -1,6 +1,5 @@
 """What the rules make of the facts that our extension of Java's agent records."""
 
-import json
 from itertools import zip_longest
 
 import pytest
@@ -234,22 +233,3 @@ def test_a_pool_that_is_emptied_again_by_another_route_has_a_second_finding(seco
     found = spans.findings("pattern.pool_timeout")
     assert sorted(one.evidence["holder"] for one in found) == [f"GET {one}" for one in holders]
     assert len({one.common_identity for one in found}) == len(holders)
-
-
-@pytest.mark.parametrize(
-    ("distribution", "back_ms", "is_minor"),
-    [
-        ("opentelemetry-java-instrumentation", 999, True),
-        ("opentelemetry-java-instrumentation", 1000, False),
-        ("another", 1, False),
-    ],
-)
-def test_threads_under_the_agent_may_log_out_of_order(distribution, back_ms, is_minor):
-    spans = Spelled("java")
-    start = int(spans.serve()["startTimeUnixNano"])
-    records = [{"timeUnixNano": str(start + ms * 10**6)} for ms in (back_ms, 0)]
-    named = [{"key": "telemetry.distro.name", "value": {"stringValue": distribution}}]
-    logs = [{"resource": {"attributes": named}, "scopeLogs": [{"logRecords": records}]}]
-    data = spans.data + b"\n" + json.dumps({"resourceLogs": logs}).encode()
-    (found,) = spanproof.check(data, only="log").findings
-    assert (found.code, found.harm.label == "minor") == ("log.out_of_order", is_minor)

@@ -5,6 +5,7 @@ from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.trace import SpanKind, StatusCode
 from tests.support.field_worlds import CLIENT, CONSUMER, INTERNAL
 from tests.support.parts import differences
+from tests.support.request_worlds import asks
 from tests.support.rule_scenes import API, WEB, Scene
 
 import spanproof
@@ -175,3 +176,26 @@ def test_the_first_span_of_a_test_is_no_start():
     request.end(10**18 + 2 * 10**9)
     [finding] = spanproof.check([job, request], only=["status"]).findings
     assert finding.harm is Harm.FAILURE
+
+
+@pytest.mark.parametrize(
+    ("error", "last_error", "answers", "in_task", "expected"),
+    [
+        ("connection refused", 59 * S, {61 * S: "api/b"}, False, True),
+        ("connection refused", 60 * S, {61 * S: "api/b"}, False, False),
+        ("connection refused", 2 * S, {}, False, False),
+        ("connection refused", 2 * S, {3 * S: "other/b"}, False, False),
+        ("connection refused", 2 * S, {S: "api/b", 3 * S: "api/b"}, False, False),
+        ("connection refused", 2 * S, {3 * S: "api/b"}, True, False),
+        ("bad certificate", 2 * S, {3 * S: "api/b"}, False, False),
+    ],
+)
+def test_a_client_may_start_before_its_server(error, last_error, answers, in_task, expected):
+    scene = Scene(CODE)
+    for start in (0, last_error):
+        task = fail(scene, start, error) if in_task else None
+        scene.add(WEB, "GET", CLIENT, start, 5, task, asks("api/b", None), error=error)
+    for start, place in answers.items():
+        scene.add(WEB, "GET", CLIENT, start, 5, None, asks(place, 200))
+    assert is_minor(scene) is expected
+    assert differences(scene.table, 3) == []

@@ -10,7 +10,7 @@ import pyarrow as pa
 import pytest
 
 from spanproof.execution import Execution, Op
-from spanproof.findings import Finding
+from spanproof.findings import Finding, Severity
 from spanproof.topics.threads.lock.judge import judge_execution
 
 
@@ -117,3 +117,20 @@ def test_a_shifted_epoch_changes_no_length() -> None:
     later = replace(execution, time_ns=execution.time_ns + 12345)
     messages = [[f.message for f in judge_execution(e).findings] for e in (execution, later)]
     assert messages[0] == messages[1]
+
+
+@pytest.mark.parametrize("code", ["lock.contention", "lock.convoy"])
+@pytest.mark.parametrize(
+    ("n_threads", "hold_ns", "severity"),
+    [
+        (4, 25_000, Severity.NOTE),
+        (4, 2_500_000, Severity.NOTE),
+        (4, 2_700_000, Severity.WARNING),
+        (100, 10_000, Severity.NOTE),  # their waits overlap
+    ],
+)
+def test_a_queue_is_minor_if_it_stands_for_less_than_100_ms(
+    code: str, n_threads: int, hold_ns: int, severity: Severity
+) -> None:
+    execution, _waited = queue(n_threads, 10, think_ns=50, hold_ns=hold_ns)
+    assert found(execution)[code].severity is severity

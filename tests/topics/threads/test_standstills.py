@@ -10,7 +10,7 @@ import pytest
 from tests.support.properties import count_examples
 
 import spanproof
-from spanproof import Report, Verdict
+from spanproof import Harm, Report, Verdict
 from spanproof.runtime import Recorder
 from spanproof.topics.threads.deadlock.advice import ADVICE
 from spanproof.topics.threads.deadlock.standstill.past import Past
@@ -21,6 +21,7 @@ from spanproof.vocabulary import standstill as names
 from spanproof.vocabulary.standstill import Doing, EndsBy
 
 Party = dict[str, Any]
+ACTUAL, STANDSTILL = "deadlock.actual", "deadlock.standstill"
 
 
 def stood(parties: list[Party], **attributes: Any) -> Recorder:
@@ -71,7 +72,7 @@ def free_by_definition(parties: list[Party]) -> set[str]:
 
 
 def test_stuck_are_those_whom_nothing_frees() -> None:
-    rng, verdicts = random.Random(19), set()
+    rng, codes = random.Random(19), set()
     for _ in range(count_examples(60)):
         parties = any_parties(rng)
         free = free_by_definition(parties)
@@ -82,12 +83,12 @@ def test_stuck_are_those_whom_nothing_frees() -> None:
         ):
             assert root.stuck == free.isdisjoint(member.name for member in root.members), parties
         report = spanproof.check(recording, only="deadlock")
-        assert report.verdict is not (
-            Verdict.VIOLATED if len(free) == len(parties) else Verdict.HOLDS
-        )
-        assert report.findings[0].advice in ADVICE.values()
-        verdicts.add(report.verdict)
-    assert verdicts == {Verdict.VIOLATED, Verdict.UNKNOWN}
+        first = report.findings[0]
+        assert report.verdict is not Verdict.HOLDS
+        assert first.code == STANDSTILL or len(free) < len(parties)
+        assert first.advice in ADVICE.values() or first.harm is Harm.MINOR
+        codes.add(first.code)
+    assert codes == {ACTUAL, STANDSTILL}
 
 
 WAITS = [party("main", Doing.JOIN, EndsBy.ALL, "w"), party("w", Doing.EVENT, EndsBy.ANYONE)]
@@ -95,16 +96,16 @@ WAITS = [party("main", Doing.JOIN, EndsBy.ALL, "w"), party("w", Doing.EVENT, End
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("attributes", "verdict"),
+    ("attributes", "code"),
     [
-        ({}, Verdict.VIOLATED),
-        ({names.HANDLED: ["SIGHUP"]}, Verdict.UNKNOWN),
-        ({names.OMITTED: 1}, Verdict.UNKNOWN),
-        ({names.WHOLE: False}, Verdict.UNKNOWN),
+        ({}, ACTUAL),
+        ({names.HANDLED: ["SIGHUP"]}, STANDSTILL),
+        ({names.OMITTED: 1}, STANDSTILL),
+        ({names.WHOLE: False}, STANDSTILL),
     ],
 )
-def test_a_signal_may_come_from_what_is_not_listed(attributes: Party, verdict: Verdict) -> None:
-    assert judged(stood(WAITS, **attributes)).verdict is verdict
+def test_a_signal_may_come_from_what_is_not_listed(attributes: Party, code: str) -> None:
+    assert [one.code for one in judged(stood(WAITS, **attributes)).findings] == [code]
 
 
 def test_a_member_that_went_on_shows_that_the_end_was_lost() -> None:
@@ -127,3 +128,45 @@ def test_attributes_of_any_type_are_judged(value: Any) -> None:
         assert report.verdict is not Verdict.HOLDS
     named = [WAITS[0], WAITS[1] | {names.OBJECT: value, names.FUNCTION: value}]
     assert "<blink>" not in judged(stood(named, **dict.fromkeys(of_span, value))).html()
+
+
+LISTENER = party("server", Doing.SOCKET, EndsBy.OUTSIDE) | {names.OBJECT: "accept"}
+OWN = {"code.file.path": "app.py", "code.line.number": 3}
+TIMER = party("timer", Doing.EVENT, EndsBy.TIME) | {names.DAEMON: True}
+READER = party("handler", Doing.SOCKET, EndsBy.OUTSIDE) | {names.OBJECT: "recv"}
+SLEEPER = party("main", Doing.SLEEP, EndsBy.OUTSIDE)
+
+
+@pytest.mark.parametrize(
+    ("parties", "verdict"),
+    [
+        ([LISTENER], Verdict.HOLDS),
+        ([LISTENER, party("worker", Doing.IDLE, EndsBy.ANYONE), TIMER], Verdict.HOLDS),
+        ([LISTENER, TIMER | OWN], Verdict.UNKNOWN),
+        ([LISTENER, SLEEPER], Verdict.UNKNOWN),
+        ([LISTENER, party("main", Doing.EVENT, EndsBy.ANYONE)], Verdict.UNKNOWN),
+        ([LISTENER, party("main", Doing.JOIN, EndsBy.ALL, "server")], Verdict.UNKNOWN),
+        ([LISTENER, party("worker", Doing.ITEM, EndsBy.ANYONE)], Verdict.UNKNOWN),
+        ([party("main", Doing.LOOP, EndsBy.OUTSIDE)], Verdict.UNKNOWN),
+        ([SLEEPER], Verdict.VIOLATED),
+        ([LISTENER, READER], Verdict.VIOLATED),
+        ([LISTENER, party("handler", Doing.RUNS, EndsBy.OUTSIDE)], Verdict.VIOLATED),
+        ([LISTENER, party("main", Doing.LOCK, EndsBy.ALL, "server")], Verdict.VIOLATED),
+        ([LISTENER, *WAITS], Verdict.VIOLATED),
+    ],
+)
+def test_an_idle_server_does_not_fail(parties: list[Party], verdict: Verdict) -> None:
+    report = judged(stood(parties, **{names.INTERRUPTED: "SIGTERM"}))
+    assert ([one.code for one in report.findings], report.verdict) == (
+        [STANDSTILL],
+        verdict,
+    )
+
+
+@pytest.mark.parametrize(("still_ms", "verdict"), [(0, Verdict.UNKNOWN), (1000, Verdict.VIOLATED)])
+def test_a_program_that_is_stopped_at_work_does_not_fail(still_ms: int, verdict: Verdict) -> None:
+    stop = {names.INTERRUPTED: "SIGTERM", names.WHOLE: False, names.STILL_MS: still_ms}
+    assert (
+        judged(stood([party("main", Doing.MOVES, EndsBy.OUTSIDE), READER], **stop)).verdict
+        is verdict
+    )

@@ -284,8 +284,8 @@ class Causes:
         ):
             blamed = int(clock[min(turn[found.source[part[0]]], turn[found.target[part[0]]])])
             tell = partial(offsets.off, self._scene, reconciled, blamed, part)
-            are_ends = (found.kind[part[found.slack_ns[part] < 0]] == Relation.SYNC_END).all()
-            is_habit = bool(are_ends) and are_late_ends(found, part)
+            # Synchronised clocks still differ a little, so those early starts count no more.
+            is_habit = are_late_ends(found, part)
             yield Cause("skew.explained", part, tell, is_habit=is_habit)
 
     def _visitors(self) -> Iterator[Cause]:

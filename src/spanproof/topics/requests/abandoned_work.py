@@ -14,14 +14,15 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64
 from spanproof.calls.costs import are_long_polls
-from spanproof.calls.endings import have_lost_races
+from spanproof.calls.endings import are_hedged, have_lost_races
 from spanproof.calls.errors import are_cancelled
 from spanproof.calls.failing import are_answered
 from spanproof.calls.operation import Operation
 from spanproof.calls.outgoing import find_attempts, find_real_ends
 from spanproof.calls.requests import Requests
-from spanproof.findings import ROWS_MAX, Finding
+from spanproof.findings import ROWS_MAX, Finding, Harm
 from spanproof.findings.durations import plural, roughly
+from spanproof.findings.harm import Impact
 from spanproof.recording import Recording
 from spanproof.rules.searches import Rule, describe_each
 from spanproof.rules.tallies import Example, Tally, Total, describe_call, number_operations, tally
@@ -37,6 +38,7 @@ SHARE: Final = Threshold(
 )
 
 _CLIENT_CLOSED, _GATEWAY_TIMEOUT = 499, 504
+_WHY_HEDGED: Final = "Another call had just answered, and the request succeeded, as with hedging."
 _CANCELLATION: Final = {
     "python": "a timeout on each of its queries and calls, or asyncio.timeout()",
     "java": "a timeout on each query and call; with gRPC, Context.current().isCancelled()",
@@ -62,6 +64,7 @@ def tally_abandoned(part: Recording) -> Tally:
     tried = tried.sort(requests.start[requests.parent], requests.tiebreak, requests.tiebreak)
     completed = tried.sum(~attributes.failed[tried.rows])[call[callers]]
     is_cancelled, has_lost = are_cancelled(attributes, callers), have_lost_races(requests, callers)
+    is_hedged = are_hedged(requests, callers) & (completed <= 1)
 
     def describe(case: int) -> Example:
         caller, server = Operation(requests, callers[case]), Operation(requests, servers[case])
@@ -77,6 +80,8 @@ def tally_abandoned(part: Recording) -> Tally:
         }
         if is_cancelled[case]:
             facts["cancelled"] = "race" if has_lost[case] else "unknown"
+        if is_hedged[case]:
+            facts |= {"cancelled": "race", "hedged": True}
         rows = [caller.row, server.row, *pairs]
         roles = ["caller", "callee"] * (len(rows) // 2)
         example = describe_call(caller, server, facts)
@@ -91,7 +96,7 @@ def tally_abandoned(part: Recording) -> Tally:
         keys,
         describe,
         marked=(servers, callers),
-        sizes=(completed, excess),
+        sizes=(~is_hedged, completed, excess),  # so the worst is hedged only if all are
         cost_ns=excess,
         revisions=1 + attributes.ends_in_exception[callers],
     )
@@ -157,13 +162,15 @@ def _describe(total: Total) -> Finding:
         f"{'At worst the' if n > 1 else 'The'} caller failed after {roughly(facts['caller_ns'])}, "
         f"and the callee worked for {roughly(facts['callee_ns'])}."
     )
+    is_hedged = "hedged" in facts
     return total.finding(
         CODES,
         "pattern.abandoned_work",
         message,
         {"calls": n},
-        details=(detail,),
+        details=(detail, _WHY_HEDGED) if is_hedged else (detail,),
         advice=advice,
+        impact=Impact(Harm.MINOR if is_hedged else None),
         is_of_worst_case=True,
     )
 

@@ -15,14 +15,14 @@ CODES: Final[dict[str, Code]] = {
         "Check the record's time source, unit and time zone, and whether the clock was set back.",
     ),
     "log.out_of_order": Code.of(
-        Harm.HYGIENE,
+        Harm.MINOR,
         "log records are out of time order within their batch",
         "A batch lists records in the order in which they were written. Sorting these by time "
         "gives a different order.",
         "Read the records in the order of their batch, or take the time when each is emitted.",
     ),
     "log.same_time": Code.of(
-        Harm.HYGIENE,
+        Harm.MINOR,
         "log records share a timestamp, and nothing else orders them",
         "Log records are ordered by their timestamps alone. Once a store has sorted these, their "
         "order is lost.",

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any, Final
 
 import numpy as np
@@ -11,7 +10,6 @@ from spanproof.arrays import Int64
 from spanproof.findings import Finding
 from spanproof.findings.credentials import hide_in_message
 from spanproof.findings.durations import duration, plural
-from spanproof.findings.harm import Harm, Impact
 from spanproof.order import Order
 from spanproof.order.names import Names
 from spanproof.table.logs import Logs
@@ -21,8 +19,6 @@ from spanproof.vocabulary.attributes import SERVICE_NAME
 
 SHOWN: Final = 5
 TEXT_MAX: Final = 80
-_DISTRIBUTION, _JAVA_AGENT = "telemetry.distro.name", "opentelemetry-java-instrumentation"
-_THREADS_NS: Final = 10**9  # for which a busy machine may hold up a thread
 
 
 class LogFindings:
@@ -55,22 +51,14 @@ class LogFindings:
             f"{end - begin:,}: older than earlier records, by up to {duration(back_ns)}"
         )
         evidence = {"back_ns": back_ns, "records": [self._record(row) for row in rows[:SHOWN]]}
-        finding = self._finding("log.out_of_order", message, self._spans(rows), evidence)
-        return self._excuse_threads(finding, rows) if back_ns < _THREADS_NS else finding
+        return self._finding("log.out_of_order", message, self._spans(rows), evidence)
 
     def same_time(self, rows: Int64) -> Finding:
         """The records of one batch that share their time with the one before."""
         n = int(rows.size)
         message = f"{plural(n, 'record')} of {self._source(rows)} with the same time as another"
         evidence = {"records": [self._record(row) for row in rows[:SHOWN]]}
-        finding = self._finding("log.same_time", message, self._spans(rows), evidence)
-        return self._excuse_threads(finding, rows)
-
-    def _excuse_threads(self, finding: Finding, rows: Int64) -> Finding:
-        """Java's agent queues a record after it is timed, so threads overtake each other."""
-        distributions = self._logs.attribute("resources", _DISTRIBUTION)
-        is_of_agent = distributions[self._find_resource(rows)] == _JAVA_AGENT
-        return replace(finding, impact=Impact(Harm.MINOR)) if is_of_agent else finding
+        return self._finding("log.same_time", message, self._spans(rows), evidence)
 
     def _spans(self, rows: Int64) -> tuple[int, ...]:
         spans = self._records.span[rows[:SHOWN]].tolist()

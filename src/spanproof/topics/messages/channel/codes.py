@@ -67,7 +67,7 @@ CODES: Final[dict[str, Code]] = {
         "Choose fairly among ready branches, or give that channel its own task.",
     ),
     "channel.out_of_scope": Code.of(
-        Harm.HYGIENE,
+        Harm.MINOR,
         "a task used a private channel that it was never given",
         "The task got the name in an untraced way, such as a global variable. The trace cannot "
         "show which other tasks have it, or in what order they ran.",

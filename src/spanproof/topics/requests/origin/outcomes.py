@@ -19,10 +19,12 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Mask, is_among, is_in
 from spanproof.calls.costs import are_long_polls
 from spanproof.calls.database_errors import INTEGRITY, are_errors_of
-from spanproof.calls.errors import RPC_CANCELLED
+from spanproof.calls.endings import are_hedged
+from spanproof.calls.errors import RPC_CANCELLED, RPC_UNAVAILABLE
 from spanproof.calls.leaks import are_leaked
 from spanproof.calls.reasons import CANCELLED, EXPECTED, TIMEOUT, reason_of
 from spanproof.calls.requests import Requests, find_tops
+from spanproof.calls.retries import are_recovered
 from spanproof.calls.transactions import Act, find_control
 from spanproof.findings import Harm
 from spanproof.table.facts import parent_cycles
@@ -31,8 +33,9 @@ from spanproof.table.hashes import hash_columns
 from spanproof.table.identity import MISSING
 from spanproof.table.texts import Texts
 from spanproof.topics.requests.origin.signs import Sign, Signs
-from spanproof.vocabulary.habits import CONNECTS, PROBE
+from spanproof.vocabulary.habits import CONNECTS, KEEP_ALIVE, PROBE
 from spanproof.vocabulary.otlp import SpanKind
+from spanproof.vocabulary.thresholds import MS
 
 _PARAMETER: Final = re.compile("[{<:]")
 _SERVING: Final = (SpanKind.SERVER, SpanKind.CONSUMER)
@@ -44,6 +47,10 @@ _REFUSAL: Final = re.compile(
 )
 _EXPECTED_STATUSES: Final = (404, 409, 410, 412, 416)
 _EXPECTED_OF_RPC: Final = ("5", "6")
+_CLIENT_LEFT: Final = re.compile(
+    r"(?i)broken ?pipe|\bEPIPE\b|ClientAbortException|client ?(?:has )?disconnect"
+)
+_OPEN_MIN_NS: Final = 100 * MS  # a stream that ends sooner was refused
 
 
 class Outcome(IntEnum):
@@ -63,6 +70,7 @@ class Outcome(IntEnum):
     AT_START = 11  # of a server, outside any request; phases.py decides that
     AT_END = 12  # likewise
     OF_TEST = 13  # it comes before all others: outside any request, a test in Java sees it itself
+    RETRIED = 14  # it comes before FAILS_ROOT: a later attempt succeeds
 
     @property
     def harm(self) -> Harm:
@@ -84,6 +92,7 @@ class Outcomes(NamedTuple):
     harm: Int64
     is_lone_call: Mask
     failed_root: Int32
+    counted: Int32  # the span whose request it counts for: that root, its attempt, or itself
     is_hidden: Mask
     sign: Signs
 
@@ -102,7 +111,9 @@ def find_outcomes(
     has_failed &= ~requests.attributes.name.take(root).matches(CONNECTS.search)
     is_cancelled = message.matches(CANCELLED.search)
     is_cancelled |= requests.attributes.read_rpc_statuses(rows).matches(RPC_CANCELLED.__eq__)
+    is_cancelled |= _have_lost_clients(requests, rows, message)
     is_call = requests.kind[rows] == SpanKind.CLIENT
+    is_cancelled[is_call] |= are_hedged(requests, rows[is_call])
     is_refused = _are_refusals(requests, rows) | (is_call & message.matches(_REFUSAL.search))
     # A 401 does not excuse a call that found the login service dead.
     is_unanswered = message.matches(lambda text: reason_of(text) or TIMEOUT.search(text))
@@ -119,6 +130,10 @@ def find_outcomes(
     is_cut = (requests.identity.parent[top] == MISSING) & ~is_among(requests.kind[top], _SERVING)
     is_of_test = requests.attributes.test.present[top] & requests.attributes.is_java_root[top]
     is_of_test &= ~is_among(requests.kind[requests.entry[rows]], _SERVING)
+    is_recovered = are_recovered(requests, failed)
+    # A root that fails all the same has no other origin, unless it is a job that runs again.
+    attempt = _find_marked(waiting, is_recovered)[rows]
+    is_retried = is_recovered[attempt] & (~has_failed | is_recovered[top])
     fits = {
         Outcome.OF_TEST: is_of_test,
         Outcome.HEALTH_CHECK: is_probe,
@@ -126,6 +141,7 @@ def find_outcomes(
         Outcome.CANCELLED_POLL: is_poll,
         Outcome.IN_DOUBT: is_among(sign, (Sign.NO_STATUS, Sign.LOGS_TEXT)),
         Outcome.LOST_WORK: sign == Sign.OUTLIVING,
+        Outcome.RETRIED: is_retried,
         Outcome.FAILS_ROOT: has_failed,
         Outcome.UNKNOWN: is_cut,
         Outcome.CANCELLED_WORK: is_cancelled,
@@ -144,7 +160,26 @@ def find_outcomes(
         is_hidden[is_hidden] = ~_are_expected(
             requests, rows[is_hidden], message.take(rows_where(is_hidden))
         )
-    return Outcomes(outcome, harm, (root == rows) & is_call, failed_root, is_hidden, sign)
+    is_hidden |= (
+        outcome == Outcome.RETRIED
+    ) & ~is_cancelled  # unless the first attempt never works
+    counted = np.select([failed_root >= 0, outcome == Outcome.RETRIED], [root, attempt], rows)
+    return Outcomes(outcome, harm, (root == rows) & is_call, failed_root, counted, is_hidden, sign)
+
+
+def _have_lost_clients(requests: Requests, rows: Int32, message: Texts) -> Mask:
+    """Which of these origins only end a stream that was open, and whose client has left."""
+    attributes, entry = requests.attributes, requests.entry[rows]
+    was_open = (requests.kind[entry] == SpanKind.SERVER) & (
+        requests.duration[entry] >= _OPEN_MIN_NS
+    )
+    says_so = message.matches(_CLIENT_LEFT.search) & ~requests.is_call[rows]
+    is_keep_alive = attributes.name.take(rows).matches(KEEP_ALIVE.search) & (rows == entry)
+    is_keep_alive &= attributes.read_rpc_statuses(rows).matches(RPC_UNAVAILABLE.__eq__)
+    is_keep_alive &= ~message.matches(lambda text: reason_of(text) or TIMEOUT.search(text))
+    has_left = was_open & (says_so | is_keep_alive)
+    has_left[has_left] = are_long_polls(requests, entry[has_left])
+    return np.asarray(has_left)
 
 
 def _are_expected(requests: Requests, rows: Int32, message: Texts) -> Mask:
@@ -218,4 +253,9 @@ def _fail_servers(
     rows = rows_where(failed & is_among(requests.kind, _SERVING))
     is_broken = np.zeros(waiting.size, np.bool_)
     is_broken[rows[~excuse(requests, rows)]] = True
-    return is_broken[find_tops(np.where(is_broken, np.int32(-1), waiting))[0]]
+    return is_broken[_find_marked(waiting, is_broken)]
+
+
+def _find_marked(waiting: Int32, marked: Mask) -> Int32:
+    """By row: the nearest marked span at or above it, or else its root."""
+    return find_tops(np.where(marked, np.int32(-1), waiting))[0]

@@ -1,8 +1,9 @@
 """Errors outside any request that belong to the start or to the end of a server, and are minor.
 
-A migration probes for its table, and a subscription is cancelled by the shutdown. Only all parts
-together show when a process began and ended (calls/lifetimes.py). The errors are joined into
-findings before they are made minor, so that their identities do not depend on that.
+A migration probes for its table, a client calls a server that is not up yet, and a subscription is
+cancelled by the shutdown. Only all parts together show when a process began and ended
+(calls/lifetimes.py). The errors are joined into findings before they are made minor, so that their
+identities do not depend on that.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from collections import Counter, defaultdict
 from itertools import chain
 from typing import Final
 
-from spanproof.calls.lifetimes import Lifetimes, is_at_end, is_at_start
+from spanproof.calls.lifetimes import Lifetimes, is_at_end, is_at_start, waits_for_callees
 from spanproof.calls.reasons import TIMEOUT, is_cancellation, without_particulars
 from spanproof.findings import Harm
 from spanproof.recording.steps import Steps
@@ -64,6 +65,10 @@ def _choose_phase(origin: Origin, lives: Lifetimes) -> Outcome | None:
     pairs = [(work, lives[process]) for process, work in origin.outside.items()]
     # If half of the requests fail, in whatever words, the start may have left the server broken.
     if all(is_at_start(work, life) and 2 * life.n_failed < life.n_requests for work, life in pairs):
+        return Outcome.AT_START
+    # A task that fails for that reason has lost its work, but a lone call may be a mere probe.
+    is_early = origin.is_lone and bool(origin.failure.reason)
+    if is_early and all(waits_for_callees(*pair) for pair in pairs):
         return Outcome.AT_START
     if _says_stopped(origin.failure.message) and all(is_at_end(*pair) for pair in pairs):
         return Outcome.AT_END

@@ -267,7 +267,7 @@ def list_origins(
     is_deadlock = are_errors_of(DEADLOCK, requests, rows)
     lacks_connection = np.isin(rows, find_pool_errors(requests).rows)
     is_first = outcomes.failed_root >= 0
-    counter = RequestCounter(requests, np.where(is_first, outcomes.failed_root, rows))
+    counter = RequestCounter(requests, outcomes.counted)
     # A request whose jobs fail for several reasons counts for the first, so that the counts add up.
     failing = rows_where(is_first)
     is_repeat = is_first.copy()

@@ -22,7 +22,10 @@ PASSES_LEAST: Final = 3  # of each thread, on average
 
 
 class Convoy(NamedTuple):
-    """The longest convoy behind one lock, as rows of the holds in order; and how many it had."""
+    """The longest convoy behind one lock, as rows of the holds in order; and how many it had.
+
+    It `is_brief` if all of them together are.
+    """
 
     lock: int
     holds: Int64
@@ -30,10 +33,11 @@ class Convoy(NamedTuple):
     median_wait_ns: int
     median_hold_ns: int
     n_convoys: int
+    is_brief: bool = False
 
 
 def convoys_of(times: Times) -> list[Convoy]:
-    """One a lock, that with the most holds first. O(holds log holds)."""
+    """One a lock, that with the most holds first, and the brief ones last. O(holds log holds)."""
     holds = times.holds
     rows = times.order[~holds.shared[times.order]]
     if not rows.size:
@@ -69,9 +73,11 @@ def convoys_of(times: Times) -> list[Convoy]:
                     n_convoys=0,
                 )
             )
-    longest = [_longest(convoys) for convoys in found.values()]
-    return sorted(longest, key=lambda convoy: (-convoy.holds.size, convoy.lock))
+    longest = [_longest(times, convoys) for convoys in found.values()]
+    return sorted(longest, key=lambda convoy: (convoy.is_brief, -convoy.holds.size, convoy.lock))
 
 
-def _longest(convoys: list[Convoy]) -> Convoy:
-    return max(convoys, key=lambda convoy: convoy.holds.size)._replace(n_convoys=len(convoys))
+def _longest(times: Times, convoys: list[Convoy]) -> Convoy:
+    is_brief = times.is_brief(np.concatenate([convoy.holds for convoy in convoys]))
+    longest = max(convoys, key=lambda convoy: convoy.holds.size)
+    return longest._replace(n_convoys=len(convoys), is_brief=is_brief)

@@ -61,13 +61,12 @@ def judge_execution(execution: Execution, *, limit: int | None = None) -> Judgem
         return Judgement(check="lock", covered=covered, lacking=missing(execution) or lacking)
     times = Times(execution, holds_of(execution))
     contended = contentions_of(times)
+    excessive = [lock for lock in contended if lock.excessive]
+    excessive.sort(key=lambda lock: times.is_brief(lock.waits))
     convoys = convoys_of(times)
     starved = [found for found in starved_of(execution) if is_whole(execution, found[0].thread)]
     told: dict[str, tuple[int, Iterator[Finding]]] = {
-        "lock.contention": (
-            sum(lock.excessive for lock in contended),
-            (contention(times, lock) for lock in contended if lock.excessive),
-        ),
+        "lock.contention": (len(excessive), (contention(times, lock) for lock in excessive)),
         "lock.starvation": (len(starved), (starvation(execution, found) for found in starved)),
         "lock.convoy": (len(convoys), (convoy(times, found) for found in convoys)),
     }

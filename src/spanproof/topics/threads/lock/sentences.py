@@ -10,8 +10,9 @@ import numpy as np
 from spanproof.arrays import Int64
 from spanproof.execution import Execution, Op
 from spanproof.execution.events import OPERAND, Operand
-from spanproof.findings import Finding
+from spanproof.findings import Finding, Harm
 from spanproof.findings.durations import duration, plural
+from spanproof.findings.harm import Impact
 from spanproof.order.names import base
 from spanproof.topics.threads.lock.codes import CODES
 from spanproof.topics.threads.lock.convoys import Convoy
@@ -57,6 +58,7 @@ def contention(times: Times, found: Contention) -> Finding:
             "hold_ns": _spread(held),
             "blocked_by": pairs,
         },
+        is_brief=times.is_brief(found.waits),
     )
 
 
@@ -88,6 +90,7 @@ def convoy(times: Times, found: Convoy) -> Finding:
             "hold_ns": _spread(times.hold_ns[found.holds[times.hold_ns[found.holds] >= 0]]),
             "convoys": found.n_convoys,
         },
+        is_brief=found.is_brief,
     )
 
 
@@ -133,9 +136,10 @@ def _spread(ns: Int64) -> dict[str, int]:
 
 
 def _finding(
-    times: Times, code: str, message: str, holds: Int64, evidence: dict[str, Any]
+    times: Times, code: str, message: str, holds: Int64, evidence: dict[str, Any], *, is_brief: bool
 ) -> Finding:
     row = times.execution.row
     events = times.holds.asked[holds[:_ROWS_MOST]]
     rows = dict.fromkeys(int(row[e]) for e in events if row.size and row[e] >= 0)
-    return Finding.of(CODES, code, message, tuple(rows), evidence)
+    impact = Impact(Harm.MINOR if is_brief else None)
+    return Finding.of(CODES, code, message, tuple(rows), evidence, impact=impact)

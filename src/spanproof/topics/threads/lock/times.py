@@ -18,6 +18,7 @@ from spanproof.topics.threads.holds import Holds
 # waits: below, a lock that is asked for twice in a short program would be a finding.
 SHARE_LEAST: Final = 0.1
 WAITS_LEAST: Final = 10
+QUEUED_LEAST_NS: Final = 100_000_000  # in all; the scheduler alone causes shorter queues
 _PAIRS_MOST: Final = 10
 
 
@@ -36,6 +37,18 @@ class Times:
         )
         rows = np.flatnonzero(had)
         self.order: Int64 = rows[np.argsort(holds.lock[rows], kind="stable")]
+
+    def measure_queue_ns(self, waits: Int64) -> int:
+        """For how long at least one of these holds was being waited for."""
+        asked = self.execution.time_ns[self.holds.asked[waits]]
+        order = np.argsort(asked, kind="stable")
+        begin = asked[order]
+        end = np.maximum.accumulate(begin + self.wait_ns[waits[order]])
+        return int((np.minimum(end, np.append(begin[1:], end[-1:])) - begin).sum())
+
+    def is_brief(self, waits: Int64) -> bool:
+        """Whether these waits together are too short to be worth a change."""
+        return self.measure_queue_ns(waits) < QUEUED_LEAST_NS
 
     def in_the_way(self, waits: Int64) -> Int32:
         """For each of these holds the one that had the lock when it was asked for; −1: none."""

@@ -39,7 +39,7 @@ CODES: Final[dict[str, Code]] = {
         flag="data race",
     ),
     "race.lockset": Code.of(
-        Harm.HYGIENE,
+        Harm.MINOR,
         "no common lock protects a location; only lock order separated its accesses",
         "This can be a race, or a value handed over under a lock. It never fails the check.",
         "Protect the location with one lock, unless the second thread always comes after the "
@@ -47,7 +47,7 @@ CODES: Final[dict[str, Code]] = {
         flag="data race",
     ),
     "race.double_checked": Code.of(
-        Harm.HYGIENE,
+        Harm.MINOR,
         "double-checked locking: a variable is read without its lock, but tested again under the "
         "lock and set once",
         "This is a data race by definition, but correct in Python. It never fails the check.",

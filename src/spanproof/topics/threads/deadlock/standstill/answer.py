@@ -15,11 +15,13 @@ import numpy as np
 
 from spanproof.execution import Execution
 from spanproof.execution.records import Records
-from spanproof.findings import Finding, Judgement
+from spanproof.findings import Finding, Harm, Judgement
+from spanproof.findings.harm import Impact
 from spanproof.topics.threads.deadlock.codes import CODES
 from spanproof.topics.threads.deadlock.deaths import Raised
 from spanproof.topics.threads.deadlock.standstill import sentences
 from spanproof.topics.threads.deadlock.standstill.causes import MISTAKES, Cause, cause_of
+from spanproof.topics.threads.deadlock.standstill.idleness import Idleness, judge_idleness
 from spanproof.topics.threads.deadlock.standstill.links import Links
 from spanproof.topics.threads.deadlock.standstill.parties import Party, Standstill
 from spanproof.topics.threads.deadlock.standstill.past import Past, strip_process
@@ -29,6 +31,11 @@ from spanproof.topics.threads.deadlock.standstill.roots import Pasts, roots_of
 from spanproof.vocabulary.standstill import Doing, EndsBy
 
 _MISTAKES_MOST: Final = 10  # of different kinds or places
+_IF_IDLE: Final = {
+    Idleness.LISTENS: "nothing is wrong, unless a client should have connected",
+    Idleness.MAY_REST: "unless it is a server without work, check why it waits at this line",
+    Idleness.STOPPED: "if it should have ended by itself, check why it did not get past this line",
+}
 
 
 class _Worded(NamedTuple):
@@ -36,6 +43,7 @@ class _Worded(NamedTuple):
 
     finding: Finding
     named: Collection[Raised] = ()
+    is_idle: bool = False  # for certain, so it leaves nothing undecided
 
 
 def add_standstills(
@@ -78,13 +86,14 @@ def add_standstills(
         for worded in _findings(execution, program, *analysis, known)
     ]
     named = {raised for worded in (*kept, *added) for raised in worded.named}
-    old, new = ([worded.finding for worded in some] for some in (kept, added))
-    return _with_findings(judgement, old, new), named
+    added.sort(key=lambda worded: worded.finding.impact.harm is Harm.MINOR)
+    return _with_findings(judgement, [worded.finding for worded in kept], added), named
 
 
-def _with_findings(judgement: Judgement, kept: list[Finding], found: list[Finding]) -> Judgement:
+def _with_findings(judgement: Judgement, kept: list[Finding], added: list[_Worded]) -> Judgement:
     """Return the judgement with these findings instead of its own, and with their counts."""
-    undecided = [CODES[f.code].undecided for f in found if CODES[f.code].undecided]
+    found = [worded.finding for worded in added]
+    undecided = [CODES[worded.finding.code].undecided for worded in added if not worded.is_idle]
     counts = Counter(judgement.counts) + Counter(finding.code for finding in (*kept, *found))
     counts -= Counter(finding.code for finding in judgement.findings)
     return replace(
@@ -127,7 +136,7 @@ def _reword(finding: Finding, cause: Cause, pasts: Pasts) -> _Worded:
     if cause.fact or lead.blocks_loop:
         return _finding(finding.code, cause, pasts)
     if lead.process.forked or any(party.is_task for party in cause.root.members):
-        other, named = _finding(finding.code, cause, pasts)
+        other, named, _is_idle = _finding(finding.code, cause, pasts)
         return _Worded(replace(finding, message=other.message, details=other.details), named)
     if cause.kind == "self_deadlock":  # its callers show how it got there a second time
         details = tuple(sentences.details(cause, pasts))
@@ -163,7 +172,18 @@ def _findings(
         return []
     stuck = causes[0].root.stuck and not any(cause.is_parked for cause in causes)
     certain = stuck or (execution.complete and pasts[causes[0].lead.process].is_whole)
-    return [_finding("deadlock.actual" if certain else "deadlock.standstill", causes[0], pasts)]
+    if certain:
+        return [_finding("deadlock.actual", causes[0], pasts)]
+    worded = _finding("deadlock.standstill", causes[0], pasts)
+    return [_excuse(worded, judge_idleness(causes))]
+
+
+def _excuse(worded: _Worded, idleness: Idleness | None) -> _Worded:
+    """Return it as a minor finding, if the program shows no sign of a hang."""
+    if idleness is None:
+        return worded
+    finding = replace(worded.finding, impact=Impact(Harm.MINOR), advice=_IF_IDLE[idleness])
+    return _Worded(finding, worded.named, is_idle=idleness is Idleness.LISTENS)
 
 
 def _is_over(cause: Cause, pasts: Pasts) -> bool:
