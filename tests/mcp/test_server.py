@@ -43,7 +43,7 @@ def test_the_sdk_s_client_finds_fixes_and_confirms_an_n_plus_one_under_dev(tmp_p
         with running_django(tmp_path) as (_port, open_books):
             open_books()
             text = wait_until_checked(tools)
-            found = re.search(r"new: finding (\w+) \(time lost\): pattern.n_plus_one: GET", text)
+            found = re.search(r"new: finding (\w+) \(warning\): pattern.n_plus_one: GET", text)
             assert "fix at manage.py:46, where the Book objects are selected; expect 1 q" in text
             assert re.search(r'\n  \+ return .*all\(\).select_related\("author"\)', text)
             assert "\n+++ b/manage.py\n" in tools.ask("finding", id=found[1])

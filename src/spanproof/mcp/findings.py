@@ -61,8 +61,7 @@ def quote_caveats(answer: Answer, findings: Findings) -> None:
 
 
 def name_card(card: Card) -> str:
-    """With its harm, since a failing request has the same severity as a needless query."""
-    return f"finding {card.id} ({label(card.harm)}): {card.code}"
+    return f"finding {card.id} ({card.severity}): {card.code}"
 
 
 def outline_card(card: Card, findings: Findings) -> list[str]:

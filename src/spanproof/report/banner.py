@@ -31,7 +31,7 @@ def describe_outcome(report: Report, described: DescribedFindings) -> Findings:
     cards = described.cards
     lead = groups.symptoms(report)
     title = lead or f"{groups.outcome(report)}: {_name_cause(report, cards)}"
-    summary = groups.beside_symptoms(report) if lead else groups.headline(report)
+    summary = groups.first_line(report)[1].lstrip(":; ")
     return Findings(
         tone="warning" if lead else _choose_tone(report),
         title=printable(title[:1].upper() + title[1:], MESSAGE_MAX),

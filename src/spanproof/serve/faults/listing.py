@@ -17,7 +17,7 @@ from spanproof.findings import Harm
 from spanproof.findings.durations import moment
 from spanproof.findings.faults import name_flag, name_kind
 from spanproof.findings.printable import printable
-from spanproof.page.documents.findings import MESSAGE_MAX, Card, Location, name_harm
+from spanproof.page.documents.findings import MESSAGE_MAX, Card, Level, Location, name_harm, name_level
 from spanproof.page.faults.cards import add_rate
 from spanproof.page.faults.timelines import add_timeline
 from spanproof.serve.faults import tables
@@ -71,6 +71,9 @@ class Snapshot:
         finding = fault.describe(self.overview, self._decisions.find(fault))
         return finding if self.shows_source else replace(finding, diff="")
 
+    def find_level(self, fault: StoredFault) -> Level:
+        return name_level(fault.find_severity(fault.rank(self.overview)[0].harm))
+
     def assess_state(self, fault: StoredFault) -> Assessment:
         return assess_state(fault.summary, fault.watch, self._decisions.find(fault))
 
@@ -121,7 +124,7 @@ def list_cards(snapshot: Snapshot, *, is_dev: bool = False) -> Listing:
     for fault in by_recency[:CARDS_MAX]:
         if row := _read_card(fault, snapshot):
             card = _update_card(tables.decode_card(row[0]), fault, snapshot, is_refuted=row[1])
-            cards[fault.id] = replace(card, harm=name_harm(standings[fault.id].harm))
+            cards[fault.id] = _add_harm(card, fault, standings[fault.id].harm)
             if (n_bytes := n_bytes + len(row[0])) > CARD_BYTES_MAX:
                 break
     active = [name for name, state in states.items() if state in ACTIVE]
@@ -142,11 +145,15 @@ def find_cards(ids: Iterable[str], snapshot: Snapshot) -> list[TerminalCard]:
     for fault in snapshot.list_faults(ids):
         if row := _read_card(fault, snapshot):
             card = _update_card(tables.decode_card(row[0]), fault, snapshot, is_refuted=row[1])
-            card = replace(card, harm=name_harm(fault.rank_locally(snapshot.overview).harm))
+            card = _add_harm(card, fault, fault.rank_locally(snapshot.overview).harm)
             assessment = snapshot.assess_state(fault)
             text = assessment.change_text if assessment.is_due_to_change else None
             cards.append(TerminalCard(**asdict(card), change_text=text))
     return cards
+
+
+def _add_harm(card: Card, fault: StoredFault, harm: Harm) -> Card:
+    return replace(card, harm=name_harm(harm), severity=name_level(fault.find_severity(harm)))
 
 
 def _read_card(fault: StoredFault, snapshot: Snapshot) -> tuple[bytes, bool] | None:
@@ -298,5 +305,6 @@ def list_locations(period: _Period, snapshot: Snapshot) -> list[Location]:
         if parts := [*filter(None, places)]:
             services = dict.fromkeys(name for part in parts for name in part.services)
             calls = dict.fromkeys(call for part in parts for call in part.calls)
-            locations.append(Location(fault.id, parts[0].severity, list(services), list(calls)))
+            level = snapshot.find_level(fault)
+            locations.append(Location(fault.id, level, list(services), list(calls)))
     return locations

@@ -54,7 +54,7 @@ def describe_outcome(listing: Listing, status: Status) -> Findings:
     n_spans = _count_checked(status)
     tone: Tone = "passed"
     if serious := _list_serious(listing.cards):
-        tone = "error" if serious[0].severity == "error" else "warning"
+        tone = "error" if any(card.severity == "error" for card in serious) else "warning"
     elif not has_data:
         tone = "plain"
     elif not n_spans or any(row[0] != "plain" for row in rows):
@@ -88,13 +88,13 @@ def _count_checked(status: Status) -> int:
 
 
 def _list_serious(cards: list[Card]) -> list[Card]:
-    return [card for card in cards if card.harm != "minor" and card.state in ACTIVE]
+    return [card for card in cards if card.severity != "note" and card.state in ACTIVE]
 
 
 def choose_lead(cards: list[Card], status: Status) -> Card | None:
     """Return the card whose message is the title, if any.
 
-    That is an error; or else the worst of the faults that were seen last.
+    That is an incident or a broken guarantee; or else the worst of the faults that were seen last.
     """
     if status.checking is None:  # the title has to say that
         return None
@@ -102,7 +102,7 @@ def choose_lead(cards: list[Card], status: Status) -> Card | None:
     since_us = max((card.last_seen_us or 0 for card in serious), default=0) - _RECENT_US
 
     def rank(card: Card) -> tuple[bool, bool]:
-        return card.severity != "error", (card.last_seen_us or 0) < since_us
+        return card.harm != "error", (card.last_seen_us or 0) < since_us
 
     return min(serious, key=rank, default=None)
 

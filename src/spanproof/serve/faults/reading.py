@@ -16,11 +16,10 @@ import numpy as np
 
 from spanproof.arrays import Numbers
 from spanproof.errors import UsageError
-from spanproof.findings import Severity
 from spanproof.findings.faults import NamedFinding, name_flag
 from spanproof.findings.printable import printable
 from spanproof.formats.store.directory import read_marks
-from spanproof.page.documents.findings import Findings, Location, Mark, name_level
+from spanproof.page.documents.findings import Findings, Location, Mark
 from spanproof.serve.faults import listing, tables
 from spanproof.serve.faults.cases import CASE, CaseIndex, are_among, parse_ids, spell_ids
 from spanproof.serve.faults.decisions import Decisions
@@ -191,7 +190,7 @@ class StoredFaults:
                 cases["span"][cases["trace"] == trace],
                 cases["other_span"][cases["other_trace"] == trace],
             )
-            code, level = description.code, name_level(Severity(fault.summary.severity))
+            code, level = description.code, snapshot.find_level(fault)
             flag, span_ids = (
                 name_flag(code, BUILT_IN.about(code)),
                 [*dict.fromkeys(spell_ids(spans))],

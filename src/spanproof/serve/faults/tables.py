@@ -124,12 +124,18 @@ class StoredFault(NamedTuple):
             overview = msgspec.structs.replace(overview, n_many=None)
         return self.rank(overview, is_local=True)[0]
 
+    def find_severity(self, harm: Harm) -> Severity:
+        """The stored one is that of a window, or of an earlier release. A user's code keeps it."""
+        is_built_in = BUILT_IN.about(self.summary.description.code).harm is not None
+        return harm.severity if is_built_in else Severity(self.summary.severity)
+
     def describe(self, overview: Overview, decision: Decision | None) -> StoredFinding:
         summary, description = self.summary, self.summary.description
+        harm = self.rank(overview)[0].harm
         return StoredFinding(
             fingerprint=self.id,
             code=description.code,
-            severity=Severity(summary.severity).label,
+            severity=self.find_severity(harm).label,
             message=summary.message if self.watch.is_edited else summary.write_message(),
             advice=description.advice,
             services=summary.services,
@@ -142,7 +148,7 @@ class StoredFault(NamedTuple):
             location=description.location,
             fix=description.fix,
             diff=description.diff,
-            harm=self.rank(overview)[0].harm.label,
+            harm=harm.label,
             cases=summary.n_cases,
             cost_ns=min(round(summary.cost_ns), _COST_MAX),
             **find_state(summary, self.watch, decision)._asdict(),

@@ -363,7 +363,7 @@ CODES: Final = _RELEASED | LATER_CODES
 INCIDENT: Final = "incident.detected"
 """The one code that no check has: a server raises it when it compares two periods."""
 ABOUT_INCIDENT: Final = Code.of(
-    Harm.HYGIENE,
+    Harm.ERROR,
     "requests got worse, and a suspect is known",
     "Requests are much slower than a short time before, fail, or leave work undone.",
     "Follow the finding's advice, or compare both periods with spanproof why.",

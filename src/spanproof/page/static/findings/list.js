@@ -96,28 +96,25 @@ function drawPage(context, findings) {
     if (card.state === "resolved" || card.state === "muted") return card.state;
     const group = findGroup(card);
     if (group === "raced" && !isChosen) return group;
-    const isMinor = group === "minor" && findings.hides_minor;
-    return !isChosen && (group === "telemetry" || isMinor) ? group : "main";
+    return !isChosen && group === "minor" && findings.hides_minor ? group : "main";
   });
   const main = parts.get("main") ?? [];
-  /** @type {(part: "telemetry" | "minor" | "resolved" | "muted", noun: string, rest?: string) => HTMLElement | undefined} */
-  const drawFold = (part, noun, rest = "") => {
+  /** @type {(part: "minor" | "resolved" | "muted", noun: string) => HTMLElement | undefined} */
+  const drawFold = (part, noun) => {
     const own = parts.get(part);
     if (!own) return;
-    const kinds = [...new Set(own.map((card) => (part === "telemetry" ? card.flag : card.title)))];
+    const kinds = [...new Set(own.map((card) => card.title))];
     const named = kinds.slice(0, KINDS_MAX).join(", ") + (kinds.length > KINDS_MAX ? ", …" : "");
     const summary = h(
       "summary",
       "",
-      plural(own.length, noun) + rest,
+      plural(own.length, noun),
       " ",
       h("span", "soft", named),
     );
-    const isGrave = part === "telemetry" && own.some((card) => card.harm === "broken_trace");
-    const open = isChosen || (!main.length && isGrave);
     return h(
       "details",
-      { class: "card fold", id: part, open },
+      { class: "card fold", id: part, open: isChosen },
       summary,
       drawRows(context, part, own),
     );
@@ -146,7 +143,6 @@ function drawPage(context, findings) {
       ),
     isClear && drawAllClear(context, findings),
     !cards.length && !isClear && drawNoMatch("finding"),
-    drawFold("telemetry", "remark", " on the telemetry"),
     drawFold("minor", "minor finding"),
     drawFold("resolved", "resolved finding"),
     drawFold("muted", "muted finding"),
@@ -176,11 +172,11 @@ function drawPage(context, findings) {
  */
 function drawHeading(parameters, { cards: all, verdict, tone }, cards) {
   const toFix = rankCards(cards.filter(isToFix), false).map(({ card }) => card);
-  const counts = [...groupBy(toFix, findGroup)].map(([group, { length }]) =>
+  const counts = [...groupBy(toFix, findGroup)].map(([group, own]) =>
     h(
       "span",
-      `toned ${GROUPS[group].tone}`,
-      `${length} ${GROUPS[group][length > 1 ? "many" : "one"]}`,
+      `toned ${judge(own[0]).tone}`,
+      `${own.length} ${GROUPS[group][own.length > 1 ? "many" : "one"]}`,
     ),
   );
   const nHidden = all.length - cards.length;
@@ -190,14 +186,13 @@ function drawHeading(parameters, { cards: all, verdict, tone }, cards) {
     `${nHidden} filtered out`,
   );
   const services = new Set(all.flatMap((card) => card.service || []));
-  const isRed = all.some((card) => judge(card).tone === "error");
   return h(
     "div",
     { class: "tools heading", id: "heading" },
     h("h1", "", "Findings"),
     (!toFix.length || !verdict.startsWith("passed")) &&
       verdict &&
-      drawChip(tone === "error" && !isRed ? "warning" : tone, verdict),
+      drawChip(tone, verdict),
     h("span", { class: "grow counts", role: "status" }, counts, nHidden > 0 && showAll),
     parameters.get("id") && drawCondition("chosen findings", "id"),
     parameters.get("harm") && drawCondition(`harm: ${parameters.get("harm")}`, "harm"),
@@ -223,7 +218,7 @@ function nameKinds(cards) {
 }
 
 /**
- * In place of the list. It is green only if everything was checked.
+ * In place of the list. It is green only if everything was checked, and nothing fails.
  * @param {Context} context
  * @param {Doc.Findings} findings
  */
@@ -237,8 +232,7 @@ function drawAllClear({ source }, { title, tone, cards, caveats, is_pending }) {
       h("p", "soft", "Findings appear here within seconds."),
     );
   }
-  const isSure =
-    tone !== "unknown" && tone !== "error" && !caveats.some((one) => one.tone === "unknown");
+  const isSure = tone === "passed" && !caveats.some((one) => one.tone === "unknown");
   const hasRemarks = cards.some(isActive) && isSure;
   const view = source.listViews().includes("endpoints") ? "endpoints" : "services";
   const link = h("a", { href: addressOf(view) }, "see where the time goes");

@@ -1,4 +1,4 @@
-// How much a finding matters: its group and colour, and its place in the list.
+// How much a finding matters: its group, the colour of its severity, and its place in the list.
 
 import { findExtent } from "../kit/lists.js";
 
@@ -6,69 +6,61 @@ import { findExtent } from "../kit/lists.js";
 
 const RECENT_US = 15 * 6e7;
 const OF_TELEMETRY = /^(skew|structure|propagation|metric|log)\./;
-/** Worst first: a deadlock or a lost write is often why requests fail. Red is for these two.
+/** Worst first: a deadlock or a lost write is often why requests fail.
  * `one` and `many` follow a count in the heading. */
 export const GROUPS = /** @type {const} */ ({
-  wrong: {
-    tone: "error",
-    icon: "findings",
-    name: "error",
-    one: "is a proven error",
-    many: "are proven errors",
-  },
+  wrong: { icon: "findings", name: "error", one: "is a proven error", many: "are proven errors" },
   failing: {
-    tone: "error",
     icon: "failing",
     name: "requests fail",
     one: "makes requests fail",
     many: "make requests fail",
   },
   raced: {
-    tone: "warning",
     icon: "findings",
     name: "proven race",
     one: "is a race to judge",
     many: "are races to judge",
   },
   risky: {
-    tone: "warning",
     icon: "findings",
     name: "waste or risk",
     one: "wastes or risks work",
     many: "waste or risk work",
   },
-  slow: { tone: "warning", icon: "slow", name: "time lost", one: "costs time", many: "cost time" },
   invalid: {
-    tone: "warning",
     icon: "remark",
     name: "invalid telemetry",
     one: "is an error in the telemetry",
     many: "are errors in the telemetry",
   },
+  slow: { icon: "slow", name: "time lost", one: "costs time", many: "cost time" },
+  hidden: { icon: "failing", name: "hidden error", one: "hides an error", many: "hide errors" },
   telemetry: {
-    tone: "plain",
     icon: "remark",
     name: "telemetry",
     one: "concerns the telemetry",
     many: "concern the telemetry",
   },
-  minor: { tone: "plain", icon: "remark", name: "minor", one: "is minor", many: "are minor" },
+  minor: { icon: "remark", name: "minor", one: "is minor", many: "are minor" },
 });
 
 /**
  * @param {Doc.Card} card
  * @returns {Group}
  */
-export function findGroup({ code, flag, harm, is_slowdown, is_brief, test }) {
-  if (test && harm !== "minor") return is_brief ? "raced" : "wrong";
+export function findGroup({ code, flag, severity, harm, is_slowdown, is_brief, test }) {
+  if (severity === "note") return "minor";
+  if (test) return is_brief ? "raced" : "wrong";
   const isOfTelemetry = OF_TELEMETRY.test(code);
   if (flag === "incident") return is_slowdown ? "slow" : "failing";
   if (harm === "error") return isOfTelemetry ? "invalid" : "wrong";
   if (harm === "failure") return "failing";
   if (harm === "time_lost") return "slow";
-  if (harm === "broken_trace" || isOfTelemetry) return "telemetry";
   if (harm === "damage") return "risky";
-  return code.startsWith("convention.") ? "telemetry" : "minor";
+  if (harm === "broken_trace" || isOfTelemetry || code.startsWith("convention."))
+    return "telemetry";
+  return code.startsWith("status.") ? "hidden" : "risky";
 }
 
 /** @param {Doc.Card} card */
@@ -76,9 +68,9 @@ export function isActive({ state }) {
   return state === "open" || state === "regressed";
 }
 
-/** Whether it is about the system, and still to be fixed. @param {Doc.Card} card */
+/** Whether it is an error or a warning that is still to be fixed. @param {Doc.Card} card */
 export function isToFix(card) {
-  return isActive(card) && GROUPS[findGroup(card)].tone !== "plain";
+  return isActive(card) && card.severity !== "note";
 }
 
 /**
@@ -88,7 +80,8 @@ export function isToFix(card) {
  */
 export function judge(card) {
   const group = GROUPS[findGroup(card)];
-  if (isActive(card)) return group;
+  const tone = card.severity === "note" ? "plain" : card.severity;
+  if (isActive(card)) return { ...group, tone };
   return card.state === "muted"
     ? { ...group, tone: "plain", icon: "muted" }
     : { ...group, tone: "passed", icon: "fixed" };
