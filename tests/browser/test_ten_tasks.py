@@ -136,9 +136,10 @@ def test_share_a_link(shop, browser):
 def test_see_what_is_broken_now(shop):
     assert list_texts(shop, ".finding-row:visible .title") == [
         "GET /cart/<name> fails", "Retry storm in POST checkout /order/<name>", N_PLUS_ONE,
+        "Context lost in GET /",
     ]  # fmt: skip
-    assert list_texts(shop, ".finding-row.error .gist") == ["HTTP 503"]  # only this one is red
-    assert list_texts(shop, ".fold > summary") == ["1 remark on the telemetry context lost"]
+    assert list_texts(shop, ".finding-row.error .gist") == ["HTTP 503", "12 attempts for one call"]
+    assert list_texts(shop, ".fold > summary") == []
     follow(shop, "Services", "nav")
     expect(shop.locator(".if-wide .node.error", has_text="cart")).to_contain_text("% failed")
     expect(shop.locator(".if-wide .node.error", has_text="catalogue")).to_have_count(0)

@@ -206,3 +206,20 @@ def test_a_server_counts_the_requests_of_all_its_windows(tmp_path, monkeypatch):
         shown.append(read_served_rates(store)[LOOP][0])
     assert shown == ["1 of 2 requests", "1 of 5 requests", "3 of 7 requests", "3 of 7 requests"]
     assert str(spanproof.check(world.table, only=LOOP).findings[0].rate) == shown[-1]
+
+
+@pytest.mark.integration
+def test_a_server_does_not_count_the_requests_that_are_hidden(tmp_path):
+    world = make_world(["a"], [], [])
+    n_hidden = len(world.spans)
+    for tables in (["a"], []):
+        add_request(world, *tables)
+    with judged_store(tmp_path) as store:
+        send(store, world.spans[:n_hidden])
+        store.writer.clear("hide")
+        store.settle(1)
+        send(store, world.spans[n_hidden:])
+        assert read_served_rates(store)[LOOP][0] == "1 of 2 requests"
+        store.writer.clear("unhide")
+        store.settle(1)
+        assert read_served_rates(store)[LOOP][0] == "2 of 5 requests"

@@ -3,11 +3,18 @@
 import pickle
 
 import pytest
-from tests.support.judged_store import judged_store, make_chain, make_options, read_shop_requests
+from tests.support.judged_store import (
+    STATUS,
+    judged_store,
+    make_chain,
+    make_options,
+    read_shop_requests,
+)
 from tests.support.own_checks import UNRULY
 from tests.support.paths import ROOT
 from tests.support.server import running_server
 
+from spanproof.serve.faults.reading import StoredFaults
 from spanproof.serve.judge.messages import Notice
 
 pytestmark = pytest.mark.integration
@@ -25,6 +32,23 @@ def test_its_count_is_that_of_check(tmp_path, scope):
         store.settle(70)
         assert store.counts == {"queries.too_many": 8}
         assert store.findings[0].advice == "Fetch the rows with one query."
+
+
+@pytest.mark.parametrize(
+    ("severity", "tone"), [("note", "passed"), ("warning", "warning"), ("error", "error")]
+)
+def test_it_keeps_its_own_severity(tmp_path, severity, tone):
+    text = (ROOT / "examples/rules/queries.py").read_text()
+    (tmp_path / "rule.py").write_text(
+        text.replace("Severity.ERROR", f"Severity.{severity.upper()}")
+    )
+    options = make_options(checks=f"{tmp_path}/rule.py:QUERIES", only="queries")
+    with judged_store(tmp_path / "store", options) as store:
+        store.replay("n-plus-one", beat=30)
+        store.settle(70)
+        page = StoredFaults(store.directory).describe(STATUS)
+        assert {one.severity for one in (*store.findings, *page.cards)} == {severity}
+        assert page.tone == tone
 
 
 def test_after_a_restart_without_it_findings_stay_until_their_traces_are_checked_again(tmp_path):

@@ -27,9 +27,10 @@ def test_failed_calls_lead_unless_they_are_old_or_there_is_an_error():
     lost, failed = cards["propagation.lost"], cards["status.origin"]
     assert describe(failed, lost).title == failed.message
     assert describe(failed, lost).summary.startswith("2 findings in 9 checked spans. ")
-    assert describe(replace(lost, severity="error"), failed).title == lost.message
+    assert describe(replace(lost, harm="error", last_seen_us=1), failed).title == lost.message
     assert describe(replace(failed, last_seen_us=1), lost).title == lost.message
-    assert describe(replace(failed, harm="minor")).tone == "passed"
+    assert describe(replace(failed, harm="minor", severity="note")).tone == "passed"
+    assert [describe(*some).tone for some in ([lost], [lost, failed])] == ["warning", "error"]
 
 
 def test_an_incomplete_import_is_no_pass():

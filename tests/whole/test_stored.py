@@ -4,6 +4,7 @@ Only commands and routes are used here, so these tests outlast any change to the
 """
 
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -127,6 +128,21 @@ def test_a_server_goes_on_with_its_findings_decisions_and_index(folder):
     assert len(traces["data"]) == 1
     assert (status["stored"]["damage"], status["failures"]) == ([], {})
     assert not [line for line in server.lines if "warning" in line and "--max-size" not in line]
+
+
+def test_a_server_gives_stored_findings_the_severity_of_their_harm(folder):
+    """The release has stored all four as notes, and the missing index as minor."""
+    with running_server(folder.path / "server") as server:
+        findings = server.get_json("/api/findings")["findings"]
+        page = server.get_json("/api/view/findings")
+        metrics = server.get("/metrics")[1].decode()
+    expected = {LOOP: "warning", INDEX: "note", RACE: "error", CRASH: "error"}
+    assert {one["code"]: one["severity"] for one in findings} == expected
+    assert {one["code"]: one["severity"] for one in page["cards"]} == expected
+    assert dict(re.findall(r'code="(.*?)",severity="(.*?)"', metrics)) == expected
+    assert page["tone"] == "error"
+    rates = {one["code"]: (one["n_affected"], one["n_requests"]) for one in page["cards"]}
+    assert rates[LOOP] == (1, 1)
 
 
 def test_dev_goes_on_with_its_directory(folder):

@@ -17,7 +17,14 @@ from spanproof.findings import Harm
 from spanproof.findings.durations import moment
 from spanproof.findings.faults import name_flag, name_kind
 from spanproof.findings.printable import printable
-from spanproof.page.documents.findings import MESSAGE_MAX, Card, Level, Location, name_harm, name_level
+from spanproof.page.documents.findings import (
+    MESSAGE_MAX,
+    Card,
+    Level,
+    Location,
+    name_harm,
+    name_level,
+)
 from spanproof.page.faults.cards import add_rate
 from spanproof.page.faults.timelines import add_timeline
 from spanproof.serve.faults import tables

@@ -157,6 +157,8 @@ class Judge:
             self._open(state)
         if listing.hidden.end != self._state.hidden_end:
             self._state.hidden_end = listing.hidden.end
+            if self._state.window.is_checked:  # only whole windows are left out of cases and rates
+                self._close_window()
             self._database.show_from(listing.hidden.end)
             self._commit()
 

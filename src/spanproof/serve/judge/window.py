@@ -94,6 +94,12 @@ class Window(msgspec.Struct):
         return max(entry.arrival for entry in self.entries)
 
     @property
+    def is_checked(self) -> bool:
+        """Whether it has entries, and closing it would leave none of them unchecked."""
+        is_undecided = self.has_unchecked_histories or self.is_withholding
+        return 0 < self.n_checked == len(self.entries) and not is_undecided
+
+    @property
     def has_unchecked_histories(self) -> bool:
         return self.has_histories and any(e.is_trace for e in self.entries[self.n_in_histories :])
 

@@ -105,13 +105,7 @@ function drawPage(context, findings) {
     if (!own) return;
     const kinds = [...new Set(own.map((card) => card.title))];
     const named = kinds.slice(0, KINDS_MAX).join(", ") + (kinds.length > KINDS_MAX ? ", …" : "");
-    const summary = h(
-      "summary",
-      "",
-      plural(own.length, noun),
-      " ",
-      h("span", "soft", named),
-    );
+    const summary = h("summary", "", plural(own.length, noun), " ", h("span", "soft", named));
     return h(
       "details",
       { class: "card fold", id: part, open: isChosen },
@@ -190,9 +184,7 @@ function drawHeading(parameters, { cards: all, verdict, tone }, cards) {
     "div",
     { class: "tools heading", id: "heading" },
     h("h1", "", "Findings"),
-    (!toFix.length || !verdict.startsWith("passed")) &&
-      verdict &&
-      drawChip(tone, verdict),
+    (!toFix.length || !verdict.startsWith("passed")) && verdict && drawChip(tone, verdict),
     h("span", { class: "grow counts", role: "status" }, counts, nHidden > 0 && showAll),
     parameters.get("id") && drawCondition("chosen findings", "id"),
     parameters.get("harm") && drawCondition(`harm: ${parameters.get("harm")}`, "harm"),
