@@ -198,7 +198,7 @@ def test_requests_after_the_witness_of_a_history_are_not_clean(tmp_path, fault):
         for signal, data in read_shop_requests(fault):
             store.send(data, signal=signal)
         store.settle(70)
-        errors = [one for one in store.findings if one.severity == "error"]
+        errors = [one for one in store.findings if one.harm == "error"]
         assert {(one.state, one.clean_requests) for one in errors} == {("open", 0)}
 
 

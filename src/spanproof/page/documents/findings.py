@@ -5,9 +5,11 @@ from __future__ import annotations
 from typing import Final, Literal, cast
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from spanproof.findings import Harm, Severity
 from spanproof.findings.frames import ShownFrame
+from spanproof.findings.rates import Rate
 from spanproof.page.documents.pictures import Diagram, Tone
 
 MESSAGE_MAX: Final = 1000
@@ -150,6 +152,15 @@ class Card(Struct, frozen=True):
     change: Change = ""  # likewise; `state_reason` explains it
     test: str = ""  # of a race: Python that fails until it is fixed
     is_brief: bool = False  # the reader has to judge its harm, so it is listed apart
+
+
+def add_rate(card: Card, rate: Rate) -> Card:
+    return replace(
+        card,
+        rate=str(rate) if rate.n_requests > 1 else "",
+        n_affected=rate.n_affected,
+        n_requests=rate.n_requests,
+    )
 
 
 class Caveat(Struct, frozen=True):

@@ -14,12 +14,12 @@ from spanproof.findings.durations import roughly
 from spanproof.findings.faults import Fault, NamedFinding, name_flag, write_help
 from spanproof.findings.frames import keep_shown
 from spanproof.findings.printable import label, printable, words
-from spanproof.findings.rates import Rate
 from spanproof.page.documents.findings import (
     MESSAGE_MAX,
     Card,
     Consequence,
     Instance,
+    add_rate,
     name_harm,
     name_level,
 )
@@ -91,15 +91,6 @@ def outline_card(fault: Fault) -> Card:
         is_brief=bool(code.form),
     )
     return add_rate(card, finding.rate) if finding.rate and not finding.tests else card
-
-
-def add_rate(card: Card, rate: Rate) -> Card:
-    return replace(
-        card,
-        rate=str(rate) if rate.n_requests > 1 else "",
-        n_affected=rate.n_affected,
-        n_requests=rate.n_requests,
-    )
 
 
 def draw_card(

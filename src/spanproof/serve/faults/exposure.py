@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
@@ -9,8 +10,10 @@ import numpy as np
 from msgspec.structs import replace
 
 from spanproof.arrays import Int64, Integers, Mask, distinct
+from spanproof.calls.rates import count_received
 from spanproof.calls.routes import name_requests
 from spanproof.findings.credentials import hide_credentials
+from spanproof.findings.rates import Receiver
 from spanproof.recording import Recording
 from spanproof.serve.faults.cases import spell_ids
 from spanproof.serve.faults.states import Exposure, count_needed
@@ -130,6 +133,18 @@ class WindowRequests:
                 endpoints = [*exposures[-1].endpoints, *new][:_ENDPOINTS_MAX]
                 exposures[-1] = replace(exposures[-1], endpoints=endpoints)
         return [replace(one, may_fail=one.may_fail or may_fail) for one in exposures]
+
+
+def count_new_requests(recording: Recording, n_arrived: Mapping[str, int]) -> Counter[Receiver]:
+    """Count the requests of the traces whose spans have all just arrived, so many by trace id.
+
+    A trace with more spans than that was counted when its first ones came.
+    """
+    requests = recording.requests
+    entries, trace = requests.list_entries(), requests.identity.trace
+    ids = id_words(recording.spans, "spans", "trace_id")[entries].view("S16").reshape(-1)
+    arrived = np.array([n_arrived.get(one, 0) for one in spell_ids(ids)], np.int64)
+    return count_received(requests, entries[np.bincount(trace)[trace[entries]] <= arrived])
 
 
 def _add_cases(exposure: Exposure, is_hit: Mask, counts: Mask) -> Exposure:

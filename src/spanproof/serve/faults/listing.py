@@ -22,10 +22,10 @@ from spanproof.page.documents.findings import (
     Card,
     Level,
     Location,
+    add_rate,
     name_harm,
     name_level,
 )
-from spanproof.page.faults.cards import add_rate
 from spanproof.page.faults.timelines import add_timeline
 from spanproof.serve.faults import tables
 from spanproof.serve.faults.cases import CASE, spell_ids

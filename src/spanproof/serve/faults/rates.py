@@ -3,17 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
 
 import msgspec
-import numpy as np
 from msgspec.structs import replace
 
-from spanproof.calls.rates import count_received
 from spanproof.findings.rates import Entered, Rate, Receiver, find_rate
-from spanproof.recording import Recording
-from spanproof.serve.faults.cases import spell_ids
-from spanproof.table.hashes import id_words
 
 
 class Suffered(msgspec.Struct, frozen=True):
@@ -53,15 +47,3 @@ class Received(msgspec.Struct):
         shown = Counter(self.closed) + Counter(self.open) - Counter(self.hidden)
         affected = {key: max(round(n), 1) for key, n in suffered.counts.items()}
         return find_rate(affected, shown, is_exact=suffered.is_exact)
-
-
-def count_new_requests(recording: Recording, n_arrived: Mapping[str, int]) -> Counter[Receiver]:
-    """Count the requests of the traces whose spans have all just arrived, so many by trace id.
-
-    A trace with more spans than that was counted when its first ones came.
-    """
-    requests = recording.requests
-    entries, trace = requests.list_entries(), requests.identity.trace
-    ids = id_words(recording.spans, "spans", "trace_id")[entries].view("S16").reshape(-1)
-    arrived = np.array([n_arrived.get(one, 0) for one in spell_ids(ids)], np.int64)
-    return count_received(requests, entries[np.bincount(trace)[trace[entries]] <= arrived])

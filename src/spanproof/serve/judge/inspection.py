@@ -21,9 +21,8 @@ from spanproof.serve.edits.replays import follow_replays
 from spanproof.serve.faults.cases import parse_ids
 from spanproof.serve.faults.collecting import Collected, Scope, collect_occurrences
 from spanproof.serve.faults.database import Database
-from spanproof.serve.faults.exposure import WindowRequests
+from spanproof.serve.faults.exposure import WindowRequests, count_new_requests
 from spanproof.serve.faults.identities import identify_fault
-from spanproof.serve.faults.rates import count_new_requests
 from spanproof.serve.faults.summaries import Arrival
 from spanproof.serve.judge.checking import Answer, choose_checks, is_of_histories, run_checks
 from spanproof.serve.judge.fetching import date_traces, fetch_tables
