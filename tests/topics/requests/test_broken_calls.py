@@ -142,14 +142,14 @@ def test_a_span_below_the_call_may_show_its_success(kind, length, more, fails):
 
 
 @pytest.mark.integration
-def test_a_retry_that_succeeds_is_a_handled_error():
+def test_a_retry_that_succeeds_is_minor():
     scene = Scene("")
     for start in (0, 1000, 2000):
         request = scene.serve(start, 300)
         add_call(scene, request, HTTP, start=start)
         scene.add(WEB, "call", CLIENT, start + 150, 50, request, asks("api/b"))
     (finding,) = check(scene)
-    assert finding.harm is Harm.HYGIENE
+    assert finding.harm is Harm.MINOR
     assert "2 attempts about 50 ms apart, and the last succeeds" in " ".join(finding.details)
 
 

@@ -59,7 +59,7 @@ def judge(folder: Path, events: Events, **attributes: Any) -> Report:
 
 
 def test_a_cycle_is_proved_only_if_one_census_saw_all_its_waits(tmp_path: Path) -> None:
-    rng, verdicts = random.Random(36), set()
+    rng, codes = random.Random(36), set()
     for _ in range(count_examples(30)):
         pids = range(1, rng.randint(2, 6))
         wants = {pid: rng.choice(pids) for pid in pids}
@@ -67,18 +67,18 @@ def test_a_cycle_is_proved_only_if_one_census_saw_all_its_waits(tmp_path: Path) 
         stuck = set(pids) - moved
         for _round in pids:
             stuck = {pid for pid in stuck if wants[pid] in stuck}
-        verdict = judge(tmp_path, make_events(wants, moved)).verdict
-        assert verdict is (Verdict.VIOLATED if stuck else Verdict.UNKNOWN), (wants, moved)
-        verdicts.add(verdict)
-    assert len(verdicts) == 2
+        code = judge(tmp_path, make_events(wants, moved)).findings[0].code
+        assert code == ("deadlock.actual" if stuck else "deadlock.standstill"), (wants, moved)
+        codes.add(code)
+    assert len(codes) == 2
 
 
 @pytest.mark.parametrize("doubt", [{shared.CENSUS_NS: 0}, {names.HANDLED: ["SIGALRM"]}])
-def test_no_census_or_an_alarm_leaves_a_cycle_unknown(
+def test_no_census_or_an_alarm_leaves_a_cycle_unproved(
     doubt: dict[str, Any], tmp_path: Path
 ) -> None:
     report = judge(tmp_path, make_events({1: 2, 2: 1}, set()), **doubt)
-    assert report.verdict is Verdict.UNKNOWN
+    assert report.findings[0].code == "deadlock.standstill"
     assert "wait for each other" in report.findings[0].message
 
 
