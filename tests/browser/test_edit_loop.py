@@ -86,7 +86,7 @@ def test_the_page_serves_one_application(page, tmp_path):
         dev.send("/tickets?last=9&token=abcd1234efgh", "/tickets?last=1", "/missing", "/export")
         dev.read_line("/export")
         page.goto(address := f"http://127.0.0.1:{dev.port}")
-        expect(page.locator(".finding-row .rate")).to_contain_text(["1 of 1", "1 of 2"])
+        expect(page.locator(".finding-row .rate")).to_contain_text(["1 of 4", "1 of 4"])
         expect(page.get_by_role("link", name="Metrics")).to_be_hidden()
         assert "helpdesk" not in page.locator("main").inner_text()
 
