@@ -25,32 +25,32 @@ from spanproof import Report, Verdict
 pytestmark = pytest.mark.integration
 
 PROGRAMS = ROOT / "tests/data/hanging"
-FAILED, UNKNOWN = Verdict.VIOLATED, Verdict.UNKNOWN
-CASES = {  # verdict, kind, and what the text says
-    "lock_over_socket": (UNKNOWN, "lock_held", r"on a socket in recv\S+ at \S+:13"),
-    "polled_join": (UNKNOWN, "open_stdin", r"converter#2 waits for child process python"),
-    "empty_pool": (UNKNOWN, "pool_empty", r"ann#2 and bob#3 hold a permit, taken at \S+:10"),
-    "waits_for_a_signal": (UNKNOWN, "no_signal", r"waits for event \S+ at \S+:8"),
-    "with_time_outs": (UNKNOWN, r"lock_\w*cycle", r"waits .* with a time-out"),
-    "dead_consumer": (FAILED, "helper_ended", r"consumer#2 .* with ZeroDivisionError at \S+:11"),
-    "nested_jobs": (FAILED, "executor_cycle", r"result of thumbnail\(\) at \S+:13 in gallery"),
-    "blocked_loop": (FAILED, "blocked_loop", r"second#4 blocks its event loop.* first#3 took"),
-    "own_loop": (FAILED, "blocked_loop", r"reports_0#3 waits for the result of coroutine lookup"),
-    "unwoken": (FAILED, "unwoken_loop", r"feeder#3 ended the wait at \S+:13"),
-    "early_notify": (FAILED, "lost_wakeup", r"announcer#2 notified at \S+:10, before the wait"),
-    "second_connection": (FAILED, "pool_cycle", r"MainThread#1 and other#2 got past that wait"),
-    "held_at_fork": (FAILED, "forked_lock", r"rotator#2 held when the process forked .*:11"),
-    "beside_work": (UNKNOWN, "no_signal", r"beside_work\S+ was never set"),
-    "forgets_task_done": (FAILED, "task_done", r"at \S+:17 in <module>, but the queue is empty"),
-    "crossed_sends": (FAILED, "no_signal", r"left#3 waits on a channel at \S+:9 in exchange"),
-    "job_in_a_thread": (FAILED, "no_signal", r"result of wait_for_approval\(\) from asyncio_0#3"),
+PROVED, POSSIBLE = "deadlock.actual", "deadlock.standstill"
+CASES = {  # code, kind, and what the text says
+    "lock_over_socket": (POSSIBLE, "lock_held", r"on a socket in recv\S+ at \S+:13"),
+    "polled_join": (POSSIBLE, "open_stdin", r"converter#2 waits for child process python"),
+    "empty_pool": (POSSIBLE, "pool_empty", r"ann#2 and bob#3 hold a permit, taken at \S+:10"),
+    "waits_for_a_signal": (POSSIBLE, "no_signal", r"waits for event \S+ at \S+:8"),
+    "with_time_outs": (POSSIBLE, r"lock_\w*cycle", r"waits .* with a time-out"),
+    "dead_consumer": (PROVED, "helper_ended", r"consumer#2 .* with ZeroDivisionError at \S+:11"),
+    "nested_jobs": (PROVED, "executor_cycle", r"result of thumbnail\(\) at \S+:13 in gallery"),
+    "blocked_loop": (PROVED, "blocked_loop", r"second#4 blocks its event loop.* first#3 took"),
+    "own_loop": (PROVED, "blocked_loop", r"reports_0#3 waits for the result of coroutine lookup"),
+    "unwoken": (PROVED, "unwoken_loop", r"feeder#3 ended the wait at \S+:13"),
+    "early_notify": (PROVED, "lost_wakeup", r"announcer#2 notified at \S+:10, before the wait"),
+    "second_connection": (PROVED, "pool_cycle", r"MainThread#1 and other#2 got past that wait"),
+    "held_at_fork": (PROVED, "forked_lock", r"rotator#2 held when the process forked .*:11"),
+    "beside_work": (POSSIBLE, "no_signal", r"beside_work\S+ was never set"),
+    "forgets_task_done": (PROVED, "task_done", r"at \S+:17 in <module>, but the queue is empty"),
+    "crossed_sends": (PROVED, "no_signal", r"left#3 waits on a channel at \S+:9 in exchange"),
+    "job_in_a_thread": (PROVED, "no_signal", r"result of wait_for_approval\(\) from asyncio_0#3"),
 }  # fmt: skip
 
 
-def says(report: Report, verdict: Verdict, kind: str, pattern: str) -> bool:
+def says(report: Report, code: str, kind: str, pattern: str) -> bool:
     kinds = " ".join(f.evidence.get("kind", "") for f in report.findings if "kind" in f.evidence)
     told = re.fullmatch(kind, kinds) and re.search(pattern, report.text())
-    return report.verdict is verdict and bool(told)
+    return report.verdict is Verdict.VIOLATED and code in report.counts and bool(told)
 
 
 def recording(name: str, *options: str) -> tuple[str, ...]:
@@ -117,7 +117,7 @@ def test_a_program_that_was_ended_at_work_does_not_pass(
     with started(sys.executable, tmp_path, *command) as process:
         assert process.wait(SECONDS_MAX) == -number
     report = spanproof.check(tmp_path / "x.jsonl")
-    assert (report.verdict, said in report.text()) == (UNKNOWN, True), report
+    assert (report.verdict, said in report.text()) == (Verdict.UNKNOWN, True), report
 
 
 GOES_ON = """
