@@ -194,6 +194,7 @@ def write_two_traces(folder: Folder) -> Path:
 def test_trace_restricts_a_command_to_one_trace(command, folder):
     write_two_traces(folder)
     more = {
+        "check": "--fail-on never",
         "diff": "two.jsonl",
         "convert": "-o - --format otlp-jsonl",
         "conform": "--language ccs --spec first.second.0",
@@ -242,7 +243,7 @@ def test_trace_is_refused_where_the_answer_needs_the_rest(words, folder):
 def test_a_check_that_needs_the_other_traces_does_not_pass(path, more, check, folder):
     whole = json.loads(folder.run(f"spanproof check {path} {more} --json").out)
     trace = next(each["trace_id"] for each in whole["findings"] if each["code"].startswith(check))
-    answer = folder.run(f"spanproof check {path} {more} --json --trace {trace}")
+    answer = folder.run(f"spanproof check {path} {more} --json --fail-on never --trace {trace}")
     (result,) = (each for each in json.loads(answer.out)["checks"] if each["check"] == check)
     assert (answer.status, result["verdict"]) == (3, "unknown")
     assert "remove --trace" in result["reason"]

@@ -93,7 +93,7 @@ def complete(request, tmp_path_factory):
         ("lts co", {"compare", "convert"}),
         ("check --fail", {"--fail-on"}),
         ("run raft --see", {"--seed", "--seeds"}),
-        ("check --fail-on ", {"error", "warning", "bug", "note"}),
+        ("check --fail-on ", {"error", "warning", "bug", "note", "never"}),
         ("lts info --semantics ", {"early", "late", "reduction"}),
         ("check --ignore pattern.n_", {"pattern.n_plus_one"}),
         ("explain pattern.n_", {"pattern.n_plus_one"}),

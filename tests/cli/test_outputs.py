@@ -35,9 +35,9 @@ SKEW = str(LATE_CLOCK)
 @pytest.mark.integration
 def test_an_output_follows_a_link(tmp_path):
     (tmp_path / "link.json").symlink_to(tmp_path / "target.json")
-    assert cli.main(["check", SKEW, "-o", str(tmp_path / "link.json")]) == 0
+    assert cli.main(["check", SKEW, "-o", str(tmp_path / "link.json")]) == 1
     assert (tmp_path / "link.json").is_symlink()
-    assert json.loads((tmp_path / "target.json").read_text())["verdict"] == "holds"
+    assert json.loads((tmp_path / "target.json").read_text())["verdict"] == "violated"
 
 
 def test_an_output_that_is_a_pipe_is_written_to(tmp_path):
@@ -57,7 +57,7 @@ def test_the_ending_says_the_format(tmp_path, capsys):
     for name, begins in (("r.json", "{"), ("r.html", "<!doctype html>"), ("r.xml", "<?xml")):
         cli.main(["check", SKEW, "-o", str(tmp_path / name)])
         assert (tmp_path / name).read_text("utf-8").lower().startswith(begins)
-    assert "passed with warnings: 6 spans" in capsys.readouterr().err
+    assert "failed: 1 warning in 6 spans" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(

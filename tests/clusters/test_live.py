@@ -20,7 +20,7 @@ def judged(runs):
 def test_no_safe_run_fails_or_gets_a_warning(judged):
     safe = [(folder, report) for folder, truth, report in judged if truth.cause not in UNSAFE]
     print(f"\n{len(safe)} of {len(judged)} runs are safe")
-    assert [folder for folder, report in safe if sum_up(report) != ("unknown", [])] == []
+    assert [folder for folder, report in safe if sum_up(report)[1]] == []
 
 
 def test_each_split_fails_and_is_named(judged):

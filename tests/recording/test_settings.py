@@ -16,7 +16,7 @@ from spanproof.recording.settings import settings
 from spanproof.recording.toml_keys import line_of
 
 WARNS = str(ROOT / "examples/shop/recorded/one-clock.jsonl.gz")  # one warning, no error
-STRICT = '[tool.spanproof.check]\nfail-on = "warning"\n'
+LENIENT = '[tool.spanproof.check]\nfail-on = "never"\n'
 OTHER_TOOLS = """\
 [project]
 dependencies = ["spanproof==0.3"]
@@ -40,33 +40,33 @@ def write(path: str, text: str | bytes) -> None:
 @pytest.mark.parametrize(
     "text",
     [
-        OTHER_TOOLS + STRICT,
-        "\ufeff" + STRICT.replace("\n", "\r\n"),
-        '[tool.spanproof]\ncheck.fail-on = "warning"',
-        '[ "tool" . \'spanproof\' ] # ours\ncheck = { fail-on = "warning" }',
-        '[tool]\nspanproof.check.fail-on = "warning"',
-        'tool.spanproof.check.fail-on = "warning"',
-        'tool = { spanproof = { check = { fail-on = "warning" } } }',
+        OTHER_TOOLS + LENIENT,
+        "\ufeff" + LENIENT.replace("\n", "\r\n"),
+        '[tool.spanproof]\ncheck.fail-on = "never"',
+        '[ "tool" . \'spanproof\' ] # ours\ncheck = { fail-on = "never" }',
+        '[tool]\nspanproof.check.fail-on = "never"',
+        'tool.spanproof.check.fail-on = "never"',
+        'tool = { spanproof = { check = { fail-on = "never" } } }',
     ],
 )
 def test_the_table_is_found_from_a_subfolder_however_it_is_written(text):
     write("../../pyproject.toml", text)
-    assert settings().tables == {"check": {"fail-on": "warning"}}
+    assert settings().tables == {"check": {"fail-on": "never"}}
 
 
 @pytest.mark.integration
 def test_the_nearest_table_applies_alone_and_spanproof_toml_wins():
-    assert spanproof.check(WARNS).verdict is Verdict.HOLDS
-    write("../../pyproject.toml", STRICT)
     assert spanproof.check(WARNS).verdict is Verdict.VIOLATED
-    assert spanproof.check(spanproof.Recording(WARNS, names=False)).verdict is Verdict.HOLDS
+    write("../../pyproject.toml", LENIENT)
+    assert spanproof.check(WARNS).verdict is Verdict.HOLDS
+    assert spanproof.check(spanproof.Recording(WARNS, names=False)).verdict is Verdict.VIOLATED
     write("../pyproject.toml", "[tool.spanproof]")
-    assert spanproof.check(WARNS).verdict is Verdict.HOLDS
-    write("pyproject.toml", STRICT)
     assert spanproof.check(WARNS).verdict is Verdict.VIOLATED
-    write("spanproof.toml", "")
+    write("pyproject.toml", LENIENT)
     assert spanproof.check(WARNS).verdict is Verdict.HOLDS
-    assert spanproof.check(WARNS, names="pyproject.toml").verdict is Verdict.VIOLATED
+    write("spanproof.toml", "")
+    assert spanproof.check(WARNS).verdict is Verdict.VIOLATED
+    assert spanproof.check(WARNS, names="pyproject.toml").verdict is Verdict.HOLDS
 
 
 @pytest.mark.parametrize(
@@ -86,14 +86,14 @@ def test_the_nearest_table_applies_alone_and_spanproof_toml_wins():
 def test_a_pyproject_without_the_table_is_passed_over(text):
     write("pyproject.toml", text)
     assert settings().tables == {}
-    write("../pyproject.toml", STRICT)
+    write("../pyproject.toml", LENIENT)
     assert settings().path == str(Path("../pyproject.toml"))
 
 
 def test_a_pyproject_that_cannot_be_read_is_passed_over(monkeypatch):
     Path("pyproject.toml").mkdir()
     os.mkfifo("../pyproject.toml")
-    write("../../pyproject.toml", STRICT)
+    write("../../pyproject.toml", LENIENT)
     assert settings().tables
 
     def refuse(*_arguments):
@@ -111,14 +111,14 @@ def test_a_removed_working_directory_has_no_settings():
 @pytest.mark.parametrize(
     ("text", "line", "problem"),
     [
-        (STRICT + "ignore = 1", 9, "not a list of names"),
-        (STRICT + "[tool.mypy]\nx = 1\n[tool.spanproof.check.thresholds]\nx = 1", 12, "threshold"),
+        (LENIENT + "ignore = 1", 9, "not a list of names"),
+        (LENIENT + "[tool.mypy]\nx = 1\n[tool.spanproof.check.thresholds]\nx = 1", 12, "threshold"),
         ('[tool.spanproof]\nfail-on = "note"', 8, "'fail-on' is not known here"),
         ("[tool.spanproof.chekc]", 7, "'chekc' is not known here"),
         ("[tool]\nspanproof = 1", 8, "not a table"),
         ('[tool.spanproof.map]\n"a.b" = 1', 8, "not a name"),
         ('[tool.spanproof.history.h]\nf = "span:name"\nobject = "x"', 9, "not a known object"),
-        (STRICT + "only = [,]", 9, "invalid value"),
+        (LENIENT + "only = [,]", 9, "invalid value"),
         ("[tool.spanproof.check", 7, "expected ']'"),
     ],
 )
@@ -145,7 +145,7 @@ def test_a_named_pyproject_needs_the_table_or_the_layout_of_spanproof_toml():
 
 
 def test_the_baseline_is_relative_to_the_file():
-    write("../../pyproject.toml", STRICT + 'baseline = "known.json"')
+    write("../../pyproject.toml", LENIENT + 'baseline = "known.json"')
     assert cli.main(["check", WARNS, "--write-baseline", "../../known.json"]) == 0
     report = spanproof.check(WARNS)
     assert (report.verdict, report.known["skew.explained"]) == (Verdict.HOLDS, 1)
@@ -173,21 +173,21 @@ UNREAD = (
 @pytest.mark.parametrize(
     ("files", "options", "status", "notes"),
     [
-        ([], "-v", 0, ""),
-        (["../spanproof.toml"], "", 0, UNREAD),
-        (["../spanproof.toml"], "-q --format ndjson", 0, UNREAD),
-        (["../spanproof.toml"], "--config ../spanproof.toml", 1, ""),
-        (["../spanproof.toml", "spanproof.toml"], "", 1, ""),
-        (["../spanproof.toml", "pyproject.toml"], "", 1, UNREAD),
-        (["../pyproject.toml"], "", 1, "note: found settings in ../pyproject.toml\n"),
-        (["../pyproject.toml"], "-q", 1, ""),
-        (["../pyproject.toml"], "--config ../pyproject.toml", 1, ""),
-        (["spanproof.toml"], "-v", 1, "note: found settings in spanproof.toml\n"),
+        ([], "-v", 1, ""),
+        (["../spanproof.toml"], "", 1, UNREAD),
+        (["../spanproof.toml"], "-q --format ndjson", 1, UNREAD),
+        (["../spanproof.toml"], "--config ../spanproof.toml", 0, ""),
+        (["../spanproof.toml", "spanproof.toml"], "", 0, ""),
+        (["../spanproof.toml", "pyproject.toml"], "", 0, UNREAD),
+        (["../pyproject.toml"], "", 0, "note: found settings in ../pyproject.toml\n"),
+        (["../pyproject.toml"], "-q", 0, ""),
+        (["../pyproject.toml"], "--config ../pyproject.toml", 0, ""),
+        (["spanproof.toml"], "-v", 0, "note: found settings in spanproof.toml\n"),
     ],
 )
 def test_the_command_reports_files_that_are_out_of_sight(files, options, status, notes, capsys):
     for path in files:
-        write(path, STRICT if "pyproject" in path else STRICT.replace("tool.spanproof.", ""))
+        write(path, LENIENT if "pyproject" in path else LENIENT.replace("tool.spanproof.", ""))
     assert cli.main(["check", WARNS, *options.split()]) == status
     assert capsys.readouterr().err == notes
 

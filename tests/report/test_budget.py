@@ -103,7 +103,9 @@ def test_a_check_stops_within_its_work_and_leaves_the_recording_usable(name, run
 @pytest.mark.usefixtures("_ticking")
 def test_the_other_checks_give_their_answers():
     path = SHOP / "clock.jsonl.gz"
-    report = spanproof.check(path, only="consistency,causality,structure", budget=40)
+    report = spanproof.check(
+        path, only="consistency,causality,structure", budget=40, fail_on="never"
+    )
     assert (list_stopped(report), report.verdict) == ({"consistency"}, Verdict.UNKNOWN)
     assert report.counts == spanproof.check(path, only="causality,structure").counts != {}
     assert "unknown: consistency: stopped after its budget of 40 s" in report.text()

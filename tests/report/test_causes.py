@@ -230,7 +230,7 @@ def test_a_report_shows_itself_and_has_no_truth_value():
     report = spanproof.check(world.table)
     assert f"{report}\n" == report.text()
     assert repr(report).startswith(
-        "<Report passed with warnings: 60 spans, 30 traces, 2 services; skew."
+        "<Report failed: 1 warning in 60 spans, 30 traces, 2 services; skew."
     )
     assert len(repr(report)) < 400
     assert report.html() == spanproof.check(world.table, draw=True).html()

@@ -29,30 +29,29 @@ def first_line(world, **options):
     return spanproof.check(world.table, **options).text().partition("\n")[0]
 
 
-def test_failed_calls_lead_and_the_verdict_stays():
-    report = spanproof.check(refused().table)
-    assert (
-        first_line(refused())
-        == "1 request fails in calls to cart: ECONNREFUSED, with 2 attempts for each call; "
-        f"this does not fail the check ({AMOUNTS})"
-    )
-    assert report.verdict is Verdict.HOLDS
+REFUSED = "1 request fails in calls to cart: ECONNREFUSED, with 2 attempts for each call"
+
+
+def test_failed_calls_follow_the_verdict():
+    assert first_line(refused()) == f"failed: {REFUSED}; 1 error in {AMOUNTS}"
+    page = read_documents(spanproof.check(refused().table).html()).findings
+    assert (page.tone, page.title) == ("error", f"Failed: {REFUSED}")
+
+
+def test_failed_calls_lead_a_run_that_an_option_lets_pass():
+    report = spanproof.check(refused().table, fail_on="never")
+    assert report.text().startswith(f"{REFUSED}; --fail-on never lets 1 error pass ({AMOUNTS})\n")
     assert read_documents(report.html()).findings.tone == "warning"
 
 
 def test_warnings_of_other_checks_are_counted():
-    assert (
-        first_line(refused(), only="status")
-        == "1 request fails in calls to cart: ECONNREFUSED, with 2 attempts for each call; "
-        f"this does not fail the check ({AMOUNTS})"
-    )
     world = refused()
     del world.spans[0]
-    assert first_line(world).startswith("2 of 2 requests fail in calls to cart: ECONNREFUSED; 1 w")
-    assert "this does not fail the check" in first_line(world, ignore="structure")
+    assert "ECONNREFUSED; 1 error and 1 warning in " in first_line(world)
+    assert "ECONNREFUSED; 1 error in " in first_line(world, ignore="structure")
 
 
-def test_a_warning_about_requests_comes_before_a_note_on_rounding():
+def test_an_error_about_requests_comes_before_a_note_on_rounding():
     world, node = Script(), host("node", rounds=True)
     node.attributes["telemetry.sdk.language"] = "nodejs"
     entry = world.add(WEB, "GET /", SERVER, 0, 90)
@@ -80,7 +79,7 @@ def test_a_request_that_fails_for_two_reasons_counts_once():
         WEB, "GET", CLIENT, 400, 5, world.spans[0], asks("mail/x", None), error="ECONNREFUSED"
     )
     assert first_line(world, only="status").startswith(
-        "1 request fails in calls to cart and mail, for example: ECONNREFUSED"
+        "failed: 1 request fails in calls to cart and mail, for example: ECONNREFUSED"
     )
 
 
@@ -111,7 +110,7 @@ def test_names_stay_text_and_repeated_calls_share_a_line_of_the_picture(service)
     for nth in range(8):
         world.add(on, "SELECT", CLIENT, 10 * nth, 9, entry, {"db.statement": f"GET {service}"})
     report = spanproof.check(world.table)
-    assert report.text().startswith("N+1 calls in " + service.replace("\x1b", "\\x1b"))
+    assert report.text().startswith("failed: N+1 calls in " + service.replace("\x1b", "\\x1b"))
     assert "\x1b" not in report.text()
     assert "<script>x" not in report.html()
     (sketch,) = read_documents(report.html()).findings.cards[0].sketches

@@ -106,7 +106,7 @@ def test_a_report_outlives_its_call_and_leaves_the_code_behind():
     report = check_two(make_check(lambda recording: find_first(recording), code=code))  # noqa: PLW0108
     copy = pickle.loads(pickle.dumps(report))
     assert (copy.text(), sarif.render(copy)) == (report.text(), sarif.render(report))
-    assert copy.text().startswith("slow calls in web; ")
+    assert copy.text().startswith("failed: slow calls in web; ")
     assert "help: hurry" in copy.text()
     assert "hurry" in copy.html()
 

@@ -4,6 +4,7 @@ import gzip
 import random
 from itertools import accumulate, pairwise
 
+from spanproof import Harm
 from spanproof.formats.journals.times import time_of
 
 
@@ -81,8 +82,8 @@ def read_logs(folder):
 
 
 def sum_up(report):
-    """What must not depend on the layout: the verdict, and the errors and warnings."""
-    grave = {(f.code, f.severity.label) for f in report.findings if f.severity.label != "note"}
+    """What must not depend on the layout: the verdict, and the findings about safety."""
+    grave = {(f.code, f.harm.label) for f in report.findings if f.harm <= Harm.DAMAGE}
     return report.verdict.value, sorted(grave)
 
 

@@ -96,7 +96,7 @@ class Run:
         errors = [
             f"{f.code} {f.message}"
             for f in self.report.findings
-            if f.severity is spanproof.Severity.ERROR
+            if f.about.harm is spanproof.Harm.ERROR
         ]
         true = [ERRORS[fault] for fault in self.faults if fault in ERRORS]
         return [error for error in errors if not any(re.match(each, error) for each in true)]

@@ -147,7 +147,7 @@ def test_a_server_gives_stored_findings_the_severity_of_their_harm(folder):
 
 def test_dev_goes_on_with_its_directory(folder):
     done = run_dev(folder, "--data dev", "GET /books")
-    assert "warning" not in done.stderr
+    assert "warning:" not in done.stderr
     with running_server(folder.path / "dev") as server:
 
         def count_cases():

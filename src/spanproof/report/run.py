@@ -114,7 +114,8 @@ def follow_plan(
     # Other findings either say where time goes, or cast doubt on the times and the parents.
     harmless = all(finding.harm in _TIMELESS for finding in report.findings)
     has_spans = any(read.spans for read in report.inputs)
-    if report.verdict is Verdict.HOLDS and harmless and has_spans and not plan.checks:
+    is_whole = all(result.verdict is not Verdict.UNKNOWN for result in report.checks)
+    if is_whole and harmless and has_spans and not plan.checks:
         n_spans = sum(read.spans for read in report.inputs)
         most_time = partial(_most_time, recording, n_spans, report.n_traces)
         if not isinstance(recording, Recording):  # its engine does not outlast this call

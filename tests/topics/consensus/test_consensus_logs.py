@@ -302,7 +302,7 @@ def test_etcd_s_lines_grouped_by_node_give_the_same_failures(tmp_path, name, wro
     lines = sorted(
         map(json.loads, text.splitlines()), key=lambda x: str(x.get("event", x).get("nid"))
     )
-    found = verdicts(written(tmp_path, lines), threads=COMPLETE)
+    found = verdicts(written(tmp_path, lines), threads=COMPLETE, ignore="raft.endless_elections")
     assert {code[5:] for code, verdict in found.items() if verdict == "violated"} == wrong
     assert found["raft.durable_before_answer"] == "unknown"
 

@@ -212,7 +212,7 @@ def test_excerpts(name):
     report = check(timed(repeated(4, *messages)))
     assert set(report.counts) == (code if isinstance(code, set) else {code})
     assert cause in " ".join(report.findings[0].details)
-    assert report.verdict is Verdict.UNKNOWN
+    assert report.verdict is Verdict.VIOLATED
     assert report.findings[0].message in report.text().splitlines()[0]
 
 

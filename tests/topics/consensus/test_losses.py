@@ -172,7 +172,7 @@ def test_a_node_that_does_not_catch_up(line, node, words):
 def test_each_lagging_node_is_named(prefix):
     lines = timed(repeated(2, COPY))
     text = check(PREFIXES[prefix].format(n, line) for n in ("s1", "s2") for line in lines).text()
-    assert text.count(f"note {LAGGING}") == 2
+    assert text.count(f"error {LAGGING}") == 2
 
 
 @pytest.mark.integration

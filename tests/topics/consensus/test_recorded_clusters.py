@@ -21,7 +21,7 @@ GRAVE = {
     "leader-split-off": [TWO_LEADERS, (SPLIT, "error")],
     "majority-forgets": [TWO_LEADERS],
     "old-directory": [(LOST, "error")],
-    "wiped": [(LOST, "warning")],
+    "wiped": [(LOST, "damage")],
 }
 RUNS = sorted(path.relative_to(CLUSTERS).as_posix() for path in CLUSTERS.glob("*/*"))
 

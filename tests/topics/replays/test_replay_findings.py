@@ -71,9 +71,9 @@ def test_what_a_fix_leaves_of_a_race_does_not_hide_it(tmp_path, version, n_findi
 
 @pytest.mark.integration
 @pytest.mark.parametrize("code", BY_HARM)
-def test_all_but_the_harmless_fail_a_build_on_request(tmp_path, code):
+def test_all_but_the_harmless_fail_a_build(tmp_path, code):
     record = Record("POST /a", 1, PROOFS[code])
-    verdicts = [check(tmp_path, record, fail_on=level).verdict.word for level in (None, "bug")]
+    verdicts = [check(tmp_path, record, fail_on=level).verdict.word for level in ("never", None)]
     assert verdicts == ["passed", "passed" if code == "replay.harmless" else "failed"]
 
 

@@ -175,8 +175,8 @@ def test_the_demo_on_one_screen():
     lines = report.text().splitlines()
     assert len(lines) <= 25
     assert lines[0].startswith("failed: 29 % of 136 requests fail in calls to cartservice and 2 ")
-    assert "cartservice went away: 18 calls to it fail, the first at 12:24:14" in lines[2]
-    assert "3 CPU counters of container cart-service fell to 0" in lines[5]
+    assert "cartservice went away: 18 calls to it fail, the first at 12:24:14" in lines[3]
+    assert "3 CPU counters of container cart-service fell to 0" in lines[6]
     assert report.explained["causality.reversed_edge"] == {"skew.rounded": 30}
 
 

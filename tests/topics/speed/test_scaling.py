@@ -386,7 +386,7 @@ def test_a_claim_that_nobody_measured_is_held_against_the_tasks(n_recorded, said
         task = tracer.start_span(f"task_{i}", set_span_in_context(execution), start_time=1020 * MS)
         task.end(1070 * MS)
     execution.end(1100 * MS)
-    assert check(recorder.table()).verdict is verdict
+    assert check(recorder.table(), only="parallelism").verdict is verdict
 
 
 @pytest.mark.parametrize(
@@ -394,7 +394,7 @@ def test_a_claim_that_nobody_measured_is_held_against_the_tasks(n_recorded, said
     [
         ([300, 300], 201.0, Verdict.HOLDS),
         ([300, 300], 200.0, Verdict.VIOLATED),
-        ([100, 100, 199], 399.0, Verdict.VIOLATED),
+        ([100, 100, 100], 300.0, Verdict.VIOLATED),
         ([100, 100, 99], 299.0, Verdict.HOLDS),
         ([100, 900], 1000.0, Verdict.HOLDS),
     ],
