@@ -46,7 +46,7 @@ def project(tmp_path, monkeypatch):
 
 
 def run_dev(project, command, *options):
-    words = *DEV, "--fail-on", "bug", "--only", "pattern.n_plus_one", *options, "--"
+    words = *DEV, *options, "--"
     return subprocess.run(
         [*words, sys.executable, *command],
         cwd=project,
@@ -89,7 +89,7 @@ def test_dev_explains_each_bug_once_and_names_its_tests(project, command, name):
 @pytest.mark.extended
 def test_an_engine_names_the_same_tests(project):
     run_dev(project, DJANGO, "--data", "data")
-    options = {"names": str(project / "spanproof.toml"), "only": "pattern.n_plus_one"}
+    options = {"only": "pattern.n_plus_one"}
     whole, parted = (
         {one.key: one.tests for one in spanproof.check(project / "data", **options, **how).findings}
         for how in ({}, {"parts": 3})
@@ -99,8 +99,8 @@ def test_an_engine_names_the_same_tests(project):
 
 
 @pytest.mark.extended
-def test_two_loads_pass_without_the_setting(project):
-    (project / "spanproof.toml").unlink()
+def test_two_loads_pass_if_the_threshold_is_off(project):
+    (project / "spanproof.toml").write_text("[check.thresholds]\nn-plus-one-in-tests = 0\n")
     assert run_dev(project, DJANGO).returncode == 0
     run_pytest(project, *PYTEST, "--spanproof-instrument").expect({})
 
@@ -131,7 +131,7 @@ def test_a_removed_eager_load_fails_after_a_baseline(project):
 @pytest.mark.parametrize("batch", [[], ["--spanproof-batch"]])
 @pytest.mark.parametrize("workers", [[], ["-p", "xdist", "-n2"]])
 def test_the_plugin_fails_each_test_and_explains_each_bug_once(project, batch, workers):
-    options = "--spanproof-instrument", "--spanproof-fail-on", "bug", *batch, *workers
+    options = "--spanproof-instrument", *batch, *workers
     run = run_pytest(project, *PYTEST, *options, CI="true")
     expected = {}
     for place, tests in TESTS_BY_FIX.items():
@@ -172,6 +172,33 @@ def test_two_loads_are_enough_in_sqlalchemy(project):
             "test_lazy_keys": ["3 queries, of which 2 load a relation of Item"],
         }
     )
+
+
+@pytest.mark.parametrize("suite", ["django", "fastapi"])
+@pytest.mark.parametrize(("has_loop", "status"), [(False, 0), (True, 1)])
+@pytest.mark.extended
+def test_the_plugin_and_dev_pass_provoked_errors_and_fail_a_loop(project, suite, has_loop, status):
+    words = ["-p", "with_django", f"checks/provoking_{suite}_tests.py"]
+    words += [] if has_loop else ["-k", "not test_loop"]
+    run = run_pytest(project, *words, "--spanproof-instrument")
+    run.expect({"test_loop": ["pattern.n_plus_one"]} if has_loop else {})
+    done = run_dev(project, ["-m", "pytest", *words], "--also", "json=r.json")
+    assert (run.status, done.returncode) == (status, status), done.stdout
+    findings = json.loads((project / "r.json").read_text())["findings"]
+    assert {one["code"] for one in findings if one["harm"] == "minor"} >= {"status.origin"}
+
+
+def test_a_provoked_error_passes_under_unittest_and_fails_outside_a_test(project):
+    tests = "-m", "django", "test", "checks.provoking_django_tests.Healthy"
+    done = run_dev(project, tests)
+    assert done.returncode == 0, done.stdout
+    (project / "script.py").write_text(
+        "import with_django; with_django.pytest_configure()\n"
+        "from django.test import Client\n"
+        "Client(raise_request_exception=False).get('/crash')"
+    )
+    done = run_dev(project, ["script.py"])
+    assert (done.returncode, "GET /crash" in done.stdout) == (1, True), done.stdout
 
 
 def test_which_files_belong_to_tests():

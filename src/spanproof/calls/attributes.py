@@ -310,11 +310,6 @@ class CallAttributes(QueryAttributes, SourceAttributes):
         """bool[n]: the calls that a test in Java makes or repeats by itself."""
         return self.has(names.IS_TEST_CODE)
 
-    @property
-    def is_java_root(self) -> Mask:
-        """bool[n]: the first span of each request or job in a JVM with our extension."""
-        return self.has(names.STARTED)
-
     def are_of_extension(self, rows: Integers) -> Mask:
         """Which of these spans our extension has added. No release saw them under Java's agent."""
         return self.library.take(rows).matches(names.EXTENSION_SCOPE.__eq__)
@@ -376,6 +371,11 @@ class CallAttributes(QueryAttributes, SourceAttributes):
     def test(self) -> Texts:
         """The name of the test during which a request or a job began."""
         return self.texts(names.TEST)
+
+    @property
+    def marks_test(self) -> Mask:
+        """The spans that began during a test, whether or not its name is known."""
+        return self.has((*names.TEST, *names.TEST_SUITE))
 
     @cached_property
     def lazy_loads(self) -> LazyLoads:

@@ -30,6 +30,7 @@ _UNSEEN: Final = ("spanproof.former.unseen",)
 _SECOND_NAMES: Final = ("spanproof.former.second.names",)
 _SECOND_ERROR: Final = ("spanproof.former.second.error",)
 _SECOND_UNSEEN: Final = ("spanproof.former.second.unseen",)
+_NEW_JOB: Final = ("spanproof.former.new_job",)
 
 
 def read_former_span(requests: Requests, row: int, *, with_first: bool) -> FormerSpan | None:
@@ -43,14 +44,20 @@ def _read_second_span(requests: Requests, row: int) -> SecondSpan | None:
     attributes, span = requests.attributes, Operation(requests, row)
     names = attributes.texts(_SECOND_NAMES).at(span.entry).splitlines()
     error, is_unseen = attributes.texts(_SECOND_ERROR).at(row), attributes.has(_SECOND_UNSEEN)[row]
-    if not (names or error or is_unseen):
+    is_in_new_job = bool(attributes.has(_NEW_JOB)[span.entry])
+    if not (names or error or is_unseen or is_in_new_job):
         return None
     operation = _mask(attributes.name.at(span.entry))
+    labels = _name_request(requests, span.entry, names)
+    if attributes.test.present[span.entry]:  # a test's name may have an id, as `test_issue_1234`
+        own = attributes.texts(_SECOND_NAMES).take(np.array([span.entry]))
+        labels += own.template_at(0, Style.NAME).replace(MASK, "{id}").splitlines()
     return SecondSpan(
-        requests=tuple((span.request, name) for name in _name_request(requests, span.entry, names)),
+        requests=tuple((span.request, name) for name in labels),
         operations=tuple((operation, _mask(name)) for name in names or [operation]),
         error=error,
         is_unseen=bool(is_unseen),
+        is_in_new_job=is_in_new_job,
     )
 
 

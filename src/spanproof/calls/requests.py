@@ -117,6 +117,14 @@ class Requests(Timeline, Remembering):
         return take(np.append(parents, False), self.parent)
 
     @cached_property
+    def in_tests(self) -> Mask:
+        """The spans that a test has caused, also in other processes."""
+        is_marked = self.attributes.marks_test
+        if not is_marked.any():
+            return is_marked
+        return is_marked[find_tops(np.where(is_marked, np.int32(-1), self.parent))[0]]
+
+    @cached_property
     def ordinary(self) -> Mask:
         """Timed spans, but for those of spanproof's runtime and machines."""
         return self.timed & ~self.attributes.own

@@ -144,7 +144,7 @@ def _receive(
         ports = port, server.http.port, server.grpc.port
         probed = environment.add_probe(pointed, args.command, temporary / "spool", ports)
         _describe_start(args, server, probed, is_first=is_first)
-        probed = _add_node_probe(probed, args.command, packages) | _describe_fixtures(chosen)
+        probed = _add_node_probe(probed, args.command, packages)
         probed = add_agent(probed, java)
         receiving.enter_context(watch_processes(spool.note_loss))
         is_silent = partial(_is_silent, server)
@@ -204,14 +204,6 @@ def _needs_catalogs(options: ServerOptions) -> bool:
 
     needing = {code for code, about in CODES.items() if about.measure in ("index", "shape")}
     return bool(options.judging and needing - options.judging.plan.known.codes)
-
-
-def _describe_fixtures(options: ServerOptions) -> dict[str, str]:
-    """Return the variable by which the probe learns of `small-fixtures`, if that is set."""
-    from spanproof.probe.tests import SMALL_FIXTURES
-
-    is_set = options.judging and options.judging.plan.has_small_fixtures
-    return {SMALL_FIXTURES: "1"} if is_set else {}
 
 
 def _knows_more(args: argparse.Namespace, n_versions: int, directory: Path) -> bool:

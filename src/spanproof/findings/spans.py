@@ -34,12 +34,14 @@ class SecondSpan(NamedTuple):
     requests, operations  pairs of a name in today's keys, and one that stood in its place
     error                 the message of its failure, if only its status was seen
     is_unseen             it was not recorded, or its failure was not
+    is_in_new_job         it is in a part of a test that 7cdb52b9 did not trace by default either
     """
 
     requests: tuple[tuple[str, str], ...] = ()
     operations: tuple[tuple[str, str], ...] = ()
     error: str = ""
     is_unseen: bool = False
+    is_in_new_job: bool = False
 
 
 class FormerSpan(NamedTuple):

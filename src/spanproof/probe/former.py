@@ -20,6 +20,7 @@ NAMES: Final = "spanproof.former.names"
 ERROR: Final = "spanproof.former.error"
 UNSEEN: Final = "spanproof.former.unseen"
 SECOND_NAMES: Final = "spanproof.former.second.names"  # those of a request in the second release
+NEW_JOB: Final = "spanproof.former.new_job"  # a part of a test that 7cdb52b9 left out by default
 
 _JOBS_MAX: Final = 20  # of one request
 _KNOWN_MAX: Final = 2000

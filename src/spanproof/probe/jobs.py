@@ -17,7 +17,7 @@ from typing import Final
 
 from . import otlp, spool
 from .files import APPLICATION, DISPATCHER, LIBRARY, UNHOOKED_WORKERS, USER, find_installed
-from .former import name_function
+from .former import NEW_JOB, SECOND_NAMES, name_function
 from .frame_notes import get_notes
 from .libraries import UNHOOKED_QUEUES
 from .objects import find_in_class
@@ -66,27 +66,37 @@ class Job(Work):
 def find_job(place: Place, *, is_lazy_load: bool = False) -> Span | None:
     """Return the root of the running job, which begins now if necessary."""
     stack, test = _list_callers()
-    frame = namer = _choose_outermost(stack)
+    frame = first = _choose_outermost(stack)
+    is_new = False
     if frame and not test and is_test_code(frame.f_code.co_filename):
         if _works_for_test(frame):
-            stack, test = stack[: stack.index(frame)], frame
+            stack, test, is_new = stack[: stack.index(frame)], frame, _are_tests_running()
         elif _are_tests_running():
             return None  # an asynchronous fixture
     if test:
         frame = _find_tested(stack, test, place, is_lazy_load=is_lazy_load)
-        # Older baselines know a job by what the test calls first, even if that is its own helper.
-        namer = frame if RunningTest.has_small_fixtures else namer or test
-    if frame is None or namer is None or _is_imported(frame):
+    if frame is None or _is_imported(frame):
         return None
     notes = get_notes(frame)
     root: Span | None = notes.get(Job)
     if not (root and root.work) or root.work.is_over():
-        root = notes[Job] = Span(_name_job(namer, place), INTERNAL, {})
+        root = notes[Job] = Span(_name_job(frame, place), INTERNAL, {})
+        if test:
+            is_new |= _is_template(frame) and not is_lazy_load
+            _note_former(root, _name_job(first or test, place), is_new=is_new)
         job = Job(root)
         job.former.is_in_hook = True
         job.spare_ids = iter(())  # a job goes on in a fork, which would use the same ones
         root.begin()
     return root
+
+
+def _note_former(root: Span, name: str, *, is_new: bool) -> None:
+    """Older baselines know a job by what its test calls first, even if that is a helper."""
+    if name != root.name:
+        root.attributes[SECOND_NAMES] = name
+    if is_new:
+        root.attributes[NEW_JOB] = True
 
 
 def end_job() -> None:
@@ -113,7 +123,7 @@ def _find_tested(
     if called and len(called) < len(stack) and _is_saving(called):
         return None  # a helper prepares data, as a factory does
     frame = _choose_outermost([frame for frame in stack if not _is_of_test(frame, test)])
-    if frame is None and called and place.path and (is_lazy_load or RunningTest.has_small_fixtures):
+    if frame is None and called and place.path:
         return called[-1]  # a library renders a template
     return frame
 
@@ -142,13 +152,9 @@ def _is_imported(frame: FrameType) -> bool:
 
 
 def _works_for_test(frame: FrameType) -> bool:
-    """Whether this test code runs on a task or a thread of the test itself.
-
-    Under pytest, the releases took all of that for fixtures.
-    """
-    is_followed = RunningTest.has_small_fixtures or not _are_tests_running()
+    """Whether this test code runs on a task or a thread of the test itself."""
     is_fixture = frame.f_code.co_name in ("asyncSetUp", "asyncTearDown")
-    return RunningTest.is_called and is_followed and not is_fixture
+    return RunningTest.is_called and not is_fixture
 
 
 def _are_tests_running() -> bool:
@@ -198,8 +204,10 @@ def _report_worker(path: str) -> None:
         spool.notify("unseen", f"a worker of {name} runs, but its jobs are not traced")
 
 
+def _is_template(frame: FrameType) -> bool:
+    path = frame.f_code.co_filename
+    return rank_path(path) == LIBRARY and path not in _TYPED
+
+
 def _name_job(frame: FrameType, place: Place) -> str:
-    code = frame.f_code
-    if rank_path(code.co_filename) == LIBRARY and code.co_filename not in _TYPED:
-        return os.path.basename(place.path)  # a template
-    return name_function(code)
+    return os.path.basename(place.path) if _is_template(frame) else name_function(frame.f_code)

@@ -10,7 +10,6 @@ from typing import Final
 from .system import Held
 
 TEST_NAME: Final = "test.case.name"  # Source: OpenTelemetry semantic conventions 1.37, "Test".
-SMALL_FIXTURES: Final = "SPANPROOF_SMALL_FIXTURES"  # a variable that `dev` sets
 
 _FOLDERS: Final = frozenset({"test", "tests", "test_utils"})
 _NAMES: Final = (  # but not testimonials.py
@@ -20,15 +19,10 @@ _START: Final = os.path.join(Held.getcwd(), "")
 
 
 class RunningTest:
-    """One for the process, since a client may call the application on any thread.
-
-    `has_small_fixtures` says that the project has set `n-plus-one-in-tests`. Only then may the
-    probe see more of a test, or name it otherwise, than the releases that wrote older baselines.
-    """
+    """One for the process, since a client may call the application on any thread."""
 
     name = ""  # as its runner takes it on the command line
     is_called = False  # not during the fixtures of pytest
-    has_small_fixtures = SMALL_FIXTURES in os.environ
 
     @classmethod
     def end(cls) -> None:

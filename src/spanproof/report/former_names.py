@@ -6,6 +6,7 @@ entry then, so it matches no more loosely than in that release. The one exceptio
 only the program's `__str__` can give: then the operation and the class of the error must be equal.
 
 The second release, 34c29b81, differs less, so its keys can be listed (`identify_renamed`).
+So can those that 7cdb52b9 gave to findings in tests, unless `n-plus-one-in-tests` was set.
 """
 
 from __future__ import annotations
@@ -19,6 +20,8 @@ from spanproof.findings.spans import FormerSpan
 
 _ORIGIN: Final = "status.origin"
 _OF_THIRD_PROBES: Final = ("pattern.n_plus_one", 5)  # a revision that came with them
+_OF_SMALL_FIXTURES: Final = ("pattern.n_plus_one", 6)
+_RELATION: Final = re.compile(r" for \S+\.\S+(?= )")  # in the key of a loop in a test
 _BARE_STATUS: Final = "HTTP 500"
 # These were also found in a job, so they did not need the span of a request.
 _OF_JOBS: Final = ("pattern.duplicate_query", "pattern.n_plus_one", "pattern.slow_query")
@@ -49,9 +52,16 @@ def is_before_third_probes(outdated: Mapping[str, int]) -> bool:
     return outdated.get(code, revision) < revision
 
 
+def is_before_small_fixtures(outdated: Mapping[str, int]) -> bool:
+    """Whether a baseline is older than the names and the jobs that tests have today."""
+    code, revision = _OF_SMALL_FIXTURES
+    return outdated.get(code, revision) < revision
+
+
 def identify_renamed(finding: NamedFinding) -> list[str]:
-    """Return the other identities that the second release of the probes may have given it."""
-    key, keys = finding.key, set[str]()
+    """Return the other identities that 34c29b81 or 7cdb52b9 may have given it."""
+    key = _RELATION.sub("", finding.key) if finding.tests else finding.key
+    keys = {key}
     for span in filter(None, (one.second for one in finding.former)):
         if finding.code != _ORIGIN:
             keys.update(*(_rename_request(key, *pair) for pair in span.requests))
@@ -60,7 +70,7 @@ def identify_renamed(finding: NamedFinding) -> list[str]:
             service, found, message = key.partition(f" {now} ")
             if found:
                 keys.add(f"{service} {former} {span.error or message}")
-    return sorted(hash_names(finding.code, one) for one in keys - {key})
+    return sorted(hash_names(finding.code, one) for one in keys - {finding.key})
 
 
 def list_renamed(findings: Iterable[NamedFinding]) -> dict[str, list[str]]:
@@ -70,15 +80,21 @@ def list_renamed(findings: Iterable[NamedFinding]) -> dict[str, list[str]]:
 
 
 def find_renamed(
-    former: Iterable[str], baseline: frozenset[str], outdated: Mapping[str, int]
+    former: Iterable[str], baseline: frozenset[str], outdated: Mapping[str, int], *, of_test: bool
 ) -> frozenset[str]:
     """Return those of these identities that a baseline has, if it is old enough to mean them."""
-    return baseline.intersection(former) if is_before_third_probes(outdated) else frozenset()
+    is_old = is_before_small_fixtures if of_test else is_before_third_probes
+    return baseline.intersection(former) if is_old(outdated) else frozenset()
 
 
-def was_unseen_by_second(code: str, spans: Sequence[FormerSpan]) -> bool:
-    """As `was_unseen`. The calls of a queue's job were seen, as those of a script."""
-    return code not in _OF_JOBS and any(one.second and one.second.is_unseen for one in spans)
+def was_unseen_later(code: str, spans: Sequence[FormerSpan], outdated: Mapping[str, int]) -> bool:
+    """As `was_unseen`, for the later probes that wrote a baseline with these revisions."""
+    seconds = [one.second for one in spans if one.second]
+    if is_before_small_fixtures(outdated) and any(one.is_in_new_job for one in seconds):
+        return True
+    if code in _OF_JOBS:
+        return False  # the calls of a queue's job were seen, as those of a script
+    return is_before_third_probes(outdated) and any(one.is_unseen for one in seconds)
 
 
 def was_unseen(code: str, spans: Sequence[FormerSpan]) -> bool:

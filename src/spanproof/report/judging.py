@@ -33,7 +33,8 @@ if TYPE_CHECKING:
 
 R = TypeVar("R", Recording, "Parted")
 _OF_SECOND_PROBES: Final = [
-    f"spanproof.former.second.{key}" for key in ("names", "error", "unseen")
+    f"spanproof.former.{key}"
+    for key in ("second.names", "second.error", "second.unseen", "new_job")
 ]
 THREADED_FROM: Final = 50_000  # spans; with fewer, threads mostly wait for the interpreter's lock
 _FINDING_BYTES: Final = 4000  # with its spans, while the report is made

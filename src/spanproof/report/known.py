@@ -88,7 +88,8 @@ class Known(NamedTuple):
             any_harm = is_minor or not had_same_harm(series.code, series.former)
             if any(names.fullmatch(one.names) for one in entries if any_harm or not one.is_minor):
                 return True
-        renamed = find_renamed(identify_renamed(series), self.identities, self.outdated)
+        former, of_test = identify_renamed(series), bool(series.tests)
+        renamed = find_renamed(former, self.identities, self.outdated, of_test=of_test)
         if renamed - self.minor or (renamed and is_minor):
             return True
         if not is_minor and identify(series) in self.minor:

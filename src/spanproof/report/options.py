@@ -146,15 +146,8 @@ def _thresholds(table: Any) -> Thresholds:
         if name not in rows:
             hint = suggestion(name, rows, f"choose from {', '.join(rows)}")
             raise UsageError(f"unknown threshold {name!r}", hint)
-        least, most, default = rows[name].least, rows[name].most, rows[name].default
-        whole, off = type(default) is int, f", or {default} to switch it off" * (default < least)
-        if type(value) not in ((int,) if whole else (int, float)) or not (
-            least <= value <= most or value == default
-        ):
-            raise UsageError(
-                f"{name} cannot be {value!r}",
-                f"write a {'whole number' if whole else 'number'} from {least} to {most:,}{off}",
-            )
+        if not rows[name].allows(value):
+            raise UsageError(f"{name} cannot be {value!r}", f"write {rows[name].spell_range()}")
     return Thresholds(table)
 
 

@@ -40,13 +40,6 @@ class Plan:
     places: Mapping[str, SourceLine] = field(default_factory=dict)  # by span, if it names no line
     code_version: int = 0  # the time of the last edit that the recorded code has, if it is known
 
-    @property
-    def has_small_fixtures(self) -> bool:
-        """Whether two or a few lazy loads are enough in a test, which the probe must know."""
-        from spanproof.topics.requests.n_plus_one.limits import IN_TESTS
-
-        return self.thresholds[IN_TESTS] >= 2
-
     def allow_absent_clocks(self) -> Plan:
         """For a window or one trace, in which a clock that the user named need not occur."""
         usual = (*self.vouched.same_clock, *self.usual_clocks)

@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import Final
 
 from spanproof.findings import Finding, Judgement
-from spanproof.report.former_names import is_before_third_probes, was_unseen, was_unseen_by_second
+from spanproof.report.former_names import was_unseen, was_unseen_later
 from spanproof.report.gate import Gate
 from spanproof.topics.registry import REVISIONS
 
@@ -37,9 +37,7 @@ def mark_later(judgement: Judgement, outdated: Mapping[str, int]) -> Judgement:
     def is_later(series: Finding) -> bool:
         first = series.impact.revision
         spans = [*filter(None, (judgement.spans[row].former for row in series.rows))]
-        is_unseen = was_unseen(series.code, spans) or (
-            is_before_third_probes(outdated) and was_unseen_by_second(series.code, spans)
-        )
+        is_unseen = was_unseen(series.code, spans) or was_unseen_later(series.code, spans, outdated)
         return is_unseen or first > outdated.get(series.code, first)
 
     def mark(finding: Finding) -> Finding:

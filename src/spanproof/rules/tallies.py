@@ -81,6 +81,7 @@ class Total(NamedTuple):
     `entered` are the requests by which `requests` entered the system. A busy machine may explain
     `n_unclear` of the cases, and `n_at_start` are part of a server's start. `outside` has their
     times if all are outside any request, by which starts.py finds a start that nothing marks.
+    Tests have caused `n_in_tests` of them.
     """
 
     n_cases: int
@@ -98,6 +99,7 @@ class Total(NamedTuple):
     entered: Entered = Entered()
     n_unclear: int = 0
     n_at_start: int = 0
+    n_in_tests: int = 0
     outside: Outside = {}  # noqa: RUF012 - never changed
 
     @property
@@ -121,6 +123,7 @@ class Total(NamedTuple):
             n_expected=self.n_expected + other.n_expected,
             n_unclear=self.n_unclear + other.n_unclear,
             n_at_start=self.n_at_start + other.n_at_start,
+            n_in_tests=self.n_in_tests + other.n_in_tests,
             outside=add_work(self.outside, other.outside),
             revision=min(self.revision, other.revision),
             lines=self.lines + other.lines,
@@ -132,9 +135,14 @@ class Total(NamedTuple):
         code: str,
         message: str,
         evidence: dict[str, Any],
+        *,
+        excuse_in_tests: str = "",
         **more: Any,
     ) -> Finding:
-        """With the worst case's spans and facts; known in later runs by its group's names."""
+        """With the worst case's spans and facts; known in later runs by its group's names.
+
+        With the sentence `excuse_in_tests`, it is minor if tests have caused all its cases.
+        """
         cost = {"cost_ns": self.cost_ns} if self.cost_ns else {}
         worst = self.worst
         roles = dict(zip(worst.rows, worst.roles, strict=False))
@@ -152,6 +160,9 @@ class Total(NamedTuple):
         elif self.n_at_start >= self.n_cases:
             impact = impact._replace(harm=Harm.MINOR)
             more["details"] = *more.get("details", ()), _WHY_AT_START
+        elif excuse_in_tests and self.n_in_tests >= self.n_cases:
+            impact = impact._replace(harm=Harm.MINOR)
+            more["details"] = *more.get("details", ()), excuse_in_tests
         return Finding.of(
             codes,
             code,
@@ -306,6 +317,7 @@ def tally(
         revisions=revisions,
         unclear=unclear,
         at_start=_are_at_start(requests, marked[0] if marked else spans),
+        in_tests=requests.in_tests[spans],
         counter=RequestCounter(requests, spans),
         sum_lines=partial(_sum_lines, requests, located, cost_ns),
         list_outside=lambda members: _list_outside(requests, spans[members]),
@@ -361,6 +373,7 @@ def sum_cases(
     revisions: Integers | None = None,
     unclear: Mask | None = None,
     at_start: Mask | None = None,
+    in_tests: Mask | None = None,
     counter: RequestCounter | None = None,
     sum_lines: Callable[[Int32], Counter[SourceLine]] = lambda _members: Counter(),
     list_outside: Callable[[Int32], Outside] = lambda _members: {},
@@ -384,8 +397,9 @@ def sum_cases(
             gather(groups.members(k)),
             revision=1 if revisions is None else int(revisions[groups.members(k)].min()),
             lines=sum_lines(groups.members(k)),
-            n_unclear=0 if unclear is None else int(unclear[groups.members(k)].sum()),
-            n_at_start=0 if at_start is None else int(at_start[groups.members(k)].sum()),
+            n_unclear=_count_chosen(unclear, groups.members(k)),
+            n_at_start=_count_chosen(at_start, groups.members(k)),
+            n_in_tests=_count_chosen(in_tests, groups.members(k)),
             outside=list_outside(groups.members(k)),
         )
         for k, case in enumerate(find_worst(groups, ranks).tolist())
@@ -403,6 +417,10 @@ def sum_cases(
                 cases=total.cases.with_tests(counter.name_tests(own)),
             )
     return found
+
+
+def _count_chosen(chosen: Mask | None, cases: Int32) -> int:
+    return 0 if chosen is None else int(chosen[cases].sum())
 
 
 def find_worst(groups: Groups, ranks: Sequence[Numbers | Mask]) -> Int32:

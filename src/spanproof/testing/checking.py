@@ -12,7 +12,6 @@ from opentelemetry.trace import SpanContext
 
 from spanproof.errors import SpanproofError
 from spanproof.findings import Verdict
-from spanproof.probe.tests import RunningTest
 from spanproof.report.fingerprints import subject
 from spanproof.report.model import Report
 from spanproof.testing.blind_spots import explain_absence, is_tracing_off, list_losses
@@ -175,9 +174,7 @@ class Checking:
         context = SpanContext(1, 1, is_remote=False)
         span = CapturedSpan(name="-", context=context, start_time=1, end_time=2, resource=None)
         with suppress(SpanproofError):  # each test that is checked reports it
-            policy = self._policies.choose()
-            RunningTest.has_small_fixtures = policy.plan.has_small_fixtures
-            policy.check([span])
+            self._policies.choose().check([span])
 
 
 def make_outcome(pending: Pending, report: Report) -> Outcome:

@@ -5,6 +5,8 @@ exporter would: SQLAlchemy's instrumentation 0.66b1 abandons one for each query 
 A parent from outside the test, such as a fixture's span or a `traceparent` header, is replaced by a
 plain span that just covers its children.
 
+Each root gets the mark of a test, by which the rules know that its errors may be provoked.
+
 The probe knows which calls a test makes itself. Only the user's own checks get those.
 """
 
@@ -18,6 +20,7 @@ from spanproof.runtime.recording import INSTRUMENTATION
 from spanproof.testing.capture import Capture
 from spanproof.testing.policy import Policy
 from spanproof.testing.spans import CapturedSpan, copy_span, identify
+from spanproof.vocabulary.calls import TEST_SUITE
 
 
 def complete_traces(capture: Capture, policy: Policy) -> list[CapturedSpan]:
@@ -44,7 +47,13 @@ def complete_traces(capture: Capture, policy: Policy) -> list[CapturedSpan]:
         if earlier := parents.get(ids):
             start_ns, end_ns = min(start_ns, earlier.start_time), max(end_ns, earlier.end_time or 0)
         parents[ids] = _make_plain_span(parent_name, span.parent, (start_ns, end_ns), span.resource)
-    return [*parents.values(), *spans]
+    return [*map(_mark_root, (*parents.values(), *spans))]
+
+
+def _mark_root(span: CapturedSpan) -> CapturedSpan:
+    if span.parent is not None:
+        return span
+    return replace(span, attributes={TEST_SUITE[0]: "pytest", **span.attributes})
 
 
 def _make_plain_span(

@@ -341,7 +341,8 @@ REVISIONS: Final = {
     # 4: prepared statements, HTTP calls at once, operations that dominate a request.
     # 5: five queries at once from one line, and queries for each item that look like pages.
     #    Also the spellings of Java's, Go's and Rust's libraries.
-    "pattern.n_plus_one": 5,
+    # 6: two rows in a test's fixture, and the calls of a test's own tasks and templates.
+    "pattern.n_plus_one": 6,
     # 2: prepared statements, and a statement that is only often slow. 3: those spellings.
     "pattern.slow_query": 3,
     # 2: an index of another method, collation or order. 3: MySQL's order by several columns, the

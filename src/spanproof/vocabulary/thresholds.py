@@ -13,7 +13,7 @@ N = TypeVar("N", int, float)
 class Threshold(NamedTuple, Generic[N]):
     """A minimum, unless its meaning says "maximum". `name` is its key in `[check.thresholds]`.
 
-    If the default is an int, only whole numbers are allowed. A default below `least` means "off".
+    If the default is an int, only whole numbers are allowed. If it `can_be_off`, 0 is allowed too.
     """
 
     name: str
@@ -21,6 +21,17 @@ class Threshold(NamedTuple, Generic[N]):
     meaning: str
     least: int = 0
     most: int = 10**9
+    can_be_off: bool = False
+
+    def allows(self, value: Any) -> bool:
+        if type(value) not in (int, type(self.default)):
+            return False
+        return bool(self.least <= value <= self.most or (self.can_be_off and value == 0))
+
+    def spell_range(self) -> str:
+        noun = "whole number" if type(self.default) is int else "number"
+        off = ", or 0 to switch it off" if self.can_be_off else ""
+        return f"a {noun} from {self.least} to {self.most:,}{off}"
 
 
 FindOwnFile = Callable[[str, str], str]

@@ -139,13 +139,13 @@ def test_a_statement_without_values_is_to_run_once(statement, is_same):
     assert found.advice.startswith("run it once") == is_same
 
 
-@pytest.mark.parametrize(("is_request", "harm"), [(False, "minor"), (True, "failure")])
-def test_an_error_that_a_method_throws_to_its_test_is_minor(is_request, harm):
+@pytest.mark.parametrize("is_request", [False, True])
+def test_an_error_that_a_test_provokes_is_minor(is_request):
     spans, marks = Spelled("java"), {"test.case.name": "T#fails", "spanproof.code.started": "1"}
     root = spans.add(EXTENSION, "Notes.save", SERVER if is_request else INTERNAL, 0, 9, None, marks)
     root["status"] = {"code": 2}
     spans.query(JDBC, "insert into a", 1, 2, root)["status"] = {"code": 2, "message": "too long"}
-    assert [one.harm.label for one in spans.findings("status.origin")] == [harm]
+    assert [one.harm.label for one in spans.findings("status.origin")] == ["minor"]
 
 
 def test_the_class_of_an_exception_is_not_taken_from_its_message():

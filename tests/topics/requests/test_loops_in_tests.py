@@ -25,8 +25,13 @@ def for_objects(*queries):
     return [query | {"spanproof.orm.owner": number} for number, query in enumerate(queries, 1)]
 
 
-def has_loop(queries, n_rows_min=2):
-    return bool(find_loops([select(), *queries], request=IN_TEST, n_plus_one_in_tests=n_rows_min))
+def find_in_test(queries, n_rows_min=None):
+    limits = {} if n_rows_min is None else {"n_plus_one_in_tests": n_rows_min}
+    return find_loops([select(), *queries], request=IN_TEST, **limits)
+
+
+def has_loop(queries, n_rows_min=None):
+    return bool(find_in_test(queries, n_rows_min))
 
 
 @pytest.mark.parametrize(
@@ -50,7 +55,7 @@ def test_five_calls_must_remain(n_at_one_line, is_found):
 def test_a_request_outside_the_tests_of_a_recording_has_the_usual_rule():
     in_test = [send("SELECT a FROM b") | {"test.case.name": "test_other"}]
     assert find_loops([send(USER, line) for line in range(20, 32)], in_test)
-    assert not find_loops(for_objects(load(AUTHOR), load(AUTHOR)), in_test, n_plus_one_in_tests=2)
+    assert not find_loops(for_objects(load(AUTHOR), load(AUTHOR)), in_test)
 
 
 def test_eager_loads_of_different_relations_are_no_repetitions():
@@ -66,9 +71,16 @@ def test_the_threshold_says_for_how_many_rows_a_relation_is_loaded(n_loads, n_ro
 
 
 def test_a_loop_over_a_large_fixture_is_counted_once():
-    queries = [select(), *for_objects(*[load(AUTHOR)] * 12)]
-    [finding] = find_loops(queries, request=IN_TEST, n_plus_one_in_tests=2)
+    [finding] = find_in_test(for_objects(*[load(AUTHOR)] * 12))
     assert (finding.evidence["calls"], finding.evidence["all_calls"]) == (12, 12)
+
+
+@pytest.mark.parametrize(
+    ("n_loads", "n_rows_min", "is_new"), [(2, None, True), (12, None, False), (2, 2, False)]
+)
+def test_a_loop_is_new_if_it_needs_the_default_for_small_fixtures(n_loads, n_rows_min, is_new):
+    [finding] = find_in_test(for_objects(*[load(AUTHOR)] * n_loads), n_rows_min)
+    assert (finding.impact.revision == 6) == is_new
 
 
 OF_LIBRARY = make_origin(make_site(is_installed=True, is_for_model=False))

@@ -433,7 +433,7 @@ def test_a_baseline_knows_a_pattern_at_another_port_and_size():
 
 def test_one_row_is_refused_as_the_threshold_of_tests(tmp_path):
     (settings := tmp_path / "a.toml").write_text("[check.thresholds]\nn-plus-one-in-tests = 0\n")
-    assert not plan_of(str(settings)).has_small_fixtures
+    assert plan_of(str(settings)).thresholds.given == {"n-plus-one-in-tests": 0}
     settings.write_text("[check.thresholds]\nn-plus-one-in-tests = 1\n")
     with pytest.raises(spanproof.UsageError, match="n-plus-one-in-tests cannot be 1") as refused:
         plan_of(str(settings))

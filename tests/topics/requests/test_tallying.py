@@ -87,9 +87,13 @@ def test_a_few_calls_of_another_origin_count_with_the_largest(others, sizes):
     assert "books" in totals[0].worst.part
 
 
-def test_two_calls_of_an_origin_are_a_loop_if_the_threshold_for_tests_says_so():
-    world = serve([load("drafts")] * 2 + [load("books")] * 12)
-    assert [total.n_spans for total in list_totals(world, n_plus_one_in_tests=2)] == [12, 2]
+@pytest.mark.parametrize(
+    ("about", "limits", "sizes"),
+    [(TEST, {}, [12, 2]), (None, {}, [14]), (TEST, {"n_plus_one_in_tests": 0}, [14])],
+)
+def test_two_calls_of_an_origin_are_a_loop_only_in_a_test(about, limits, sizes):
+    world = serve([load("drafts")] * 2 + [load("books")] * 12, about=about)
+    assert [total.n_spans for total in list_totals(world, **limits)] == sizes
 
 
 def test_the_origins_of_one_series_have_its_fingerprint():
@@ -101,7 +105,7 @@ def test_the_origins_of_one_series_have_its_fingerprint():
     ("relations", "about", "threshold", "is_named"),
     [
         (["author"], TEST, 2, True),
-        (["author"], TEST, 0, False),
+        (["author"], TEST, 0, True),
         (["author"], None, 2, False),
         (["author", "editor"], TEST, 2, False),
     ],
@@ -110,8 +114,7 @@ def test_only_a_loop_over_one_relation_in_a_test_is_known_by_it(
     relations, about, threshold, is_named
 ):
     calls = [query(line=7, orm_relation=f"Book.{name}") for name in relations * 12]
-    limits = {"n_plus_one_in_tests": threshold} if threshold else {}
-    (total,) = list_totals(serve(calls, about=about), **limits)
+    (total,) = list_totals(serve(calls, about=about), n_plus_one_in_tests=threshold)
     assert ("Book.author" in total.worst.key[1]) == is_named
 
 

@@ -244,7 +244,7 @@ def _read_loader(frame: FrameType, attributes: dict[str, Any]) -> None:
     """The loader of a lazy relationship, or of a deferred column."""
     names = frame.f_locals
     mapped = peek(names.get("self"), "parent_property")
-    if RunningTest.name and RunningTest.has_small_fixtures and RELATION not in attributes:
+    if RunningTest.name and RELATION not in attributes:
         # The session still has a fixture's expired object, so the lazy load only refreshes it.
         for key in OF_LAZY_LOADS:
             attributes.pop(key, None)

@@ -7,6 +7,7 @@ const { setTimeout } = require("node:timers");
 const { isNativeError } = require("node:util").types;
 const { maskText } = require("./masks.cjs");
 const { encode } = require("./otlp.cjs");
+const { SUITE } = require("./runners.cjs");
 const scheduler = require("./scheduler.cjs");
 const { mapStack } = require("./source_maps.cjs");
 const { guarded, reportUnseen, writeLine } = require("./spool.cjs");
@@ -142,6 +143,7 @@ class Work {
   constructor(root) {
     this.root = root;
     root.work = this;
+    if (SUITE) root.attributes["test.suite.name"] = SUITE;
   }
 
   readClock() {

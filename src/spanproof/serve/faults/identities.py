@@ -72,9 +72,11 @@ class Identities:
         series = self._list(fault)
         if not series:
             return fault in known.baseline
-        return all(
+        return all(  # a summary does not say whether it is of a test
             known.has(identity, released)
-            or find_renamed(renamed.get(identity, ()), known.identities, known.outdated)
+            or find_renamed(
+                renamed.get(identity, ()), known.identities, known.outdated, of_test=True
+            )
             for identity, released in series
         )
 

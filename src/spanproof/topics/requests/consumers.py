@@ -126,6 +126,7 @@ def _send_deliveries(stretches: Stretches, part: Recording, *, with_senders: boo
         **read_sharing(requests, rows),
         "start": requests.start[rows],
         "end": requests.end[rows],
+        "in_test": requests.in_tests[rows],
     }
     every = requests.remember(_find_members).rows
     described = requests.remember(

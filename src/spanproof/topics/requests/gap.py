@@ -4,9 +4,9 @@
                query ━━   (gap)    ━━━                     SERVER      (gap)     ━━━
 
 Backoff, polling and the time after the last child are no gaps, and a long poll has none. A gap is
-minor if it is rare, or only in the first request that a process got for its route. Where a probe
-has sampled the function that ran, the time after the last child counts too. On a busy machine,
-only its own time counts (calls/delays.py).
+minor if it is rare, only in tests, or only in the first request that a process got for its route.
+Where a probe has sampled the function that ran, the time after the last child counts too. On a busy
+machine, only its own time counts (calls/delays.py).
 """
 
 from __future__ import annotations
@@ -262,6 +262,7 @@ def _describe(
             Harm.MINOR if is_start else None, rare_below=limits[RARE_CASES] + total.n_expected
         ),
         is_of_worst_case=True,
+        excuse_in_tests="It happens only in tests, whose speed depends on the machine.",
     )
     callee = total.worst.key[1] if "callee" in total.worst.facts else ""
     return replace(finding, place=f"calls to {callee}", callee=callee) if callee else finding

@@ -68,6 +68,7 @@ def find_poison(limits: Thresholds, spans: Timeline, rows: Columns) -> Tally:
         sizes=(n_failed,),
         n_spans=n_failed,
         cost_ns=jobs.sum((spans.duration * rows["failed"])[jobs.rows]),
+        in_tests=cases["in_test"],
         revisions=1 + cases["is_newer"],
     )
 
@@ -100,6 +101,7 @@ def _describe(total: Total) -> Finding:
             "fix the error, and give up after about 3 attempts", _GIVE_UP, total
         ),
         is_of_worst_case=True,
+        excuse_in_tests="It happens only in tests, which decide whether the error is expected.",
     )
 
 

@@ -80,4 +80,20 @@ class Form:
         return list_authors()
 
 
-urlpatterns = [path("authors", lambda _request: JsonResponse({"names": list_authors()}))]
+def show_book(_request, number):
+    return JsonResponse({"author": Book.objects.get(id=number).author_id})
+
+
+def wait(_request):
+    n_books = Book.objects.count()
+    from time import sleep
+
+    sleep(0.7)
+    return JsonResponse({"books": n_books, "authors": Author.objects.count()})
+
+
+urlpatterns = [
+    path("authors", lambda _request: JsonResponse({"names": list_authors()})),
+    path("crash", show_book, {"number": 0}),
+    path("slow", wait),
+]

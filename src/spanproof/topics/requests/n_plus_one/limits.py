@@ -27,10 +27,11 @@ AT_ONCE: Final = Threshold(
 )
 IN_TESTS: Final = Threshold(
     "n-plus-one-in-tests",
-    0,
-    "rows of one query for which one line loads one relation lazily, during a test; 2 suits small "
-    "fixtures, and 0 switches this off",
     2,
+    "rows of one query for which one line loads one relation lazily, during a test; 0 switches "
+    "this off",
+    2,
+    can_be_off=True,
 )
 PAUSE: Final = Threshold(
     "n-plus-one-pause-ms", 10.0, "time between HTTP calls that suggests polling"

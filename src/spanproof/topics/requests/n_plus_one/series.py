@@ -50,9 +50,9 @@ _BULK: Final = (  # a word at the start or the end of an operation
 )
 
 
-def find_series(part: Recording) -> tuple[Groups, Keys]:
+def find_series(part: Recording, limits: Thresholds | None = None) -> tuple[Groups, Keys]:
     """Return the calls of each series, by their start, and its key."""
-    requests, limits = part.requests, _raise_many(part.thresholds)
+    requests, limits = part.requests, _raise_many(limits or part.thresholds)
     least = min(limits[CALLS], limits[MANY], limits[AT_ONCE])
     series, keys = group_calls(requests, least)
     is_vague = keys.basis == Basis.NONE
@@ -76,6 +76,14 @@ def _raise_many(limits: Thresholds) -> Thresholds:
     """Whoever sets the number of fast calls also sets it for those at once from one line."""
     limits = limits.with_default(_FROM_ONE_LINE, limits.with_default(MANY, limits[CALLS])[MANY])
     return limits.with_default(MANY, min(max(limits[CALLS], MANY.default), _MANY_MAX))
+
+
+def need_revision_6(part: Recording, series: Groups) -> Mask:
+    """Return which series only the rule for small fixtures finds. It used to be off unless set."""
+    if not part.requests.attributes.has_tests:
+        return np.zeros(len(series), np.bool_)
+    earlier, _keys = find_series(part, part.thresholds.with_default(IN_TESTS, 0))
+    return series.sum(mask_of(earlier.rows, len(part.requests))[series.rows]) == 0
 
 
 def find_revisions(requests: Requests, series: Groups, keys: Keys, limits: Thresholds) -> Int64:

@@ -55,7 +55,7 @@ from spanproof.topics.requests.n_plus_one.limits import CALLS, IN_TESTS
 from spanproof.topics.requests.n_plus_one.lookups import describe_lookup
 from spanproof.topics.requests.n_plus_one.mappers import describe_mapping
 from spanproof.topics.requests.n_plus_one.rounds import describe_nesting, locate_loops
-from spanproof.topics.requests.n_plus_one.series import find_revisions, find_series
+from spanproof.topics.requests.n_plus_one.series import find_revisions, find_series, need_revision_6
 from spanproof.topics.requests.n_plus_one.widgets import describe_widgets
 from spanproof.topics.requests.wording import name_loops
 
@@ -140,6 +140,7 @@ def _tally_shares(
     calls, total_of_share = shares.calls, _number_totals(requests, shares)
     # The first version of this rule that finds each series. An older baseline excuses the others.
     revision_of_series = find_revisions(requests, series, keys, part.thresholds)
+    revision_of_series[need_revision_6(part, series)] = 6
     totals = tally(  # each column is by share
         requests,
         spans=shares.request,  # by these, a total counts the requests that it affects
@@ -163,8 +164,9 @@ def _find_shares(
 ) -> _Shares:
     """Split the series by origin, and return what is known of each share."""
     requests = part.requests
-    # Tests may ask that two rows be a loop. Each of their origins then needs no more than that.
-    n_min = 2 if part.thresholds[IN_TESTS] == 2 else _SHARE_MIN
+    # Where two rows are a loop, each origin needs no more than that.
+    is_in_test = requests.attributes.test.present[requests.entry[series.first]]  # by series
+    n_min = np.where(is_in_test & (part.thresholds[IN_TESTS] == 2), 2, _SHARE_MIN).tolist()
     calls, series_of_share, origins = _split_series(series, origin_by_row, n_min)
     request = requests.entry[calls.first]
     return _Shares(
@@ -175,14 +177,14 @@ def _find_shares(
         route=name_requests(requests, request),
         keys=keys.take(series_of_share),
         origin=origins,
-        relation=_name_relations(part, calls),
+        relation=_name_relations(requests, calls),
         cost_ns=_measure_costs(requests, calls),
         is_at_once=_are_at_once(requests, calls),
     )
 
 
 def _split_series(
-    series: Groups, origin_by_row: dict[int, str], n_min: int
+    series: Groups, origin_by_row: dict[int, str], n_min: list[int]
 ) -> tuple[Groups, Int32, list[str]]:
     """Return the calls of each share, its series, and the name of its origin or ""."""
     if not origin_by_row:  # each series is one share, and the loop below is slow
@@ -191,7 +193,7 @@ def _split_series(
     share_by_place: list[int] = []
     for number in range(len(series)):
         origins = [origin_by_row.get(row, "") for row in series.members(number).tolist()]
-        origins = _absorb_small_shares(origins, n_min)
+        origins = _absorb_small_shares(origins, n_min[number])
         share_by_place += [shares.setdefault((number, origin), len(shares)) for origin in origins]
     calls = Groups.numbered(series.rows, np.array(share_by_place), len(shares))
     series_of_share, origin_of_share = zip(*shares, strict=True)
@@ -210,18 +212,15 @@ def _absorb_small_shares(origins: list[str], n_min: int) -> list[str]:
     return [origin if origin in loops else largest for origin in origins]
 
 
-def _name_relations(part: Recording, calls: Groups) -> list[str]:
+def _name_relations(requests: Requests, calls: Groups) -> list[str]:
     """Return, by share, the relation that is to be part of its identity, or "".
 
     `post.author` and `post.editor` have the same statement, and a baseline that knows one must not
     hide the other. So a share in a test is named by its relation, if it loads only one.
     """
-    # Older baselines lack the relation, so only the threshold for tests switches this on.
-    if part.thresholds[IN_TESTS] < 2:
-        return [""] * len(calls)
-    attributes = part.requests.attributes
+    attributes = requests.attributes
     has_one_relation = calls.count_distinct(attributes.relation.codes[calls.rows]) == 1
-    is_in_test = attributes.test.present[part.requests.entry[calls.first]]
+    is_in_test = attributes.test.present[requests.entry[calls.first]]
     relations = attributes.relation.take(calls.first).only(has_one_relation & is_in_test)
     return [*map(relations.at, range(len(calls)))]
 

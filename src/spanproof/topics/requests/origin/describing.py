@@ -49,7 +49,7 @@ _GROUPS_MAX: Final = 20  # in the evidence
 _INTERFACE: Final = re.compile(r"^[\w.]+/")  # of "shop.Cart/Get"
 _APPENDIX: Final = re.compile(r" (?:\[SQL: |\(Background on this error).*")  # of SQLAlchemy
 _OUTCOMES: Final = {
-    Outcome.OF_TEST: "A test made the call, and decides whether the error is expected.",
+    Outcome.OF_TEST: "It happens in a test, which decides whether the error is expected.",
     Outcome.HEALTH_CHECK: "The request is a health check.",
     Outcome.REFUSED: "The request was refused as wrong, and no server failed because of that.",
     Outcome.CANCELLED_POLL: "A long poll or a stream was cancelled, or its client left.",

@@ -69,7 +69,7 @@ class Outcome(IntEnum):
     CONSTANT = 10  # minor, but nearly every request has it; constant.py decides that
     AT_START = 11  # of a server, outside any request; phases.py decides that
     AT_END = 12  # likewise
-    OF_TEST = 13  # it comes before all others: outside any request, a test in Java sees it itself
+    OF_TEST = 13  # it comes before all others: tests provoke errors, and judge them themselves
     RETRIED = 14  # it comes before FAILS_ROOT: a later attempt succeeds
 
     @property
@@ -128,8 +128,7 @@ def find_outcomes(
         is_poll &= ~_fail_servers(requests, waiting, failed, are_long_polls)[rows]
     is_inner = (requests.kind[rows] == SpanKind.INTERNAL) & ~failed[entry]
     is_cut = (requests.identity.parent[top] == MISSING) & ~is_among(requests.kind[top], _SERVING)
-    is_of_test = requests.attributes.test.present[top] & requests.attributes.is_java_root[top]
-    is_of_test &= ~is_among(requests.kind[requests.entry[rows]], _SERVING)
+    is_of_test = requests.in_tests[rows]
     is_recovered = are_recovered(requests, failed)
     # A root that fails all the same has no other origin, unless it is a job that runs again.
     attempt = _find_marked(waiting, is_recovered)[rows]
