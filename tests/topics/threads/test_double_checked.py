@@ -194,7 +194,8 @@ def assert_error(recording: Recording) -> None:
 def test_correct_locking_is_one_note(tmp_path, name, late):
     recording = record(tmp_path, *CORRECT[name], late=late)
     for limit in (20, None):
-        assert [finding.code for finding in judge(recording, limit=limit).findings] == [NOTE]
+        (finding,) = judge(recording, limit=limit).findings
+        assert (finding.code, finding.severity) == (NOTE, Severity.NOTE)
 
 
 @pytest.mark.extended
