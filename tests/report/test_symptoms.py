@@ -8,7 +8,7 @@ from tests.support.request_worlds import Script, asks
 from tests.support.viewer import read_documents
 
 import spanproof
-from spanproof.findings import Severity, Verdict
+from spanproof.findings import Severity
 from spanproof.report.known import baseline_of
 
 pytestmark = pytest.mark.integration

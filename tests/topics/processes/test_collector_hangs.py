@@ -140,21 +140,11 @@ def test_a_comparison_sees_a_hang_that_no_fate_shows(ask, tmp_path, release, ver
     assert ("hang: shutdown → " in ask(*question, form="text")) == (verdict == "violated")
 
 
-@pytest.mark.parametrize(
-    ("stages", "queue", "verdict"),
-    [
-        ("tail_sampling", STORED | {"queue_size": 9000}, "holds"),
-        ("tail_sampling", STORED, "violated"),
-        ("tail_sampling", {"queue_size": 9000}, "violated"),
-        ("batch", STORED | {"queue_size": 9000}, "violated"),
-    ],
-)
-def test_a_loss_that_no_setting_prevents_passes_but_is_not_safe(ask, stages, queue, verdict):
-    got = ask(config := chain(stages, otlp(queue)))
-    assert (got["verdict"], got["safe"]) == (verdict, False)
+@pytest.mark.parametrize("stages", ["tail_sampling", "batch"])
+def test_a_loss_at_a_full_queue_fails_even_if_no_setting_prevents_it(ask, stages):
+    got = ask(chain(stages, otlp(STORED | {"queue_size": 9000})))
+    assert (got["verdict"], got["safe"]) == ("violated", False)
     assert f"{stages}.queue_full" in got["lost"]
-    headline = ask(config, form="text").splitlines()[0]
-    assert ("only if it fills a stored queue" in headline) == (verdict == "holds")
 
 
 @pytest.mark.parametrize(("timeout", "verdict"), [(30, "violated"), ("30s", "holds")])
@@ -257,8 +247,13 @@ SOURCES = [("otlp", "traces"), ("filelog", "logs"), ("statsd", "metrics")]
 def assert_advice_passes(ask, config):
     assert "  help: " in ask(config, form="text") or ask(config)["verdict"] == "holds"
     text = ask(repaired(ask, config), form="text")
-    assert text.startswith("passed"), text
-    assert "help: " not in text
+    if text.startswith("passed"):
+        assert "help: " not in text
+        return
+    # No setting protects what a sampler or an aggregator holds from a full queue.
+    assert text.startswith("failed: 1 way to lose data"), text
+    assert text.count("help: ") == 1, text
+    assert re.search("help: .*full queue still loses the data of (tail_s|spanm|interval)", text)
 
 
 @pytest.mark.integration

@@ -44,7 +44,7 @@ _ENDLESS: Final = "retry_on_failure: {enabled: true, max_elapsed_time: 0}"
 _BRANCHES: Final = (
     "if one branch then refuses data or makes clients wait, the others get duplicates"
 )
-LARGE_QUEUE: Final = (
+_LARGE_QUEUE: Final = (
     "waiting for room is unsafe at a shutdown, so set a queue_size that is enough for the longest "
     "outage"
 )
@@ -250,7 +250,7 @@ def _prices(exposed: Mapping[Component, Site]) -> list[str]:
     if unstored := listed(one.name for one in awaited if _cannot_store(one)):
         prices.append(f"the queue of {unstored} cannot use storage, {_THROUGH_OTLP}")
     if needed := listed(one.name for site in exposed.values() for one in site.needed):
-        prices.append(f"a full queue still loses the data of {needed}, and {LARGE_QUEUE}")
+        prices.append(f"a full queue still loses the data of {needed}, and {_LARGE_QUEUE}")
     elif any(site.should_block for site in exposed.values()):
         prices.append("then check again, because a receiver here cannot retry")
     elif standard:

@@ -24,7 +24,7 @@ from spanproof.topics.processes.collector.hazards.hazard import Hazard
 from spanproof.topics.processes.collector.hazards.tracing import Traced, trace_hazards
 from spanproof.topics.processes.collector.model import Gateway, Inlet, Model
 from spanproof.topics.processes.collector.process import CAPACITY, Collector
-from spanproof.topics.processes.collector.queueing import Site, find_sites, is_safest
+from spanproof.topics.processes.collector.queueing import Site, find_sites
 from spanproof.topics.processes.collector.replicas import DUPLICATED
 from spanproof.topics.processes.collector.review import Review, review
 from spanproof.topics.processes.collector.stalls import Census, census, wait_for
@@ -53,7 +53,6 @@ class Finding(NamedTuple):
     # "unproven" if it needs an assumption; "assumed" if it is one, about an unknown component
     basis: Literal["proven", "unproven", "assumed"] = "proven"
     by_default: bool = False  # whether it follows from settings that the file leaves alone
-    is_unavoidable: bool = False  # whether it is the price of the safest settings
 
     @property
     def name(self) -> str:
@@ -62,10 +61,6 @@ class Finding(NamedTuple):
     @property
     def unsafe(self) -> bool:
         return self.kind == "lost" and self.cause not in EXCUSED
-
-    @property
-    def prevents_pass(self) -> bool:
-        return self.unsafe and not self.is_unavoidable
 
 
 @dataclass
@@ -96,12 +91,8 @@ class Analysis:
 
     @property
     def losses(self) -> list[Finding]:
-        """The proven ways to lose data that fail the check."""
-        return [one for one in self.findings if one.prevents_pass and one.basis == "proven"]
-
-    @property
-    def unavoidable_losses(self) -> list[Finding]:
-        return [one for one in self.findings if one.is_unavoidable and one.basis == "proven"]
+        """The proven ways to lose data without a crash or a permanent error."""
+        return [one for one in self.findings if one.unsafe and one.basis == "proven"]
 
     @property
     def proven_stuck(self) -> list[Stuck]:
@@ -119,13 +110,13 @@ class Analysis:
     def may_have_something_to_fix(self) -> bool:
         if self.model.unknown_pipelines or self.review.problems:
             return True
-        entries = (*self.findings, *(hazard for hazard, _ in self.hazards))
-        return any(one.prevents_pass for one in entries)
+        may_lose = any(one.unsafe for one in self.findings)
+        return may_lose or any(hazard.prevents_pass for hazard, _ in self.hazards)
 
     @property
     def safe(self) -> bool | None:
         """None if it is unknown."""
-        if self._has_something_to_fix or self.unavoidable_losses:
+        if self._has_something_to_fix:
             return False
         if self.may_have_something_to_fix or not self.has_followed_shutdown:
             return None
@@ -232,19 +223,10 @@ def _findings(model: Model, sites: Mapping[Component, Site], bounds: Bounds) -> 
         hint = advice.remedy(event, reached, sites)
         finding = Finding(kind, event.component, cause, run.fault, hint, run)
         finding = finding._replace(by_default=_is_by_default(event))
-        if _is_unavoidable(event, sites):
-            finding = finding._replace(is_unavoidable=True, help=advice.LARGE_QUEUE)
         if not event.component.known or not any(c.known for c in event.blamed or [event.component]):
             yield finding._replace(basis="assumed", help="")
         else:
             yield finding if key in proven else finding._replace(basis="unproven")
-
-
-def _is_unavoidable(event: Event, sites: Mapping[Component, Site]) -> bool:
-    """A sampler cannot tell a client of a full queue, and would hang a shutdown if it waited."""
-    if event.kind != "lost" or event.cause != "queue_full":
-        return False
-    return all(is_safest(one, sites.get(one, Site()), event.component) for one in event.blamed)
 
 
 def _is_by_default(event: Event) -> bool:

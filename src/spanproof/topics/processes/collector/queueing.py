@@ -112,15 +112,6 @@ def is_standard(one: Component) -> bool:
     return bool(has_queue) and one.role == "exporter" and not one.levels
 
 
-def is_safest(exporter: Component, site: Site, holder: Component) -> bool:
-    """Whether no setting is left that protects the holder's data from a full queue."""
-    if holder not in site.needed:  # it can be removed
-        return False
-    queue = outermost(exporter)
-    is_sized = bool(exporter.body.at(exporter.facts.queue_key, "queue_size").value)
-    return bool(queue and queue.storage) and is_sized
-
-
 def never_waiting(one: Component) -> list[str]:
     """The settings of its outermost queue with which its caller no longer waits."""
     if not (queue := outermost(one)):

@@ -23,7 +23,6 @@ _HEADINGS: Final = {  # what is particular to a file comes before what most file
     "unsafe": "lost without a crash",
     "stuck": "at a shutdown during an outage",
     "faults": "mistaken settings",
-    "unavoidable": "lost only if an outage fills a stored queue, which no setting prevents",
     "duplicates": "delivered more than once",
     "hazards": "notes on what depends on the data, its timing or the kind of error",
     "dropped": "dropped on purpose",
@@ -81,7 +80,7 @@ def _sections(analysis: Analysis, path: str, *, runs: bool) -> dict[str, list[st
     lines: dict[str, list[str]] = {section: [] for section in _HEADINGS}
     for one in analysis.findings:
         if one.basis != "assumed":
-            lines[_section_of(one)] += _finding(one, path, runs=runs, counts=one.prevents_pass)
+            lines[_section_of(one)] += _finding(one, path, runs=runs, counts=one.unsafe)
     for hazard, run in analysis.hazards:
         note = Finding("note", hazard.component, hazard.cause, hazard.message, hazard.help, run)
         shown = _finding(note, path, runs=runs, counts=hazard.prevents_pass)
@@ -99,8 +98,6 @@ def _section_of_hazard(hazard: Hazard) -> str:
 
 
 def _section_of(finding: Finding) -> str:
-    if finding.is_unavoidable:
-        return "unavoidable"
     if finding.unsafe:
         return "by_default" if finding.by_default else "unsafe"
     return "resent" if finding.cause == "resent" else finding.kind
@@ -203,9 +200,6 @@ def _losses(analysis: Analysis) -> str:
         return "whether data is lost depends on the size of requests"
     if analysis.verdict is not Verdict.HOLDS:
         return f"found no way {_UNEXCUSED}, but the check is incomplete (see below)"
-    if unavoidable := analysis.unavoidable_losses:
-        holders = listed(one.component.name for one in unavoidable)
-        return f"an outage loses the data of {holders} only if it fills a stored queue"
     if any(not one.common or one.cause not in PERMANENT for one, _ in analysis.hazards):
         return "neither an outage nor a full queue loses data"
     if analysis.names("lost"):

@@ -93,7 +93,8 @@ def _is_minor(code: str, run: Run) -> bool:
     if code == "parallelism.loss":
         return run.length_ns - (run.sequential_ns or 0) < _NOTICEABLE_NS
     if code == "parallelism.stragglers":
-        starts_at_once = run.n_tasks <= (run.workers or 0)  # so no order of tasks is better
+        n_tasks = max(run.n_tasks, run.n_recorded)
+        starts_at_once = n_tasks <= (run.workers or 0)  # so no order of tasks is better
         return starts_at_once or run.idle * run.length_ns < _NOTICEABLE_NS
     return False
 
