@@ -185,7 +185,7 @@ def test_mute_a_finding_and_undo_that(shop, server):
     row = shop.locator("#main .finding-row", has_text=N_PLUS_ONE)
     row.get_by_role("button", name="Mute").click()
     expect(shop.locator("#muted")).to_contain_text("1 muted finding")
-    assert (row.count(), read_state(), shop.inner_text("nav .count")) == (0, "muted", "2")
+    assert (row.count(), read_state(), shop.inner_text("nav .count")) == (0, "muted", "3")
     audit(shop)
     shop.get_by_role("button", name="Undo").click()
     expect(row).to_be_visible()

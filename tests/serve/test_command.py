@@ -100,6 +100,7 @@ def test_only_a_proxy_that_is_set_is_bypassed_and_in_the_spelling_in_use(before,
 @pytest.mark.extended
 def test_a_command_exports_by_either_protocol_with_the_token(tmp_path, monkeypatch):
     monkeypatch.setenv("SPANPROOF_TOKEN", "secret")
+    monkeypatch.setenv("OTEL_SERVICE_NAME", "shop")
     assert cli.main(["serve", "-o", "report.json", "--", sys.executable, "-c", EXPORTING]) == 0
     report = json.loads((tmp_path / "report.json").read_text())
     assert sum(read["spans"] for read in report["inputs"]) == 2

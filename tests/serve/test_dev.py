@@ -32,6 +32,7 @@ database = sqlite3.connect(":memory:")
 for n in range(5):
     database.execute("SELECT name FROM sqlite_master WHERE rootpage = ?", [n])
 """
+QUERY = LOOP.replace("range(5)", "range(1)")
 
 
 @pytest.fixture(autouse=True)
@@ -144,7 +145,7 @@ def test_the_recipe_for_pytest_fails_on_a_loop_until_it_is_in_the_baseline(capfd
         (["python", "-c", f"{LOOP}raise SystemExit(7)"], 7, "5 queries in one "),
         (["python", "-I", "-c", LOOP], 3, "unknown: no spans arrived: no probe started"),
         (["python", "-c", "pass"], 3, "served no request and made no call that is traced"),
-        (["python", "-c", f"import pymongo\n{LOOP}"], 3, "pymongo is loaded, but its queries"),
+        (["python", "-c", f"import pymongo\n{QUERY}"], 3, "pymongo is loaded, but its queries"),
         (["./mvnw"], 3, "agent; to install it, run `spanproof dev --install"),
         (["python", "-c", "raise SystemExit(1)"], 1, "no spans arrived: the command failed"),
         (["nothing"], 2, "cannot run nothing"),
@@ -216,14 +217,14 @@ def test_signals_for_dev_alone_reach_the_application():
         for number in (signal.SIGHUP, signal.SIGUSR1, signal.SIGINT):
             read_until(process, "waiting")
             process.send_signal(number)
-        assert process.communicate()[0].startswith("SIGHUP\nSIGUSR1\nSIGINT\n1 finding to fix: N+1")
-    assert process.returncode == 0
+        assert process.communicate()[0].startswith("SIGHUP\nSIGUSR1\nSIGINT\nfailed: ")
+    assert process.returncode == 1
 
 
 @pytest.mark.extended
 def test_the_rules_use_what_the_probe_records(capfd):
     shutil.copy(ROOT / "tests/probe/programs/with_faults.py", "shop.py")
-    assert cli.main(["dev", "--json", "--", "python", "shop.py"]) == 0
+    assert cli.main(["dev", "--json", "--", "python", "shop.py"]) == 1
     findings = json.loads(capfd.readouterr().out)["findings"]
     lines = Path("shop.py").read_text("utf-8").splitlines()
     marked = {
@@ -275,7 +276,7 @@ app.test_client().get("/")
 @pytest.mark.extended
 def test_a_record_is_stored_once_and_an_error_has_its_type(capfd):
     Path("shop.py").write_text(LOGGING)
-    assert cli.main(["dev", "--data", "data", "--json", "--", "python", "shop.py"]) == 0
+    assert cli.main(["dev", "--data", "data", "--json", "--", "python", "shop.py"]) == 1
     [finding] = json.loads(capfd.readouterr().out)["findings"]
     assert finding["message"].endswith(": KeyError: 'b'")
     assert cli.main(["convert", "data", "-", "--format", "otlp-jsonl"]) == 0

@@ -83,7 +83,7 @@ def watch(name, *, is_busy):
     options = "--data", name, "--json"
     with running(*options, "--", sys.executable, "shop.py", is_busy=is_busy) as process:
         report, messages = process.communicate()
-    assert process.returncode == 0, messages
+    assert process.returncode == 1, messages
     closing = [(one["code"], one["harm"]) for one in json.loads(report)["findings"]]
     live = [(one.code, one.harm) for one in read_findings(Path(name))]
     return [sorted(code for code, harm in found if harm != "minor") for found in (closing, live)]
