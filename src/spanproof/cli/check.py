@@ -44,7 +44,7 @@ def parser() -> argparse.ArgumentParser:
         "From a Collector's configuration, log and own metrics, say where its data went.",
         _EPILOG,
     )
-    parser.set_defaults(losses=(), is_dev=False, is_cut_short=False)
+    parser.set_defaults(losses=(), is_dev=False, is_cut_short=False, failure="", is_fixed=None)
     options.add_paths(parser)
     options.add_trace(parser)
     parser.add_argument(
@@ -68,13 +68,13 @@ def parser() -> argparse.ArgumentParser:
 def add_report_options(parser: argparse.ArgumentParser) -> None:
     """What `run` needs, for a command that provides the input itself.
 
-    That command sets `paths`, `is_cut_short` if its program has failed, and `losses`: sentences
-    about what did not reach the input.
+    That command sets `paths`, `is_cut_short` if its program has not run to its end, and `losses`,
+    `failure` and `is_fixed`, which are those of `Plan`.
     """
     parser.set_defaults(
         trace="", missing=None, monitor=None, sort=False, keep_going=False, max_bytes=None
     )
-    parser.set_defaults(is_dev=False)
+    parser.set_defaults(is_dev=False, is_fixed=None)
     options.add_config(parser)
     add_outputs(parser)
     _add_choice(parser)
@@ -247,7 +247,6 @@ def _list_gaps(args: argparse.Namespace, report: Report) -> Iterator[str]:
 def _checked(args: argparse.Namespace, paths: list[str], *, is_page: bool = False) -> Report:
     from spanproof.errors import UsageError
     from spanproof.report.plan import make_plan
-    from spanproof.report.results import add_losses
     from spanproof.report.run import open_and_follow
     from spanproof.scale.machine import count_cores
 
@@ -266,10 +265,10 @@ def _checked(args: argparse.Namespace, paths: list[str], *, is_page: bool = Fals
         plan = make_plan(args.config, **read_plan_options(args))
         plan = plan.adapt_to_development(Path.cwd()) if args.is_dev else plan
         plan = replace(plan, n_threads=min(count_cores(), _THREADS_MAX))
-        report = open_and_follow(
+        plan = replace(plan, losses=(*args.losses,), failure=args.failure, is_fixed=args.is_fixed)
+        return open_and_follow(
             plan, paths, names=args.config, trace=args.trace, draw=is_page and "html", **chosen
         )
-    return add_losses(report, args.losses)
 
 
 def read_plan_options(args: argparse.Namespace) -> dict[str, Any]:

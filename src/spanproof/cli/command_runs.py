@@ -14,14 +14,15 @@ from spanproof.cli.report_outputs import read_outputs
 from spanproof.cli.terminal import complain
 
 if TYPE_CHECKING:
+    from spanproof.serve.command import Ending
     from spanproof.serve.server import Server
     from spanproof.serve.status import Status
 
 _LIBRARIES: Final = ("uvicorn", "httptools", "grpc")
 
-Receive = Callable[[Path, Path, ExitStack], tuple[int, Callable[[], int]]]
+Receive = Callable[[Path, Path, ExitStack], tuple["Ending", Callable[[], int]]]
 """Gets the store's directory, a temporary one, and a stack that ends between the check and the
-removal of the latter. Returns the command's status, and the check."""
+removal of the latter. Returns how the command has ended, and the check."""
 
 
 def require_server(command: str) -> None:
@@ -44,20 +45,22 @@ def run_and_check(args: argparse.Namespace, receive: Receive) -> int:
         ExitStack() as until_end,
     ):
         directory = Path(args.data or Path(temporary, "telemetry"))
-        command_status, check = receive(directory, Path(temporary), until_end)
-        from spanproof.serve.dev.programs import is_cut_short  # after the forks of `dev`
+        ending, check = receive(directory, Path(temporary), until_end)
+        from spanproof.serve.dev import programs  # after the forks of `dev`
 
-        args.paths, args.is_cut_short = [str(directory)], is_cut_short(args.command, command_status)
+        args.paths, sentence = [str(directory)], ending.describe(args.command[0])
+        args.is_cut_short = programs.is_cut_short(args.command, ending.status)
+        args.failure = sentence if ending.has_failed else ""
+        is_unfinished = ending.status and not args.failure and programs.is_suite(args.command)
+        args.losses = ["the tests were stopped before their end"] if is_unfinished else []
         try:
             check_status = check()
         except SpanproofError as error:
             complain(f"spanproof: {error}\n")
             check_status = 2
-    if command_status:
-        # Windows' codes for crashes are known in this form, such as 0xC0000005.
-        shown = f"0x{command_status:X}" if command_status >= 2**31 else command_status
-        complain(f"spanproof: {args.command[0]} ended with status {shown}\n")
-    return command_status or check_status
+    if ending.status:
+        complain(f"spanproof: {sentence}\n")
+    return ending.status or check_status
 
 
 def _refuse_wrong_output(args: argparse.Namespace) -> None:

@@ -21,6 +21,7 @@ from spanproof.cli.report_outputs import read_outputs
 from spanproof.cli.terminal import complain
 
 if TYPE_CHECKING:
+    from spanproof.serve.command import Ending
     from spanproof.serve.dev.ownership import Owner
     from spanproof.serve.dev.programs import Program
     from spanproof.serve.dev.spool import Spool
@@ -28,7 +29,6 @@ if TYPE_CHECKING:
     from spanproof.serve.server import Server, ServerOptions
     from spanproof.serve.status import Status
 
-_SIGNALLED: Final = 128  # and above: the status of a command that a signal has ended
 _QUIET_S: Final = 0.5  # all spans of a request are stored at once
 _PAGE_PORTS: Final = range(23000, 24000)  # no usual server's, and below the ephemeral ones
 _CONFINED: Final = (
@@ -93,7 +93,7 @@ def _receive(
     directory: Path,
     temporary: Path,
     until_end: ExitStack,
-) -> tuple[int, Callable[[], int]]:
+) -> tuple[Ending, Callable[[], int]]:
     from spanproof.serve.dev.ownership import Supervised
 
     if isinstance(command, Supervised):
@@ -106,7 +106,7 @@ def _receive(
     from spanproof.cli.dev_console import Console
     from spanproof.cli.dev_installing import provide_java, provide_packages
     from spanproof.findings.durations import plural
-    from spanproof.serve.command import run_command
+    from spanproof.serve.command import Ending, run_command
     from spanproof.serve.dev import environment, programs, silence
     from spanproof.serve.dev.java.launching import adapt_command, add_agent
     from spanproof.serve.dev.ownership import claim_folder
@@ -174,14 +174,13 @@ def _receive(
         sys.stdout.write("\n")  # the terminal has echoed Ctrl-C
     if signal.SIGINT in received and program.ends_so(status, has_probe=spool.has_probe):
         status = 0
-    return status, partial(
+    return Ending(status, received), partial(
         _check,
         args,
         server.read_status(),
         program,
         spool,
         faults if is_followed else None,
-        has_failed=0 < status < _SIGNALLED,
         is_edited=len(terminal.versions | {*spool.versions}) > 1,
     )
 
@@ -225,7 +224,7 @@ def _catch_up(server: Server, warn: Callable[[str], None]) -> bool:
         cause = "a live check has given up on a request"
     else:
         return True
-    warn(f"{cause}, so the report lists fixed and muted findings too")
+    warn(f"{cause}, so no fix is confirmed, and the report counts every finding")
     return False
 
 
@@ -311,30 +310,31 @@ def _check(
     spool: Spool,
     faults: StoredFaults | None,
     *,
-    has_failed: bool,
     is_edited: bool,
 ) -> int:
     """What was not traced or not stored is named in the report, and is no pass."""
     from spanproof.findings import Verdict
     from spanproof.findings.printable import printable
-    from spanproof.serve.dev.closing import list_lines
+    from spanproof.serve.dev.closing import is_fixed, list_lines
     from spanproof.serve.dev.silence import explain_silence
     from spanproof.serve.dev.unprobed import REMEDY, names_process
 
-    args.losses = [f"the server {loss}" for loss in command_runs.list_refusals(status)]
+    args.losses += [f"the server {loss}" for loss in command_runs.list_refusals(status)]
     args.losses += spool.list_losses()
     if not status.received.accepted.get("traces"):
         lack = explain_silence(program, has_probe=spool.has_probe, has_agent=spool.has_agent)
         reason, remedy, _is_certain = lack
         if any(map(names_process, args.losses)):
             reason, remedy = "the application had no probe", REMEDY
-        if has_failed:
+        if args.failure:
             reason, remedy = "the command failed", "check that it runs without `spanproof dev`"
         args.losses.append(f"no spans arrived: {reason}")
         [output, *others] = read_outputs(args)
         if args.write_baseline or (output.format, output.path, others) == ("text", "-", []):
-            text = f"unknown: {'; '.join(args.losses)}"
+            verdict = Verdict.VIOLATED if args.failure else Verdict.UNKNOWN
+            text = f"{verdict.word}: {'; '.join(args.losses)}"
             complain(f"{printable(text, 4000)}\n  help: {remedy}\n")
-            return Verdict.UNKNOWN.exit_status
+            return verdict.exit_status
+    args.is_fixed = partial(is_fixed, faults) if faults else None
     closing = partial(list_lines, faults, spool.versions.total(), is_edited=is_edited)
     return check.run(args, partial(closing, every=args.all, verbose=args.verbose))

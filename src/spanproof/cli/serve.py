@@ -25,6 +25,7 @@ from spanproof.cli.command_runs import (
 if TYPE_CHECKING:
     from spanproof.formats.store.retention import Retention
     from spanproof.serve.access import Address
+    from spanproof.serve.command import Ending
     from spanproof.serve.faults.findings import StoredFinding
     from spanproof.serve.printing import Printer
     from spanproof.serve.server import Server
@@ -227,18 +228,18 @@ def _describe_end(status: Status, directory: Path) -> str:
 
 def _receive_from_command(
     args: argparse.Namespace, directory: Path, _temporary: Path, _until_end: ExitStack
-) -> tuple[int, Callable[[], int]]:
+) -> tuple[Ending, Callable[[], int]]:
     from spanproof.cli.terminal import complain
-    from spanproof.serve.command import run_command
+    from spanproof.serve.command import Ending, run_command
     from spanproof.serve.server import Server
 
-    chosen = serve_options.read_server_options(args, directory)
+    chosen, received = serve_options.read_server_options(args, directory), list[int]()
     with (
         Server(chosen, lambda _: None, lambda text: complain(format_warning(text))) as server,
         open_endpoint(server) as (environment, _port),
     ):
-        command_status = run_command(args.command, environment)
-    return command_status, partial(_check_received, args, server.read_status())
+        status = run_command(args.command, environment, received=received)
+    return Ending(status, received), partial(_check_received, args, server.read_status())
 
 
 def _check_received(args: argparse.Namespace, status: Status) -> int:
@@ -246,7 +247,7 @@ def _check_received(args: argparse.Namespace, status: Status) -> int:
     from spanproof.errors import UsageError
 
     accepted, losses = status.received.accepted, list_refusals(status)
-    if not any(accepted.values()):
+    if not (any(accepted.values()) or args.failure):
         raise UsageError(
             f"{args.command[0]} sent no usable telemetry: the server {' and '.join(losses)}"
             if losses
@@ -254,7 +255,7 @@ def _check_received(args: argparse.Namespace, status: Status) -> int:
             "it needs an SDK that exports to OTEL_EXPORTER_OTLP_ENDPOINT and is shut down before "
             "it exits; for Python, Node or Java without one, use `spanproof dev`",
         )
-    args.losses = [f"the server {loss}" for loss in losses]
+    args.losses += [f"the server {loss}" for loss in losses]
     if not accepted.get("traces"):
         args.losses.append("no span arrived: tracing may be off, or sampling may drop every trace")
     return check.run(args)

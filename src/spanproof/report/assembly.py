@@ -17,6 +17,7 @@ from spanproof.findings.harm import RARE_REQUESTS
 from spanproof.findings.rates import measure_rate
 from spanproof.findings.spans import NamedSpan
 from spanproof.report.fingerprints import subject
+from spanproof.report.fixed import leave_out_fixed
 from spanproof.report.judging import Judged
 from spanproof.report.model import Report
 from spanproof.report.places import choose_source, describe_callers, describe_place
@@ -38,7 +39,8 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
     accepted: dict[tuple[object, ...], NamedFinding] = {}
     if plan.project:
         judgements = [_read_comments(each, plan, name, accepted) for each in judgements]
-    if any(plan.known) or accepted:
+    judgements, fixed = leave_out_fixed(judgements, plan, name, _key)
+    if any(plan.known) or accepted or plan.is_fixed:
         judgements = _leave_out_known(judgements, plan, name, left_out, accepted)
         judgements = [mark_later(each, plan.known.outdated) for each in judgements]
         plan = replace(plan, gate=spare_later(plan.gate, judgements))
@@ -77,6 +79,7 @@ def assemble(plan: Plan, judged: Judged) -> tuple[Report, list[Finding]]:
         is_local=is_local,
         accepted=tuple(accepted.values()),
         unlisted=tuple(outline_unlisted(judgements, plan.registry)),
+        fixed=tuple(fixed),
         registry=Registry(tuple(replace(c, find=None, concerns=None) for c in plan.registry.own)),
     )
     return report, drop_own_evidence(findings, plan.registry)

@@ -61,6 +61,7 @@ def _name_cause(report: Report, cards: list[Card]) -> str:
     failing = groups.list_failing(report)
     is_led_by_symptom = failing and failing[0].example.about.symptom
     sentences = [
+        *filter(None, [report.failure]),
         *filter(None, [describe_symptoms(failing, report)] if is_led_by_symptom else ()),
         *(
             card.diagram.title

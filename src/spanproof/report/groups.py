@@ -285,7 +285,7 @@ def first_line(report: Report) -> tuple[str, str]:
         parts = [headline(report), describe_symptoms(report.faults, report)]
     else:
         parts = [headline(report)]
-    return outcome(report), f": {'; '.join(filter(None, parts))}"
+    return outcome(report), f": {'; '.join(filter(None, [report.failure, *parts]))}"
 
 
 def beside_symptoms(report: Report) -> str:

@@ -132,7 +132,7 @@ def _run_checks(
         recording.run(work, n_threads) if isinstance(recording, Recording) else recording.run(work)
     )
     wanted = plan.known.one_by_one
-    if limit != plan.limit:
+    if limit != plan.limit or plan.is_fixed:
         wanted = {code for each in judgements for code in each.counts}
     if again := _find_incomplete(wanted, judgements):
         if not isinstance(recording, Recording):

@@ -21,6 +21,7 @@ if TYPE_CHECKING:  # they know the order's relations, and with them NumPy
     from spanproof.topics.threads.pictures.model import Picture
 
 SCHEMA = "spanproof.report/1"
+COMMAND = "command"  # the name of the result that a failed command adds to the checks
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -97,6 +98,7 @@ class Report:
     cases: CasesByFinding = field(default_factory=CasesByFinding, compare=False)  # internal
     accepted: tuple[NamedFinding, ...] = ()  # internal; by the comment that is their `source`
     unlisted: tuple[NamedFinding, ...] = ()  # internal; outlines, which the first line counts
+    fixed: tuple[NamedFinding, ...] = ()  # internal; `dev` has confirmed their fixes
     faults: tuple[Fault, ...] = field(init=False, compare=False)  # internal; of `findings`
 
     def __post_init__(self) -> None:
@@ -106,6 +108,12 @@ class Report:
     def gate(self) -> Gate:
         """Internal: all that decides which findings fail."""
         return Gate(self.fail_on, self.later_codes)
+
+    @property
+    def failure(self) -> str:
+        """Internal: how the user's command has ended, if that fails the run."""
+        failed = (one for one in self.checks if one.verdict is Verdict.VIOLATED)
+        return next((one.reason for one in failed if one.check == COMMAND), "")
 
     def text(self, *, every: bool = False, verbose: bool = False) -> str:
         """Return the report as `spanproof check` prints it. `every` corresponds to `--all`."""

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Literal
 
 from spanproof.errors import UsageError
+from spanproof.findings.faults import NamedFinding
 from spanproof.findings.spans import SourceLine
 from spanproof.order.vouched import Vouched
 from spanproof.recording.assumptions import Groups, Threads, assumptions, listed, vouched_for
@@ -39,6 +40,10 @@ class Plan:
     project: Path | None = None  # the only folder whose source may be read
     places: Mapping[str, SourceLine] = field(default_factory=dict)  # by span, if it names no line
     code_version: int = 0  # the time of the last edit that the recorded code has, if it is known
+    losses: tuple[str, ...] = ()  # sentences on what never reached the input
+    failure: str = ""  # how the user's command has ended, if that fails the run
+    # Whether `dev` has confirmed the fix of a finding. It returns None for an unknown one.
+    is_fixed: Callable[[NamedFinding], bool | None] | None = None
 
     def allow_absent_clocks(self) -> Plan:
         """For a window or one trace, in which a clock that the user named need not occur."""

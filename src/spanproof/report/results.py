@@ -10,7 +10,7 @@ from typing import Any
 from spanproof.findings import Code, Judgement, Severity, Verdict
 from spanproof.findings.durations import plural, unread
 from spanproof.report.gate import Gate
-from spanproof.report.model import CheckResult, Report
+from spanproof.report.model import COMMAND, CheckResult, Report
 from spanproof.report.places import OF_REQUESTS
 from spanproof.topics.registry import REVISIONS, Registry
 
@@ -111,6 +111,22 @@ def add_losses(report: Report, losses: Sequence[str]) -> Report:
         inputs=(replace(first, left_out=(*first.left_out, *losses)), *others),
         checks=checks,
     )
+
+
+def add_failure(report: Report, failure: str) -> Report:
+    """Fail the run, whatever was found, if there is such a sentence about the user's command."""
+    if not failure:
+        return report
+    result = CheckResult(
+        check=COMMAND,
+        question="Does the command succeed?",
+        verdict=Verdict.VIOLATED,
+        sound="yes",
+        complete="yes",
+        covered={},
+        reason=failure,
+    )
+    return replace(report, verdict=Verdict.VIOLATED, checks=(result, *report.checks))
 
 
 def counted(row: Code, n: int) -> str:

@@ -17,6 +17,7 @@ from spanproof.report.gate import FailOn
 from spanproof.report.judging import apply_plan, judge
 from spanproof.report.model import LazyText, Pictures, Report
 from spanproof.report.plan import Plan, make_plan
+from spanproof.report.results import add_failure, add_losses
 from spanproof.rules.check import Check
 from spanproof.scale.opening import run_opened
 from spanproof.scale.options import ScalingOptions, split_options
@@ -111,6 +112,7 @@ def follow_plan(
     """The report of a recording, with what its page needs."""
     recording = apply_plan(plan, recording)  # type: ignore[type-var] # either kind stays itself
     report, findings = assemble(plan, judge(plan, recording))
+    report = add_failure(add_losses(report, plan.losses), plan.failure)
     # Other findings either say where time goes, or cast doubt on the times and the parents.
     harmless = all(finding.harm in _TIMELESS for finding in report.findings)
     has_spans = any(read.spans for read in report.inputs)

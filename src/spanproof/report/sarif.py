@@ -77,7 +77,7 @@ def content(
         },
         "invocations": [
             {
-                "executionSuccessful": True,
+                "executionSuccessful": not report.failure,
                 "exitCode": report.verdict.exit_status,
                 "toolExecutionNotifications": _notifications(report, n_left_out),
             }
@@ -232,7 +232,8 @@ def _fingerprint(told: NamedFinding) -> str:
 
 
 def _notifications(report: Report, n_left_out: int) -> list[dict[str, Any]]:
-    notes = [
+    notes = [("error", printable(report.failure, _MESSAGE_MAX))] if report.failure else []
+    notes += [
         ("warning", f"{result.check}: unknown: {printable(result.reason, _MESSAGE_MAX)}")
         for result in report.checks
         if result.verdict is Verdict.UNKNOWN

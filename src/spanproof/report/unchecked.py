@@ -15,7 +15,7 @@ _OF_REQUESTS: Final = ("propagation", "pattern")
 # Any other check shows that the spans are those of threads, stores or protocols.
 _OF_APPLICATIONS: Final = (
     *_OF_REQUESTS,
-    *("causality", "structure", "skew", "convention", "status", "metric", "log"),
+    *("causality", "structure", "skew", "convention", "status", "metric", "log", "command"),
 )
 _UNCHECKED: Final = {
     "crowded_roots",

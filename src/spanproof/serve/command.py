@@ -16,10 +16,11 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import Final, Protocol
+from typing import Final, NamedTuple, Protocol
 from urllib.parse import quote, urlsplit
 
 from spanproof.errors import UsageError
+from spanproof.findings.printable import printable
 from spanproof.guards.stopwatch import Stopwatch, read_family
 from spanproof.serve.children import KEYBOARD_SIGNALS
 
@@ -35,6 +36,26 @@ _GROUP_S: Final = 4
 # On Windows, uvicorn reloads by sending Ctrl-C to the whole console. So only quick presses add up
 # there. Source: uvicorn, `BaseReload.restart`.
 _PRESSES_S: Final = 1.5 if sys.platform == "win32" else math.inf
+# The statuses of a command that Ctrl-C or SIGTERM has ended. The last is Ctrl-C on Windows.
+STOPPED: Final = 128 + signal.SIGINT, 128 + signal.SIGTERM, 0xC000013A
+
+
+class Ending(NamedTuple):
+    """A command's exit status, and the signals that this process has received while that ran."""
+
+    status: int
+    received: Sequence[int] = ()
+
+    @property
+    def has_failed(self) -> bool:
+        """A command that was told to stop may end with any status."""
+        was_told = signal.SIGINT in self.received or signal.SIGTERM in self.received
+        return self.status != 0 and self.status not in STOPPED and not was_told
+
+    def describe(self, program: str) -> str:
+        # Windows' codes for crashes are known in this form, such as 0xC0000005.
+        shown = f"0x{self.status:X}" if self.status >= 2**31 else self.status
+        return f"{printable(Path(program).name)} ended with status {shown}"
 
 
 def point_exporters(

@@ -11,6 +11,7 @@ from itertools import dropwhile
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from spanproof.serve.command import STOPPED
 from spanproof.serve.dev.node import is_node_command
 from spanproof.serve.dev.versions import BUILD_FILES
 
@@ -35,7 +36,6 @@ _MAGIC: Final = (b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe", b"MZ")  #
 _TESTING: Final = r"(?:.*:)?(?:test|nextest|verify|check|\w+Test)"
 _RUNNING: Final = r"(?:.*:)?(?:run|\w+Run)"
 _INTERRUPTED: Final = 128 + signal.SIGINT
-_STOPPED: Final = _INTERRUPTED, 128 + signal.SIGTERM, 0xC000013A  # the last is Ctrl-C on Windows
 _SUITE: Final = (
     rf"{_TESTING}|test:.*|--test|(?:.*[/\\])?(?:pytest|unittest|tox|nox|jest|vitest|mocha)"
 )
@@ -73,8 +73,11 @@ class Program(NamedTuple):
 
 def is_cut_short(words: Sequence[str], status: int) -> bool:
     """Return whether a command has failed. Stopping a server is its usual end, unlike a suite's."""
-    is_suite = any(re.fullmatch(_SUITE, word) for word in words)
-    return status != 0 and (is_suite or status not in _STOPPED)
+    return status != 0 and (is_suite(words) or status not in STOPPED)
+
+
+def is_suite(words: Sequence[str]) -> bool:
+    return any(re.fullmatch(_SUITE, word) for word in words)
 
 
 def identify_program(words: Sequence[str], project: Path) -> Program:
