@@ -109,6 +109,7 @@ def _receive(
     from spanproof.serve.command import Ending, run_command
     from spanproof.serve.dev import environment, programs, silence
     from spanproof.serve.dev.java.launching import adapt_command, add_agent
+    from spanproof.serve.dev.keys import share_key
     from spanproof.serve.dev.ownership import claim_folder
     from spanproof.serve.dev.spool import Spool
     from spanproof.serve.dev.terminal import Terminal
@@ -140,6 +141,7 @@ def _receive(
                 reads_catalogs=_needs_catalogs(chosen),
             )
         )
+        share_key(temporary / "spool", _locate_state() if args.data else None)
         pointed, port = receiving.enter_context(command_runs.open_endpoint(server))
         ports = port, server.http.port, server.grpc.port
         probed = environment.add_probe(pointed, args.command, temporary / "spool", ports)
@@ -282,12 +284,12 @@ def _read_options(args: argparse.Namespace, directory: Path) -> ServerOptions:
         judging=replace(judging, awaits_tests=not _lists_requests(args), run=run),
         preferred_port=port,
         project=folder,
-        mutes=None if args.data else _locate_mutes(),
+        mutes=None if args.data else _locate_state(),
         masks_keys=True,
     )
 
 
-def _locate_mutes() -> Path:
+def _locate_state() -> Path:
     """A folder for this project. Source: the XDG Base Directory Specification, version 0.8."""
     from hashlib import sha256
 

@@ -6,6 +6,7 @@ from enum import Enum
 from types import MethodType
 from typing import Any
 
+from .bodies import Body
 from .guard import Call, Hook, Steps, attach
 from .objects import (
     count_items,
@@ -67,7 +68,10 @@ def serve_wsgi(call: Call, layer: Layer = Layer.FRAMEWORK, *, is_former: bool = 
         yield
 
     _hook_argument(call, first + 1, "start_response", start_response)
-    with run_work(call, span, is_former=is_former):
+    is_chunked = peek_item(environ, "HTTP_TRANSFER_ENCODING") is not None
+    body = Body(span.attributes, peek_item(environ, "CONTENT_LENGTH"), is_chunked)
+    following = body.follow_stream(peek_item(environ, "wsgi.input"))
+    with following, run_work(call, span, is_former=is_former):
         yield
     if _is_streamed(call.result, peek_item(environ, "wsgi.file_wrapper")):
         stream.pause()
@@ -109,6 +113,11 @@ def serve_asgi(
         note_route(span, "")
     if is_owner:
         _hook_argument(call, first + 2, "send", _Response(span).send)
+        headers = peek_item(scope, "headers")
+        is_chunked = bool(_find_header(headers, "transfer-encoding"))
+        body = Body(span.attributes, _find_header(headers, "content-length"), is_chunked)
+        if body.is_wanted and (body.is_expected or method != "GET"):  # HTTP/2 needs no length
+            _hook_argument(call, first + 1, "receive", body.receive)
     with run_work(call, span, is_former=is_former):
         yield
     if is_owner:

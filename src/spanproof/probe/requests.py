@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
+from .bodies import QUERY_HASH, hash_data
 from .calls import note_response
 from .former import SECOND_NAMES
 from .guard import Call
@@ -50,7 +51,9 @@ def open_request(head: Head, *, is_framework: bool) -> tuple[Span, bool]:
     method, path, scheme, traceparent, query = head
     attributes = {"http.request.method": method, "url.path": path, "url.scheme": scheme}
     if query:  # not as `url.query`, which would replace what the program's own SDK records
-        attributes["spanproof.request.query"] = mask_own_query(query)[:_PATH_MAX]
+        shown = attributes["spanproof.request.query"] = mask_own_query(query)[:_PATH_MAX]
+        if shown != query and (whole := hash_data(query.encode(errors="replace"))):
+            attributes[QUERY_HASH] = whole
     name = f"{method} {_mask_ids(path)}"  # until a framework finds a route
     parent, is_owner = find_parent(), True
     work = parent and parent.work

@@ -24,6 +24,7 @@ from tests.support.edited_code import (
 from spanproof.findings.spans import SourceLine
 from spanproof.serve.edits import remarks
 from spanproof.serve.edits.following import CheckedRequest, Follower
+from spanproof.serve.edits.history import Edit, History
 from spanproof.serve.edits.records import Outcome, RouteState
 
 RENAMED = AUTHOR._replace(function="views.py show_books")
@@ -42,7 +43,7 @@ class Session:
 
     def __init__(self, project):
         self.version, self.states, self.position = EDITED, defaultdict(dict), 0
-        self._follower = Follower(self, project)
+        self._follower, self.last_edit = Follower(self, project), Edit.UNSEEN
 
     def list_route_states(self, route):
         return dict(self.states[route])
@@ -61,8 +62,8 @@ class Session:
     def visit(self):
         return self._follower.visits[-1]
 
-    def edit(self):
-        self.version += 10
+    def edit(self, kind=Edit.AT_FAULT):
+        self.version, self.last_edit = self.version + 10, kind
 
     def send(self, calls, *faults, rows=20, accepted=(), is_checked=True, is_first=False, **more):
         """Return the changes that a request with these faults has made."""
@@ -80,8 +81,10 @@ class Session:
 
 
 @pytest.fixture
-def dev(project):
-    return Session(project)
+def dev(project, monkeypatch):
+    session = Session(project)
+    monkeypatch.setattr(History, "find_edit", lambda *_: session.last_edit)
+    return session
 
 
 @pytest.fixture
@@ -278,6 +281,80 @@ def test_a_url_that_only_older_code_failed_for_has_not_come_and_gone(dev):
     dev.send({}, name="GET /a")
     dev.edit()
     assert dev.send({}, name="GET /b") == {"crash": "fixed"}
+
+
+def test_a_url_that_only_older_code_failed_for_confirms_no_fix(dev):
+    dev.send({}, "crash", name="GET /a", status=500)
+    dev.edit()
+    dev.send({}, "crash", name="GET /b", status=500)
+    dev.edit()
+    assert dev.send({}, name="GET /a") == {"crash": "unconfirmed"}
+    assert dev["crash"].outcome == ("unconfirmed", "repeat GET /b, which had it", True)
+
+
+@pytest.mark.parametrize(
+    ("before", "now", "edit", "reason"),
+    [
+        ("a", "a", Edit.AT_FAULT, "500 → 200"),
+        ("a", "a", Edit.ELSEWHERE, "500 → 200"),
+        ("a", "a", Edit.COSMETIC, "changed no code"),
+        ("a", "a", Edit.UNSEEN, "changed no code"),
+        ("a", "b", Edit.AT_FAULT, "the body differs"),
+        ("a", "none", Edit.AT_FAULT, "the body differs"),
+        ("none", "a", Edit.AT_FAULT, "the body differs"),
+        ("none", "unread", Edit.AT_FAULT, "the body differs"),
+        ("none", "none", Edit.ELSEWHERE, "500 → 200"),
+        ("a", "unread", Edit.AT_FAULT, "ended before that code"),
+        ("unread", "b", Edit.ELSEWHERE, "500 → 200"),
+        ("", "", Edit.AT_FAULT, "500 → 200"),
+        ("", "", Edit.ELSEWHERE, "cannot be compared"),
+        ("a", "", Edit.ELSEWHERE, "cannot be compared"),
+    ],
+)
+def test_a_crash_is_fixed_by_changed_code_and_the_same_body(dev, before, now, edit, reason):
+    dev.send({}, "crash", name="POST /books", status=500, body_hash=before)
+    dev.edit(edit)
+    dev.send({}, name="POST /books", body_hash=now)
+    change, text, proves_nothing = dev["crash"].outcome
+    assert reason in text
+    assert change == ("fixed" if "→" in reason else "unconfirmed")
+    assert proves_nothing == ("→" not in reason and "ended" not in reason)
+
+
+@pytest.mark.parametrize(("before", "expected"), [(7, "fixed"), (8, "unconfirmed"), (0, "fixed")])
+def test_a_crash_needs_the_masked_values_of_its_url_too_if_they_were_stored(dev, before, expected):
+    dev.send({}, "crash", status=500, url_hash=before)
+    dev.edit(Edit.ELSEWHERE)
+    assert dev.send({}, url_hash=7) == {"crash": expected}
+
+
+def test_a_body_that_works_does_not_make_a_crash_come_and_go(dev):
+    dev.send({}, "crash", status=500, body_hash="a")
+    dev.send({}, body_hash="b")
+    dev.edit()
+    assert dev.send({}, body_hash="a") == {"crash": "fixed"}
+
+
+@pytest.mark.parametrize(
+    ("edit", "body", "can_end"),
+    [(Edit.AT_FAULT, "a", True), (Edit.COSMETIC, "a", False), (Edit.AT_FAULT, "b", False)],
+)
+def test_many_requests_end_a_crash_that_came_and_went_on_the_same_terms(dev, edit, body, can_end):
+    dev.send({}, "crash", status=500, body_hash="a")
+    dev.send({}, body_hash="a")
+    dev.edit(edit)
+    assert dev.send({}, body_hash=body) == {"crash": "unconfirmed"}
+    assert dev["crash"].outcome.lacks_rows != can_end
+
+
+@pytest.mark.parametrize(
+    ("edit", "expected"),
+    [(Edit.COSMETIC, "unconfirmed"), (Edit.UNSEEN, "fixed"), (Edit.ELSEWHERE, "fixed")],
+)
+def test_a_comment_fixes_no_other_fault_either(dev, edit, expected):
+    dev.send(LOOPING, "authors", "slow")
+    dev.edit(edit)
+    assert dev.send({JOIN: 1}, ms=9) == {"authors": expected, "slow": expected}
 
 
 def test_a_slow_first_request_does_not_bring_a_fault_back(dev):

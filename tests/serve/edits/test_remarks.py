@@ -80,7 +80,9 @@ def test_each_doubt_has_its_reason_and_only_a_running_loop_is_unchanged():
     assert outcomes[Doubt.OTHER_URL].text == "repeat GET /books, which had it"
     assert outcomes[Doubt.RULE_UNSURE].text == "it made a pool"
     lacking = {doubt for doubt in Doubt if outcomes[doubt].lacks_rows}
-    assert lacking == {Doubt.FEWER_ROWS, Doubt.STILL_LOOPS, Doubt.FEWER_CALLS, Doubt.NO_SIGN}
+    of_rows = {Doubt.FEWER_ROWS, Doubt.STILL_LOOPS, Doubt.FEWER_CALLS, Doubt.NO_SIGN}
+    of_data = {Doubt.OTHER_VALUES, Doubt.OTHER_BODY, Doubt.OTHER_CODE}
+    assert lacking == of_rows | of_data | {Doubt.SAME_CODE}
     assert outcomes.pop(Doubt.STILL_LOOPS).change == "same"
     assert {outcome.change for outcome in outcomes.values()} == {"unconfirmed"}
 

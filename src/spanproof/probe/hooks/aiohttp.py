@@ -8,6 +8,7 @@ from __future__ import annotations
 import sys
 from typing import Any
 
+from ..bodies import Body
 from ..calls import choose_traceparent, describe_url, is_nested, note_response, start_call
 from ..guard import Call, Steps, around
 from ..jobs import end_job
@@ -79,6 +80,9 @@ def trace_requests(web: Any) -> None:
         span = open_request(head, is_framework=False)[0]
         with run_work(call, span):
             yield
+        length, is_chunked = headers.get(b"content-length"), b"transfer-encoding" in headers
+        body = Body(span.attributes, length, is_chunked)
+        body.take_whole(peek(call.get(1, "request"), "_read_bytes"))
         span.finish(call.error)
 
     @around(web.UrlMappingMatchInfo, "freeze")

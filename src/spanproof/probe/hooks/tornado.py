@@ -6,6 +6,7 @@ import re
 import sys
 from typing import Any, Final
 
+from ..bodies import Body
 from ..guard import Call, Steps, around
 from ..objects import Notes, count_items, is_a, peek, peek_item, read_text
 from ..requests import (
@@ -45,6 +46,7 @@ def trace_requests(module: Any) -> None:
         query = read_text(peek(request, "query"))
         head = Head(method, path, scheme, _read_header(request, "Traceparent"), query)
         span = _spans.put(handler, open_request(head, is_framework=False)[0])
+        _note_body(span, request)
         route = re.sub(_GROUP, "<id>", simplify_pattern(_patterns.pop(request) or ""))
         if route.startswith("/"):
             note_route(span, route, type(handler))
@@ -74,6 +76,13 @@ def trace_requests(module: Any) -> None:
         if (span := _spans.get(call.get(0))) and error is not None and not is_a(error, Exception):
             span.finish(error)
         yield
+
+
+def _note_body(span: Span, request: object) -> None:
+    """Tornado has read it by now, unless the handler takes it as a stream."""
+    is_chunked = bool(_read_header(request, "Transfer-Encoding"))
+    body = Body(span.attributes, _read_header(request, "Content-Length"), is_chunked)
+    body.take_whole(peek(request, "body"))
 
 
 def _read_header(request: object, name: str) -> str:

@@ -78,6 +78,12 @@ class Restarts:
 
 def _read_version(project: Path, start_ns: int) -> int:
     """A file that has changed since then hides its earlier edits, so the start counts as one."""
-    names = {one: os.path.relpath(one, project) for one in list_own_files(project)}
-    sources = [one for one, name in names.items() if name.endswith(_EDITED) or is_source(name)]
-    return make_version(min(max(read_times(sources), default=0), start_ns), is_sure=True)
+    edited_ns = max(read_times(list_edited_files(project)), default=0)
+    return make_version(min(edited_ns, start_ns), is_sure=True)
+
+
+def list_edited_files(project: Path) -> list[str]:
+    """Return its source, settings and build files."""
+    prefix = f"{project}{os.sep}"
+    names = {one: one.removeprefix(prefix).replace(os.sep, "/") for one in list_own_files(project)}
+    return [one for one, name in names.items() if name.endswith(_EDITED) or is_source(name)]

@@ -36,6 +36,9 @@ _SEE_THE_PAGE: Final = "for the schedule and the fix of a race that has only one
 _SEND_AGAIN: Final = (
     "to confirm the fix of a race, let the server reload and send its request again"
 )
+_REPEAT: Final = (
+    "to confirm the fix of a crash, let the server reload and repeat its request with the same data"
+)
 _STATE_WORDS: Final = {"not_seen": "not seen lately", "regressed": "back", "open": "open again"}
 _STYLES: Final = {
     "fixed": "bold green",
@@ -173,9 +176,13 @@ class Terminal:
             ])  # fmt: skip
 
     def _list_hints(self, card: Card) -> list[Line]:
-        """What to do next about a race. Each is said once."""
-        hints = [_SEE_THE_PAGE, _SEND_AGAIN] if card.is_brief else [_SEND_AGAIN]
-        hints = [hint for hint in hints if card.test and hint not in self._hints]
+        """What to do next about a race or a crash. Each is said once."""
+        is_due = {
+            _SEE_THE_PAGE: card.test and card.is_brief,
+            _SEND_AGAIN: card.test,
+            _REPEAT: card.flag == "crash",
+        }
+        hints = [hint for hint in is_due if is_due[hint] and hint not in self._hints]
         self._hints.update(hints)
         return [Line(2, ("help: ", "bold"), hint) for hint in hints]
 

@@ -6,6 +6,7 @@ so a fault's newest card describes only the newest code.
 
 `measuring.py` turns the requests of a window into the values of `records.py`. `comparing.py`
 compares a request with a fault's last case, with `loops.py` for an N+1 and `signs.py` for what both
-need. `remarks.py` words the results, and `following.py` keeps them for each route. A race is
-decided by its replay instead (`replays.py`).
+need. `history.py` knows whether the edit has changed any code, by the hashes of `meaning.py`.
+`remarks.py` words the results, and `following.py` keeps them for each route. A race is decided by
+its replay instead (`replays.py`).
 """

@@ -3,6 +3,7 @@
     the request has the fault again   `compare_cases` says "better", "same" or "worse"
     it lacks an N+1                   `loops.doubt_loops` gives a `Doubt`, or None for "fixed"
     it lacks another fault            `judge_absence` gives a `Doubt`, or the `Sign` for "fixed"
+    it looks fixed                    `doubt_edit` gives a `Doubt` if the edit cannot be the reason
 
 That the fault is absent proves little: a list may be shorter, or the request may have ended at a
 login. So a fix needs a sign of its own, and without one it stays unconfirmed.
@@ -35,6 +36,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from spanproof.findings.verdicts import Measure
+from spanproof.probe.bodies import NO_BODY, UNREAD
+from spanproof.serve.edits.history import Edit
 from spanproof.serve.edits.loops import compare_loops
 from spanproof.serve.edits.measuring import OF_GROWTH
 from spanproof.serve.edits.records import Case, Request
@@ -122,11 +125,28 @@ def _can_stand_in(measure: Measure, before: Request, now: Request) -> bool:
 
 
 def _judge_error(before: Request, now: Request) -> Sign | Doubt:
+    if before.url_hash not in (0, now.url_hash):
+        return Doubt.OTHER_VALUES
+    if doubt := _doubt_body(_name_body(before), _name_body(now)):
+        return doubt
     for model in before.rows.keys() & now.rows.keys():
         had_rows, has_rows = any(before.rows[model]), any(now.rows[model])
         if had_rows and not has_rows:
             return Doubt.FEWER_ROWS  # one of those rows may have caused the error
     return Sign.NO_ERROR
+
+
+def _name_body(request: Request) -> str:
+    """Return its hash, `NO_BODY` or `UNREAD`; or "" if its data is not known, as that of a job."""
+    return request.body_hash or (NO_BODY if request.name.startswith(("GET ", "HEAD ")) else "")
+
+
+def _doubt_body(before: str, now: str) -> Doubt | None:
+    if before in (now, UNREAD):
+        return None  # a body that was not read has not caused the error
+    if not (before and now):
+        return None  # `doubt_edit` then asks for more of the edit
+    return Doubt.ENDED_EARLY if now == UNREAD and before != NO_BODY else Doubt.OTHER_BODY
 
 
 def _judge_growth(measure: Measure, old: Case, now: Request, project: Path) -> Sign | Doubt:
@@ -172,3 +192,20 @@ def _judge_cost(measure: Measure, old: Case, now: Request) -> Sign | Doubt:
         saved_ns = before.own_ns - now.own_ns
         return Sign.FASTER if 2 * saved_ns >= old.cost_ns else Doubt.HARDLY_FASTER
     return Sign.ABSENT
+
+
+# The fault looks fixed.
+
+
+def doubt_edit(measure: Measure, edit: Edit, before: Request, now: Request) -> Doubt | None:
+    """Return why this edit cannot be what has removed the fault, or None if it can."""
+    if measure == "index":
+        return None  # the database shows that fix, whatever was edited
+    if edit is Edit.COSMETIC:
+        return Doubt.SAME_CODE
+    if measure != "error":
+        return None  # a migration can make a query faster
+    if edit is Edit.UNSEEN:
+        return Doubt.SAME_CODE
+    is_same_data = _name_body(before) == UNREAD or all(map(_name_body, (before, now)))
+    return None if is_same_data or edit is Edit.AT_FAULT else Doubt.OTHER_CODE

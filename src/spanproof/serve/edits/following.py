@@ -17,6 +17,7 @@ from spanproof.page.documents.findings import Change
 from spanproof.recording import Recording
 from spanproof.serve.dev.versions import is_certain
 from spanproof.serve.edits import comparing, loops, remarks
+from spanproof.serve.edits.history import Edit, History
 from spanproof.serve.edits.measuring import Measurements
 from spanproof.serve.edits.records import BACK, Case, Outcome, Request, RouteState, Visit
 from spanproof.serve.edits.signs import Doubt, Sign, has_fewer_rows, was_edited
@@ -58,6 +59,7 @@ class Follower:
 
     def __init__(self, database: Database, project: Path) -> None:
         self._database, self._project = database, project
+        self._history = History(project)
         self._last: dict[str, Request] = {}  # by name
         self._followed: dict[tuple[int, int], None] = {}  # by the id and the start of their span
         self.visits: list[Visit] = []
@@ -108,6 +110,7 @@ class Follower:
         `was_checked` says whether the rule of a code has given an answer.
         """
         request = checked.request
+        self._history.note_version(request.version)
         states = self._database.list_route_states(request.route)
         visit = Visit(request, self._remember(request), {}, {}, {}, checked.stopped)
         for name, finding in checked.findings.items():
@@ -163,7 +166,9 @@ class Follower:
                 visit.outcomes[name] = outcome
         elif state.outcome.change == "unconfirmed" or state.outcome.lacks_rows:
             state = replace(state, outcome=Outcome())  # it is known to have the fault
-        self._store(name, request, _add_case(state, visit.cases[name]))
+        case = visit.cases[name]
+        case = replace(case, code=self._history.hash_files(case.files, request))
+        self._store(name, request, _add_case(state, case))
 
     def _judge_recurrence(self, name: str, state: RouteState, visit: Visit) -> Outcome:
         if state.is_settled:
@@ -194,23 +199,28 @@ class Follower:
             return
         elif about.measure == "loops":
             outcome = self._judge_loops(name, states, visit)
-        elif state.is_intermittent:
-            outcome = remarks.INTERMITTENT
+            outcome = self._weigh_edit(outcome, about, state.choose_case(request), request)
         else:
-            outcome = self._judge_absence(about, state.choose_case(request), request)
+            outcome = self._judge_absence(about, state, request)
             # An error can depend on the values in a URL, so the other URLs may still have it.
             others = _list_others(state.cases, request) if about.measure == "error" else []
             state = replace(state, unrepeated=others)
         if (outcome, request.version) == (state.outcome, state.version):
             return  # the user has read just this about this code
-        if self._is_worth_telling(outcome, state):
+        if self._is_worth_telling(outcome, about, state, request):
             visit.outcomes[name] = outcome
         state = replace(state, outcome=outcome, version=request.version, position=checked.position)
         self._store(name, request, state)
 
-    def _is_worth_telling(self, outcome: Outcome, state: RouteState) -> bool:
+    def _is_worth_telling(
+        self, outcome: Outcome, about: Code, state: RouteState, request: Request
+    ) -> bool:
         """Return False for a doubt about a fault that nobody has tried to fix."""
-        return outcome.change != "unconfirmed" or was_edited(state.newest, self._project)
+        if outcome.change != "unconfirmed" or was_edited(state.newest, self._project):
+            return True
+        # The cause of an error often lies in a function that has returned.
+        edit = self._history.find_edit(state.newest, request)
+        return about.measure == "error" and edit in (Edit.ELSEWHERE, Edit.AT_FAULT)
 
     def _note_same_code(self, name: str, about: Code, state: RouteState, request: Request) -> None:
         """Note that the code which had the fault lacks it now, because of the data or by chance."""
@@ -225,11 +235,25 @@ class Follower:
             if isinstance(answer, Sign):  # it looks fixed, although nothing was edited
                 self._store(name, request, replace(state, is_intermittent=True))
 
-    def _judge_absence(self, about: Code, old: Case, request: Request) -> Outcome:
+    def _judge_absence(self, about: Code, state: RouteState, request: Request) -> Outcome:
+        old, is_error = state.choose_case(request), about.measure == "error"
+        if is_error and old.request.version < state.newest.request.version:
+            old = state.newest  # its own URL may not have had it in that code
         answer = comparing.judge_absence(about.measure, old, request, self._project)
+        if state.is_intermittent and not (is_error and isinstance(answer, Doubt)):
+            return self._weigh_edit(remarks.INTERMITTENT, about, old, request)
         if isinstance(answer, Doubt):
             return remarks.describe_doubt(answer, about.measure, old, request)
-        return remarks.describe_fix(answer, about, old, request)
+        outcome = remarks.describe_fix(answer, about, old, request)
+        return self._weigh_edit(outcome, about, old, request)
+
+    def _weigh_edit(self, outcome: Outcome, about: Code, old: Case, request: Request) -> Outcome:
+        """Return a doubt in place of an outcome that leads to "fixed" without a fitting edit."""
+        if outcome.change != "fixed" and outcome != remarks.INTERMITTENT:
+            return outcome
+        edit = self._history.find_edit(old, request)
+        doubt = comparing.doubt_edit(about.measure, edit, old.request, request)
+        return remarks.describe_doubt(doubt, about.measure, old, request) if doubt else outcome
 
     def _judge_loops(self, name: str, states: dict[str, RouteState], visit: Visit) -> Outcome:
         """Return the outcome of an N+1 that the request lacks.

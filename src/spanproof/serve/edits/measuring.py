@@ -23,6 +23,7 @@ from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.faults import NamedFinding
 from spanproof.findings.printable import printable
 from spanproof.findings.spans import SourceLine
+from spanproof.probe.bodies import drop_tokens
 from spanproof.recording import Recording
 from spanproof.report.project.excerpts import shorten_names
 from spanproof.report.project.files import read_source
@@ -120,8 +121,17 @@ class Measurements:
                 lost_ns=int(times.lost[nth]),
                 unclear_ns=int(times.unclear[nth]),
                 origins={call: dict(calls[row][call]) for call in counts},
+                start_ns=int(requests.start[row]),
+                url_hash=self._hash_url(row),
+                body_hash=attributes.texts(names.BODY_HASH).at(row),
             )
             yield row, int(position[nth]), request
+
+    def _hash_url(self, row: int) -> int:
+        """A probe adds a hash of the query if it has masked or cut that."""
+        keys = names.PATH, names.QUERY_STRING, names.QUERY_HASH
+        path, query, of_query = (self._attributes.texts(key).at(row) for key in keys)
+        return zlib.crc32(drop_tokens(f"{path}?{of_query or query}".encode(errors="replace")))
 
     def describe_case(self, finding: NamedFinding, request: Request) -> Case:
         """The finding has a case in this request."""

@@ -35,6 +35,8 @@ class Request(Struct, frozen=True):
     `origins` splits the number of each call by where it comes from (origins.py).
     `doubts` says why this request cannot show that a fault is gone (doubts.py).
     A busy machine has taken `lost_ns` of its duration, and perhaps `unclear_ns` (calls/delays.py).
+    `url_hash` covers what its name masks or cuts off, and `body_hash` is that of probe/bodies.py.
+    They are 0 and "" if they are not known.
     """
 
     name: str
@@ -50,6 +52,9 @@ class Request(Struct, frozen=True):
     lost_ns: int = 0
     unclear_ns: int = 0
     origins: dict[Call, dict[int, int]] = {}
+    start_ns: int = 0
+    url_hash: int = 0
+    body_hash: str = ""
 
     @property
     def own_ns(self) -> int:
@@ -76,6 +81,7 @@ class Case(Struct, frozen=True):
     index       the table and the column of a missing one
     bystanders  the other origins of the calls of its loops; `request.calls` does not count them
     selected    of lazy loads: the model of their origin, and how many objects that selected
+    code        a hash of the code in each of its `files` (history.py)
     """
 
     request: Request
@@ -90,6 +96,7 @@ class Case(Struct, frozen=True):
     index: str = ""
     bystanders: dict[Call, list[int]] = {}
     selected: tuple[str, int] | None = None
+    code: dict[str, int] = {}
 
 
 class Outcome(NamedTuple):

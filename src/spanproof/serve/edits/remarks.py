@@ -61,6 +61,12 @@ def describe_doubt(doubt: Doubt, measure: Measure, old: Case, now: Request) -> O
         why = "this list is shorter" if has_fewer_rows(before, now) else "too small to be reported"
         text = {
             Doubt.OTHER_URL: f"repeat {before.name}, which had it",
+            Doubt.OTHER_VALUES: f"repeat {before.name} with the same values in its URL",
+            Doubt.OTHER_BODY: f"the body differs; repeat {before.name} with the one that last failed",
+            Doubt.SAME_CODE: f"the edit changed no code; fix it, and then repeat {before.name}",
+            Doubt.OTHER_CODE: (
+                "its data cannot be compared, so edit a file that the finding names, and repeat it"
+            ),
             Doubt.ENDED_EARLY: "this request may have ended before that code",
             Doubt.FEWER_ROWS: "this request has too few rows to show it",
             Doubt.STILL_LOOPS: f"the N+1 is still there, but {why}",
@@ -72,7 +78,8 @@ def describe_doubt(doubt: Doubt, measure: Measure, old: Case, now: Request) -> O
                 "this request made fewer queries, and may have skipped that code"
             ),
         }[doubt]
-    return Outcome(doubt.change, text, lacks_rows=doubt.may_lack_rows)
+    has_other_data = doubt is Doubt.OTHER_URL and measure == "error"
+    return Outcome(doubt.change, text, lacks_rows=doubt.may_lack_rows or has_other_data)
 
 
 def describe_fix(sign: Sign, about: Code, old: Case, now: Request) -> Outcome:

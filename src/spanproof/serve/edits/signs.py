@@ -37,6 +37,10 @@ class Doubt(Enum):
 
     RULE_UNSURE = auto()  # the fault's rule may only have been silent
     OTHER_URL = auto()
+    OTHER_VALUES = auto()  # in a part of the URL that is masked or cut off
+    OTHER_BODY = auto()
+    SAME_CODE = auto()
+    OTHER_CODE = auto()  # the data of the two requests is not known, and the edit was elsewhere
     ENDED_EARLY = auto()
     FEWER_ROWS = auto()
     STILL_LOOPS = auto()  # with too few calls to be reported as an N+1
@@ -58,7 +62,8 @@ class Doubt(Enum):
     @property
     def may_lack_rows(self) -> bool:
         """If so, no number of such requests shows that the fault is gone."""
-        return self.shows_short_list or self is Doubt.NO_SIGN
+        has_other_data = self in (Doubt.OTHER_VALUES, Doubt.OTHER_BODY, Doubt.OTHER_CODE)
+        return self.shows_short_list or has_other_data or self in (Doubt.NO_SIGN, Doubt.SAME_CODE)
 
 
 def may_have_ended_early(before: Request, now: Request, *, accepts_redirect: bool) -> bool:

@@ -55,6 +55,7 @@ public final class Instrumenter extends InstrumentationModule implements Ignored
       Pools.addHooks(this);
       Starts.addHooks(this);
       Tests.addHooks(this);
+      Bodies.addHooks(this);
     }
     return instrumentations;
   }

@@ -27,6 +27,7 @@ import spanproof.starter.Hooks;
  * Transactions, Pools      the connection of a statement, its transactions, and who holds it
  * Batches                  the size of a batch
  * Starts, Tests            the start or the test during which a request or a job began
+ * Bodies                   a hash of a request's body
  * Delays                   the time that a busy machine takes
  * </pre>
  *

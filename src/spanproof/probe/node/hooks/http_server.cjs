@@ -4,6 +4,7 @@
 const http = require("node:http");
 const net = require("node:net");
 const { countRequests, startWatchdog } = require("../blocking.cjs");
+const { Body, hashData } = require("../bodies.cjs");
 const { noteListening, noteServing } = require("../jobs.cjs");
 const { maskOwnQuery } = require("../masks.cjs");
 const ownSdk = require("../own_sdk.cjs");
@@ -51,12 +52,14 @@ class HttpRequest extends Request {
 
   constructor(message) {
     const [, path, query] = /^([^?]*)\??(.*)/s.exec(message.url);
+    const shown = maskOwnQuery(query).slice(0, QUERY_MAX);
     super(
       new Span(message.method, SERVER, {
         "http.request.method": message.method,
         "url.path": path,
         "url.scheme": message.socket?.encrypted ? "https" : "http",
-        "url.query": maskOwnQuery(query).slice(0, QUERY_MAX) || undefined,
+        "url.query": shown || undefined,
+        "spanproof.request.query_hash": shown === query ? undefined : hashData(query),
         "user_agent.original": readHeader(message, "user-agent") || undefined,
       }),
     );
@@ -64,7 +67,9 @@ class HttpRequest extends Request {
     if (ids) [, this.root.traceId, this.root.parentId] = ids;
     this.context = { span: this.root };
     this.query = query;
-    this.body = readHeader(message, "content-type").includes("json") ? "" : undefined;
+    this.isJson = readHeader(message, "content-type").includes("json");
+    const isChunked = readHeader(message, "transfer-encoding") !== "";
+    this.body = new Body(isChunked || Number(readHeader(message, "content-length")) > 0);
   }
 
   /** A running request is written again, in case that it never ends. */
@@ -145,7 +150,8 @@ class HttpRequest extends Request {
 
   #nameOperation() {
     const { attributes } = this.root;
-    const operation = readOperation(this.body, this.query);
+    const json = this.isJson ? this.body.text.slice(0, BODY_MAX) : undefined;
+    const operation = readOperation(json, this.query);
     if (!operation) return;
     this.noteNewRoute(attributes["http.route"] ?? attributes["url.path"]);
     attributes["graphql.operation.type"] = operation.type;
@@ -167,6 +173,9 @@ class HttpRequest extends Request {
     this.#recordException(statusCode);
     this.root.noteStatus(statusCode);
     this.#describeFormer(statusCode);
+    this.root.attributes["spanproof.request.body_hash"] = this.body.describe(
+      message.readableDidRead,
+    );
     this.root.finish();
     // A socket may keep its context.
     this.body = this.exception = this.#failedProcedure = this.#refusal = this.beforeEnd = undefined;
@@ -210,10 +219,7 @@ function finishAbandoned(response) {
 }
 
 function copyBody(message, [chunk]) {
-  const request = requests.get(message);
-  if (request?.body?.length < BODY_MAX && Buffer.isBuffer(chunk)) {
-    request.body += chunk.toString("latin1", 0, BODY_MAX);
-  }
+  requests.get(message)?.body?.add(chunk);
 }
 
 function watchServers() {
