@@ -3,6 +3,7 @@
 import pytest
 from tests.java.runs import Run
 from tests.java.shops import Shop, run_tool
+from tests.support.bodies import BODIES, check_hashes, post
 
 pytestmark = pytest.mark.extended
 
@@ -28,3 +29,13 @@ def test_a_fix_is_seen_after_a_restart_by_devtools_and_in_the_next_run(tmp_path,
     with Run(shop, tmp_path, full_cache).serving(*COMMAND) as terminal:
         assert "fixed: 21 → 2 queries" in terminal.visit("/lazy-object")
         assert terminal.visit("/lazy-collection") == "200 1 query"
+
+
+@pytest.mark.parametrize("boot", [3, 4])
+def test_the_same_body_has_the_same_hash(boot, packaged, tmp_path, full_cache):
+    run = Run(packaged(boot), tmp_path, full_cache)
+    with run.serving("--", "java", "-jar", "web/target/shop.jar") as terminal:
+        for _name, body in BODIES:
+            assert post(terminal.shop_port, "/length", body) == str(len(body))
+        terminal.visit("/fixed/thymeleaf")
+    check_hashes([span for span in run.spans if span.get("url.path") == "/length"])

@@ -129,8 +129,8 @@ def test_a_slow_first_request_is_reported_only_if_the_second_is_slow_too(dev):
 
 
 @pytest.mark.extended
-def test_the_report_has_the_newest_code_but_the_status_and_json_the_whole_run(tmp_path):
-    with running_helpdesk(tmp_path, "--fail-on", "bug", "--also", "json=run.json") as dev:
+def test_the_report_has_what_is_left_in_the_newest_code(tmp_path):
+    with running_helpdesk(tmp_path, "--also", "json=run.json") as dev:
         dev.send("/board")
         dev.visit("/tickets")
         dev.edit(*JOIN)
@@ -143,12 +143,12 @@ def test_the_report_has_the_newest_code_but_the_status_and_json_the_whole_run(tm
     assert "passed" not in report
     assert dev.process.returncode == 1
     counts = json.loads((dev.folder / "run.json").read_text())["counts"]
-    assert counts == {"pattern.n_plus_one": 2, "pattern.missing_index": 1}  # on note.ticket_id
+    assert counts == {"pattern.n_plus_one": 1, "pattern.missing_index": 1}  # on note.ticket_id
 
 
 @pytest.mark.extended
 def test_a_comment_accepts_a_finding_for_the_gate_too(tmp_path):
-    with running_helpdesk(tmp_path, "--fail-on", "bug") as dev:
+    with running_helpdesk(tmp_path) as dev:
         dev.visit("/board")
         dev.edit(*UNRELATED)
         dev.edit("manage.py", "    return render(", f"  {COMMENT}\n    return render(")
@@ -167,8 +167,9 @@ def test_a_mute_lasts_until_it_is_undone_and_stays_out_of_the_project(tmp_path):
             files, [card] = {*dev.folder.rglob("*")}, dev.list_cards()
             dev.set_state(card, state)
             text = dev.finish()  # a note on a busy machine may stand between these lines
-            for line in ("nothing left to fix; 1 muted\n", "\nmuted: "):
+            for line in ("failed: 1 muted finding\n", "\nmuted: ", "only hides it"):
                 assert (line in text) == (state == "muted")
+            assert dev.process.returncode == 1
             assert {*dev.folder.rglob("*")} == files
             dev.edit(*UNRELATED)
     assert ["N+1" in line for line in lines] == [True, False, True]

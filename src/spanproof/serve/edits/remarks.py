@@ -62,7 +62,7 @@ def describe_doubt(doubt: Doubt, measure: Measure, old: Case, now: Request) -> O
         text = {
             Doubt.OTHER_URL: f"repeat {before.name}, which had it",
             Doubt.OTHER_VALUES: f"repeat {before.name} with the same values in its URL",
-            Doubt.OTHER_BODY: f"the body differs; repeat {before.name} with the one that last failed",
+            Doubt.OTHER_BODY: f"the body differs; repeat {before.name} with the one that failed",
             Doubt.SAME_CODE: f"the edit changed no code; fix it, and then repeat {before.name}",
             Doubt.OTHER_CODE: (
                 "its data cannot be compared, so edit a file that the finding names, and repeat it"

@@ -85,7 +85,8 @@ final class Bodies {
       }
       Class<?> type = request.getClass();
       Body body = new Body((Long) type.getMethod("getContentLengthLong").invoke(request));
-      Object coding = type.getMethod("getHeader", String.class).invoke(request, "transfer-encoding");
+      Method getter = type.getMethod("getHeader", String.class);
+      Object coding = getter.invoke(request, "transfer-encoding");
       body.span.setAttribute(HASH, body.length > 0 || coding != null ? "unread" : "none");
       bodies.add(request, body);
       return null;
