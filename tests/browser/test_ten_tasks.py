@@ -189,7 +189,7 @@ def test_mute_a_finding_and_undo_that(shop, server):
     audit(shop)
     shop.get_by_role("button", name="Undo").click()
     expect(row).to_be_visible()
-    for key in "jjjr":
+    for key in "jjjjkr":
         shop.keyboard.press(key)
     expect(shop.locator("#resolved")).to_contain_text(N_PLUS_ONE)
     shop.keyboard.press("u")
