@@ -94,6 +94,8 @@ GROUPS: Final = {
         "docs/reference/findings": "Finding codes",
         "docs/reference/checks": "Checks",
         "docs/reference/formats": "Formats",
+        "docs/reference/ranking": "Order, notes and causes",
+        "docs/reference/builds": "Baselines and builds",
         "docs/reference/report": "JSON report",
         "docs/reference/python": "Python API",
         "docs/reference/speed": "Speed",
