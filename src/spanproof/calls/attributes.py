@@ -320,7 +320,7 @@ class CallAttributes(QueryAttributes, SourceAttributes):
 
         In Java, those are the repositories and ORMs that the main thread calls outside any span.
         """
-        found = self.has(names.START_UP)
+        found = self.are_true(names.START_UP)
         if self.spellings.has_role(*MAPPING):
             outside = self.spellings.are(*MAPPING) & ~valid(self.table.spans["parent_span_id"])
             thread = self.texts(names.THREAD).only(outside & ~self.test.present)

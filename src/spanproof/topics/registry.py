@@ -342,6 +342,7 @@ REVISIONS: Final = {
     # 5: five queries at once from one line, and queries for each item that look like pages.
     #    Also the spellings of Java's, Go's and Rust's libraries.
     # 6: two rows in a test's fixture, and the calls of a test's own tasks and templates.
+    #    Also the loops in Spring's runners.
     "pattern.n_plus_one": 6,
     # 2: prepared statements, and a statement that is only often slow. 3: those spellings.
     "pattern.slow_query": 3,

@@ -54,6 +54,7 @@ public final class Instrumenter extends InstrumentationModule implements Ignored
       Batches.addHooks(this);
       Pools.addHooks(this);
       Starts.addHooks(this);
+      Runners.addHooks(this);
       Tests.addHooks(this);
       Bodies.addHooks(this);
     }

@@ -15,6 +15,7 @@ import io.opentelemetry.sdk.common.Clock;
 import io.opentelemetry.sdk.common.CompletableResultCode;
 import io.opentelemetry.sdk.trace.ReadWriteSpan;
 import io.opentelemetry.sdk.trace.ReadableSpan;
+import io.opentelemetry.sdk.trace.SpanProcessor;
 import io.opentelemetry.sdk.trace.internal.ExtendedSpanProcessor;
 import spanproof.starter.Hooks;
 
@@ -28,6 +29,7 @@ import spanproof.starter.Hooks;
  * Batches                  the size of a batch
  * Starts, Tests            the start or the test during which a request or a job began
  * Bodies                   a hash of a request's body
+ * Runners, Call            a span around code that runs outside any request
  * Delays                   the time that a busy machine takes
  * </pre>
  *
@@ -44,6 +46,8 @@ public final class Recorder implements AutoConfigurationCustomizerProvider, Exte
   @Override
   public void customize(AutoConfigurationCustomizer customizer) {
     customizer.addTracerProviderCustomizer((provider, settings) -> provider.addSpanProcessor(this));
+    customizer.addSpanProcessorCustomizer(
+        (exporting, settings) -> SpanProcessor.composite(new Runners.Ending(), exporting));
   }
 
   @Override
@@ -76,7 +80,7 @@ public final class Recorder implements AutoConfigurationCustomizerProvider, Exte
   }
 
   private static void describe(Context parent, ReadWriteSpan span) {
-    Tests.noteChild(parent);
+    Call.noteChild(parent);
     SpanContext above = span.getParentSpanContext();
     boolean isRoot = !above.isValid() || above.isRemote();
     if (span.getInstrumentationScopeInfo().getName().equals(SCOPE) && !isRoot) {

@@ -1,6 +1,5 @@
 package spanproof.extension;
 
-import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import static net.bytebuddy.matcher.ElementMatchers.isAnnotatedWith;
 import static net.bytebuddy.matcher.ElementMatchers.isEnum;
 import static net.bytebuddy.matcher.ElementMatchers.isPrivate;
@@ -13,9 +12,6 @@ import static net.bytebuddy.matcher.ElementMatchers.not;
 
 import io.opentelemetry.api.trace.Span;
 import io.opentelemetry.api.trace.SpanKind;
-import io.opentelemetry.context.Context;
-import io.opentelemetry.context.ContextKey;
-import io.opentelemetry.context.Scope;
 import java.lang.reflect.Method;
 import java.util.regex.Pattern;
 import net.bytebuddy.description.method.MethodDescription;
@@ -35,7 +31,7 @@ final class Tests {
       "org.springframework.transaction.interceptor.TransactionAspectSupport";
 
   private static final String SUBJECT = "tests in Java";
-  private static final boolean RUNS_TESTS =
+  static final boolean RUNS_TESTS =
       Pattern.compile(
               "surefirebooter|surefire\\.booter|GradleWorkerMain|org\\.(?:junit|testng)\\.|junit-platform")
           .matcher(System.getProperty("sun.java.command", ""))
@@ -43,7 +39,6 @@ final class Tests {
   private static final String ANNOTATION = "org\\.(?:junit|testng)\\..*Test(?:Template|Factory)?";
   private static final String LAMBDA = "lambda$";
   private static final String DATA = "\\w+\\.persistence\\.(?:Entity|Embeddable|MappedSuperclass)";
-  private static final ContextKey<Call> CALL = ContextKey.named("spanproof call of a test");
 
   private static final ThreadLocal<String> OWN_TEST = new ThreadLocal<>();
   private static volatile String lastTest; // for the threads of a server that the test calls
@@ -51,36 +46,6 @@ final class Tests {
   private static final ThreadLocal<Boolean> IS_FLUSHING = new ThreadLocal<>();
   private static volatile boolean hasRun; // a test
   private static volatile boolean hasWork; // outside tests and requests
-
-  /** Most make no query. Their span is never ended, and so never exported. */
-  private static final class Call {
-    final Span span;
-    final Scope scope;
-    private long end;
-    private boolean hasChild;
-
-    Call(String name) {
-      span = Recorder.buildSpan(name, Context.current()).startSpan();
-      scope = Context.current().with(span).with(CALL, this).makeCurrent();
-    }
-
-    /** A task that it has started may make the first query after its end. */
-    synchronized void noteChild() {
-      hasChild = true;
-      if (end > 0) {
-        span.end(end, NANOSECONDS);
-      }
-    }
-
-    synchronized void finish() {
-      scope.close();
-      if (hasChild) {
-        span.end();
-      } else {
-        end = Recorder.readClock(span);
-      }
-    }
-  }
 
   private Tests() {}
 
@@ -174,13 +139,6 @@ final class Tests {
       Notices.reportUnseen(
           "tests without an annotation such as @Test have run, and the methods that they call"
               + " were not checked");
-    }
-  }
-
-  static void noteChild(Context parent) {
-    Call call = parent.get(CALL);
-    if (call != null) {
-      call.noteChild();
     }
   }
 

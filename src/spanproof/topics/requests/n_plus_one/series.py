@@ -79,9 +79,9 @@ def _raise_many(limits: Thresholds) -> Thresholds:
 
 
 def need_revision_6(part: Recording, series: Groups) -> Mask:
-    """Return which series only the rule for small fixtures finds. It used to be off unless set."""
+    """Return which series only the rule for small fixtures finds, or are in Spring's runners."""
     if not part.requests.attributes.has_tests:
-        return np.zeros(len(series), np.bool_)
+        return part.requests.attributes.are_of_extension(part.requests.entry[series.first])
     earlier, _keys = find_series(part, part.thresholds.with_default(IN_TESTS, 0))
     return series.sum(mask_of(earlier.rows, len(part.requests))[series.rows]) == 0
 
