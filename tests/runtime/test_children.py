@@ -14,7 +14,7 @@ from tests.support.pythons import SECONDS_MAX, every_python, has_ended, started
 
 import spanproof
 from spanproof import Verdict
-from spanproof.runtime.children.commands import find_pythons
+from spanproof.probe.commands import find_pythons
 from spanproof.vocabulary.children import PROGRAM, REASON, UNRECORDED
 from spanproof.vocabulary.concurrency import CODE_PATH, LOCK_ACQUIRE, PROC
 

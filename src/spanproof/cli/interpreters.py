@@ -19,7 +19,7 @@ from spanproof import __version__
 from spanproof.cli.terminal import complain
 from spanproof.errors import UsageError
 from spanproof.findings.printable import shell_line
-from spanproof.runtime.children.commands import INTERPRETER, read_shebang
+from spanproof.probe.commands import INTERPRETER, read_shebang
 
 _OPTION: Final = re.compile(r"-([bBdEIOPqsuv]*)(?:([cmWX])(.*))?", re.DOTALL)
 _ANY_PYTHON: Final = ("python", "python3")

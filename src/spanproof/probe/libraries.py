@@ -210,6 +210,13 @@ def start() -> None:
         _watch(_RACE_HOOKS)
     _watch(SDK_HOOKS)
     ImportWatcher(UNHOOKED_QUEUES, _report_queue).start()
+    ImportWatcher(("subprocess",), _watch_children).start()
+
+
+def _watch_children(_name: str, module: ModuleType) -> None:
+    from .children import watch_children
+
+    watch_children(module)
 
 
 def _report_queue(name: str, _module: ModuleType) -> None:

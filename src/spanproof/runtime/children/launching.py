@@ -16,7 +16,7 @@ from os import execve, fsdecode, fsencode, putenv
 from shutil import which
 from typing import Any, Final, NamedTuple, Protocol
 
-from spanproof.runtime.children.commands import Python, find_pythons, is_exempt, read_shebang
+from spanproof.probe.commands import Python, find_pythons, is_exempt, read_shebang
 from spanproof.runtime.children.plan import PYTHONPATH, VARIABLE, Plan, extend_path
 from spanproof.runtime.import_hooks import call_after_import
 from spanproof.runtime.patching import Function, Patches

@@ -1,7 +1,8 @@
-"""Names the Node processes of the command that serve or use a database, but have no probe.
+"""Names the Node and Python processes of the application that have no probe.
 
-The probe follows most ways to start Node (`probe/node/children.cjs`), but not `env -i`, for
-example. Only Linux shows the rest. Source: proc(5).
+A probe follows most ways in which its process starts another (`probe/node/children.cjs`,
+`probe/children.py`), but not a shell's script, for example. Only Linux shows the rest.
+Source: proc(5).
 """
 
 from __future__ import annotations
@@ -9,18 +10,22 @@ from __future__ import annotations
 import os
 import re
 import threading
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from itertools import pairwise
 from pathlib import Path
 from typing import Final
 
+from spanproof.probe.commands import INTERPRETER
+from spanproof.probe.lost_children import describe_lost
 from spanproof.serve.dev.node import has_probe
 from spanproof.serve.dev.processes import describe_activity, list_descendants
 
 REMEDY: Final = 'pass NODE_OPTIONS on to it, and add options as in NODE_OPTIONS="$NODE_OPTIONS …"'
 _CAUSE: Final = "is not traced: what started it has dropped or replaced NODE_OPTIONS"
-_PERIOD_S: Final = 0.5
+_PERIOD_MIN_S, _PERIOD_MAX_S = 0.05, 0.5  # a script may soon be over
+_LOAD_MAX: Final = 0.02  # the share of a processor that looking more often may take
 # These listen only for their own processes, or serve no code of the application.
 _TOOL: Final = (
     r"/node_modules/(?:@(?:playwright|storybook|vitest)/[^/]+|browser-sync|concurrently|corepack"
@@ -36,9 +41,13 @@ def watch_processes(report: Callable[[str], None]) -> Iterator[None]:
     stopping = threading.Event()
 
     def watch() -> None:
-        while not stopping.wait(_PERIOD_S):
+        period = _PERIOD_MIN_S
+        while not stopping.wait(period):
+            began = time.thread_time()
             for sentence in describe_unprobed(os.getpid()):
                 report(sentence)
+            cost = time.thread_time() - began
+            period = min(max(cost / _LOAD_MAX, _PERIOD_MIN_S), _PERIOD_MAX_S)
 
     thread = threading.Thread(target=watch, name="unprobed", daemon=True)
     thread.start()
@@ -50,7 +59,7 @@ def watch_processes(report: Callable[[str], None]) -> Iterator[None]:
 
 
 def names_process(loss: str) -> bool:
-    """Return whether this is one of those sentences."""
+    """Return whether this is the sentence for a process of Node."""
     return loss.endswith(_CAUSE)
 
 
@@ -59,15 +68,26 @@ def describe_unprobed(root: int) -> list[str]:
     sentences = []
     for process in list_descendants(Path("/proc", str(root))):
         with suppress(OSError):  # it has ended, or belongs to another user
-            sentences.append(_describe(process))
+            program = (process / "exe").readlink().name
+            if re.fullmatch(r"node(?:js|-?\d+)?", program):
+                sentences.append(_describe_node(process))
+            elif INTERPRETER.fullmatch(program):
+                sentences += _describe_python(process)
     return [*filter(None, sentences)]
 
 
-def _describe(process: Path) -> str:
-    if not re.fullmatch(r"node(?:js|-?\d+)?", (process / "exe").readlink().name):
-        return ""
-    pairs = (pair.partition("=") for pair in _read_words(process / "environ"))
-    environment = {name: value for name, _, value in pairs}
+def _describe_python(process: Path) -> list[str]:
+    words, environment = _read_words(process / "cmdline"), _read_environment(process)
+    if not words or words == _read_words(Path("/proc/self/cmdline")):  # a fork of `dev`
+        return []
+    sentences = describe_lost(words, environment, str((process / "cwd").readlink()))
+    # The environment is empty while a process starts another program or ends.
+    is_steady = sentences and environment == _read_environment(process)
+    return sentences if is_steady and words == _read_words(process / "cmdline") else []
+
+
+def _describe_node(process: Path) -> str:
+    environment = _read_environment(process)
     words = _read_words(process / "cmdline")
     # Both are empty while a process starts or ends.
     if not words or has_probe(" ".join([environment.get("NODE_OPTIONS", ""), *words])):
@@ -78,6 +98,11 @@ def _describe(process: Path) -> str:
     if not (activity := describe_activity(process, {**os.environ, **environment})):
         return ""
     return f"the Node process of {script} {activity}, but {_CAUSE}"
+
+
+def _read_environment(process: Path) -> dict[str, str]:
+    pairs = (pair.partition("=") for pair in _read_words(process / "environ"))
+    return {name: value for name, _, value in pairs}
 
 
 def _read_words(file: Path) -> list[str]:

@@ -9,7 +9,7 @@ import re
 import shlex
 from collections.abc import Iterator, Sequence
 from itertools import groupby
-from pathlib import Path, PurePath
+from os.path import basename, isfile
 from typing import Final, NamedTuple
 
 INTERPRETER: Final = re.compile(r"(python|pypy)[\d.]*[dtw]?(\.exe)?", re.IGNORECASE)
@@ -28,11 +28,12 @@ class Python(NamedTuple):
     program: str
     obstacle: str
     is_direct: bool  # no shell or other program runs before it
+    arguments: tuple[str, ...] = ()  # from its script, its "-m" or its "-c" on
 
 
 def is_exempt(words: Sequence[str]) -> bool:
     """Whether the command only prints its environment, or is the resource tracker."""
-    name = PurePath(words[0]).name
+    name = basename(words[0])
     prints = name == "printenv" or (name == "env" and all(w[:1] == "-" for w in words[1:]))
     return prints or words[-1].startswith(_TRACKER)
 
@@ -40,9 +41,9 @@ def is_exempt(words: Sequence[str]) -> bool:
 def read_shebang(path: str) -> list[str]:
     """Return the command that runs this script, or nothing if it names none."""
     try:
-        if not Path(path).is_file():
+        if not isfile(path):
             return []
-        with Path(path).open("rb") as file:
+        with open(path, "rb") as file:
             head = file.read(_HEAD_BYTES).decode(errors="surrogateescape")
         first, second, *_rest = (*head.split("\n"), "")
         if second.startswith("'''exec' "):  # pip and uv write this for a long path, or with spaces
@@ -54,43 +55,50 @@ def read_shebang(path: str) -> list[str]:
 
 def find_pythons(words: Sequence[str], *, is_direct: bool = True) -> Iterator[Python]:
     """Yield those that the command line shows. A shell's script files are not read."""
-    name = PurePath(words[0]).name
+    name = basename(words[0])
     if name in _SHELLS and words[2:] and re.fullmatch(r"-[a-z]*c", words[1]):
         for command in _split_shell_line(words[2]):
             yield from find_pythons(command, is_direct=False)
         return
     has_prefix = name in _PREFIXES or "=" in words[0]
     for index, word in enumerate(words if has_prefix else words[:1]):
-        if INTERPRETER.fullmatch(PurePath(word).name) and "=" not in word:
-            switches, script = _read_options(words[index + 1 :])
+        if INTERPRETER.fullmatch(basename(word)) and "=" not in word:
+            switches, arguments = _read_options(words[index + 1 :])
             obstacle = next((f"Python was started with -{s}" for s in "IES" if s in switches), "")
             if _drops_path(words[:index]):
                 obstacle = "its command replaces PYTHONPATH"
             if not set(switches) & set("Vh"):
-                yield Python(PurePath(script or word).name, obstacle, is_direct and not index)
+                program = basename(_name_program(arguments) or word)
+                yield Python(program, obstacle, is_direct and not index, arguments)
             return
+
+
+def _name_program(arguments: Sequence[str]) -> str:
+    if not arguments or arguments[0] == "-c":
+        return ""
+    return arguments[1] if arguments[0] == "-m" else arguments[0]
 
 
 def _drops_path(prefix: Sequence[str]) -> bool:
     sets = any(word.startswith("PYTHONPATH") and word.count("PYTHONPATH") == 1 for word in prefix)
-    names = {PurePath(word).name for word in prefix}
+    names = {basename(word) for word in prefix}
     return sets or "sudo" in names or {"env", "-i"} <= names
 
 
-def _read_options(words: Sequence[str]) -> tuple[str, str]:
-    """Return Python's one-letter switches, and its script or module."""
+def _read_options(words: Sequence[str]) -> tuple[str, tuple[str, ...]]:
+    """Return Python's one-letter switches, and its `Python.arguments`."""
     switches, rest = "", iter(words)
     for word in rest:
         if word == "-" or not (option := _OPTION.fullmatch(word)):
-            return switches, word.strip("-")
+            return switches, () if word == "-" else (word, *rest)
         if word.startswith("--"):
             switches += {"--version": "V", "--help": "h"}.get(word, "")
             continue
         switches += option[1]
         value = option[2] and (option[3] or next(rest, ""))
         if option[2] in ("c", "m"):
-            return switches, value if option[2] == "m" else ""
-    return switches, ""
+            return switches, (f"-{option[2]}", value, *rest)
+    return switches, ()
 
 
 def _split_shell_line(line: str) -> list[list[str]]:
