@@ -20,6 +20,8 @@ from spanproof.testing.plugin import NAME
 from spanproof.testing.policy import Policies
 
 _LINES_MAX: Final = 20  # of findings, and of reasons; `-v` lists all
+_NO_TRACING: Final = "add --spanproof-instrument, or instrument the application for its tests"
+_NO_CALLS: Final = "run tests that make requests or queries, or leave out --spanproof-instrument"
 
 
 class Summary:
@@ -31,6 +33,7 @@ class Summary:
         self._target = str(config.invocation_params.dir / name) if name else ""
         self._outcomes: dict[str, Outcome] = {}  # by test
         self._n_errors = 0  # of fixtures, collection and workers
+        self._n_skipped = 0
         self._baseline_lines: list[str] = []
 
     @pytest.hookimpl(tryfirst=True)
@@ -50,6 +53,7 @@ class Summary:
         self._n_errors += report.failed
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        self._n_skipped += report.skipped
         if outcome := getattr(report, NAME, None):
             self._outcomes[report.nodeid] = outcome
             self._n_errors += report.failed and outcome["verdict"] in ("not checked", "unknown")
@@ -57,7 +61,11 @@ class Summary:
             self._n_errors += report.failed and report.when != "teardown"
 
     def pytest_sessionfinish(self, session: pytest.Session, exitstatus: int) -> None:
-        if not self._target or self._is_worker:
+        if self._is_worker:
+            return
+        if not self._target:
+            if exitstatus == pytest.ExitCode.OK and self._is_unknown():
+                session.exitstatus = pytest.ExitCode.TESTS_FAILED
             return
         name = self._config.option.spanproof_write_baseline
         try:
@@ -76,8 +84,20 @@ class Summary:
         if self._config.option.collectonly:
             return
         terminalreporter.section(NAME)
+        if self._is_unknown() and not self._target:
+            remedy = _NO_CALLS if self._config.option.spanproof_instrument else _NO_TRACING
+            terminalreporter.line(
+                f"unknown: nothing was traced, so this run fails; {remedy}", red=True
+            )
         for line in (*self._list_lines(), *self._baseline_lines):
             terminalreporter.line(line)
+
+    def _is_unknown(self) -> bool:
+        """Whether all tests were to be checked, and none was. A marker may exempt each of them."""
+        option = self._config.option
+        has_tests = bool(self._outcomes or self._n_skipped) and not option.setuponly
+        is_traced = any(outcome["n_spans"] for outcome in self._outcomes.values())
+        return bool(option.spanproof and has_tests and not (is_traced or self._n_errors))
 
     def _write_baseline(self, *, is_whole: bool) -> int:
         if not is_whole:
