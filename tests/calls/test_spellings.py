@@ -9,7 +9,6 @@ from tests.support.spelled import BOOT, CLIENT, INTERNAL, MS, OTELSQL, PGX, Spel
 import spanproof
 from spanproof.calls.paths import critical_paths
 from spanproof.report.groups import first_line
-from spanproof.report.unchecked import partly_checked
 
 BOOKS = "SELECT title FROM books WHERE author_id = $1"
 SOURCE = {"jdbc.datasource.name": "shop"}
@@ -182,20 +181,36 @@ def test_a_root_of_tracing_with_a_request_as_its_name_needs_a_status(attributes,
     assert (requests.is_served[0], requests.attributes.http_status[0]) == (status > 0, status)
 
 
-def describe_unchecked(world):
-    report = spanproof.check(world.data)
-    return "".join(first_line(report)).partition("1 service")[2], partly_checked(report)[1]
+def explain(world, **options):
+    """The first line if the verdict is unknown, and else nothing."""
+    report = spanproof.check(world.data, **options)
+    return "".join(first_line(report)) * (report.verdict is spanproof.Verdict.UNKNOWN)
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(("n_roots", "is_said"), [(4, False), (5, True)])
-def test_the_first_line_says_that_no_request_was_recorded(n_roots, is_said):
+@pytest.mark.parametrize(
+    ("name", "n_roots", "is_unknown"), [("books", 4, False), ("books", 5, True), ("job", 5, False)]
+)
+def test_functions_with_one_query_each_show_no_request(name, n_roots, is_unknown):
     world = Spelled("rust")
     for nth in range(n_roots):
-        sqlx(world, world.add("shop", "books_of", INTERNAL, 3 * nth, 3 * nth + 2), 3 * nth, 1)
-    assert ("no request was recorded" in describe_unchecked(world)[0]) == is_said
+        sqlx(world, world.add("shop", name, INTERNAL, 3 * nth, 3 * nth + 2), 3 * nth, 1)
+    assert explain(world).startswith("unknown: 5 queries ran without a request") == is_unknown
     world.serve()
-    assert describe_unchecked(world) == ("", "")
+    assert not explain(world)
+
+
+def test_queries_need_a_request_or_a_script_once_they_could_be_a_loop(tmp_path):
+    world = Spelled("go")
+    world.query(OTELSQL, BOOKS, 0, 1, None)
+    assert not explain(world)
+    world.query(OTELSQL, BOOKS, 1, 2, None)
+    assert explain(world).startswith("unknown: 2 queries ran without a request, a job or a script")
+    assert not explain(world, missing="after")
+    (file := tmp_path / "spans.json").write_bytes(world.data)
+    assert differences(str(file), 2) == []
+    world.query(OTELSQL, BOOKS, 3, 4, world.add("shop", "main", INTERNAL, 3, 4))
+    assert not explain(world)
 
 
 @pytest.mark.integration
@@ -210,15 +225,25 @@ def test_the_first_line_says_that_no_request_was_recorded(n_roots, is_said):
         ("the name of an event", lambda w, r: w.note(r, BOOKS, 1)),
     ],
 )
-def test_the_first_line_counts_queries_in_an_unknown_spelling(place, write, tmp_path):
+def test_queries_in_an_unknown_spelling_are_unknown_beside_others_too(place, write, tmp_path):
     world = Spelled("go")
     for _ in range(3):
-        write(world, world.serve())
-    line, why = describe_unchecked(world)
-    assert line == "; not checked: 3 queries"
-    assert place in why
+        write(world, request := world.serve())
+        world.query(OTELSQL, "SELECT name FROM authors", 3, 4, request)
+    assert explain(world).startswith(
+        f"unknown: 3 queries could not be read: their statement is in {place}"
+    )
     (file := tmp_path / "spans.json").write_bytes(world.data)
     assert differences(str(file), 3) == []
+
+
+@pytest.mark.parametrize(("n_events", "is_unknown"), [(3, False), (4, True)])
+def test_a_few_events_may_repeat_a_query_of_their_request(n_events, is_unknown):
+    world = Spelled("go")
+    world.query(OTELSQL, BOOKS, 1, 2, request := world.serve())
+    for _ in range(n_events):
+        world.note(request, "ran", 1, {"sql": 'select title from "Books" where author_id = 7'})
+    assert bool(explain(world)) == is_unknown
 
 
 def test_sql_that_a_query_below_has_too_is_read():
@@ -226,21 +251,21 @@ def test_sql_that_a_query_below_has_too_is_read():
     above = world.add("x", "find", INTERNAL, 1, 4, world.serve(), {"orm.sql": BOOKS})
     world.query("driver", BOOKS, 2, 3, above)
     world.add("x", "search", INTERNAL, 5, 6, world.serve(), {"query": "select a topic"})
-    assert describe_unchecked(world) == ("", "")
+    assert not explain(world)
 
 
-@pytest.mark.parametrize(("n", "line"), [(9, ""), (10, "; not checked: 10 queries")])
-def test_enough_queries_without_a_statement_for_a_loop_are_not_checked(n, line):
+@pytest.mark.parametrize("n", [9, 10])
+def test_enough_queries_without_a_statement_for_a_loop_are_not_checked(n):
     world = Spelled("go")
     request = world.serve()
     for nth in range(n):
         world.add(OTELSQL, "sql.conn.query", CLIENT, nth, nth + 1, request)
-    assert describe_unchecked(world)[0] == line
+    assert explain(world).startswith("unknown: 10 queries could not be read") == (n == 10)
 
 
 def test_sqlx_with_only_slow_queries_has_not_recorded_the_others():
     world = Spelled("rust")
     sqlx(world, request := world.serve(), 1, 2, slow_threshold="1ms")
-    assert describe_unchecked(world)[0] == "; not checked: most queries"
+    assert explain(world, fail_on="error").startswith("unknown: sqlx records only slow queries")
     sqlx(world, request, 4, 1)
-    assert describe_unchecked(world) == ("", "")
+    assert not explain(world, fail_on="error")

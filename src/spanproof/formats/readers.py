@@ -13,6 +13,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.errors import LimitError, NotATraceError, TraceError
+from spanproof.formats.damage import LOST_BEGINNING, begins_within_json, classify_refusal
 from spanproof.formats.dispatch import READERS, prepare_gaps, read_as, read_otlp_json
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.otlp import frames
@@ -123,12 +124,22 @@ def read_source(source: Source, name: str, how: How) -> Reading:
         if isinstance(error, LimitError) and not how.keep_going:
             raise
         refusal = error
+    return _read_refused(spare, name, how, refusal)
+
+
+def _read_refused(spare: Source, name: str, how: How, refusal: TraceError) -> Reading:
+    """`name` is the format whose reader has refused it, or "" if none was recognised."""
     is_text = may_be_text(spare.data) and (name in {"", frames.SINGLE} or _is_json(name))
-    if is_text and (sifted := _sifted(spare, name, how)):
-        return sifted
+    try:
+        if is_text and (sifted := _sifted(spare, name, how)):
+            return sifted
+    except NotATraceError as error:
+        raise classify_refusal(error, spare) from None
     if is_text and (log := server_log(spare.data.tobytes())):  # its first lines were others
         return read_as(spare, log, how)
-    if how.keep_going and _is_json(name):
+    if is_text or not name:
+        refusal = classify_refusal(refusal, spare)
+    if how.keep_going and _is_json(name) and not isinstance(refusal, NotATraceError):
         return _read_answers(spare, name, how)
     raise refusal
 
@@ -190,6 +201,8 @@ def _sifted(source: Source, tried: str, how: How) -> Reading | None:
     if sifted.broken and not how.keep_going:
         raise sifted.broken[0]
     parts, left_out = [], sifted.broken + sifted.gaps()
+    if not left_out and begins_within_json(source.data):
+        left_out.append(TraceError(LOST_BEGINNING, "byte 0"))
     for text in sifted.texts():
         part = replace(
             source, data=np.frombuffer(text.json, np.uint8), notes=Counter(), left_out=[]

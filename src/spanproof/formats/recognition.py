@@ -186,6 +186,12 @@ def may_be_text(data: Bytes) -> bool:
     return data.size > 0 and not (data[:_TEXT] < ord("\a")).any()
 
 
+def is_unknown_binary(head: bytes) -> bool:
+    """Whether it is neither text nor a kind of file that its first bytes name."""
+    is_named = head.startswith(tuple(magic for magic, _name in _MAGIC))
+    return not (is_named or _is_text(COLOUR.sub(b"", head[:_HEAD])[:_TEXT]))
+
+
 def _clickhouse(text: bytes) -> str:
     """The format of an export of `otel_traces`, by the names of its columns; else ""."""
     from spanproof.formats.clickhouse import layout as clickhouse

@@ -16,7 +16,7 @@ from spanproof.findings.verdicts import find_harm
 from spanproof.report.model import CheckResult, Report
 from spanproof.report.results import counted
 from spanproof.report.symptoms import describe_symptoms
-from spanproof.report.unchecked import name_unread
+from spanproof.report.unchecked import explain_unknown, name_unread
 from spanproof.topics.requests.codes import CODES
 
 _HEADLINE_MAX: Final = 200
@@ -222,6 +222,8 @@ def headline(report: Report) -> str:
         (f for f in report.findings if "cone" in f.clues or f.check in ("monitor", "raft")), None
     ):
         return f"{printable(first.message, _HEADLINE_MAX)}; {summary}"
+    if why := explain_unknown(report):
+        return f"{why} ({summary})"
     if len(unanswered) > _NAMED_MAX and all("." in name for name in unanswered):
         summary += (
             f"; {len(report.checks) - len(unanswered)} of {len(report.checks)} properties hold, "

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, Literal, Unpack
 from spanproof.findings import FINDINGS_MAX, Harm, Verdict
 from spanproof.recording import Recording, Source
 from spanproof.recording.assumptions import NOTHING_KNOWN, Groups, Threads
+from spanproof.recording.files import list_files, plainly_paths
 from spanproof.report import pictures
 from spanproof.report.assembly import assemble
 from spanproof.report.gate import FailOn
@@ -71,7 +72,8 @@ def check(
     - `trace`: a prefix of the id of the only trace to check.
     - `engine`, `memory`, `parts`, `master`, `spill`: for input of any size; see `Scaling`.
 
-    Raises UsageError for an unknown name, and TraceError for unreadable input.
+    Raises UsageError for an unknown name, and TraceError for unreadable input. A damaged file in a
+    folder makes the verdict unknown instead.
     """
     plan = make_plan(
         source.names if isinstance(source, Recording) else names,
@@ -100,8 +102,10 @@ def open_and_follow(
     draw: bool | Literal["html"],
     **options: Unpack[ScalingOptions],
 ) -> Report:
-    """As `check`, with a plan that is made."""
+    """As `check`, with a plan that is made. A damaged file in a folder does not hide the others."""
     scaling, reading = split_options(options)
+    if plainly_paths(source) and any(is_found for _path, is_found in list_files(source)):
+        reading["keep_going"] = True
     work = partial(follow_plan, plan, draw=draw)
     return run_opened(work, source, names=names, trace=trace, scaling=scaling, **reading)
 

@@ -31,7 +31,7 @@ from spanproof.report.groups import (
 from spanproof.report.model import CheckResult, Report
 from spanproof.report.pages import write_explain_command
 from spanproof.report.paragraphs import MESSAGE_MAX, Line, list_findings, write_paragraphs
-from spanproof.report.unchecked import partly_checked
+from spanproof.report.unchecked import explain_unknown, partly_checked
 
 if TYPE_CHECKING:  # a report is rendered without NumPy
     from rich.console import Console
@@ -185,7 +185,7 @@ def name_passed(report: Report, shown: list[Group]) -> str:
 def _foot(report: Report, *, verbose: bool) -> Iterator[Line]:
     """What stayed undecided and why, and what was left out on request."""
     yield from _list_remarks(report)
-    yield from () if verbose else _list_unknown(report)
+    yield from () if verbose else _list_unknown(report, told=explain_unknown(report))
     yield from _list_limits(report)
 
 
@@ -194,10 +194,11 @@ def _list_remarks(report: Report) -> Iterator[Line]:
         yield Line(0, f"note: {printable(remark, MESSAGE_MAX)}")
 
 
-def _list_unknown(report: Report) -> Iterator[Line]:
+def _list_unknown(report: Report, *, told: str = "") -> Iterator[Line]:
+    """Without the reason that the first line has `told`."""
     reasons: dict[str, list[str]] = {}
     for result in report.checks:
-        if result.verdict is Verdict.UNKNOWN:
+        if result.verdict is Verdict.UNKNOWN and result.reason != told:
             # Each reason of a replay is about other routes, and has a remedy of its own.
             for reason in (
                 result.reason.split("; ") if result.check == "replay" else [result.reason]

@@ -1,10 +1,11 @@
-"""Words what the checks of requests could not use, from the counts in their `covered`."""
+"""Words what was not checked: why a verdict is unknown, and what checks of requests left out."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+from spanproof.findings import Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 
@@ -22,22 +23,40 @@ _UNCHECKED: Final = {
     "selected_traces",
     "indexes_not_checked",
     "unprocessed_messages",
-    "unread_queries",
 }
+_REASON_MAX: Final = 400
 _NAMED_MAX: Final = 3
 _INSTRUMENT: Final = (
     "so nothing shows which belong together; instrument the web framework or the worker"
 )
 
 
+def explain_unknown(report: Report) -> str:
+    """For the first line: why input or requests were not checked and what to do, or ""."""
+    if report.verdict is not Verdict.UNKNOWN:
+        return ""
+    reasons = [result.reason for result in report.checks if result.verdict is Verdict.UNKNOWN]
+    partial = [read for read in report.inputs if read.left_out]
+    if lost := [why for read in partial for why in read.left_out if why in "".join(reasons)]:
+        return printable(lost[0], _REASON_MAX)
+    if partial and len(report.inputs) > 1:
+        more = f" and {plural(len(partial) - 1, 'other input')}" if partial[1:] else ""
+        files = printable(partial[0].path, _REASON_MAX) + more
+        return f"{files} could not be read whole; replace or remove what is damaged"
+    if not partial and len(reasons) == 1 and _is_pattern_unknown(report):
+        return printable(reasons[0], _REASON_MAX)
+    return ""
+
+
+def _is_pattern_unknown(report: Report) -> bool:
+    return any(r.check == "pattern" and r.verdict is Verdict.UNKNOWN for r in report.checks)
+
+
 def name_unread(report: Report) -> str:
-    """The end of the first line, if requests or queries could not be checked."""
+    """The end of the first line, if there are calls but no requests, or requests but no spans."""
     covered = next((result.covered for result in report.checks if result.check == "pattern"), {})
     if _is_of_application(report) and _describe_lacking_requests(report, covered):
         return "; no request was recorded, so requests were not checked"
-    if unread := covered.get("unread_queries"):
-        amount = plural(sum(unread.values()), "query") if all(unread.values()) else "most queries"
-        return f"; not checked: {amount}"
     if unseen := _count_unseen(report):
         return f"; not checked: {_describe_unseen(unseen)}"
     return ""
@@ -88,7 +107,7 @@ def _list_unused_spans(report: Report, covered: Mapping[str, Any]) -> Iterator[s
         yield "no span has a kind, so requests and calls are not known"
     elif n := covered["without_kind"]:
         yield f"{plural(n, 'span')} without a kind, not taken for requests or calls"
-    if lacking := _describe_lacking_requests(report, covered):
+    if not _is_pattern_unknown(report) and (lacking := _describe_lacking_requests(report, covered)):
         yield f"no request spans: {lacking}"
     if n := covered["without_times"]:
         yield f"{plural(n, 'span')} without a usable start or end skipped"
@@ -97,9 +116,6 @@ def _list_unused_spans(report: Report, covered: Mapping[str, Any]) -> Iterator[s
 def _list_unchecked(covered: Mapping[str, Any]) -> Iterator[str]:
     if n := covered.get("crowded_roots"):
         yield f"{plural(n, 'SERVER root')} with too many possible callers to pair"
-    for why in _list_commonest(unread := covered.get("unread_queries", {})):
-        amount = f"{plural(unread[why], 'query')} not read: " if unread[why] else ""
-        yield amount + printable(why, 200)
     if reasons := covered.get("indexes_not_checked"):
         n_queries, most = plural(sum(reasons.values()), "query"), _list_commonest(reasons)
         yield f"indexes were not checked for {n_queries}: {printable('; '.join(most), 600)}"

@@ -99,7 +99,8 @@ class Policies:
         if _NAMELESS not in listed(arguments["only"] or self._table.get("only", ())):
             arguments["ignore"] = [*arguments["ignore"], _NAMELESS]
         plan = make_plan(self._names, limit=None, **arguments).adapt_to_development(self._root)
-        return Policy(plan, self._names)
+        thresholds = replace(plan.thresholds, needs_requests=False)
+        return Policy(replace(plan, thresholds=thresholds), self._names)
 
 
 def _read_marker(mark: pytest.Mark) -> dict[str, Any]:

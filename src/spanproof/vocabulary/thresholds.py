@@ -44,6 +44,7 @@ class Thresholds:
 
     given: Mapping[str, Any] = field(default_factory=dict)
     find_own_file: FindOwnFile | None = None  # only if the project's source may be read
+    needs_requests: bool = True  # not the queries of a test, or of one window of a server
 
     def __getitem__(self, threshold: Threshold[N]) -> N:
         value: N = self.given.get(threshold.name, threshold.default)

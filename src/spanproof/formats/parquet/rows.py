@@ -16,7 +16,7 @@ import numpy as np
 import pyarrow as pa
 
 from spanproof.arrays import Float64, Int32, Int64, Mask
-from spanproof.errors import TraceError
+from spanproof.errors import NotATraceError, TraceError
 from spanproof.formats.log import Log
 from spanproof.formats.otlp.json_reader import KEEP_GOING
 from spanproof.formats.parquet import nesting
@@ -93,7 +93,7 @@ def _missing(signal: str, names: list[str]) -> list[str]:
 def _wanted(signal: str, names: list[str]) -> list[str]:
     every, missing = signal_schema(SIGNALS[signal]).names, _missing(signal, names)
     if _LAYOUT not in names and 2 * len(missing) > len(every):
-        raise TraceError("a table, but not spanproof's", hint=HINT)
+        raise NotATraceError("a table, but not spanproof's", hint=HINT)
     if missing:
         raise TraceError(
             f"rows without the columns {', '.join(missing)}",

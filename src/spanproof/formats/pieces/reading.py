@@ -16,6 +16,7 @@ import numpy as np
 from spanproof.arrays import Bytes
 from spanproof.errors import NotATraceError, TraceError
 from spanproof.formats import readers
+from spanproof.formats.damage import classify_refusal
 from spanproof.formats.how import How
 from spanproof.formats.json_values import BrokenTextError
 from spanproof.formats.otlp import frames
@@ -92,7 +93,7 @@ class _Reader:
             if fits and ((is_small and not self._is_packed()) or not self._recognise_stream()):
                 yield self._read_whole()
                 return
-            self._format = self._format or recognise_head(content, self._how)
+            self._format = self._format or self._recognise_large()
         if not self._format:
             raise room.refuse("this kind of file")
         has_begun = bool(self._share.format)
@@ -111,6 +112,13 @@ class _Reader:
         head = self._content.read(0, 8)
         return head.startswith(b"PAR1") or compression_of(head[4:]) == "zstd"
 
+    def _recognise_large(self) -> str:
+        try:
+            return recognise_head(self._content, self._how)
+        except NotATraceError as error:
+            head = np.frombuffer(read_head(self._content), np.uint8)
+            raise classify_refusal(error, self._make_source(head)) from None
+
     def _recognise_stream(self) -> bool:
         """Whether a file that could be read whole is better read in pieces."""
         with suppress(TraceError):
@@ -127,7 +135,13 @@ class _Reader:
         content = self._content
         data = np.frombuffer(content.read(0, content.clamp(END)), np.uint8)
         content.release(data.size)
-        source = Source(
+        source = self._make_source(data)
+        del data
+        return readers.read_source(source, "", self._how)
+
+    def _make_source(self, data: Bytes) -> Source:
+        content = self._content
+        return Source(
             path=self._name,
             data=data,
             compression=content.compression,
@@ -135,8 +149,6 @@ class _Reader:
             notes=content.notes,
             left_out=content.left_out,
         )
-        del data
-        return readers.read_source(source, "", self._how)
 
     def _stop(self, error: TraceError, *, has_begun: bool) -> None:
         """A piece without a trace does not show that the file has none, and may be skipped."""

@@ -23,6 +23,7 @@ from spanproof.report.groups import causes, first_line
 from spanproof.report.model import Report
 from spanproof.report.paragraphs import MESSAGE_MAX, Line
 from spanproof.report.text import list_body
+from spanproof.report.unchecked import explain_unknown
 from spanproof.serve.dev.terminal import restore_finding, summarise_card
 from spanproof.serve.edits.remarks import name_kind_briefly
 from spanproof.serve.faults.listing import TerminalCard
@@ -192,7 +193,8 @@ def _write_head(listing: _Listing, n_requests: int) -> Line:
     if report.verdict is Verdict.HOLDS and _list_to_fix(report):
         return Line(0, (text, "bold yellow"))  # "passed" would read as "all is well"
     if report.verdict is Verdict.UNKNOWN:
-        text = f"part of this run could not be checked; the rest has {text}"
+        why = explain_unknown(report) or "part of this run could not be checked"
+        text = f"{why} (the rest has {text})"
     return Line(0, verdict, f": {report.failure}; {text}" if report.failure else f": {text}")
 
 

@@ -72,6 +72,7 @@ def run_checks(
     plan = replace(
         options.plan.allow_absent_clocks(),
         checks=tuple(checks),
+        thresholds=replace(options.plan.thresholds, needs_requests=False),
         limit=_FINDINGS_MAX,
         code_version=code_version,
         budget=options.budget,

@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from spanproof.calls.services import Service, StableNames
 from spanproof.calls.unfinished import count_unfinished, describe_unfinished
-from spanproof.calls.unread import count_unread, summarise_unread
+from spanproof.calls.unread import count_unread, describe_unread, summarise_unread
 from spanproof.findings import Finding, Harm, Judgement
 from spanproof.findings.harm import RARE_CASES, RARE_REQUESTS
 from spanproof.findings.verdicts import find_harm, total
@@ -29,6 +29,7 @@ from spanproof.topics.requests.codes import CODES
 from spanproof.vocabulary.thresholds import Threshold, Thresholds
 
 _Overview = tuple[dict[str, int], Thresholds, frozenset[Service], Counter[str], bool]
+_EXCUSED: Final = ":excused"  # the parts whose queries need no request
 _BUSY: Final = (
     "the machine was busy, so waits for a processor do not count; a slow query, a gap or a "
     "blocked event loop may be minor or missing; to see them, run it again with less load"
@@ -56,8 +57,10 @@ def analyse_rules(check: str, codes: Iterable[str], limit: int | None) -> Steps[
     covered, limits, services, unfinished, is_busy = yield from collect(
         _look_over, _merge_overviews
     )
+    unread: Counter[str] = Counter()
     if check == "pattern":
-        covered = covered | summarise_unread((yield from collect(_count_unread, add)))
+        unread = yield from collect(_count_unread, add)
+        covered = covered | summarise_unread(unread)
     if check == "status":  # it needs neither kinds nor times
         covered = {"spans": covered["spans"]}
     elif check == "convention":  # one trace shows names and kinds as well as many do
@@ -66,7 +69,8 @@ def analyse_rules(check: str, codes: Iterable[str], limit: int | None) -> Steps[
     names = StableNames(services)
     findings = [_rename(finding, names) for result in results for finding in result.findings]
     is_busy = is_busy or any(UNCLEAR in finding.evidence for finding in findings)
-    lacking = [result.lacking for result in results if result.lacking]
+    lacking = describe_unread(unread, needs_requests=not unread[_EXCUSED])
+    lacking += [result.lacking for result in results if result.lacking]
     if unfinished and check == "pattern":
         lacking.append(describe_unfinished(unfinished))
     return Judgement.of(
@@ -100,7 +104,11 @@ def _look_over(part: Recording) -> _Overview:
 
 
 def _count_unread(part: Recording) -> Counter[str]:
-    return count_unread(part.requests)
+    counts = count_unread(part.requests)
+    is_excerpt = part.is_window or bool(part.trace)  # the requests may lie outside it
+    is_history = bool(counts[":queries"] and part.mappings)  # of a store, whose check is another
+    counts[_EXCUSED] = is_excerpt or is_history or not part.thresholds.needs_requests
+    return counts
 
 
 def _merge_overviews(first: _Overview, second: _Overview) -> _Overview:
