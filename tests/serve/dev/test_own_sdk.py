@@ -18,6 +18,7 @@ from spanproof.formats.store.records import Record
 from spanproof.serve.dev import restarts, versions
 from spanproof.serve.dev.processes import list_servers
 from spanproof.serve.dev.restarts import Restarts, Run
+from spanproof.serve.edits import history
 from spanproof.serve.json_requests import convert_json
 from spanproof.serve.judge.messages import Served
 
@@ -37,7 +38,8 @@ class Shop:
 
     def edit(self, name):
         (self.project / name).parent.mkdir(exist_ok=True)
-        (self.project / name).touch()
+        (self.project / name).write_text(f"edited = {self.store.now}")
+        os.utime(self.project / name, ns=(self.store.now, self.store.now))
         self.edits[str(self.project / name)] = self.store.now
         self.store.now += SECOND
 
@@ -76,6 +78,7 @@ def shop(tmp_path, monkeypatch):
         shop = Shop(store, project)
         monkeypatch.setattr(restarts, "list_servers", lambda _pid: dict(shop.starts))
         monkeypatch.setattr(restarts, "read_times", lambda paths: [*map(shop.edits.get, paths)])
+        monkeypatch.setattr(history, "read_change_time", lambda status: status.st_mtime_ns)
         yield shop
 
 
@@ -186,9 +189,9 @@ with socket.create_server(("127.0.0.1", 0)):
 
 @pytest.mark.extended
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux shows the processes")
-@pytest.mark.parametrize(("status", "has_failed"), [(1, False), (2, True)])
+@pytest.mark.parametrize(("status", "is_kept"), [(1, False), (2, True)])
 def test_a_server_without_an_sdk_is_told_so_and_may_be_interrupted(
-    status, has_failed, tmp_path, monkeypatch
+    status, is_kept, tmp_path, monkeypatch
 ):
     monkeypatch.chdir(tmp_path)
     Path("go.mod").write_text("module shop")
@@ -200,8 +203,8 @@ def test_a_server_without_an_sdk_is_told_so_and_may_be_interrupted(
         [started_ns] = list_servers(process.pid).values()
         os.killpg(process.pid, signal.SIGINT)
         ending = process.stderr.read()
-        assert process.wait() == (status if has_failed else 3)
+        assert process.wait() == (status if is_kept else 3)
     assert before_ns < started_ns < time.time_ns()
     assert "spanproof: no spans have arrived: go.mod has no OpenTelemetry SDK" in live
-    assert ("the command failed" in ending, "ended with status" in ending) == (has_failed,) * 2
-    assert ("go.mod has no OpenTelemetry SDK" in ending) != has_failed
+    assert ("ended with status" in ending) == is_kept
+    assert "unknown: no spans arrived: go.mod has no OpenTelemetry SDK" in ending
