@@ -26,13 +26,10 @@ def choose(root, *markers, fail_on=None):
 
 def test_the_defaults_suit_tests(tmp_path):
     policy = choose(tmp_path)
-    assert (policy.plan.gate.severity, policy.fails_on_n_plus_one) == (Severity.WARNING, True)
+    assert policy.plan.gate.severity is Severity.WARNING
     assert policy.plan.thresholds[MANY] == 5
     assert policy.plan.known.codes == {"convention.unknown_service"}
     assert not choose(tmp_path, {"only": "convention.unknown_service"}).plan.known.codes
-    (tmp_path / "spanproof.toml").write_text('[check]\nfail-on = "warning"\n')
-    assert choose(tmp_path).fails_on_n_plus_one
-    assert not choose(tmp_path, {"fail_on": "warning"}).fails_on_n_plus_one
 
 
 @pytest.mark.parametrize(
@@ -45,9 +42,10 @@ def test_the_closest_choice_wins(tmp_path, file, prefix):
         "thresholds = {n-plus-one-many = 12}\n"
     )
     policy = choose(root)
-    assert (policy.plan.gate.severity, policy.fails_on_n_plus_one) == (Severity.ERROR, False)
+    assert policy.plan.gate.severity is Severity.ERROR
     assert policy.plan.thresholds[MANY] == 12
     assert "pattern.gap" in policy.plan.known.codes
     assert choose(root, fail_on="note").plan.gate.severity is Severity.NOTE
+    assert choose(root, fail_on="never").plan.gate.severity is None
     markers = {}, {"fail_on": Severity.WARNING}, {"fail_on": "error"}
     assert choose(root, *markers, fail_on="note").plan.gate.severity is Severity.WARNING
