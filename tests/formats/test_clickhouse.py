@@ -18,7 +18,7 @@ from tests.support.otel_rows import AWKWARD, ROOT, ROWS
 from tests.support.printed_spans import TEXTS, in_full, read
 from tests.support.properties import count_examples, draw_seeds
 
-from spanproof.errors import LimitError, NotATraceError, TraceError
+from spanproof.errors import LimitError, TraceError
 from spanproof.formats.clickhouse import blocks
 from spanproof.formats.clickhouse.slices import Slices
 from spanproof.formats.foreign import SPAN_ID_BYTES, TRACE_ID_BYTES, Grouped, Span
@@ -116,7 +116,7 @@ def test_what_clickhouse_writes_arrives_whole(name):
 
 @pytest.mark.parametrize("name", sorted(FILES.keys() - READ))
 def test_tables_without_names_or_for_a_terminal_are_named(name):
-    with pytest.raises(NotATraceError, match=r"(?s)ClickHouse.*FORMAT JSONEachRow"):
+    with pytest.raises(TraceError, match=r"(?s)ClickHouse.*FORMAT JSONEachRow"):
         read(FILES[name])
 
 

@@ -51,6 +51,8 @@ def classify_refusal(refusal: TraceError, source: Source) -> TraceError:
         return NotATraceError(*refusal.args) if is_other and not source.left_out else refusal
     if source.left_out:  # too little of it could be unpacked to tell
         return source.left_out[0]
+    if _ROW.match(head):  # it lacks only the header, which the refusal says
+        return TraceError(*refusal.args)
     if _has_lost_beginning(data, head, name):
         return TraceError(LOST_BEGINNING, "byte 0", _HINT)
     return refusal

@@ -139,7 +139,8 @@ def _read_refused(spare: Source, name: str, how: How, refusal: TraceError) -> Re
         return read_as(spare, log, how)
     if is_text or not name:
         refusal = classify_refusal(refusal, spare)
-    if how.keep_going and _is_json(name) and not isinstance(refusal, NotATraceError):
+    is_other = name == "otlp-json" and isinstance(refusal, NotATraceError)  # as any JSON is named
+    if how.keep_going and _is_json(name) and not is_other:
         return _read_answers(spare, name, how)
     raise refusal
 
