@@ -138,12 +138,16 @@ def test_the_recipe_for_pytest_fails_on_a_loop_until_it_is_in_the_baseline(capfd
         assert cli.main(["dev", option, "known.json", *recipe]) == 0
 
 
+LAUNCHING = f"import subprocess, sys; subprocess.run([sys.executable, '-c', {LOOP!r}], env={{}})"
+
+
 @pytest.mark.extended
 @pytest.mark.parametrize(
     ("words", "status", "text"),
     [
         (["python", "-c", f"{LOOP}raise SystemExit(7)"], 7, "5 queries in one "),
         (["python", "-I", "-c", LOOP], 3, "unknown: no spans arrived: no probe started"),
+        (["python", "-c", LAUNCHING], 3, "no spans arrived: the application had no probe"),
         (["python", "-c", "pass"], 3, "served no request and made no call that is traced"),
         (["python", "-c", f"import pymongo\n{QUERY}"], 3, "pymongo is loaded, but its queries"),
         (["./mvnw"], 3, "agent; to install it, run `spanproof dev --install"),

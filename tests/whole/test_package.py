@@ -98,8 +98,7 @@ def test_a_directory_may_hold_other_things(tmp_path):
     with pytest.raises(spanproof.TraceError, match="not a trace"):  # named, it is a mistake
         spanproof.check([tmp_path / "README.md", tmp_path / "trace"])
     (tmp_path / "broken").write_bytes(trace[:-40])
-    with pytest.raises(spanproof.TraceError, match="broken"):
-        spanproof.check(tmp_path)
+    assert [Path(i.path).name for i in spanproof.check(tmp_path).inputs if i.left_out] == ["broken"]
     (tmp_path / "trace").unlink()
     (tmp_path / "broken").unlink()
     with pytest.raises(spanproof.TraceError, match="not a trace"):

@@ -317,6 +317,7 @@ def _check(
     """What was not traced or not stored is named in the report, and is no pass."""
     from spanproof.findings import Verdict
     from spanproof.findings.printable import printable
+    from spanproof.probe.lost_children import names_python
     from spanproof.serve.dev.closing import is_fixed, list_lines
     from spanproof.serve.dev.silence import explain_silence
     from spanproof.serve.dev.unprobed import REMEDY, names_process
@@ -328,6 +329,10 @@ def _check(
         reason, remedy, _is_certain = lack
         if any(map(names_process, args.losses)):
             reason, remedy = "the application had no probe", REMEDY
+        elif not spool.has_probe:  # the reason says so already
+            args.losses = [loss for loss in args.losses if not names_python(loss)]
+        elif any(map(names_python, args.losses)):
+            reason, remedy = "the application had no probe", "let that process keep the probe"
         if args.failure:
             reason, remedy = "the command failed", "check that it runs without `spanproof dev`"
         args.losses.append(f"no spans arrived: {reason}")

@@ -17,6 +17,7 @@ from .commands import Python, find_pythons, read_shebang
 from .files import USER, rank_file
 from .libraries import HOOKS, UNHOOKED, UNHOOKED_QUEUES
 
+_SUBJECT: Final = "the Python process of"
 _DROPPED: Final = (
     "what started it has dropped or replaced PYTHONPATH or SPANPROOF_*; pass them on, as with "
     "env={**os.environ, …}, and extend PYTHONPATH"
@@ -47,8 +48,13 @@ def describe_lost(words: Sequence[str], environment: Mapping[str, str], folder: 
         if is_lost and _may_be_application(python.arguments, folder):
             name = "`python -c`" if python.arguments[0] == "-c" else python.program
             cause = f"{python.obstacle}; leave that option out" if option else _DROPPED
-            sentences.append(f"the Python process of {name} is not traced: {cause}")
+            sentences.append(f"{_SUBJECT} {name} is not traced: {cause}")
     return sentences
+
+
+def names_python(loss: str) -> bool:
+    """Return whether this is one of those sentences."""
+    return loss.startswith(_SUBJECT)
 
 
 def _find_pythons(
