@@ -51,7 +51,7 @@ def test_an_edit_that_drops_a_write_is_no_fix(dev):
         session.send("/members/1/name", name="third")
         read_until(session.process, "fixed: replay.overwritten_column at served_club.py")
         session.end()
-    assert "nothing left to fix; 1 fixed" in session.out
+    assert "passed: nothing left to fix; 1 fixed" in session.out
 
 
 @pytest.mark.extended
