@@ -96,7 +96,7 @@ def test_the_tutorial_finds_fixes_and_confirms(tmp_path):
     shutil.copytree(ROOT / "examples/dev", tmp_path, dirs_exist_ok=True)
     tutorial = (ROOT / "docs/first-bug.md").read_text("utf-8")
     old, new = re.search(r"```diff\n-(.*)\n\+(.*)\n", tutorial).groups()
-    words = shlex.split(re.search(r"\$ spanproof dev (--fail-on .*)", tutorial)[1])
+    words = shlex.split(re.search(r"\$ spanproof dev (-- .*)", tutorial)[1])
     source, statuses = Path("manage.py").read_text("utf-8"), []
     for text in (source, source.replace(old, new)):
         Path("manage.py").write_text(text, "utf-8")
