@@ -80,6 +80,9 @@ def _describe_python(process: Path) -> list[str]:
     words, environment = _read_words(process / "cmdline"), _read_environment(process)
     if not words or words == _read_words(Path("/proc/self/cmdline")):  # a fork of `dev`
         return []
+    parent = (process / "stat").read_bytes().rpartition(b")")[2].split()[1].decode()
+    if words == _read_words(Path("/proc", parent, "cmdline")):
+        return []  # a fork, as that of the supervisor in the project's folder before the command
     sentences = describe_lost(words, environment, str((process / "cwd").readlink()))
     # The environment is empty while a process starts another program or ends.
     is_steady = sentences and environment == _read_environment(process)
