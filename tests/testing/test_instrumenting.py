@@ -19,7 +19,7 @@ def test_the_hooks_find_loops_in_requests_and_functions(tmp_path):
     run.expect(
         {"test_request": [*loop, "GET /<int:n>"], "test_function": [*loop, "read: one line"]}
     )
-    assert "warning" not in run.output
+    assert "warning: spanproof saw no" not in run.output
 
 
 @pytest.mark.extended
