@@ -200,3 +200,16 @@ def test_a_baseline_of_today_survives_the_next_revision(write, monkeypatch):
 
 def test_each_revision_is_that_of_a_code():
     assert revisions.REVISIONS.keys() <= spanproof.CODES.keys()
+
+
+@pytest.mark.parametrize("key", ["sql.query", "cassandra.query"])
+def test_a_loop_in_the_spans_of_brave_is_read_and_is_newer_than_the_release(write, key):
+    world = Script()
+    entry = world.add(WEB, "GET /a", SERVER, 0, 900)
+    for nth in range(40):
+        world.add(WEB, "select", CLIENT, 20 * nth, 19, entry, {key: AUTHOR})
+    report = check(world.table, False)
+    assert (report.verdict, report.counts) == (Verdict.VIOLATED, {LOOP: 1})
+    assert "40 queries" in report.findings[0].message
+    older = write(without=(), revisions=revisions.REVISIONS | {LOOP: 5})
+    assert check(world.table, older).verdict is Verdict.HOLDS

@@ -38,6 +38,11 @@ class QueryAttributes(AttributeColumns):
         """The statement that is recorded on the span itself."""
         return self.spellings.read_texts(names.STATEMENT)
 
+    @property
+    def is_of_brave(self) -> Mask:
+        """The queries whose statement 7cdb52b9 did not read."""
+        return self.has(names.STATEMENT_OF_BRAVE)
+
     def hash_query_values(self, rows: Integers) -> Int64:
         """For these rows: equal for one process's queries with equal values; −1 if unrecorded."""
         is_worth_keeping = rows.size and self._n <= _HASHES_KEPT_MAX

@@ -74,7 +74,7 @@ def parser() -> argparse.ArgumentParser:
         help="the Collector's release, as in v0.159.0 (default: the image's tag, or else v0.165.0)",
     )
     add = parser.add_argument_group("questions").add_argument
-    add("--shutdown", action="store_true", help=argparse.SUPPRESS)  # it is always included
+    add("--shutdown", action="store_true", help="changes nothing: a shutdown is always checked")
     add("--fates", action="store_true", help="list the fates for each receiver and signal")
     add("--explore", action="store_true", help="search every state for deadlocks and stalls")
     add(

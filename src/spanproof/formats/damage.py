@@ -53,9 +53,9 @@ def classify_refusal(refusal: TraceError, source: Source) -> TraceError:
         return source.left_out[0]
     if _ROW.match(head):  # it lacks only the header, which the refusal says
         return TraceError(*refusal.args)
-    if _has_lost_beginning(data, head, name):
+    if _has_lost_beginning(data, head):
         return TraceError(LOST_BEGINNING, "byte 0", _HINT)
-    return refusal
+    return TraceError(*refusal.args) if _is_named_as_trace(data, head, name) else refusal
 
 
 def begins_within_json(data: Bytes) -> bool:
@@ -68,12 +68,16 @@ def begins_within_json(data: Bytes) -> bool:
     return False
 
 
-def _has_lost_beginning(data: Bytes, head: bytes, name: str) -> bool:
+def _is_named_as_trace(data: Bytes, head: bytes, name: str) -> bool:
+    """Whether only its name suggests that these bytes were a trace."""
     if 0 < data.size < _SIGNATURE_MAX and name.endswith(_OF_BINARIES):
         return True
+    return is_unknown_binary(head) and name.endswith((*_OF_JSON, *_OF_BINARIES))
+
+
+def _has_lost_beginning(data: Bytes, head: bytes) -> bool:
     if is_unknown_binary(head):
-        is_named = name.endswith((*_OF_JSON, *_OF_BINARIES))
-        return is_named or bool(_MESSAGE.search(head)) or data[-4:].tobytes() == b"PAR1"
+        return bool(_MESSAGE.search(head)) or data[-4:].tobytes() == b"PAR1"
     if not may_be_text(data):  # an archive or a database may hold anything
         return False
     return bool(_ROW.search(head) or (_KEY.search(head) and begins_within_json(data)))

@@ -242,7 +242,7 @@ def _count_findings(report: Report) -> str:
         amount = "only minor" if report.faults else "no new" if report.known else "no"
         return f"{amount} findings in {amounts}"
     if report.verdict is Verdict.HOLDS:
-        return f"{uncounted} in {amounts}" if (uncounted := _name_uncounted(report)) else amounts
+        return f"{uncounted} ({amounts})" if (uncounted := _name_uncounted(report)) else amounts
     grave = [(severity, n) for severity, n in every if severity > Severity.NOTE]
     found = (plural(n, severity.label) for severity, n in grave or every)
     return f"{' and '.join(found)} in {amounts}"

@@ -342,14 +342,15 @@ REVISIONS: Final = {
     # 5: five queries at once from one line, and queries for each item that look like pages.
     #    Also the spellings of Java's, Go's and Rust's libraries.
     # 6: two rows in a test's fixture, and the calls of a test's own tasks and templates.
-    #    Also the loops in Spring's runners.
+    #    Also the loops in Spring's runners, and Brave's statements.
     "pattern.n_plus_one": 6,
     # 2: prepared statements, and a statement that is only often slow. 3: those spellings.
-    "pattern.slow_query": 3,
+    # 4: Brave's statements.
+    "pattern.slow_query": 4,
     # 2: an index of another method, collation or order. 3: MySQL's order by several columns, the
     #    collation of `lower(column)`, and a join from a partition.
     "pattern.missing_index": 4,
-    "pattern.duplicate_query": 3,  # 2: prepared statements. 3: those spellings.
+    "pattern.duplicate_query": 4,  # 2: prepared statements. 3: those spellings. 4: Brave's.
     # Transactions without a BEGIN, and writes that an ORM delays.
     **dict.fromkeys(("pattern.call_in_transaction", "pattern.sent_before_commit"), 2),
     # Wrapped errors, failed waits, exceptions without a status, and holders without a BEGIN.

@@ -23,7 +23,9 @@ DB_SYSTEM: Final = ("db.system.name", "db.system")
 CALLEE: Final = (*PEER_SERVICE, *DB_SYSTEM, "server.address", "net.peer.name")
 CLIENT_ADDRESS: Final = ("client.address", "http.client_ip")
 ASGI_EVENT: Final = ("asgi.event.type",)
-STATEMENT: Final = ("db.query.text", "db.statement")
+# Source: openzipkin/brave, instrumentation/mysql8 and p6spy; openzipkin/brave-cassandra.
+STATEMENT_OF_BRAVE: Final = ("sql.query", "cassandra.query")
+STATEMENT: Final = ("db.query.text", "db.statement", *STATEMENT_OF_BRAVE)
 # Prefixes of a query's values; the last two are those of Python's drivers and of Node's pg.
 PARAMETERS: Final = (
     "db.query.parameter.",

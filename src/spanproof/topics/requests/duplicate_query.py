@@ -110,11 +110,17 @@ def tally_duplicates(part: Recording) -> Tally:
         sizes=(runs.sizes[longest],),
         n_spans=cases.sum(runs.sizes[cases.rows]),
         cost_ns=cases.sum(cost[cases.rows]),
-        revisions=np.select(
-            [requests.are_respelled(first), requests.attributes.prepared.borrows[first]], [3, 2], 1
-        ),
+        revisions=_find_revisions(requests, first),
         located=runs.rows[runs.bounds[longest] + 1],
     )
+
+
+def _find_revisions(requests: Requests, calls: Int32) -> Int64:
+    attributes = requests.attributes
+    revisions = np.where(attributes.prepared.borrows[calls], 2, 1)
+    revisions[requests.are_respelled(calls)] = 3
+    revisions[attributes.is_of_brave[calls]] = 4
+    return revisions
 
 
 def _describe_run(requests: Requests, calls: Int32, facts: dict[str, Any]) -> Example:

@@ -96,6 +96,7 @@ def tally_slow(part: Recording) -> Tally:
     is_paired = prepared.borrows[rows] | np.isin(rows, above[prepared.is_step])
     revisions = np.where(is_paired | ~is_slow[rows], 2, 1)
     revisions[requests.are_respelled(rows)] = 3
+    revisions[requests.attributes.is_of_brave[rows]] = 4
     return tally(
         requests,
         rows,

@@ -79,9 +79,11 @@ def _raise_many(limits: Thresholds) -> Thresholds:
 
 
 def need_revision_6(part: Recording, series: Groups) -> Mask:
-    """Return which series only the rule for small fixtures finds, or are in Spring's runners."""
-    if not part.requests.attributes.has_tests:
-        return part.requests.attributes.are_of_extension(part.requests.entry[series.first])
+    """Return which series are in small fixtures, in Spring's runners or in Brave's spans."""
+    attributes = part.requests.attributes
+    if not attributes.has_tests:
+        is_in_runner = attributes.are_of_extension(part.requests.entry[series.first])
+        return is_in_runner | attributes.is_of_brave[series.first]
     earlier, _keys = find_series(part, part.thresholds.with_default(IN_TESTS, 0))
     return series.sum(mask_of(earlier.rows, len(part.requests))[series.rows]) == 0
 
