@@ -24,9 +24,11 @@ def test_own_queries():
 
 
 @pytest.mark.parametrize(
-    ("chosen", "status"), [("plain or exempt", 1), ("exempt", 0), ("plain or own_queries", 0)]
+    ("chosen", "status"), [("plain or exempt", 3), ("exempt", 0), ("plain or own_queries", 0)]
 )
-def test_a_session_without_spans_fails_unless_its_tests_are_exempt(tmp_path, chosen, status):
+def test_a_session_without_spans_is_unknown_unless_its_tests_are_exempt(tmp_path, chosen, status):
     (tmp_path / "some.py").write_text(TESTS)
     run = run_pytest(tmp_path, "--spanproof", "some.py", "-k", chosen)
-    assert (run.status, "unknown: nothing was traced" in run.output) == (status, status), run.output
+    assert (run.status, "unknown: nothing was traced" in run.output) == (status, bool(status)), (
+        run.output
+    )

@@ -9,7 +9,7 @@ from typing import Final
 import pytest
 
 from spanproof.errors import SpanproofError, UsageError
-from spanproof.findings import Severity
+from spanproof.findings import Severity, Verdict
 from spanproof.findings.durations import plural
 from spanproof.findings.faults import NamedFinding, name_tests
 from spanproof.findings.printable import printable
@@ -65,7 +65,7 @@ class Summary:
             return
         if not self._target:
             if exitstatus == pytest.ExitCode.OK and self._is_unknown():
-                session.exitstatus = pytest.ExitCode.TESTS_FAILED
+                session.exitstatus = Verdict.UNKNOWN.exit_status
             return
         name = self._config.option.spanproof_write_baseline
         try:
@@ -87,7 +87,7 @@ class Summary:
         if self._is_unknown() and not self._target:
             remedy = _NO_CALLS if self._config.option.spanproof_instrument else _NO_TRACING
             terminalreporter.line(
-                f"unknown: nothing was traced, so this run fails; {remedy}", red=True
+                f"unknown: nothing was traced, so this run does not pass; {remedy}", red=True
             )
         for line in (*self._list_lines(), *self._baseline_lines):
             terminalreporter.line(line)

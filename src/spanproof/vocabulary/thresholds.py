@@ -23,12 +23,12 @@ class Threshold(NamedTuple, Generic[N]):
     most: int = 10**9
     can_be_off: bool = False
 
-    def allows(self, value: Any) -> bool:
+    def allows(self: Threshold[Any], value: Any) -> bool:
         if type(value) not in (int, type(self.default)):
             return False
         return bool(self.least <= value <= self.most or (self.can_be_off and value == 0))
 
-    def spell_range(self) -> str:
+    def spell_range(self: Threshold[Any]) -> str:
         noun = "whole number" if type(self.default) is int else "number"
         off = ", or 0 to switch it off" if self.can_be_off else ""
         return f"a {noun} from {self.least} to {self.most:,}{off}"
