@@ -38,7 +38,7 @@ ANSWERS = {  # a command with its arguments from RUNS: its status, and a part of
     "run paxos": (1, "both 'v1' and 'v2' were chosen"),
     "explore": (1, "paxos.agreement fails after 10 steps"),
     "conform": (1, "SPEC does not allow take.1"),
-    "collector": (1, "3 ways to lose data"),
+    "collector": (1, "4 ways to lose data"),
     "refine": (1, "Spec [T= System"),
     "cspm": (0, "passed: examples/processes/transfers.csp"),
     "lts compare": (1, "Hanging can refuse {stored}"),

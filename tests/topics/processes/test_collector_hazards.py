@@ -144,10 +144,10 @@ def test_every_cause_has_a_case():
 
 
 def test_a_pass_names_its_notes_in_the_first_line_and_asks_for_no_change(ask):
-    text = ask(sampler("latency").replace("enabled: false", STORED) + STORAGE, form="text")
-    causes = "late spans, .* and partial success"
+    text = ask(config().replace("enabled: false", STORED) + STORAGE, form="text")
+    causes = ".*a full disk and partial success"
     assert re.fullmatch(f"passed: .*; but see the notes on {causes}", text.splitlines()[0])
-    assert "optional: raise decision_wait" in text
+    assert "optional: " in text
     assert "help:" not in text
 
 

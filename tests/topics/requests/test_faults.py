@@ -364,11 +364,11 @@ def test_serial_calls_may_have_different_parents():
 
 
 @pytest.mark.parametrize("has_request", [True, False])
-def test_calls_without_any_request_are_only_partly_checked(has_request):
+def test_calls_without_any_request_are_unknown(has_request):
     world = Script()
     for nth in range(3):
         query(world, serve(world, 10 * nth, 5) if has_request else None, 10 * nth, 1)
-    assert ("no request spans: 3 calls" in spanproof.check(world.table).text()) != has_request
+    assert (spanproof.check(world.table).verdict.word == "unknown") != has_request
 
 
 @pytest.mark.parametrize(("language", "is_named"), [("python", True), ("go", False)])
