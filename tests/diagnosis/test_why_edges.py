@@ -117,7 +117,7 @@ def test_a_backlog_behind_a_link():
     assert place(why(request)) == ("worker", "worker-1", "process", "queue")
 
 
-def test_a_slow_query_alone_does_not_replace_the_measured_change():
+def test_a_slow_query_in_a_new_route_is_the_cause():
     def request(world, at, is_during):
         world.span(API, "GET /", SERVER, at, at + MS)
         if is_during and (at - T0) % (50 * S) == 0:
@@ -125,7 +125,7 @@ def test_a_slow_query_alone_does_not_replace_the_measured_change():
             query = world.span(API, "SELECT", CLIENT, at + S + MS, at + 2 * S - MS, entry)
             query.attributes = {"db.system": "postgresql", "db.statement": "SELECT * FROM orders"}
 
-    assert "the mix of traffic changed: api · GET /export" in repr(why(request))
+    assert "comes from api-1: pattern.slow_query: " in repr(why(request))
 
 
 def test_a_constant_lag_is_a_note():

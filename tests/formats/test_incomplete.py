@@ -149,7 +149,7 @@ def test_tempo_s_protobuf_is_read_with_its_status(status, tmp_path):
     answer = block(1, (tmp_path / "a.pb").read_bytes()) + block(2, b"")
     answer += (number(3, 1) + text(4, "too large")) * status
     assert gist(read(answer).table) == GIST
-    report = spanproof.check(answer)
+    report = spanproof.check(answer, fail_on="error")
     assert (report.verdict.exit_status, "too large" in report.text()) == (3 * status, bool(status))
 
 
@@ -168,10 +168,14 @@ def test_every_command_names_what_is_missing_or_skipped(command, tmp_path, capfd
 @pytest.mark.integration
 def test_an_unknown_key_is_named_and_a_misspelt_one_is_unknown():
     whole = lines(REQUESTS)
-    report = spanproof.check(whole.replace('"kind"', '"colour": 1, "kind"').encode())
+    report = spanproof.check(
+        whole.replace('"kind"', '"colour": 1, "kind"').encode(), fail_on="error"
+    )
     assert report.verdict is spanproof.Verdict.HOLDS
     assert "1 unknown key not interpreted: colour (2)" in report.text()
-    report = spanproof.check(whole.replace("parentSpanId", "parentSpanID").encode())
+    report = spanproof.check(
+        whole.replace("parentSpanId", "parentSpanID").encode(), fail_on="never"
+    )
     assert report.verdict is spanproof.Verdict.UNKNOWN
     assert "'parentSpanID' (2 times): did you mean 'parentSpanId'?" in report.text()
     assert [meant_by(name, ("kind", "id")) for name in ("kidn", "ip", "ID")] == ["kind", "", "id"]

@@ -32,7 +32,7 @@ def check(resource):
 )
 def test_private_fields_are_read(resource):
     report = check(resource)
-    assert report.verdict is spanproof.Verdict.HOLDS
+    assert report.counts.keys() == {"status.origin"}
     assert "shop · load" in report.text()
     assert "unknown key" not in report.text()
 

@@ -33,7 +33,7 @@ def plain_data(recorded):
 @pytest.mark.compiled
 @pytest.mark.parametrize("shape", ["long", "own"])
 def test_the_repeated_shop_is_a_correct_run(shape, tmp_path):
-    report = spanproof.check(shop(tmp_path, 3, shape))
+    report = spanproof.check(shop(tmp_path, 3, shape), fail_on="error")
     assert report.verdict is spanproof.Verdict.HOLDS
     assert report.counts.keys() <= {"lock.contention"}  # the recorded waits add up
     assert report.figures["consistency.levels"]["stock"] == "linearizable"

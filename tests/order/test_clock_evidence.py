@@ -246,6 +246,6 @@ def test_times_that_jaeger_moved_are_judged_as_they_were(said, by_ns):
 def test_a_move_of_unknown_size_is_unknown_and_one_not_made_is_nothing():
     world = calls((host("web"), host("db")))
     world.spans[1].attributes["jaeger.warnings"] = "This span's timestamps were adjusted by a lot"
-    assert spanproof.check(world.table).verdict is Verdict.UNKNOWN
+    assert spanproof.check(world.table, fail_on="error").verdict is Verdict.UNKNOWN
     world.spans[1].attributes["jaeger.warnings"] = "not applying calculated delta of 40ms"
     assert codes(world) == []

@@ -44,13 +44,13 @@ def forth(password="hunter2"):
         with b: pass
 """
 CASES = {  # the program, the exit status, and what the report says
-    "cycle": (CYCLE + "forth()", 3, r"lock b at app.py:12 in forth.* other#2 .*app.py:5"),
+    "cycle": (CYCLE + "forth()", 1, r"lock b at app.py:12 in forth.* other#2 .*app.py:5"),
     "arguments": (
         "def move(x, y):\n with x:\n  both.wait()\n  with y: pass\nstart(move, a, b); move(b, a)",
-        3,
+        1,
         r"lock y at app.py:7 in move.* other#2",
     ),
-    "holder unknown": ("start(a.acquire).join()\nwith a: pass", 3, "do not show who holds"),
+    "holder unknown": ("start(a.acquire).join()\nwith a: pass", 1, "do not show who holds"),
     "join cycle": (
         (
             "def f(i): both.wait(); a.acquire(); a.release(); ts[i].join()\n"
@@ -59,37 +59,37 @@ CASES = {  # the program, the exit status, and what the report says
         1,
         "other#2 and other#3 wait for each other",
     ),
-    "queue": ("def f(): queue.Queue().get()\nstart(f).join()", 3, "other#2 waits for an item.*:4"),
+    "queue": ("def f(): queue.Queue().get()\nstart(f).join()", 1, "other#2 waits for an item.*:4"),
     "executor": (
         (
             "pool = concurrent.futures.ThreadPoolExecutor(1)\n"
             "pool.submit(lambda: pool.submit(int).result()).result()"
         ),
-        3,
+        1,
         "every worker of a thread pool waits for a future",
     ),
     "import": (
         "def f(): import app\nf() if __name__ == '__main__' else start(f).join()",
-        3,
+        1,
         "other#2 waits for MainThread#1 to finish importing app",
     ),
     "logging": (
         "class Text:\n def __str__(self): start(logging.error, 'x').join()\nlogging.error(Text())",
-        3,
+        1,
         r"lock logging.Handler.lock.* MainThread#1",
     ),
     "child": (
         CYCLE + "if __name__ == '__main__':\n"
         " p = multiprocessing.get_context('forkserver').Process(target=forth); p.start(); p.join()",
-        3,
+        1,
         r"(?s)lock b at app.py:12 in forth.* other#\d+\.2.*waits for child",
     ),
     "full pipe": (
         "subprocess.Popen(['yes'], stdout=subprocess.PIPE).wait()",
-        3,
+        1,
         "waits for child process yes.* full",
     ),
-    "blocked loop": ("async def f(): queue.Queue().get()\nasyncio.run(f())", 3, "blocks its event"),
+    "blocked loop": ("async def f(): queue.Queue().get()\nasyncio.run(f())", 1, "blocks its event"),
     "working": ("while True:\n with a: pass", 3, r"MainThread#1 runs at app.py.*no thread"),
 }
 

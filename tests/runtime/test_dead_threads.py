@@ -70,4 +70,4 @@ def test_a_death_is_reported_but_no_exit_or_awaited_error(python: str, tmp_path:
     assert [(finding.code, finding.message) for finding in report.findings] == [
         ("deadlock.dead_thread", "a#2 and b#3 died of ZeroDivisionError at dies.py:3")
     ]
-    assert report.text().startswith("a thread died in dies")
+    assert report.text().startswith("failed: a thread died in dies")

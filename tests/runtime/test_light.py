@@ -58,8 +58,9 @@ def check(folder: Path, program: str, *options: str) -> spanproof.Report:
 def test_an_order_that_was_left_out_gives_unknown(tmp_path: Path) -> None:
     program = "start(a, b, before=part.done.wait); start(b, a, after=part.done.set)"
     report = check(tmp_path, program, "--light")
-    assert report.verdict is Verdict.UNKNOWN
-    assert "deadlock.predicted" not in report.counts
+    assert report.counts.keys() == {"deadlock.lock_order"}
+    rest = spanproof.check(tmp_path / "x.jsonl", only="deadlock", fail_on="never")
+    assert rest.verdict is Verdict.UNKNOWN
     text = (tmp_path / "x.jsonl").read_text()
     assert ("app.py:6#" in text, "library.py" in text) == (True, False)
 

@@ -12,6 +12,7 @@ from spanproof.arrays import Bytes
 from spanproof.errors import LimitError, NotATraceError, TraceError
 from spanproof.formats.recognition import is_unknown_binary, may_be_text
 from spanproof.formats.source import Source
+from spanproof.guards.repeats import repeat_possessively
 
 LOST_BEGINNING: Final = "the beginning of this trace file is missing or damaged"
 _HINT: Final = "export it again"
@@ -33,8 +34,10 @@ _ROW: Final = re.compile(  # of ClickHouse's `otel_traces`
     rb'(?m)^"?[\d-]{10} [\d:.]{8,18}"?[,\t]"?[0-9a-f]{32}"?[,\t]"?[0-9a-f]{16}\b'
 )
 _OPENING: Final = re.compile(rb'[\s\[]*+(?:\{\s*+(?:"|$)|$)')
-_STRING: Final = rb'"(?:[^"\\\n]|\\.)*+"'
-_TOKENS: Final = re.compile(rb"(?:%s|[\s{}\[\],:\d.eE+-]|true|false|null)*+" % _STRING)
+_STRING: Final = b'"%s"' % repeat_possessively(r'[^"\\\n]|\\.').encode()
+_TOKENS: Final = re.compile(
+    repeat_possessively(_STRING.decode() + r"|[\s{}\[\],:\d.eE+-]|true|false|null").encode()
+)
 _FIRST_TOKENS: Final = (re.compile(rb"[a-z]{0,4}+"), re.compile(_STRING[1:]))  # their rests
 _LAST_TOKEN: Final = re.compile(rb'"[^\n]*+|[a-z]{0,4}+')  # its beginning
 _STRUCTURE: Final = re.compile(rb"(?:%s|[}\]])(?:\s*+[:,])?|[{\[]" % _STRING)

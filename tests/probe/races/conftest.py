@@ -37,7 +37,7 @@ def postgres(postgres_folder):
 def run_suite(tmp_path, request):
     """Runs the tests of a program in a process of their own, as a user's would be."""
 
-    def run(program, driver, *arguments, start=(sys.executable, "-m", "pytest")):
+    def run(program, driver, *arguments, start=(sys.executable, "-m", "pytest"), status=0):
         shutil.copytree(PROGRAMS, tmp_path, dirs_exist_ok=True)
         variables = {"DRIVER": driver, "PYTHONPATH": str(ROOT / "src")}
         variables |= {} if "sqlite" in driver else request.getfixturevalue("postgres")
@@ -50,7 +50,7 @@ def run_suite(tmp_path, request):
             timeout=1800,
             check=False,
         )
-        assert result.returncode == 0, result.stdout + result.stderr
+        assert result.returncode == status, result.stdout + result.stderr
 
     return run
 

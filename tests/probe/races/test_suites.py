@@ -72,8 +72,9 @@ def test_schemas(run_suite):
 
 
 def test_under_the_probe(run_suite):
+    """The test passes, but replays leave no spans, so the session is unknown."""
     plugin = ["-p", "spanproof.testing.plugin", "--spanproof-instrument"]
-    run_suite("with_sqlalchemy.py", "psycopg2", *plugin, "-k", "lost_update")
+    run_suite("with_sqlalchemy.py", "psycopg2", *plugin, "-k", "lost_update", status=3)
 
 
 @pytest.mark.extended

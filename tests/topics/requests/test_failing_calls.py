@@ -367,7 +367,7 @@ def test_a_rate_counts_the_requests_that_entered():
         first_line(world)
         == "errors in calls to ads, in 25 % of 40 requests: HTTP 503 from GET ads/x"
     )
-    assert origin(world).rate[:2] == (30, 30)
+    assert origin(world).rate[:2] == (10, 40)
 
 
 @pytest.mark.parametrize(("shape", "share"), [("parent", "requests"), ("link", "deliveries")])

@@ -309,7 +309,7 @@ def test_dev_names_the_lines_in_django(postgres_folder, redis_socket, tmp_path, 
     shutil.copy(program := ROOT / "tests/probe/programs/with_transactions.py", "club.py")
     command = sys.executable, "club.py", postgres_folder, redis_socket
     assert (
-        cli.main(["dev", "--json", "--only", f"{EARLY},{DEADLOCK},{ORIGIN}", "--", *command]) == 0
+        cli.main(["dev", "--json", "--only", f"{EARLY},{DEADLOCK},{ORIGIN}", "--", *command]) == 1
     )
     found = [f for f in json.loads(capfd.readouterr().out)["findings"] if not f.get("explained_by")]
     lines = enumerate(program.read_text("utf-8").splitlines(), 1)

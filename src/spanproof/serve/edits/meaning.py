@@ -13,6 +13,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
+from spanproof.guards.repeats import repeat_possessively
+
 _SCRIPTS: Final = (".js", ".cjs", ".mjs", ".jsx", ".ts", ".cts", ".mts", ".tsx")
 _LIKE_C: Final = (
     *_SCRIPTS, ".java", ".kt", ".kts", ".go", "go.mod", ".rs", ".scala", ".groovy", ".gradle",
@@ -20,7 +22,11 @@ _LIKE_C: Final = (
 )  # fmt: skip
 _LIKE_SHELL: Final = (".py", ".rb", ".ex", ".toml", ".properties", ".yaml", ".yml")
 _INDENTED: Final = (".py", ".yaml", ".yml", ".pug")
-_STRING: Final = r'''"""(?s:.*?)"""|"(?:\\.|[^"\\\n])*+"|'(?:\\.|[^'\\\n])*+'|`(?:\\.|[^`\\])*+`'''
+_QUOTED: Final = tuple(
+    quote + repeat_possessively(rf"\\.|[^{quote}\\{end}]") + quote
+    for quote, end in (('"', r"\n"), ("'", r"\n"), ("`", ""))
+)
+_STRING: Final = "|".join((r'"""(?s:.*?)"""', *_QUOTED))
 _OF_C: Final = r"(?<!:)//.*|/\*(?s:.*?)\*/"  # not a URL in the text of JSX
 _OF_SHELL: Final = r"(?<!\S)#.*"
 _OF_SQL: Final = r"--.*|/\*(?s:.*?)\*/"

@@ -34,6 +34,7 @@ _MISTAKES_MOST: Final = 10  # of different kinds or places
 _IF_IDLE: Final = {
     Idleness.LISTENS: "nothing is wrong, unless a client should have connected",
     Idleness.MAY_REST: "unless it is a server without work, check why it waits at this line",
+    Idleness.WORKS: "if it should have finished, look for an endless loop",
     Idleness.STOPPED: "if it should have ended by itself, check why it did not get past this line",
 }
 

@@ -7,13 +7,11 @@ from enum import Enum, auto
 from typing import Final
 
 from spanproof.topics.threads.deadlock.standstill.causes import Cause
+from spanproof.vocabulary.attach import StackFact
 from spanproof.vocabulary.standstill import Doing, EndsBy
 
-_PAUSES: Final = (
-    Doing.EVENT,
-    Doing.CONDITION,
-    Doing.ITEM,
-)  # of periodic work, if they have a limit
+# Those of periodic work, if they have a limit.
+_PAUSES: Final = (Doing.EVENT, Doing.CONDITION, Doing.ITEM)
 
 
 class Idleness(Enum):
@@ -22,15 +20,16 @@ class Idleness(Enum):
     LISTENS = auto()  # a server waits for clients, and nothing else is under way
     MAY_REST = auto()  # it has other waits too, which an idle server and a hung one can both have
     STOPPED = auto()  # a signal ended it while it was making progress
+    WORKS = auto()  # only its stacks were read, and they show it at work
 
 
 def judge_idleness(causes: Sequence[Cause]) -> Idleness | None:
     """Of all causes of one program's standstill. Return None if one of them looks like a hang."""
     if all(map(_was_stopped, causes)):
         return Idleness.STOPPED
-    if any(cause.fact or cause.clue for cause in causes):
-        return None  # something has happened that explains a wait
-    if not all(map(_may_rest, causes)):
+    if any(map(_works, causes)) and all(_works(one) or _is_quiet(one) for one in causes):
+        return Idleness.WORKS
+    if not all(map(_is_quiet, causes)):
         return None
     if any(map(_listens, causes)):
         return Idleness.LISTENS if all(map(_rests, causes)) else Idleness.MAY_REST
@@ -40,6 +39,17 @@ def judge_idleness(causes: Sequence[Cause]) -> Idleness | None:
 def _was_stopped(cause: Cause) -> bool:
     process = cause.lead.process
     return bool(process.interrupted) and not (process.whole or process.still_ms)
+
+
+def _works(cause: Cause) -> bool:
+    lead, fact = cause.lead, cause.fact
+    has_no_sign = not cause.clue and (fact is None or fact.kind == StackFact.WORKING)
+    return lead.process.attached and lead.doing is Doing.MOVES and has_no_sign
+
+
+def _is_quiet(cause: Cause) -> bool:
+    """Whether it may be idle, and nothing has happened that explains its wait."""
+    return not (cause.fact or cause.clue) and _may_rest(cause)
 
 
 def _listens(cause: Cause) -> bool:
