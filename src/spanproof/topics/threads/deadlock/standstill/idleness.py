@@ -12,6 +12,7 @@ from spanproof.vocabulary.standstill import Doing, EndsBy
 
 # Those of periodic work, if they have a limit.
 _PAUSES: Final = (Doing.EVENT, Doing.CONDITION, Doing.ITEM)
+_NO_SIGNS: Final = (StackFact.WORKING, StackFact.TASKS_HIDDEN)
 
 
 class Idleness(Enum):
@@ -27,10 +28,10 @@ def judge_idleness(causes: Sequence[Cause]) -> Idleness | None:
     """Of all causes of one program's standstill. Return None if one of them looks like a hang."""
     if all(map(_was_stopped, causes)):
         return Idleness.STOPPED
-    if any(map(_works, causes)) and all(_works(one) or _is_quiet(one) for one in causes):
-        return Idleness.WORKS
-    if not all(map(_is_quiet, causes)):
+    if any(map(_has_sign, causes)) or not all(map(_may_rest, causes)):
         return None
+    if any(map(_works, causes)):
+        return Idleness.WORKS
     if any(map(_listens, causes)):
         return Idleness.LISTENS if all(map(_rests, causes)) else Idleness.MAY_REST
     return Idleness.MAY_REST if any(map(_may_listen, causes)) else None
@@ -41,15 +42,13 @@ def _was_stopped(cause: Cause) -> bool:
     return bool(process.interrupted) and not (process.whole or process.still_ms)
 
 
+def _has_sign(cause: Cause) -> bool:
+    """Whether something has happened that explains its wait."""
+    return bool(cause.clue or (cause.fact and cause.fact.kind not in _NO_SIGNS))
+
+
 def _works(cause: Cause) -> bool:
-    lead, fact = cause.lead, cause.fact
-    has_no_sign = not cause.clue and (fact is None or fact.kind == StackFact.WORKING)
-    return lead.process.attached and lead.doing is Doing.MOVES and has_no_sign
-
-
-def _is_quiet(cause: Cause) -> bool:
-    """Whether it may be idle, and nothing has happened that explains its wait."""
-    return not (cause.fact or cause.clue) and _may_rest(cause)
+    return cause.lead.process.attached and cause.lead.doing is Doing.MOVES
 
 
 def _listens(cause: Cause) -> bool:
