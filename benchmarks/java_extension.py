@@ -25,8 +25,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 from measuring import PYTHON, Ratio, missing_program, row
-from tests.support.dev_runs import find_port
 from tests.support.paths import ROOT
+from tests.support.ports import reserve_port
 
 from spanproof.serve.dev.cache import locate_cache
 from spanproof.serve.dev.java import compiling, fetching
@@ -121,7 +121,7 @@ def _run(
     words: list[str], project: Path, variables: Mapping[str, str]
 ) -> Iterator[tuple[int, int]]:
     """Yield its process id and its port, once it answers."""
-    port, quiet = find_port(), subprocess.DEVNULL
+    port, quiet = reserve_port(), subprocess.DEVNULL
     with subprocess.Popen(
         words,
         cwd=project,

@@ -24,8 +24,9 @@ from typing import Any
 from earlier_probes import EARLIER, unpack_probe
 from measuring import Ratio, missing, row
 from tests.support import databases
-from tests.support.dev_runs import find_port, get
+from tests.support.dev_runs import get
 from tests.support.node_runs import APPS, NodeSpool, copy_programs, send, serve_registry
+from tests.support.ports import reserve_port
 
 N_WARMING, N_TURNS, N_REQUESTS = 20, 20, 5
 SERVER = """
@@ -186,7 +187,7 @@ def _time_servers(
 @contextmanager
 def _run_next(spool: NodeSpool, *, is_probed: bool) -> Iterator[Callable[[], float]]:
     """A function that returns the seconds which a page takes."""
-    port = find_port()
+    port = reserve_port()
     with subprocess.Popen(
         ["next", "dev", "-H", "127.0.0.1", "-p", str(port)],
         cwd=spool.project / "next",

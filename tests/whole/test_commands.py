@@ -142,3 +142,9 @@ def test_maelstrom_passes_a_correct_echo(run):
 def test_workload_passes_sqlite(run):
     status, output = run("workload sqlite --operations 50 --clients 2")
     assert (status, "passed: serializable" in output) == (0, True), output
+
+
+@pytest.mark.integration
+def test_the_benchmarks_load():
+    """They import helpers of the tests, which may move."""
+    subprocess.run([sys.executable, ROOT / "benchmarks/run.py", "--help"], check=True)
