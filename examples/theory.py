@@ -2,7 +2,8 @@
 
 python examples/theory.py && spanproof check theory.jsonl
 
-The check fails: the program has one data race, so that `DataRace` has something to find.
+The check fails: the program has one data race, so that `DataRace` has something to find, and an
+actor that crashes.
 docs/theory.md lists the document's sections.
 """
 

@@ -10,6 +10,6 @@ trap 'rm -rf "$new"' EXIT
 trap 'exit 130' INT TERM
 
 export OTEL_SERVICE_NAME=bookings # else it is named after the clone's folder
-spanproof dev --races --quiet --data "$new/store" -- python examples/races/pay.py
+spanproof dev --races --quiet --fail-on never --data "$new/store" -- python examples/races/pay.py
 spanproof convert --quiet "$new/store" "$new/pay.jsonl"
 sed "s|$PWD/||g" "$new/pay.jsonl" >"$to" # so that its paths suit any clone

@@ -94,12 +94,12 @@ def test_an_open_file_is_written_on_with(tmp_path, out):
     with path.open("a") as log:
         spanproof(["check", SKEW, "--format", "json", "-o", out], stdout=log)
     before, after = path.read_text("utf-8").split("\n", 1)
-    assert (before, json.loads(after)["verdict"]) == ("before", "holds")
+    assert (before, json.loads(after)["verdict"]) == ("before", "violated")
 
 
 @pytest.mark.extended
 @pytest.mark.parametrize(
-    ("closed", "path", "status"), [(0, "-", 2), (0, SKEW, 0), (1, SKEW, 2), (2, SKEW, 0)]
+    ("closed", "path", "status"), [(0, "-", 2), (0, SKEW, 1), (1, SKEW, 2), (2, SKEW, 1)]
 )
 def test_a_stream_that_was_closed_is_no_verdict(closed, path, status):
     done = spanproof(["check", path], preexec_fn=lambda: os.close(closed), stderr=subprocess.PIPE)

@@ -42,10 +42,12 @@ REVERSED = "causality.reversed_edge"
 
 
 def assert_no_false_error(seed):
-    report = spanproof.check(field_world(seed).table, limit=None)
+    report = spanproof.check(field_world(seed).table, limit=None, fail_on="error")
     assert report.verdict is Verdict.HOLDS, (seed, str(report))
     if seed % 8 == 0:
-        wary = spanproof.check(field_world(seed).table, distrust="service-clock,sync-end")
+        wary = spanproof.check(
+            field_world(seed).table, distrust="service-clock,sync-end", fail_on="error"
+        )
         assert "Passed" in wary.html()
     explains = Counter()
     for finding in report.findings:
@@ -99,7 +101,7 @@ def test_any_tangle_is_explained_whole_whatever_is_assumed(n):
         chance, table = random.Random(seed), tangle(seed).table
         kinds = chance.sample(["sync-end", "link-start", "service-clock"], 3)
         assumed = {"trust": kinds[: seed % 2], "distrust": kinds[1 : 1 + seed % 3]}
-        report = spanproof.check(table, **assumed, limit=None)
+        report = spanproof.check(table, **assumed, limit=None, fail_on="error")
         assert all(f.explained_by for f in report.findings if f.code == REVERSED), seed
         assert sum(f.explains.get(REVERSED, 0) for f in report.findings) == report.counts.get(
             REVERSED, 0

@@ -226,7 +226,7 @@ def test_no_selection_has_a_finding_that_the_whole_lacks(name):
     for where in (*filters, Filter(since=middle), Filter(until=middle)):
         report = spanproof.check(mixed, where=where)
         assert report.counts.keys() <= whole.counts.keys(), where
-        assert report.verdict is not Verdict.VIOLATED
+        assert report.verdict is not Verdict.VIOLATED or whole.verdict is Verdict.VIOLATED
         assert f"the filter selects {report.n_traces} of {whole.n_traces} traces" in report.text()
 
 

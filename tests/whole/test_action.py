@@ -148,7 +148,7 @@ def test_a_command_keeps_its_status_and_its_python_path(tmp_path, monkeypatch):
         command=f'{shlex.join([sys.executable, "-c", SEND])}\n[ -d "$PYTHONPATH" ] && exit 7',
         args="--only convention",
     )
-    assert (done.returncode, job.outputs["verdict"]) == (7, "passed"), done.stdout
+    assert (done.returncode, job.outputs["verdict"]) == (7, "failed"), done.stdout
     assert job.summary.startswith("\n**The run ended with status 7.**")
 
 
@@ -187,7 +187,7 @@ def test_with_the_probe_node_keeps_the_variables_of_the_job(tmp_path, monkeypatc
     monkeypatch.setenv("PYTHONHOME", "/another python")
     command = '[ "$PYTHONHOME" = "/another python" ]; node app.cjs'
     done = (job := Job(tmp_path)).run(command=command, probe="true", **{"working-directory": "web"})
-    assert done.returncode == 0, done.stdout
+    assert done.returncode == 1, done.stdout
     assert job.locate("pattern.n_plus_one") == ("web/app.cjs", 3)
 
 

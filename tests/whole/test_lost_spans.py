@@ -13,7 +13,16 @@ import numpy as np
 import pytest
 from tests.support import lossy_worlds as worlds
 from tests.support.executions import recorded_spans
-from tests.support.lossy_worlds import BY_NAME, CORRECT, Way, World, losses, sampled, without
+from tests.support.lossy_worlds import (
+    BY_NAME,
+    CORRECT,
+    Way,
+    World,
+    inversion_after_a_flag,
+    losses,
+    sampled,
+    without,
+)
 
 import spanproof
 from spanproof import Harm, Table, Threads, Verdict
@@ -30,8 +39,8 @@ FAULTS = {worlds.race: "race.schedulable", worlds.inversion: "deadlock.predicted
 recorded = cache(worlds.recorded)
 
 
-def checked(table: Table, *, complete: bool = False, only: str = "") -> Any:
-    return spanproof.check(table, only=only, threads=Threads(complete=complete))
+def checked(table: Table, *, complete: bool = False, only: str = "", **more: Any) -> Any:
+    return spanproof.check(table, only=only, threads=Threads(complete=complete), **more)
 
 
 def errors(table: Table, **options: Any) -> set[str]:
@@ -85,13 +94,13 @@ def false_errors(program: Callable[[World], None], way: Way, seed: int, n: int =
 @pytest.mark.parametrize("program", CORRECT)
 def test_a_correct_program_passes_whole_and_is_not_accused_in_part(program):
     way = TRACED[CORRECT.index(program) % 2]
-    assert checked(recorded(program, way)).verdict is Verdict.HOLDS
+    assert checked(recorded(program, way), fail_on="error").verdict is Verdict.HOLDS
     assert false_errors(program, way, seed=0, n=3) == []
 
 
 @pytest.mark.extended
 def test_no_false_error_in_thousands_of_runs():
-    assert all(checked(recorded(*run)).verdict is Verdict.HOLDS for run in RUNS)
+    assert all(checked(recorded(*run), fail_on="error").verdict is Verdict.HOLDS for run in RUNS)
     found = [error for run in RUNS for seed in range(3) for error in false_errors(*run, seed)]
     print(f"\n{len(found)} false errors in {30 * len(RUNS)} runs of {len(CORRECT)} programs")
     assert found == []
@@ -385,3 +394,10 @@ def test_supervision_that_names_no_decision_is_not_judged(fields):
 def test_releases_alone_are_no_pass():
     table = recorded_spans(*((names.LOCK_RELEASE, at, at + 1, {}) for at in (1, 3)))
     assert spanproof.check(table, ignore="convention").verdict is spanproof.Verdict.UNKNOWN
+
+
+def test_opposite_orders_in_a_whole_recording_are_a_warning():
+    """In a window they are a note (test_windows.py), since a guard may be missing."""
+    table = recorded(inversion_after_a_flag, TRACED[0])
+    (finding,) = checked(table, only="deadlock").findings
+    assert (finding.code, finding.severity.label) == ("deadlock.lock_order", "warning")

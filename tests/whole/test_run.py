@@ -211,7 +211,7 @@ def test_the_recorded_race_is_what_the_example_gives_now(tmp_path):
 
     def check(path):
         command = [sys.executable, "-m", "spanproof", "check", "--only", "replay", path]
-        report = subprocess.check_output(command, cwd=ROOT, text=True)
+        report = subprocess.check_output([*command, "--fail-on", "never"], cwd=ROOT, text=True)
         return re.sub(r"trace \w+, span \w+", "", report)
 
     path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"

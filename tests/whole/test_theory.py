@@ -100,7 +100,7 @@ def test_the_example_calls_each_class(tmp_path):
     errors = re.findall(
         r"^error ([\w.]+)", folder.run("spanproof check theory.jsonl").out, re.MULTILINE
     )
-    assert errors == ["race.schedulable"]
+    assert errors == ["race.schedulable", "status.origin"]  # the example provokes both
 
 
 @pytest.mark.extended

@@ -125,7 +125,7 @@ def _make_announcers(
     printer: Printer, webhook: Webhook | None, sends_states: bool
 ) -> tuple[Callable[[StoredFinding], None], Callable[[StoredFinding], None]]:
     """Return the listeners for a new finding, and for a change of a finding's state."""
-    from spanproof.serve.announcing import format_change, format_line
+    from spanproof.serve.announcing import format_change, format_line, needs_line
 
     minor: set[str] = set()
 
@@ -138,7 +138,7 @@ def _make_announcers(
             webhook.send(format_line(finding), finding)
         if finding.harm == "minor":
             minor.add(finding.fingerprint)
-        else:
+        if needs_line(finding):
             print_line(format_line(finding))
 
     def announce_change(finding: StoredFinding) -> None:

@@ -6,11 +6,18 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from spanproof.findings import Harm
 from spanproof.findings.durations import moment
 from spanproof.findings.printable import label, printable
+from spanproof.topics.registry import BUILT_IN
 
 if TYPE_CHECKING:
     from spanproof.serve.faults.findings import StoredFinding
+
+
+def needs_line(finding: StoredFinding) -> bool:
+    """Whether a terminal shows it when it is first found."""
+    return finding.harm != Harm.MINOR.label or BUILT_IN.about(finding.code).keeps_line
 
 
 def format_line(finding: StoredFinding) -> str:

@@ -64,7 +64,7 @@ SEVERITIES = {
     "race.lockset": Severity.NOTE,
     "deadlock.actual": Severity.ERROR,
     "deadlock.predicted": Severity.ERROR,
-    "deadlock.lock_order": Severity.ERROR,
+    "deadlock.lock_order": Severity.WARNING,
     "deadlock.transient": Severity.ERROR,
     "lock.contention": Severity.WARNING,
     "lock.convoy": Severity.WARNING,

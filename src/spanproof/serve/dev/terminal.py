@@ -19,6 +19,7 @@ from spanproof.findings.harm import Impact
 from spanproof.findings.spans import SourceLine
 from spanproof.page.documents.findings import Card
 from spanproof.report.paragraphs import Line, Part, write_finding
+from spanproof.serve.announcing import needs_line
 from spanproof.serve.faults.findings import StoredFinding
 from spanproof.serve.faults.listing import TerminalCard
 from spanproof.serve.faults.states import WORDS
@@ -98,7 +99,7 @@ class Terminal:
 
     def show_finding(self, finding: StoredFinding) -> None:
         with self._lock:
-            if finding.harm != Harm.MINOR.label and finding.fingerprint not in self._advice:
+            if needs_line(finding) and finding.fingerprint not in self._advice:
                 self._show_card(finding.fingerprint, is_wanted=True)
 
     def show_state(self, finding: StoredFinding) -> None:

@@ -24,7 +24,7 @@ CODES: Final[dict[str, Code]] = {
         flag="possible deadlock",
     ),
     "deadlock.lock_order": Code.of(
-        Harm.DAMAGE,
+        Harm.HYGIENE,
         "threads take locks in opposite orders",
         "They deadlock if they run this code concurrently, unless something keeps them apart.",
         "Take these locks in the same order everywhere.",

@@ -45,7 +45,7 @@ def predicted(names: Names, requests: Requests, meeting: Meeting) -> Finding:
 
 
 def order(names: Names, requests: Requests, circle: Circle, *, ordered: bool, also: str) -> Finding:
-    """Opposite lock orders; a note where something that was recorded keeps threads apart.
+    """Opposite lock orders; a note where something keeps the threads apart, or missing spans may.
 
     `also`: the code that says more of the same circle.
     """
@@ -70,7 +70,8 @@ def order(names: Names, requests: Requests, circle: Circle, *, ordered: bool, al
         "asks": asks,
         **({"also": also} if also else {}),
     }
-    harm = Harm.MINOR if guards or ordered else None
+    may_lack_guard = names.execution.lossy or names.execution.partial.any()
+    harm = Harm.MINOR if guards or ordered or may_lack_guard else None
     return names.finding("deadlock.lock_order", said, events, evidence, harm)
 
 
