@@ -132,7 +132,7 @@ def test_python_3_14_shows_tasks_and_needs_no_py_spy(python, tmp_path, monkeypat
         attach(python, tmp_path, TASKS, 3, "do not show the tasks")
         return
     monkeypatch.setattr(readers, "_find_py_spy", str)
-    attach(python, tmp_path, TASKS, 3, r"fetch#3 waits for event ready at app.py:4.* main#2")
+    attach(python, tmp_path, TASKS, 1, r"fetch#3 waits for event ready at app.py:4.* main#2")
     for name in ("cycle", "executor", "blocked loop"):
         attach(python, tmp_path, *CASES[name])
 
