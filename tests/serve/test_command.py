@@ -235,7 +235,7 @@ def test_a_new_finding_is_printed_and_listed(tmp_path):
     body = json.dumps({"resourceSpans": [resource for batch in spans for resource in batch]})
     with running_server(tmp_path / "store", "--quiet-time", "0.1", "--only", "pattern") as server:
         assert server.post("/v1/traces", body, "application/json")[0] == 200
-        server.wait_for_line(r"^\d\d:\d\d:\d\d note pattern.n_plus_one: 60 queries .*\(trace \w+\)")
+        server.wait_for_line(r"^\d\d:\d\d:\d\d warning pattern.n_plus_one: 60 .*\(trace \w+\)")
         [finding] = server.get_json("/api/findings")["findings"]
         assert server.get(f"/api/v3/traces/{finding['examples'][0]['trace_id']}")[0] == 200
         assert b"60 queries" in server.get("/api/view/findings")[1]

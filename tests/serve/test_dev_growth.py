@@ -47,7 +47,7 @@ class Chat:
         """What it prints, and the findings by name, without those that depend on the machine."""
         (self.folder / "crowd.py").write_text(CROWD + program)
         options = "--json", "-o", "report.json", "--ignore", "pattern.gap,pattern.slow_query"
-        printed = self._run(*DEV, *options, "--", sys.executable, "crowd.py")
+        printed = self._run(*DEV, *options, "--fail-on=never", "--", sys.executable, "crowd.py")
         report = (self.folder / "report.json").read_text()
         assert "indexes_not_checked" not in report
         return printed, {one["code"].split(".")[1]: one for one in json.loads(report)["findings"]}

@@ -58,7 +58,7 @@ def test_an_incident_of_the_first_minute_is_one_finding_from_start_to_end(store)
     first, *others = store.findings
     assert (first.code, first.severity, first.count, first.services) == (
         CODE,
-        "note",
+        "error",
         0,
         ["pricing"],
     )

@@ -16,6 +16,8 @@ const METHOD = /^((HTTP )?(GET|HEAD|POST|PUT|DELETE|CONNECT|OPTIONS|TRACE|PATCH|
 const DETAILS = [
   "db.query.text",
   "db.statement",
+  "sql.query",
+  "cassandra.query",
   "http.route",
   "url.path",
   "http.target",

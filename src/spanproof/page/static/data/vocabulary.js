@@ -44,7 +44,7 @@ export const SPELLINGS = [
   ["server.port", "net.peer.port"],
   ["client.address", "http.client_ip"],
   ["db.system.name", "db.system"],
-  ["db.query.text", "db.statement"],
+  ["db.query.text", "db.statement", "sql.query", "cassandra.query"],
   ["db.namespace", "db.name"],
   ["db.operation.name", "db.operation"],
   [
