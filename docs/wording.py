@@ -233,7 +233,7 @@ ATTRIBUTES: Final = {
 NOTES: Final = {
     "trailing_bytes": "Bytes after the end of the gzip data. They are ignored, as gzip ignores "
     "them.",
-    "byte_order_mark": "UTF-8 text that begins with a byte order mark.",
+    "byte_order_mark": "Text that begins with a byte order mark, in UTF-8 or UTF-16.",
     "other_lines": "Skipped lines that contain no trace (such as profiles, or a program's other "
     "output), or no event of a consensus protocol.",
     "other_records": "Skipped items of a list that contain no trace, while other items do.",

@@ -168,7 +168,7 @@ def system(folder: Folder, labels: list[str]) -> None:
 def test_lts_reads_what_it_converts(ending, folder):
     system(
         folder,
-        [name for name in (*NAMES, "") if ending != "aut" or not re.search("[\r\ufeff]", name)],
+        [name for name in (*NAMES, "") if ending != "aut" or "\r" not in name],
     )
     assert folder.run(f"spanproof lts convert in.parquet -o out.{ending}").status == 0
     assert folder.run(f"spanproof lts compare in.parquet out.{ending}").status == 0

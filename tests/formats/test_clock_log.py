@@ -455,10 +455,7 @@ def test_starts_of_hosts_keep_the_order_of_the_vectors(tmp_path):
 def test_broken_utf8_and_lines_without_end(tmp_path):
     path = tmp_path / "a.log"
     path.write_bytes(b'a {"a":1}\n\xff\n')
-    with pytest.raises(TraceError, match="UTF-8") as caught:
-        read_file(str(path))
-    assert caught.value.place == "byte 10"
-    assert len(read_file(str(path), How(keep_going=True)).table) == 1
+    assert len(read_file(str(path)).table) == 1
     path.write_text('a {"a":1}\nx\n' + "y" * 70_000 + '\na {"a":2}\nz\n')
     with pytest.raises(LimitError, match="70,000 characters") as caught:
         read_file(str(path))

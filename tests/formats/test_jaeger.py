@@ -365,7 +365,7 @@ def test_one_trace_in_every_form():
     ]
     texts = [json.dumps(form, indent=indent).encode() for form in forms for indent in (None, 1)]
     texts.append(b"\n".join(json.dumps({**trace, "spans": [s]}).encode() for s in spans))
-    texts.append(b"\xef\xbb\xbf" + b"\r\n".join(json.dumps(s).encode() for s in spans) + b"\n")
+    texts.append(b"\r\n".join(json.dumps(s).encode() for s in spans) + b"\n")
     assert [to_wire(text).data.tobytes() for text in texts] == [whole] * len(texts)
     for empty in ({"data": []}, {"data": None, "errors": [{"code": 404}]}, {"spans": None}, []):
         assert facts(traces_of(to_wire(json.dumps(empty).encode())))["spans"] == 0

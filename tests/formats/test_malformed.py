@@ -106,7 +106,6 @@ def test_the_readable_rest_is_read_and_what_is_missing_is_named(name):
         ("pb-inner-length-past-message.pb", "length runs past the end of its message"),
         ("pb-nesting-5000-arrays.pb", "100 nested"),
         ("image.png", "PNG"),
-        ("json-utf16le-bom.json", "UTF-16"),
         ("gz-bad-crc.json.gz", "check"),
         ("jsonl-cut-last-line.jsonl", "cut off"),
     ],

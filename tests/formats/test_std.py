@@ -108,10 +108,9 @@ def test_what_is_no_event_is_refused_with_its_line(line: str) -> None:
     assert error.value.place == "line 4"
 
 
-def test_invalid_utf8_is_refused_with_its_line() -> None:
-    with pytest.raises(TraceError, match="UTF-8") as error:
-        execution_of(b"T1|r(x)|1\n\nT1|r(\xff\xfe)|1\n")
-    assert error.value.place == "line 3"
+def test_names_that_differ_in_an_undecodable_byte_stay_different() -> None:
+    execution = execution_of(b"T1|r(caf\xe9)|1\nT1|r(caf\xe8)|1\n")
+    assert execution.variables.to_pylist() == [r"caf\xe9", r"caf\xe8"]
 
 
 @pytest.mark.parametrize(
@@ -209,12 +208,6 @@ def test_names_that_the_format_has_no_room_for_stay_different() -> None:
     )
     again = execution_of(to_text(execution))
     assert again.thread.tolist() == again.object.tolist() == again.place.tolist() == list(range(n))
-
-
-def test_a_byte_order_mark_belongs_to_no_thread() -> None:
-    assert told(execution_of("\ufeffT1|w(x)\r\nT1|w(x)\r\n")) == told(
-        execution_of("T1|w(x)\nT1|w(x)\n")
-    )
 
 
 def test_nothing_is_an_execution_too() -> None:

@@ -179,7 +179,6 @@ def test_one_content_in_every_form():
         json.dumps([first, second], indent=2).encode(),
         lines,
         lines + b"\n",
-        b"\xef\xbb\xbf" + lines,
         json.dumps([first]).encode() + b"\n" + json.dumps([second]).encode(),
         memoryview(lines),
         bytearray(lines),
@@ -187,7 +186,6 @@ def test_one_content_in_every_form():
     assert [to_wire(form).data.tobytes() for form in forms] == [whole] * len(forms)
     alone = to_wire(json.dumps(first, indent=1).encode()).data.tobytes()
     assert alone == to_wire(json.dumps([first]).encode()).data.tobytes()
-    assert to_wire(b"\xef\xbb\xbf[]").notes == {"byte_order_mark": 1}
 
 
 @pytest.mark.parametrize("n_key", [0, 1, 60, 130])
@@ -249,7 +247,7 @@ BROKEN = [
     (b'[{"id":"1"},{"id" 2}]', "byte 18"),
     (b'[{"id":"1"}', "byte 11"),
     (b'[{"id":"1"}] x', "byte 13"),
-    (b'\xef\xbb\xbf[{"id":"1"},{"id":?}]', "byte 21"),
+    (b'[{"id":"1"},{"id":?}]', "byte 18"),
     (b'[{"id":"a\x01"}]', "byte 9"),
     (b"", "byte 0"),
     (b"[" * 100_000, None),

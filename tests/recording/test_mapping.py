@@ -75,7 +75,7 @@ def test_the_working_directory_is_looked_into(
         ('map = "a"', "1: 'map' is not known here"),
         ('[map]\na = "b"\na = "c"', "3: cannot overwrite a value"),
         ('[map]\na = "b', "2: "),
-        (b"[map]\n\xff", "2: not UTF-8"),
+        (b"[map]\n\xff", "2: invalid statement"),
     ],
 )
 def test_a_mistake_is_told_with_its_line(tmp_path: Path, text: str | bytes, said: str) -> None:

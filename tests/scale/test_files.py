@@ -152,6 +152,9 @@ FILES = {
     "otlp-lines-wrapped": lambda: around(b'{"result":%b}\n', REQUESTS),
     "otlp-wrapped": lambda: document({"result": {"resourceSpans": RESOURCES}}, indent=1),
     "otlp-lines-bom": lambda: b"\xef\xbb\xbf" + lines(REQUESTS).replace(b"\n", b"\r\n\r\n"),
+    "otlp-lines-utf16": lambda: lines(REQUESTS).decode().encode("utf-16"),
+    "clickhouse-csv-bom": lambda: b"\xef\xbb\xbf" + csv(CLICKHOUSE),
+    "zipkin-utf16": lambda: document(ZIPKIN).decode().encode("utf-16"),
     "otlp-announced": lambda: lines(
         [{"resourceLogs": [{"scopeLogs": [{"logRecords": [ANNOUNCEMENT]}]}]}, *REQUESTS]
     ),

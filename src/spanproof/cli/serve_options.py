@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 from spanproof.cli import check
 from spanproof.cli.options import byte_count, rows, seconds
 from spanproof.cli.own_checks import guard_output
+from spanproof.guards.text import decode
 
 if TYPE_CHECKING:
     from spanproof.serve.access import Access
@@ -246,8 +247,8 @@ def _read_token(file: str | None) -> str | None:
             return None
     else:
         try:
-            with Path(file).open(encoding="utf-8-sig", errors="replace") as opened:
-                source, text = file, opened.read(_TOKEN_BYTES_MAX + 1)
+            with Path(file).open("rb") as opened:
+                source, text = file, decode(opened.read(4 * (_TOKEN_BYTES_MAX + 2)))  # of any width
         except OSError as error:
             raise UsageError(f"cannot read the token in {file}: {error.strerror}") from None
     if len(text) > _TOKEN_BYTES_MAX:

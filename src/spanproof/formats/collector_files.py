@@ -5,7 +5,6 @@ Decides that by content. Refuses to know what they mean: topics/processes/collec
 
 from __future__ import annotations
 
-import codecs
 import re
 from collections import Counter
 from collections.abc import Iterator
@@ -18,6 +17,7 @@ from typing import IO, Final, Literal, NamedTuple
 import numpy as np
 
 from spanproof.errors import TraceError
+from spanproof.formats.marked_text import as_utf8
 from spanproof.formats.recognition import recognise
 from spanproof.formats.source import compression_of, gunzip, unzstd_file
 
@@ -49,7 +49,6 @@ _SECTION: Final = re.compile(  # in YAML, in JSON, or in the quoted text of a Co
 )
 _DOCUMENT: Final = re.compile(rb'(?i)"(?:resource_?(?:spans|logs|metrics)|trace_?id)"\s*+:')
 _WORDS: Final = (b"otelco", b"exporter", b"receiver", b"service.go")  # each mark above has one
-_UTF16: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)  # as PowerShell's > writes
 _OF_TELEMETRY: Final = (  # spans as they are printed or sent, or logs and metrics as they are sent
     b"ResourceSpans #", b"Trace ID  ", b"resourceSpans", b"resource_spans", b"resourceLogs",
     b"resourceMetrics",
@@ -103,13 +102,13 @@ def _find_kind(head: bytes) -> Kind | None:
         return "scrape" if _OWN_METRIC.search(head) else None
     if _LOG.search(head):
         return None if _has_own_reader(head) else "log"
-    sections = set(_SECTION.findall(head.removeprefix(codecs.BOM_UTF8)))
+    sections = set(_SECTION.findall(head))
     is_other = len(sections) <= 1 or _DOCUMENT.search(head) or _has_own_reader(head)
     return None if is_other else "configuration"
 
 
 def _is_prometheus(head: bytes) -> bool:
-    return bool(_METRICS.match(head.removeprefix(codecs.BOM_UTF8)))
+    return bool(_METRICS.match(head))
 
 
 def _has_own_reader(head: bytes) -> bool:
@@ -164,7 +163,7 @@ def _read_head(path: Path) -> bytes | None:
 def _unpack_head(file: IO[bytes]) -> bytes | None:
     head = b""
     try:
-        for piece in _read_unpacked(file, _HEAD_BYTES):
+        for piece in as_utf8(_read_unpacked(file, _HEAD_BYTES)):
             head += piece
             if len(head) >= _HEAD_BYTES:
                 break
@@ -177,7 +176,7 @@ def read_lines(path: Path) -> Iterator[bytes]:
     """The unpacked file in chunks of whole lines. Raises OSError and TraceError."""
     rest = b""
     with path.open("rb") as file:
-        for piece in _read_unpacked(file, _CHUNK_BYTES):
+        for piece in as_utf8(_read_unpacked(file, _CHUNK_BYTES)):
             lines, newline, begun = piece.rpartition(b"\n")
             if newline:
                 yield rest + lines + newline
@@ -198,7 +197,5 @@ def _read_unpacked(file: IO[bytes], n_bytes: int) -> Iterator[bytes]:
         yield from (piece for piece, _ in gunzip(read_at, size, Counter()))
     elif compression == "zstd":
         yield from (piece for piece, _ in unzstd_file(file, size))
-    elif magic.startswith(_UTF16):
-        yield from (text.encode() for text in codecs.iterdecode(pieces, "utf-16", "replace"))
     else:
         yield from pieces

@@ -18,12 +18,7 @@ from spanproof.formats.otlp import frames
 from spanproof.formats.otlp.signals import apart
 from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.reading import Reading, make_reading, read_wires
-from spanproof.formats.recognition import (
-    LOG,
-    SERVER_LOGS,
-    STD,
-    UTF8_BOM,
-)
+from spanproof.formats.recognition import LOG, SERVER_LOGS, STD
 from spanproof.formats.source import (
     MAX_BYTES,
     Source,
@@ -45,16 +40,9 @@ def _otlp_protobuf(source: Source, name: str, how: How) -> Reading:
     return read_wires(source, name, wires, how)
 
 
-def _remove_bom(source: Source) -> None:
-    if source.data[:3].tobytes() == UTF8_BOM:
-        source.notes["byte_order_mark"] = 1
-        source.data = source.data[3:]
-
-
 def read_otlp_json(source: Source, name: str, how: How, *, may_be_answers: bool = False) -> Reading:
     from spanproof.formats.otlp.json_reader import is_lines, to_wire
 
-    _remove_bom(source)
     lines = is_lines(source.data)
     wires = {"traces": to_wire(source.data, lines=lines, keep_going=how.keep_going)}
     known = {error.args for error in wires["traces"].left_out}
@@ -118,7 +106,6 @@ def _clickhouse(source: Source, name: str, how: How) -> Reading:
     from spanproof.formats.clickhouse import blocks, layout
     from spanproof.formats.clickhouse.reader import table_of
 
-    _remove_bom(source)
     log = blocks.Log(how.keep_going)
     if name == layout.PARQUET:
         rows = blocks.of_parquet(BytesIO(source.data.tobytes()), log, how.max_bytes or MAX_BYTES)

@@ -31,7 +31,6 @@ T = TypeVar("T")
 Fields = dict[str, Any]
 Members = dict[str, msgspec.Raw]
 
-_BOM: Final = b"\xef\xbb\xbf"
 _PLACED: Final = re.compile(r"(?:JSON is malformed: )?(.*?)(?: \(byte (\d+)\))?", re.DOTALL)
 _PATHED: Final = re.compile(r"(.*?)(?: - at `\$(.*)`)?", re.DOTALL)
 _STEP: Final = re.compile(r"\.(\w+)(?:\[(\d+)\])?")
@@ -71,8 +70,6 @@ class Text:
         self._bytes: Bytes = np.frombuffer(self._repaired.text, np.uint8)
         self.whole = memoryview(self._bytes.data)
         self.notes = self._repaired.notes if self._repaired.n_changed else Counter[str]()
-        if bytes(self.whole[:3]) == _BOM:
-            self.whole, self.notes["byte_order_mark"] = self.whole[3:], 1
 
     def opening(self, part: Any) -> str:
         """The first character that is no white space; empty where there is none."""

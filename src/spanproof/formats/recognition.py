@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from spanproof.arrays import Bytes
-from spanproof.errors import NotATraceError, TraceError
+from spanproof.errors import NotATraceError
 from spanproof.formats import answers
 from spanproof.formats.otlp import frames
 from spanproof.formats.source import SEGMENT_MAGIC
@@ -26,8 +26,6 @@ _MAGIC: Final = (
     (b"ARROW1", "an Arrow file"),
     (b"<?xml", "an XML document"),
 )
-_UTF16: Final = (b"\xff\xfe", b"\xfe\xff")
-UTF8_BOM: Final = b"\xef\xbb\xbf"
 LOG: Final = "vector-clock-log"
 STD: Final = "std"
 _SPACE: Final = b" \t\r\n"
@@ -138,12 +136,9 @@ def recognise(data: Bytes) -> str:
         raise NotATraceError("empty file", "byte 0", _EXPECTED)
     if head.startswith(b"PAR1"):
         return "parquet"
-    if head[:2] in _UTF16 and frames.recognise(data) is None:  # a length may begin like that
-        raise TraceError("UTF-16 text", "byte 0", "convert it to UTF-8: iconv -f UTF-16 -t UTF-8")
-    for magic, name in _MAGIC:
-        if head.startswith(magic):
-            raise NotATraceError(f"not a trace: {name}", "byte 0", _EXPECTED)
-    text = head.removeprefix(UTF8_BOM).lstrip(_SPACE)
+    if other := next((name for magic, name in _MAGIC if head.startswith(magic)), ""):
+        raise NotATraceError(f"not a trace: {other}", "byte 0", _EXPECTED)
+    text = head.lstrip(_SPACE)
     if not text and not data[_HEAD:].size:
         raise NotATraceError("empty file: nothing but white space", "byte 0", _EXPECTED)
     answers.refuse_page(text)
@@ -160,8 +155,11 @@ def recognise(data: Bytes) -> str:
 
         if clock_log.looks_like(text):
             return LOG
-    if journal := server_log(plain):
-        return journal
+    return server_log(plain) or _recognise_json_or_protobuf(data, head, text)
+
+
+def _recognise_json_or_protobuf(data: Bytes, head: bytes, text: bytes) -> str:
+    """`text` is the head without its leading white space."""
     if text[:1] in (b"{", b"["):
         # A message may begin so as well: "\n{" is 123 bytes of resource_spans, "{" a length.
         # It soon holds what no JSON text does.

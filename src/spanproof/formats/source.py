@@ -1,7 +1,7 @@
 """A path → its unpacked bytes, within limits.
 
 Decides how much may unpack and what a compressed file that breaks off is. JSON messages behind
-their lengths unpack to lines. Refuses to know what the bytes mean.
+their lengths unpack to lines, and UTF-16 to UTF-8. Refuses to know what the bytes mean.
 """
 
 from __future__ import annotations
@@ -20,9 +20,10 @@ import numpy as np
 
 from spanproof.arrays import Bytes
 from spanproof.errors import LimitError, TraceError, UsageError, exceeded_size
-from spanproof.formats import framed_json
+from spanproof.formats import framed_json, marked_text
 from spanproof.guards.pipes import open_input
 from spanproof.guards.reading import BYTES_MAX, read_remote_file, too_large
+from spanproof.guards.text import decode
 
 if TYPE_CHECKING:
     from spanproof.guards.urls import Remote
@@ -152,6 +153,12 @@ def _unpacked(path: str, stored: Bytes, max_bytes: int | None, *, keep_going: bo
         source.data = _kept(pieces, allowed, explicit, broken)
         # Measuring a long text meets its broken messages a second time.
         source.left_out = list({error.args: error for error in source.left_out}.values())
+    elif marked_text.is_marked(head := read(0, marked_text.HEAD_BYTES)):
+        source.notes["byte_order_mark"] = 1
+        if head.startswith(marked_text.UTF8_MARK):  # without a copy
+            source.data = source.data[len(marked_text.UTF8_MARK) :]
+        else:
+            source.data = np.frombuffer(decode(source.data.tobytes()).encode(), np.uint8)
     return source
 
 

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 from spanproof.errors import LimitError, UsageError
 from spanproof.guards.pipes import open_input
 from spanproof.guards.repeats import repeat_possessively
+from spanproof.guards.text import decode
 
 if TYPE_CHECKING:
     from json import JSONDecodeError
@@ -88,15 +89,11 @@ def too_large(path: str) -> LimitError:
 
 
 def read_text(path: str, hint: str) -> str:
-    """A file in UTF-8. Raises UsageError; `hint` says which file is expected."""
+    """Raises UsageError; `hint` says which file is expected."""
     try:
-        data = read_bounded(path)
-        return data.decode("utf-8-sig")
+        return decode(read_bounded(path))
     except LimitError as error:
         raise UsageError(f"{path}: {error.found}", hint) from None
-    except UnicodeDecodeError as error:
-        line = error.object.count(b"\n", 0, error.start) + 1
-        raise UsageError(f"{path}:{line}: not UTF-8", hint) from None
     except (OSError, ValueError) as error:
         raise UsageError(f"{path}: {getattr(error, 'strerror', error)}", hint) from None
 

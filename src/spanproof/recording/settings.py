@@ -18,6 +18,7 @@ from typing import Any, Final, NamedTuple
 
 from spanproof.errors import LimitError, UsageError
 from spanproof.guards.reading import parse_toml, read_bounded, read_text
+from spanproof.guards.text import decode
 
 FILE: Final = "spanproof.toml"
 PYPROJECT: Final = "pyproject.toml"
@@ -112,7 +113,7 @@ def _upwards(name: str) -> Iterator[str]:
 def _has_table(path: str) -> bool:
     """Whether the text shows `[tool.spanproof]`. Other files are not parsed, so may be broken."""
     try:
-        text = read_bounded(path).decode("utf-8-sig", "replace")
+        text = decode(read_bounded(path))
     except (OSError, LimitError):
         return False
     if "spanproof" not in text or not re.search(_MAY_HOLD_TABLE, text):

@@ -18,6 +18,7 @@ import pytest
 
 from spanproof.errors import UsageError, suggestion
 from spanproof.findings.spans import SourceLine
+from spanproof.guards.text import decode
 from spanproof.recording import Recording
 from spanproof.recording.assumptions import NOTHING_KNOWN, Threads, listed
 from spanproof.recording.settings import FILE, PYPROJECT, settings
@@ -150,6 +151,6 @@ def _find_settings(root: Path) -> str | Literal[False]:
         return str(root / FILE)
     for path in (folder / PYPROJECT for folder in (root, *root.parents)):
         with suppress(OSError, ValueError, TypeError):
-            if "spanproof" in tomllib.loads(path.read_text("utf-8-sig")).get("tool", {}):
+            if "spanproof" in tomllib.loads(decode(path.read_bytes())).get("tool", {}):
                 return str(path)
     return False

@@ -117,12 +117,12 @@ AUT = 'des (1,3,3)\n(0,"tau",1)\n(1,"a",0)\n(1,"f(é, 2)",2)\n'
 @pytest.mark.parametrize(
     "data",
     [
-        *(AUT.encode(encoding) for encoding in ("utf-8", "utf-8-sig", "utf-16", "cp1252")),
+        *(AUT.encode(encoding) for encoding in ("utf-8", "utf-8-sig", "utf-16")),
         *(AUT.replace("\n", end).encode() for end in ("\r\n", "\r", " \n\n")),
         gzip.compress(AUT.encode(), mtime=0),
         'des(1, 4, 3)\n( 1 , "f(é, 2)" , 2 )\n(1,a,0)\n(1,\ta,0)\n(0, i, 1)'.encode(),
     ],
-    ids=range(9),
+    ids=range(8),
 )
 def test_every_spelling_is_written_back_canonically_also_through_parquet(data, tmp_path):
     (tmp_path / "x.aut").write_bytes(data)

@@ -32,9 +32,7 @@ COLUMNS: Final = (
     *(f"{name}.{field}" for name, fields in NESTED.items() for field in fields),
 )
 _OF_SPANS: Final = frozenset({"ParentSpanId", "SpanName", "SpanKind", "SpanAttributes", "Duration"})
-_HEADER: Final = re.compile(
-    rb"(?m)^(?:\xef\xbb\xbf)?(?![|{\[])([^\r\n]{0,4096}?\bSpanId\b[^\r\n]{0,4096}+)\r?$"
-)
+_HEADER: Final = re.compile(rb"(?m)^(?![|{\[])([^\r\n]{0,4096}?\bSpanId\b[^\r\n]{0,4096}+)\r?$")
 _SEPARATORS: Final = ",\t;|"
 _TITLE_MAX: Final = 4096  # bytes before the header
 _WORD: Final = re.compile(rb'"(\w++)"')

@@ -36,6 +36,7 @@ from spanproof.formats.json_values import Gaps, below
 from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.otlp.wire import text as text_field
 from spanproof.guards.patterns import Pattern
+from spanproof.guards.text import decode
 from spanproof.vocabulary.attributes import INSTANT, SERVICE_NAME, VECTOR_CLOCK
 from spanproof.vocabulary.clock_text import clock_json
 from spanproof.vocabulary.otlp import SpanKind
@@ -43,7 +44,6 @@ from spanproof.vocabulary.otlp import SpanKind
 BYTES_MAX: Final = 2**28  # text may take four times as much in memory
 LINE_CHARS_MAX: Final = 2**16
 NAME_CHARS_MAX: Final = 1024
-_BOM: Final = b"\xef\xbb\xbf"
 _READ: Final = frozenset({"host", "clock", "event", "date", "timestamp"})
 _LONG: Final = re.compile(rf"^.{{{LINE_CHARS_MAX + 1},}}$", re.MULTILINE)
 _OF_CLOCK: Final = re.compile(r'"([^"\\]{1,256})\\?" ?: ?\d|(?<!\S)(\S{1,256}) \{(?:\\?"|$)')
@@ -75,8 +75,6 @@ def to_wire(
     gaps = Gaps(keep_going=keep_going)
     raw = np.asarray(data, np.uint8).tobytes()
     reader = _Reader(_text_of(raw, gaps, max_bytes or BYTES_MAX), gaps)
-    if raw.startswith(_BOM):
-        reader.notes["byte_order_mark"] = 1
     header = header_of(reader.text[:_HEAD])
     shape = pattern or (shape_said(header) if header else shape_of(reader.text[:_HEAD]))
     found = executions(reader.text, header.end if header else 0)
@@ -100,10 +98,7 @@ def _text_of(raw: bytes, gaps: Gaps, bytes_max: int) -> str:
             "byte 0",
             "--max-bytes N raises the limit",
         )
-    text = _in_lines(raw.removeprefix(_BOM).decode("utf-8", "replace"))
-    if "\ufffd" in text:
-        with gaps.at(""):
-            _check_utf8(raw)
+    text = _in_lines(decode(raw))
     if _LONG.search(text) is None:
         return text
 
@@ -122,15 +117,6 @@ def _text_of(raw: bytes, gaps: Gaps, bytes_max: int) -> str:
 def _in_lines(text: str) -> str:
     """With \\n at the end of each line: expressions are written for that."""
     return text.replace("\r\n", "\n")
-
-
-def _check_utf8(raw: bytes) -> None:
-    try:
-        raw.decode()
-    except UnicodeDecodeError as error:
-        raise TraceError(
-            "invalid UTF-8", f"byte {error.start}", "convert the log to UTF-8: iconv -t UTF-8"
-        ) from None
 
 
 class _Reader:

@@ -22,7 +22,6 @@ from spanproof.formats.histories import (
     texts,
 )
 from spanproof.formats.histories.remarks import Remarker
-from spanproof.formats.recognition import UTF8_BOM
 from spanproof.formats.source import is_stored, open_source
 from spanproof.history import History, Transactions
 
@@ -71,7 +70,7 @@ def read_histories(
         data = open_source(path, max_bytes=max_bytes, keep_going=False).data.tobytes()
         if Path(path).name == "jepsen.log":  # also of a test that never began
             return _logs(data, kind, initial, skip)
-        return histories_of(data.removeprefix(UTF8_BOM), kind=kind, initial=initial, skip=skip)
+        return histories_of(data, kind=kind, initial=initial, skip=skip)
     except TraceError as error:
         raise error.within(path) from None
     except RecursionError:

@@ -17,6 +17,7 @@ from spanproof.errors import LimitError, TraceError
 from spanproof.formats.histories import sessions
 from spanproof.formats.histories.functions import functions_of, guessed, kind_of
 from spanproof.formats.histories.remarks import Remarker
+from spanproof.guards.text import decode
 from spanproof.history import NEVER, History, Transactions
 from spanproof.history.building import Columns, history_from
 from spanproof.vocabulary.consistency import CONTAINERS, OBJECTS
@@ -48,12 +49,7 @@ def reader(head: bytes) -> Read | None:
 
 def _rows(data: bytes, form: re.Pattern[str], shape: str) -> tuple[list[int], Rows]:
     """(line, groups) of each line that says something. Raises TraceError where the form fails."""
-    try:
-        text = data.decode()
-    except UnicodeDecodeError as error:
-        line = f"line {data[: error.start].count(10) + 1}"
-        raise TraceError("invalid UTF-8", line, shape) from None
-    lines = [line.strip() for line in text.replace("\t", " ").split("\n")]
+    lines = [line.strip() for line in decode(data).replace("\t", " ").split("\n")]
     numbers = [i for i, line in enumerate(lines, 1) if line and line[0] != "#"]
     rows: Rows = []
     for number in numbers:

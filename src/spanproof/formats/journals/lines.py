@@ -13,6 +13,7 @@ from spanproof.errors import TraceError
 from spanproof.formats.journals.messages import message_of
 from spanproof.formats.journals.panics import Panics
 from spanproof.formats.source import Source
+from spanproof.guards.text import ERRORS
 from spanproof.journal import Journal, Writer
 from spanproof.vocabulary.consensus import Kind
 
@@ -27,9 +28,7 @@ class Lines:
     for one that looks like an event, `broken` for one that surely is."""
 
     def __init__(self, source: Source, *, keep_going: bool) -> None:
-        self.text = source.data.tobytes().removeprefix(b"\xef\xbb\xbf")
-        if self.text[:2] in (b"\xff\xfe", b"\xfe\xff"):
-            self.text = self.text.decode("utf-16", "replace").encode()
+        self.text = source.data.tobytes()
         self.text = _ESCAPE.sub(b"", self.text) if b"\x1b" in self.text else self.text
         self.notes: Counter[str] = source.notes
         self._left_out = source.left_out if keep_going else None
@@ -40,7 +39,7 @@ class Lines:
     def __iter__(self) -> Iterator[tuple[int, str]]:
         """(number from 1, line) of those that are not blank."""
         for number, line in enumerate(self.text.splitlines(), 1):
-            if said := line.decode(errors="replace").strip():
+            if said := line.decode(errors=ERRORS).strip():
                 yield number, said
 
     def records(
@@ -56,7 +55,7 @@ class Lines:
                     yield number, decode(self._record)
                 except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
                     self.broken(number, str(error))
-            elif text := line.decode(errors="replace").strip():
+            elif text := line.decode(errors=ERRORS).strip():
                 if text[0] == "{" and text[-1] != "}":
                     self.broken(number, "the JSON record does not end on its line")
                 elif has_signs.search(line) or ('{"' in text and "}" not in text):

@@ -19,9 +19,9 @@ SYNTAX: Final = Syntax("data", b"", ", ", takes_nan=True)
 _BLOCK_PIECES_MAX: Final = 16  # a block of rows cannot be cut, so it may exceed the limit
 
 
-def read_csv(content: Content, begin: int, log: blocks.Log, room: Room) -> Iterator[blocks.Block]:
+def read_csv(content: Content, log: blocks.Log, room: Room) -> Iterator[blocks.Block]:
     def read(at: int, size: int) -> Bytes:
-        content.release(at := at + begin)
+        content.release(at)
         if content.clamp(at + size) - at > _BLOCK_PIECES_MAX * room.limit + 2**16:
             raise room.refuse("a block of rows", f"byte {at}")
         return np.frombuffer(content.read(at, size), np.uint8)

@@ -12,7 +12,7 @@ from tempfile import SpooledTemporaryFile
 from typing import IO, Final, NamedTuple
 
 from spanproof.errors import LimitError, TraceError
-from spanproof.formats import framed_json, source
+from spanproof.formats import framed_json, marked_text, source
 from spanproof.formats.how import How
 from spanproof.formats.storage import open_binary
 
@@ -55,15 +55,20 @@ class Content:
         self.file, self.stored_bytes, self.compression = file, stored_bytes, compression
         self.notes: Counter[str] = Counter()
         self.left_out: list[TraceError] = []
+        self._begin, self._end = 0, stored_bytes  # the offsets of the file's ends
 
     def read(self, at: int, size: int) -> bytes:
         """Fewer bytes only at the end."""
-        self.file.seek(at)
+        self.file.seek(at - self._begin)
         return self.file.read(size)
+
+    def skip(self, n_bytes: int) -> None:
+        """Count all offsets from behind the first bytes."""
+        self._begin, self._end = self._begin - n_bytes, self._end - n_bytes
 
     def clamp(self, at: int) -> int:
         """The offset, or the end of the content if that comes first."""
-        return min(at, self.stored_bytes)
+        return min(at, self._end)
 
     def release(self, at: int) -> None:
         """Nothing before this offset will be read again."""
@@ -106,15 +111,14 @@ class _Unpacked(Content):
         super().__init__(room.open_temporary(), packed.stored_bytes, compression)
         self.notes, self.left_out = packed.notes, packed.left_out
         self._chunks, self._room, self._how = chunks, room, how
-        self._begin = self._end = 0
+        self._end = 0
         self._allowed = how.max_bytes or source.allowance(self.stored_bytes, None, most=END)
 
     def read(self, at: int, size: int) -> bytes:
         assert at >= self._begin, "it was released"
         if at + size > self._end:
             self.clamp(at + size)
-        self.file.seek(at - self._begin)
-        return self.file.read(size)
+        return super().read(at, size)
 
     def clamp(self, at: int) -> int:
         self.file.seek(0, SEEK_END)
@@ -165,6 +169,16 @@ def _unframe(packed: Content, how: How) -> _Chunks:
         yield chunk, at
 
 
+def _recode(wide: Content) -> _Chunks:
+    def read_pieces() -> Iterator[bytes]:
+        at = 0
+        while piece := wide.read(at, _SEARCHED_MAX):
+            wide.release(at := at + len(piece))
+            yield piece
+
+    return ((piece, wide.stored_bytes) for piece in marked_text.as_utf8(read_pieces()))
+
+
 @contextmanager
 def open_content(path: str, how: How, room: Room) -> Iterator[Content]:
     """Raises UsageError if the file cannot be opened, and LimitError beyond `how.max_bytes`."""
@@ -179,4 +193,11 @@ def open_content(path: str, how: How, room: Room) -> Iterator[Content]:
         if (framed := framed_json.recognise_compression(content.read)) is not None:
             content = _Unpacked(content, _unframe(content, how), compression or framed, how, room)
             stack.callback(content.close)
+        elif marked_text.is_marked(head := content.read(0, marked_text.HEAD_BYTES)):
+            content.notes["byte_order_mark"] = 1
+            if head.startswith(marked_text.UTF8_MARK):  # it can still be read in shares
+                content.skip(len(marked_text.UTF8_MARK))
+            else:
+                content = _Unpacked(content, _recode(content), compression, how, room)
+                stack.callback(content.close)
         yield content

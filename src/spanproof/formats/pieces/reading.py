@@ -36,7 +36,6 @@ from spanproof.formats.pieces.shares import (
 )
 from spanproof.formats.pieces.summary import Ending, Summary
 from spanproof.formats.reading import Reading
-from spanproof.formats.recognition import UTF8_BOM
 from spanproof.formats.source import Source, compression_of
 from spanproof.table import Table
 from spanproof.table.identity import raw_ids
@@ -250,19 +249,12 @@ class _Reader:
         self._summary.has_zero_id |= any(set(text) == set(b"0") for text in odd_ids)
         return held
 
-    def _skip_bom(self) -> int:
-        if self._content.read(0, 3) != UTF8_BOM:
-            return 0
-        self._summary.notes["byte_order_mark"] = 1
-        return len(UTF8_BOM)
-
     def _split(self, syntax: Syntax) -> Iterator[Piece]:
         content, (_format, begin, end) = self._content, self._share
         splitter = Splitter(content, syntax, self._room, keep_going=self._how.keep_going)
         self._splitter = splitter
         if not begin:
-            begin = self._skip_bom()
-            if self._format != OTLP_LINES and not has_lines(read_head(content)[begin:]):
+            if self._format != OTLP_LINES and not has_lines(read_head(content)):
                 return splitter.split_text(begin)
         elif (begin := content.find(b"\n", begin - 1, end - 1)) < 0:
             return iter(())
@@ -316,7 +308,7 @@ class _Reader:
                 )
                 return
             if self._format == layout.CSV:
-                rows = clickhouse.read_csv(content, self._skip_bom(), log, self._room)
+                rows = clickhouse.read_csv(content, log, self._room)
             else:
                 rows = clickhouse.read_json(self._split(clickhouse.SYNTAX), log)
             yield from (Mixed(traces=table_of([block])) for block in rows)

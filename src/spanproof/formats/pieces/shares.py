@@ -14,7 +14,7 @@ from spanproof.formats.otlp import frames
 from spanproof.formats.pieces import protobuf
 from spanproof.formats.pieces.content import END, Content, Room, open_content
 from spanproof.formats.pieces.json_text import has_lines
-from spanproof.formats.recognition import UTF8_BOM, may_be_text, recognise
+from spanproof.formats.recognition import may_be_text, recognise
 
 OTLP_JSON: Final = "otlp-json"
 OTLP_LINES: Final = "otlp-jsonl"
@@ -61,7 +61,7 @@ def recognise_head(content: Content, how: How) -> str:
         if not (name := protobuf.guess_framing(head) if len(head) == _HEAD else ""):
             raise
     if name == OTLP_JSON:
-        return _recognise_otlp(head.removeprefix(UTF8_BOM).lstrip())
+        return _recognise_otlp(head.lstrip())
     return name if name.startswith(_CUT) and not (name == PARQUET and content.compression) else ""
 
 

@@ -66,8 +66,8 @@ def join_shares(endings: Sequence[Ending]) -> Reading:
     if total.has_zero_id and total.notes["zero_parent"]:
         found = 'a span has the id "0", so the parent "0" cannot be resolved in pieces'
         raise LimitError(found, "", "use --engine memory", first.path)
-    if total.notes["envelope"]:  # it counts nothing
-        total.notes["envelope"] = 1
+    for name in total.notes.keys() & {"envelope", "byte_order_mark"}:  # they count nothing
+        total.notes[name] = 1
     for name in [name for name in total.notes if name.startswith(UNKNOWN_KEY)][NAMES_MAX:]:
         n = total.notes.pop(name)
         total.notes[UNKNOWN_KEY + OTHERS] += n

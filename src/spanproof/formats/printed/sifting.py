@@ -26,7 +26,6 @@ from spanproof.formats.printed.relaxed import Parsed, parse
 from spanproof.formats.printed.scraps import Scraps
 from spanproof.formats.printed.streams import EMPTY_PARTIAL, Stream, streams_of, without
 from spanproof.formats.printed.wrappers import resembles_span, traces_in
-from spanproof.formats.recognition import UTF8_BOM
 from spanproof.formats.unicode import is_utf8
 
 _WORTH_IT: Final = re.compile(
@@ -150,7 +149,7 @@ class Sifted:
 
 def sift(text: bytes) -> Sifted:
     """Pieces and errors in the order of the file. Time and memory linear in the text."""
-    sifted, text = Sifted(), text.removeprefix(UTF8_BOM)
+    sifted = Sifted()
     if not _WORTH_IT.search(text) or (_is_json(text) and sifted.add(text, 1)):
         return sifted
     sifted = Sifted()

@@ -20,8 +20,8 @@ from spanproof.arrays import Bytes, Int32, Int64
 from spanproof.errors import LimitError, TraceError
 from spanproof.execution import Execution, Op
 from spanproof.execution.events import OPERAND, Operand
-from spanproof.formats.recognition import UTF8_BOM
 from spanproof.formats.std.spelling import PLACE, SECOND, SPELLED, TOKEN
+from spanproof.guards.text import ERRORS
 
 _RULES: Final = (
     "{thread} gives up {lock}, which it does not hold",
@@ -44,8 +44,6 @@ def execution_of(text: str | bytes | Bytes, *, complete: bool = False) -> Execut
     line of what is not an event, or against the rules of locks and threads. O(bytes).
     """
     data = np.frombuffer(text.encode() if isinstance(text, str) else text, np.uint8)
-    if data[:3].tobytes() == UTF8_BOM:
-        data = data[3:]
     n_lines = _count(data, 10) + 1
     if n_lines > _EVENTS_MAX:
         raise LimitError(f"{n_lines:,} lines", "", f"at most {_EVENTS_MAX:,} are read")
@@ -118,9 +116,8 @@ def _names(data: Bytes, told: Int64, kind: int) -> pa.StringArray:
     try:
         names.validate(full=True)
     except pa.ArrowInvalid:
-        wrong = next(i for i in range(at.size) if not _is_text(data[at[i] : at[i] + size[i]]))
-        hint = "convert the trace to UTF-8: iconv -t UTF-8"
-        raise TraceError("invalid UTF-8", _line_at(data, int(at[wrong])), hint) from None
+        raw = names.view(pa.binary()).to_pylist()
+        names = pa.array([name.decode(errors=ERRORS) for name in raw])
     return pa.array(["T" + name for name in names.to_pylist()]) if kind == Operand.THREAD else names
 
 
@@ -179,11 +176,3 @@ def _count(data: Bytes, byte: int) -> int:
     return sum(
         int(np.count_nonzero(data[at : at + step] == byte)) for at in range(0, data.size, step)
     )
-
-
-def _is_text(data: Bytes) -> bool:
-    try:
-        data.tobytes().decode()
-    except UnicodeDecodeError:
-        return False
-    return True

@@ -16,6 +16,7 @@ from pathlib import Path, PurePosixPath
 from typing import Final, NamedTuple
 
 from spanproof.findings.spans import SourceLine
+from spanproof.guards.text import decode
 from spanproof.probe.files import APPLICATION, rank_file
 from spanproof.report.source_lines import make_relative
 
@@ -143,7 +144,7 @@ def read_change_time(status: os.stat_result) -> int:
 
 @lru_cache(64)
 def _read_lines(project: Path, path: str, changed_ns: int, _size: int) -> SourceFile:
-    text = (project / path).read_bytes().decode("utf-8-sig", "replace")
+    text = decode((project / path).read_bytes())
     return SourceFile(
         path, tuple(map(sys.intern, re.split(r"\r\n?|\n", text.rstrip()))), changed_ns
     )

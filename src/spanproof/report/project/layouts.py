@@ -21,6 +21,8 @@ from itertools import islice
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from spanproof.guards.text import decode
+
 _FOLDERS_MAX: Final = 10_000  # that are searched
 _HEAD_MAX: Final = 2**14  # bytes of a file in which its module or its package is declared
 _SKIPPED: Final = ("node_modules", "site-packages", "vendor", "target", "testdata", "__pycache__")
@@ -153,6 +155,6 @@ def _search_head(file: Path, pattern: str) -> str:
     with suppress(OSError):
         if file.is_file() and not file.is_symlink():
             with file.open("rb") as stream:
-                found = re.search(pattern, stream.read(_HEAD_MAX).decode("utf-8-sig", "replace"))
+                found = re.search(pattern, decode(stream.read(_HEAD_MAX)))
             return found[1] if found else ""
     return ""

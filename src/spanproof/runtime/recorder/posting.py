@@ -20,6 +20,7 @@ from typing import Final
 from urllib.parse import SplitResult, urljoin
 
 from spanproof.errors import UsageError
+from spanproof.guards.text import decode
 from spanproof.runtime.recorder.connection import Answer, Connection, origin
 from spanproof.runtime.recorder.settings import Route, address
 from spanproof.runtime.recorder.sinks import RefusedError
@@ -100,8 +101,8 @@ def _moved(url: SplitResult, location: str) -> SplitResult:
 def _is_page(answer: Answer) -> bool:
     """Such as one to log in on, or Jaeger's, which say OK to anything."""
     is_html = answer.headers.get_content_type() == "text/html"
-    text = answer.body.removeprefix(b"\xef\xbb\xbf").lstrip().lower()
-    return text.startswith((b"<!doctype", b"<html", b"<?xml")) or (is_html and bool(text))
+    text = decode(answer.body).lstrip().lower()
+    return text.startswith(("<!doctype", "<html", "<?xml")) or (is_html and bool(text))
 
 
 def _pauses() -> Iterator[float]:

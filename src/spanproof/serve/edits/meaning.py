@@ -14,6 +14,7 @@ from contextlib import suppress
 from typing import Final
 
 from spanproof.guards.repeats import repeat_possessively
+from spanproof.guards.text import decode
 
 _SCRIPTS: Final = (".js", ".cjs", ".mjs", ".jsx", ".ts", ".cts", ".mts", ".tsx")
 _LIKE_C: Final = (
@@ -42,7 +43,7 @@ def hash_code(path: str, content: bytes) -> int:
     if path.endswith(".py"):
         with suppress(SyntaxError, ValueError, RecursionError, MemoryError):  # as of a newer Python
             return _hash_words(_dump_python(content))
-    words = [*_split(path, content.decode("utf-8-sig", "replace"))]
+    words = [*_split(path, decode(content))]
     return _hash_words(_drop_style(path, words) if path.endswith(_LIKE_C) else words)
 
 

@@ -25,7 +25,6 @@ from spanproof.formats.otlp.outline import read_outline, select_items
 from spanproof.formats.otlp.protobuf_writer import Messages, encode
 from spanproof.formats.readers import read_source
 from spanproof.formats.reading import Reading
-from spanproof.formats.recognition import UTF8_BOM
 from spanproof.formats.source import allowance, source_of
 from spanproof.formats.store.input import read_stored
 from spanproof.formats.store.segments import MAGIC
@@ -106,7 +105,7 @@ def _read(name: str, content: bytes, bytes_max: int) -> Reading:
     try:
         return read_source(source, "", AS_USUAL)
     except NotATraceError:
-        text = source.data.tobytes().removeprefix(UTF8_BOM)
+        text = source.data.tobytes()
         if not looks_like(text[:_HEAD_BYTES].lstrip()):
             raise
     return _read_histories(text)

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from spanproof.errors import TraceError
+from spanproof.guards.text import decode
 from spanproof.recording.conversion import write_traces
 from spanproof.recording.output import refuse_inputs
 from spanproof.table import Table
@@ -41,11 +42,7 @@ def machines(source: str) -> Iterator[Named]:
         return
     from spanproof.formats.source import read_unpacked
 
-    data = read_unpacked(source)
-    try:
-        text = data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig")
-    except UnicodeDecodeError as error:
-        raise TraceError("the text is not UTF-8", str(error.start), "", source) from None
+    text = decode(read_unpacked(source))
     lines = (
         (number, row.partition("#")[0].strip()) for number, row in enumerate(text.split("\n"), 1)
     )

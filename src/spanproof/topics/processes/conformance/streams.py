@@ -8,12 +8,14 @@ import sys
 import zlib
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
+from functools import partial
 from itertools import chain, islice
 from pathlib import Path
 from typing import Final
 
 from spanproof.errors import LimitError, TraceError, UsageError
 from spanproof.formats.how import How, Options
+from spanproof.formats.marked_text import as_utf8
 from spanproof.formats.readers import read_file
 from spanproof.formats.reading import Reading
 from spanproof.formats.source import MAX_BYTES, is_remote, is_stored
@@ -48,11 +50,14 @@ class Stream:
                 opened = gzip.open if self.path.endswith(".gz") else open
                 named = self.path != "-"
                 file = stack.enter_context(opened(self.path, "rb")) if named else sys.stdin.buffer
-                while line := file.readline(limit + 1):
-                    if len(line) > limit:
+                rest = b""
+                for piece in as_utf8(iter(partial(file.readline, limit + 1), b"")):
+                    *lines, rest = (rest + piece).split(b"\n")
+                    if any(len(line) > limit for line in (*lines, rest)):
                         found = f"a line has more than {limit:,} bytes"
                         raise LimitError(found, "", "raise the limit with --max-bytes N", self.path)
-                    yield line
+                    yield from (line + b"\n" for line in lines)
+                yield from filter(None, [rest])
         except (OSError, EOFError, zlib.error) as error:
             raise TraceError(getattr(error, "strerror", "") or str(error), path=self.path) from None
 

@@ -5,7 +5,6 @@ Source: CADP's manual page aut(LOCAL); mCRL2's user manual, "The aut format".
 
 from __future__ import annotations
 
-import codecs
 import os
 import re
 from collections.abc import Collection
@@ -18,6 +17,7 @@ from spanproof.errors import TraceError, UsageError
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.formats.source import open_source
+from spanproof.guards.text import ERRORS
 from spanproof.kernels import dictionary, lts_text
 from spanproof.topics.processes.lts.bounds import DEFAULT, Bounds
 from spanproof.topics.processes.lts.columns import Lts, alphabet
@@ -25,7 +25,7 @@ from spanproof.topics.processes.lts.labels import INTERNAL, TAU
 from spanproof.topics.processes.lts.sources import ModelError, decoded
 
 _HEADER: Final = re.compile(
-    rb"(?:\xef\xbb\xbf)?\s*des\s*\(" + b",".join([rb"\s*(\d{1,18})\s*"] * 3) + rb"\)", re.IGNORECASE
+    rb"\s*des\s*\(" + b",".join([rb"\s*(\d{1,18})\s*"] * 3) + rb"\)", re.IGNORECASE
 )
 _BYTES_MAX: Final = 2**31 - 1
 _SHORTEST_LINE: Final = len("(0,a,0)")
@@ -36,9 +36,7 @@ def read_aut(path: str, internal: Collection[str] = INTERNAL, bounds: Bounds = D
     """Plain, gzip or zstd. Labels among `internal` are τ. Raises TraceError, BoundError."""
     try:
         data = open_source(path, max_bytes=min(bounds.memory, _BYTES_MAX)).data
-        if data[:2].tobytes() in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):
-            data = np.frombuffer(decoded(data.tobytes()).encode(), np.uint8)
-        elif b"\n" not in data[:200].tobytes():
+        if b"\n" not in data[:200].tobytes():
             data = np.where(data == ord("\r"), np.uint8(ord("\n")), data)
         return _parsed(data[:_BYTES_MAX], internal, bounds)
     except TraceError as error:
@@ -76,7 +74,8 @@ def _interned(data: Bytes, at: Int32, size: Int32, room: int = 1024) -> tuple[li
     if dictionary.intern(*given, slots, hashes, ends, blob, state, codes) == dictionary.FULL:
         return _interned(data, at, size, 16 * room)
     count = state[dictionary.STATE_COUNT]
-    return [decoded(blob[ends[i] : ends[i + 1]].tobytes()) for i in range(count)], codes
+    names = (blob[ends[i] : ends[i + 1]].tobytes() for i in range(count))
+    return [name.decode(errors=ERRORS) for name in names], codes
 
 
 def _error(data: Bytes, offset: int, expected: str) -> ModelError:
@@ -90,7 +89,7 @@ def write_aut(lts: Lts, file: BinaryIO) -> None:
     """Canonically: each transition once, sorted by source, label and target; labels quoted."""
     lts = lts.over(alphabet(lts)).tidy()
     names = [name.replace("\n", "\\n").replace("\r", "\\r") for name in lts.labels]
-    if len({decoded(name.encode()) for name in names}) < len(names):
+    if len(set(names)) < len(names):
         raise UsageError(
             "two different labels would be identical in an .aut file",
             "write a .parquet file instead",

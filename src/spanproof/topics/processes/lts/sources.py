@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import codecs
 from typing import NamedTuple
 
 from spanproof.errors import TraceError
 from spanproof.guards.reading import read_bounded
+from spanproof.guards.text import decode
 
 
 class ModelError(TraceError):
@@ -39,10 +39,5 @@ def read_source(path: str) -> Source:
 
 
 def decoded(data: bytes) -> str:
-    """UTF-8, UTF-16 with its mark, or else Windows-1252; every line ends in a line feed."""
-    wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    try:
-        text = data.decode("utf-16" if wide else "utf-8-sig")
-    except UnicodeDecodeError:
-        text = data.decode("cp1252", "replace")
-    return text.replace("\r\n", "\n").replace("\r", "\n")
+    """The text, in which every line ends in a line feed."""
+    return decode(data).replace("\r\n", "\n").replace("\r", "\n")

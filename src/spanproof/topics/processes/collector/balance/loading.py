@@ -7,6 +7,7 @@ from typing import Final
 
 from spanproof.errors import TraceError
 from spanproof.formats.collector_files import File, read_lines
+from spanproof.guards.text import ERRORS
 from spanproof.topics.processes.collector.balance.account import draw_up
 from spanproof.topics.processes.collector.balance.log import LogReader
 from spanproof.topics.processes.collector.balance.result import Balance, Gap
@@ -53,7 +54,7 @@ def _read_chunks(file: File) -> Iterator[bytes]:
 def _read_scrapes(file: File, gaps: list[Gap]) -> list[Scrape]:
     reader = ScrapeReader(file.name)
     for chunk in _read_chunks(file):
-        reader.take(chunk.decode("utf-8-sig", "replace").splitlines(keepends=True))
+        reader.take(chunk.decode(errors=ERRORS).splitlines(keepends=True))
         if len(reader.scrapes) > _SCRAPES_MAX:
             hint = "give the last one or two of each Collector"
             raise TraceError(f"more than {_SCRAPES_MAX:,} scrapes", "", hint, file.name)
