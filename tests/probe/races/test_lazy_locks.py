@@ -16,7 +16,7 @@ pytestmark = pytest.mark.extended
 
 LOCKED = ["defaultdict", "setdefault", "weak values", "cache", "attribute", "condition", "asyncio"]
 LOCKED += ["forgotten afterwards", "not waiting", "read again", "two functions"]
-LOCKED += ["another race outside"]
+LOCKED += ["another race outside", "semaphore"]
 OPEN = ["no lock", "local", "local in asyncio", "new client", "of the thread", "two keys"]
 OPEN += ["only one", "only the write", "only the write of one", "each statement"]
 OPEN += ["before the commit", "RLock on a loop"]

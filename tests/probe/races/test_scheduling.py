@@ -5,6 +5,7 @@ A program is a text of words, each of which is a step:
     x      any statement              +x  takes the lock x in the database, until `commit`
     ?x     polls for the key x        !x  deletes that key
     (x     a statement, sent while it holds the lock x in memory
+    (xY    the same with two locks, of which it has taken y only for this statement
     ~x     a statement after which it sleeps until the file's lock x is free, and takes that
     slow   a statement that takes longer than anybody's patience
 """
@@ -71,7 +72,9 @@ class Worker:
             self.answer, self.locks = make_answer(has_request=self.name == "B"), set()
             return True
         word = self.words.pop(0)
-        self.locks = {ord(word[1])} if word[0] == "(" else set()
+        held = word[1:] if word[0] == "(" else ""
+        self.locks = set(map(ord, held.lower()))
+        self.just_taken = {ord(letter.lower()) for letter in held if letter.isupper()}
         self.next_step, self.is_at_gate = make_step(worker=self.name, text=word), True
         self.is_repeating = word in self.visited
         self.visited.add(word)
@@ -210,6 +213,19 @@ def test_a_lock_in_memory_is_one_lock_for_both_processes():
     assert show(play("r (m", "(m", 1)) == "A:r A:(m B:(m*"
     assert show(play("(m w", "(m", 1)) == "A:(m B:(m A:w"
     assert show(play("(m (m", "(n", 1)) == "A:(m B:(n A:(m"
+
+
+def test_a_pause_comes_before_a_lock_that_is_taken_anew():
+    assert show(play("(M (M", "(M (M", 1)) == "A:(M B:(M B:(M A:(M"
+    assert show(play("(M (m", "(M (m", 1)) == "A:(M A:(m B:(M* B:(m"
+
+
+@pytest.mark.parametrize(("both", "inner"), [("(MN", "(mN"), ("(NM", "(nM")])
+def test_a_worker_that_waits_for_the_outer_lock_does_not_hold_the_inner_one(both, inner):
+    program = f"{both} {inner}"
+    assert show(play(program, program, 1)) == f"A:{both} A:{inner} B:{both}* B:{inner}"
+    alone = f"({inner[2]}"
+    assert show(play(program, f"{alone} {both}", 1)) == f"A:{both} B:{alone} A:{inner} B:{both}*"
 
 
 def test_a_worker_that_polls_gives_way_after_one_try_too_many():

@@ -2,25 +2,22 @@
 
 from __future__ import annotations
 
-import _thread
 import os
-import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from functools import wraps
-from itertools import chain, compress, count
 from typing import Any, Final, NoReturn
 
 from .answers import read_line
 from .copies.base import Route
 from .copies.folder import describe_full_disk
+from .held_locks import Locks
 from .model import CACHE, HTTP, LOCK, WRITE, Access, Effect, Frame, Leeway, NotReplayedError
 from .processes import Channel, Mailbox
 from .reasons import LEAVES_REPLAY
 from .steps import Stacks, choose_place, name_error, read_stack
 
-_IS_OWNED: Final = vars(_thread.RLock)["_is_owned"]  # by the calling thread
 MOCK_IT: Final = "replace that call by a mock in this test; nothing may leave a replay"
 WAITS_FOR_DATAGRAM: Final = "waits for an answer to a datagram, which a replay does not send"
 
@@ -51,6 +48,7 @@ class Gate:
         self.has_request = self.has_written = False
         self.n_steps, self._leeway = 0, Leeway()
         self._stacks.forget_visits()
+        self.locks.pop_just_taken()
         # Steps, by their place in the log: its last, and the one that loaded what it now saves.
         self.last_step: int | None = None
         self.loading_step: int | None = None
@@ -119,7 +117,8 @@ class Gate:
     def _begin_step(self, what: tuple[object, ...]) -> int:
         """Return its place in the log. Each step and each stack is described only once."""
         with self._talking:
-            stack = self._stacks.read()
+            stack, just_taken = self._stacks.read(), self.locks.pop_just_taken()
+            what = *what, bool(just_taken)
             is_again, n_known = self._stacks.visit(stack[0]), len(self._numbers)
             known = self._numbers.setdefault((what, stack[0]), n_known)
             step = "step", known, (*what, stack) if known == n_known else None
@@ -128,11 +127,10 @@ class Gate:
                 n_free, has_rival = self._leeway
                 number, self._leeway = self.last_step + 1, Leeway(n_free - 1, has_rival)
             else:
-                state = self.locks.list_held(), self.locks.just_taken, is_again
+                state = self.locks.list_held(), just_taken, is_again
                 number, action, self._leeway = self.ask(*step, state)
                 self.has_written |= action in (WRITE, LOCK)
             self.n_steps, self.last_step = self.n_steps + 1, number
-            self.locks.just_taken = set()
             return number
 
     def _may_go_on(self, *, is_again: bool) -> bool:
@@ -168,39 +166,6 @@ class Gate:
         finally:
             loaded_before = 0 if self.loading_step is None else number - self.loading_step
             self._end_step("done", number, error, max(loaded_before, 0))
-
-
-class Locks:
-    """A large application has hundreds, and they are looked at before each step."""
-
-    def __init__(self, locks: list[Any]) -> None:
-        self._plain = [lock for lock in locks if type(lock) is _thread.LockType]
-        self._reentrant = [lock for lock in locks if type(lock) is _thread.RLock]
-        self._others = [
-            lock for lock in locks if type(lock) not in (_thread.LockType, _thread.RLock)
-        ]
-        self.idle: set[int] = set()  # the threads that are known to hold none
-        self.just_taken: set[int] = set()  # since the last step, as far as a hook can tell
-
-    def add(self, lock: Any) -> int:
-        """Return the next number, by which it counts as the one that the other worker adds."""
-        self._others.append(lock)
-        return len(self._plain) + len(self._reentrant) + len(self._others) - 1
-
-    def list_held(self) -> set[int]:
-        """Return their numbers, which are the same in each worker."""
-        is_alone = sys._current_frames().keys() <= {threading.get_ident()} | self.idle
-        states = chain(
-            map(_thread.LockType.locked, self._plain),
-            map(_IS_OWNED if is_alone else is_locked, self._reentrant),
-            map(is_locked, self._others),
-        )
-        return set(compress(count(), states))
-
-
-def is_locked(lock: Any) -> bool:
-    """An RLock has `locked` only since Python 3.14."""
-    return lock.locked() if hasattr(lock, "locked") else repr(lock).startswith("<locked")
 
 
 def make_refusal(

@@ -246,11 +246,12 @@ class Handle:
     ) -> None:
         """A step has a `description` the first time, and a `state` if the worker asks for it."""
         if description:
-            kind, *what, stack = description
+            kind, *what, takes_lock, stack = description
             describe: Any = (
                 self._describe_command if kind == "command" else self._describe_statement
             )
-            self._described[number] = describe(*what, self._find_origin(*stack))
+            described = describe(*what, self._find_origin(*stack))
+            self._described[number] = described._replace(takes_lock=takes_lock)
         step = self._described[number]
         if state is None:
             self.unasked.append(step)

@@ -13,13 +13,14 @@ from .addresses import find_objects
 # What the hooks look for in a server. A test's objects are of many more classes.
 _OF_SERVERS: Final = {
     "_thread": ("LockType", "RLock"),
-    "asyncio": ("Lock", "SelectorEventLoop"),
+    "asyncio": ("Lock", "SelectorEventLoop", "Semaphore"),
     "concurrent.futures.thread": ("ThreadPoolExecutor",),
     "django.db.backends.base.base": ("BaseDatabaseWrapper",),
     "logging": ("StreamHandler",),
     "sqlalchemy.engine": ("Connection", "Engine"),
     "sqlalchemy.ext.asyncio": ("AsyncSession",),
     "sqlalchemy.orm": ("Mapper", "Session"),
+    "threading": ("Semaphore",),
     **{
         f"{library}{part}.connection": ("Connection", "UnixDomainSocketConnection")
         for library in ("redis", "valkey")

@@ -78,7 +78,8 @@ def _is_prevented(
         schedules = [race.run.schedule]
         for schedule in list_schedules(search.serial, NAMES[:1] if is_symmetric else NAMES):
             steps = search.serial[NAMES.index(schedule.first)].list_steps(schedule.first)
-            if steps[schedule.pause or 0].action != READ or _is_before_read(race.run):
+            step = steps[schedule.pause or 0]
+            if step.action != READ or step.takes_lock or _is_before_read(race.run):
                 schedules.append(schedule)
         damage = _list_damage(race)
         others = search.find_races(schedules, SCHEDULES_MAX, _SECONDS_MAX)

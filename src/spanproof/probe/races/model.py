@@ -168,6 +168,7 @@ class Step(NamedTuple):
     callers: tuple[Frame, ...] = ()  # outermost first, from its view or middleware on
     has_begun: bool = False  # SQLite's driver was in a transaction; by default only after a write
     access: Access | None = None  # if it is known
+    takes_lock: bool = False  # in memory, since its worker's last step
 
     @property
     def place(self) -> Frame:

@@ -126,10 +126,9 @@ class Scheduler:
         while self._wait_until_stopped(worker) and not worker.answer:
             n_steps += self._count_unasked(worker)
             if step := worker.next_step:
-                has_its_locks = self._take_locks(worker)  # it keeps them during a pause
+                has_its_locks = self._take_locks(worker)
                 if n_steps == pause:
-                    for lock in worker.just_taken:  # it could as well pause before it takes that
-                        self._lock_owners.pop(lock, None)
+                    self._give_back_locks(worker)
                     return
                 if self._must_give_way(worker, step, n_steps, has_its_locks=has_its_locks):
                     worker.next_step = step._replace(has_waited=True)
@@ -166,15 +165,23 @@ class Scheduler:
         """Make it the owner of the locks in memory that it holds. Return False if the other is.
 
         Each process has its own copy of such a lock, so both can acquire it. Here the copies become
-        one again: whoever comes to the gate with the lock first owns it, until it lets go.
+        one again: whoever comes to the gate with the lock first owns it, until it lets go. It gets
+        those that it has just taken all at once or not at all, since their order is not known.
         """
         self._lock_owners = {
             lock: owner for lock, owner in self._lock_owners.items() if lock in owner.locks
         }
-        for lock in sorted(worker.locks):
-            if self._lock_owners.setdefault(lock, worker) is not worker:
-                return False
+        self._give_back_locks(worker)
+        if any(self._lock_owners.get(lock, worker) is not worker for lock in worker.locks):
+            return False
+        self._lock_owners.update(dict.fromkeys(worker.locks, worker))
         return True
+
+    def _give_back_locks(self, worker: Handle) -> None:
+        """Free those that it has taken for its next step. It could as well wait before that."""
+        for lock in worker.just_taken:
+            if self._lock_owners.get(lock) is worker:
+                del self._lock_owners[lock]
 
     def _wait_until_stopped(self, worker: Handle) -> bool:
         """Wait until it is at the gate or has ended. Return False if the other blocks it first."""

@@ -246,7 +246,8 @@ def _list_pauses(serial: list[Run], name: str) -> Iterator[tuple[int, Step]]:
     has_earlier_dependency = False
     for number, step in enumerate(steps):
         is_dependent = not _commutes(step, written)
-        if is_dependent and has_earlier_dependency:
+        # After a step that takes a lock in memory, a pause would keep the other worker out.
+        if (is_dependent or step.takes_lock) and has_earlier_dependency:
             yield number, step
         # Any read can fix the snapshot of its transaction, and so what later reads see.
         may_fix_snapshot = step.action == READ and step.is_in_transaction

@@ -34,6 +34,7 @@ from .hooks import (
     files,
     frameworks,
     instances,
+    locks,
     network,
     postgres,
     sqlalchemy,
@@ -51,7 +52,10 @@ from .warming import Loaded, connect_early
 STACK_SIGNAL: Final = signal.SIGUSR2  # the thread that gets it writes its stack, and all end
 _HOOKS: Final = {
     library: hook
-    for module in (caches, django, effects, frameworks, network, postgres, sqlalchemy, threads)
+    for module in (
+        *(caches, django, effects, frameworks, locks),
+        *(network, postgres, sqlalchemy, threads),
+    )
     for library, hook in module.HOOKS.items()
 }
 

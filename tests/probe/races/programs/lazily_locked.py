@@ -39,6 +39,7 @@ def count(table="counter"):
 plain, reentrant = defaultdict(threading.Lock), defaultdict(threading.RLock)
 awaited, conditions = defaultdict(asyncio.Lock), defaultdict(threading.Condition)
 weak, known, lazy = weakref.WeakValueDictionary(), {}, SimpleNamespace(lock=None)
+semaphores = defaultdict(threading.Semaphore)
 of_thread, at_import = threading.local(), threading.RLock()
 
 
@@ -139,6 +140,7 @@ CASES = {
     "setdefault": [within(lambda: known.setdefault("a", threading.Lock()))],
     "weak values": [within(lambda: weak.setdefault(1, threading.RLock()))],
     "cache": [within(lambda: find_lock(1))],
+    "semaphore": [within(lambda: semaphores[1])],
     "attribute": [within(make_once)],
     "condition": [within(lambda: conditions[1])],
     "asyncio": [within_async(lambda: awaited[1])],

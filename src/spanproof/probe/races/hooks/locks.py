@@ -1,4 +1,4 @@
-"""Follows the locks that a worker makes itself. `lazy_locks` says what for.
+"""Follows the uses of locks: for `held_locks`, and of those that a worker makes for `lazy_locks`.
 
 A factory such as `defaultdict(threading.Lock)` was chosen before the fork, and before Python 3.10
 the collector does not know plain locks. So the hooks are in the classes of the locks. Those of C
@@ -18,21 +18,21 @@ import sys
 import threading
 from collections import Counter
 from collections.abc import Callable
-from functools import partial
-from types import FrameType
+from types import FrameType, MethodType
 from typing import Any, Final, NamedTuple, NoReturn
 
-from ..gate import Gate, is_locked
+from ..gate import Gate
+from ..held_locks import Locks, is_locked
 from ..model import Answer, Frame
 from ..steps import choose_place, read_stack
 from ..stopwatch import Stopwatch
 from .threads import make_loop
 
-_METHODS: Final = {
-    _thread.LockType: ("acquire", "__enter__", "locked"),
-    _thread.RLock: ("acquire", "__enter__", "locked"),
-    asyncio.Lock: ("acquire", "locked"),
-}
+_ACQUIRING: Final = ("acquire", "__enter__", "_acquire_restore")  # the last ends a `wait`
+_CLASSES: Final = (
+    *(_thread.LockType, _thread.RLock, threading.Semaphore),
+    *(asyncio.Lock, asyncio.Semaphore),
+)
 _TICK_SECONDS: Final = 0.005
 
 
@@ -71,13 +71,10 @@ class _Names:
 def share_lock(names: dict[str, LockName], old: list[Any], _module: Any, gate: Gate) -> None:
     """Make a lock of each worker count as one. `old` are those that have existed at the fork."""
     own = _Names()
-    numbers: dict[int, int] = {}  # by id; there is only one
 
     def note(lock: Any, frame: FrameType) -> None:
         if id(lock) not in own.locks and own.name(lock, frame) == names[gate.name]:
-            numbers[id(lock)] = gate.locks.add(lock)
-        if id(lock) in numbers and not is_locked(lock):
-            gate.locks.just_taken.add(numbers[id(lock)])
+            gate.locks.add(lock)
 
     _follow_locks(note, old)
 
@@ -153,27 +150,56 @@ def _follow_locks(note: Callable[[Any, FrameType], None], old: list[Any]) -> Non
     """Call `note` before each use of a lock that is not among the old ones, with its caller."""
     old_ids = set(map(id, old))
 
-    def use(original: Callable[..., Any], lock: Any, /, *args: Any, **kwargs: Any) -> Any:
+    def use(lock: Any) -> None:
         if id(lock) not in old_ids and _can_exclude(lock, caller := sys._getframe(2)):
             note(lock, caller)
-        return original(lock, *args, **kwargs)
 
-    def wrap(hook: Callable[..., Any]) -> Callable[..., Any]:
-        return lambda *args, **kwargs: hook(*args, **kwargs)  # noqa: PLW0108 - it must bind
+    _hook_methods((*_ACQUIRING, "locked"), use)
 
-    for kind, names in _METHODS.items():
+
+def _hook_methods(names: tuple[str, ...], note: Callable[[Any], None]) -> None:
+    def wrap(original: Callable[..., Any]) -> Callable[..., Any]:
+        def use_lock(lock: Any, /, *args: Any, **kwargs: Any) -> Any:
+            note(lock)
+            return original(lock, *args, **kwargs)
+
+        return use_lock
+
+    for kind in _CLASSES:
         [members] = gc.get_referents(vars(kind))
         for name in members.keys() & names:
-            members[name] = wrap(partial(use, members[name]))
+            members[name] = wrap(members[name])
         ctypes.pythonapi.PyType_Modified(ctypes.py_object(kind))
+
+
+def _forward_to_lock(condition: type, name: str) -> None:
+    """A condition keeps the methods that its lock had when it was made, which have no hooks."""
+    default: Any = vars(condition).get(name)
+
+    def find(own: Any) -> Any:
+        return getattr(own._lock, name, None) or MethodType(default, own)
+
+    setattr(condition, name, property(find, lambda _own, _method: None))
+
+
+def _hook_locks(_module: Any, gate: Gate) -> None:
+    _hook_methods(_ACQUIRING, gate.locks.note_use)
+    _forward_to_lock(threading.Condition, "acquire")
+    _forward_to_lock(threading.Condition, "_acquire_restore")
+    _forward_to_lock(asyncio.Condition, "acquire")
 
 
 def _can_exclude(lock: Any, caller: FrameType) -> bool:
     """Return whether this use of a lock can keep another request out."""
     module = caller.f_globals.get("__name__") or ""
-    if module.startswith(("importlib.", "_frozen_importlib", Gate.__module__)):
+    if module.startswith(("importlib.", "_frozen_importlib", Gate.__module__, Locks.__module__)):
+        return False
+    if module == "concurrent.futures.thread":  # its semaphore counts idle threads
         return False
     if module == "threading":  # it uses locks as signals, except in `with condition`
         return caller.f_code.co_name == "__enter__"
     # All requests on an event loop have the same thread, and so each can enter an RLock.
     return not (isinstance(lock, _thread.RLock) and asyncio._get_running_loop())
+
+
+HOOKS: Final = {"_thread": _hook_locks}

@@ -16,12 +16,16 @@ from typing import Any, Final
 
 from ...files import USER
 from ...places import rank_path
-from ..gate import Gate, is_locked, replace
+from ..gate import Gate, replace
 from ..heap import Heap
+from ..held_locks import is_locked
 from ..steps import read_stack, waiting
 from ..stopwatch import Stopwatch
 
-_LOCKS: Final = (("_thread", "LockType"), ("_thread", "RLock"), ("asyncio", "Lock"))
+_LOCKS: Final = (
+    *(("_thread", "LockType"), ("_thread", "RLock"), ("threading", "Semaphore")),
+    *(("asyncio", "Lock"), ("asyncio", "Semaphore")),
+)
 _IDLE_FOR_EVER: Final = ("aiosqlite", "anyio", "asgiref", "concurrent")  # by their libraries
 _BACKGROUND_SECONDS_MAX: Final = 2  # of the worker's own time
 _TICK_SECONDS: Final = 0.002
@@ -99,6 +103,8 @@ def _name_owner(thread: threading.Thread) -> str:
 
 def _is_idle(thread: threading.Thread) -> bool:
     frame = sys._current_frames().get(thread.ident or 0)
+    while frame and frame.f_code.co_name == "use_lock":  # our hook
+        frame = frame.f_back
     return frame is None or frame.f_code.co_name in ("wait", "select")
 
 

@@ -270,6 +270,8 @@ def _is_before_write(search: Search, schedule: Schedule) -> bool:
         return True
     steps = search.serial[NAMES.index(schedule.first)].list_steps(schedule.first)
     *earlier, step = steps[: schedule.pause + 1]
+    if step.takes_lock:
+        return True
     if step.system != CACHE:
         return step.action != READ
     if not is_own_write(step):
