@@ -12,13 +12,12 @@ from spanproof.errors import LimitError, TraceError
 from spanproof.formats.collector_files import read_lines
 from spanproof.formats.histories.reading import read_histories
 from spanproof.formats.how import How
-from spanproof.formats.marked_text import as_utf8, is_marked
 from spanproof.formats.otlp.wire import block, text, varint
 from spanproof.formats.pieces.content import END, Room, open_content
 from spanproof.formats.readers import read_bytes, read_file
 from spanproof.formats.source import source_of
 from spanproof.guards.reading import read_toml
-from spanproof.guards.text import decode
+from spanproof.guards.text import as_utf8, decode, is_marked
 from spanproof.topics.processes.conformance.streams import Stream
 from spanproof.topics.processes.lts.aut import read_aut
 

@@ -118,7 +118,7 @@ class TestServer:
         local = read_whole(server[2] / "day")
         local["path"] = [name.replace(str(server[2]), "s3://traces") for name in local["path"]]
         assert read_whole("s3://traces/day") == local
-        assert read_unpacked("s3://traces/days.jsonl") == LINES
+        assert read_unpacked("s3://traces/days.jsonl") == LINES.decode()
 
     @pytest.mark.parametrize("name", ["a.jsonl", "b.parquet", "b/c.pb.gz"])
     def test_a_feed_fetches_ranges(self, name, server, monkeypatch):

@@ -17,9 +17,9 @@ from typing import IO, Final, Literal, NamedTuple
 import numpy as np
 
 from spanproof.errors import TraceError
-from spanproof.formats.marked_text import as_utf8
 from spanproof.formats.recognition import recognise
 from spanproof.formats.source import compression_of, gunzip, unzstd_file
+from spanproof.guards.text import as_utf8
 
 Kind = Literal[
     "configuration",

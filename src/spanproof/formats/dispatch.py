@@ -19,10 +19,7 @@ from spanproof.formats.otlp.signals import apart
 from spanproof.formats.otlp.wire import Wire
 from spanproof.formats.reading import Reading, make_reading, read_wires
 from spanproof.formats.recognition import LOG, SERVER_LOGS, STD
-from spanproof.formats.source import (
-    MAX_BYTES,
-    Source,
-)
+from spanproof.formats.source import MAX_BYTES, Source
 from spanproof.table.identity import raw_ids
 from spanproof.table.mixed import Mixed
 

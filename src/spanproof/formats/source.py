@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import zlib
+from codecs import BOM_UTF8
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -20,10 +21,10 @@ import numpy as np
 
 from spanproof.arrays import Bytes
 from spanproof.errors import LimitError, TraceError, UsageError, exceeded_size
-from spanproof.formats import framed_json, marked_text
+from spanproof.formats import framed_json
 from spanproof.guards.pipes import open_input
 from spanproof.guards.reading import BYTES_MAX, read_remote_file, too_large
-from spanproof.guards.text import decode
+from spanproof.guards.text import HEAD_BYTES, decode, is_marked
 
 if TYPE_CHECKING:
     from spanproof.guards.urls import Remote
@@ -117,10 +118,10 @@ def has_store(directory: Path) -> bool:
     return is_store(directory) or has_server_files(directory)
 
 
-def read_unpacked(path: str) -> bytes:
-    """A file that is no recording but may be packed, within the limit of all such files."""
+def read_unpacked(path: str) -> str:
+    """A text that is no recording but may be packed, within the limit of all such files."""
     try:
-        return open_source(path, max_bytes=BYTES_MAX).data.tobytes()
+        return decode(open_source(path, max_bytes=BYTES_MAX).data.tobytes())
     except LimitError:
         raise too_large(path) from None
     except TraceError as error:
@@ -153,10 +154,10 @@ def _unpacked(path: str, stored: Bytes, max_bytes: int | None, *, keep_going: bo
         source.data = _kept(pieces, allowed, explicit, broken)
         # Measuring a long text meets its broken messages a second time.
         source.left_out = list({error.args: error for error in source.left_out}.values())
-    elif marked_text.is_marked(head := read(0, marked_text.HEAD_BYTES)):
+    elif is_marked(head := read(0, HEAD_BYTES)):
         source.notes["byte_order_mark"] = 1
-        if head.startswith(marked_text.UTF8_MARK):  # without a copy
-            source.data = source.data[len(marked_text.UTF8_MARK) :]
+        if head.startswith(BOM_UTF8):  # without a copy
+            source.data = source.data[len(BOM_UTF8) :]
         else:
             source.data = np.frombuffer(decode(source.data.tobytes()).encode(), np.uint8)
     return source

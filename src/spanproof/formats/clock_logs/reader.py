@@ -55,7 +55,7 @@ _OWN_HINT: Final = "each event's clock counts its own host, from 1; only a start
 
 def looks_like(head: bytes) -> bool:
     """Whether a text says itself how its events look, or has events of a built-in shape."""
-    text = _in_lines(head.decode("utf-8", "replace"))
+    text = decode(head).replace("\r\n", "\n")
     return header_of(text) is not None or shape_of(text) is not None
 
 
@@ -98,7 +98,7 @@ def _text_of(raw: bytes, gaps: Gaps, bytes_max: int) -> str:
             "byte 0",
             "--max-bytes N raises the limit",
         )
-    text = _in_lines(decode(raw))
+    text = decode(raw).replace("\r\n", "\n")  # expressions are written for such lines
     if _LONG.search(text) is None:
         return text
 
@@ -112,11 +112,6 @@ def _text_of(raw: bytes, gaps: Gaps, bytes_max: int) -> str:
         return " " * (line.end() - line.start())
 
     return _LONG.sub(blank, text)
-
-
-def _in_lines(text: str) -> str:
-    """With \\n at the end of each line: expressions are written for that."""
-    return text.replace("\r\n", "\n")
 
 
 class _Reader:

@@ -97,21 +97,13 @@ def decoded(type_: type[T], data: bytes) -> list[T]:
             "JSON nested too deeply", "", "check that this file is a history"
         ) from None
     except msgspec.DecodeError as error:
-        told, place = str(error), f"line {_lines_read(data)}"
+        read = re.split("[\udc80-\udcff]", data.decode(errors="surrogateescape"), maxsplit=1)[0]
+        told, place = str(error), f"line {read.rstrip().count(chr(10)) + 1}"  # or of a wrong byte
         if found := _BYTE.search(told):
             place = f"line {data[: int(found[1])].count(10) + 1}"
         elif found := _ITEM.search(told):
             place = f"value {int(found[1]) + 1}{found[2]}"
         raise TraceError(re.split(r" \(byte | - at `", told)[0], place) from None
-
-
-def _lines_read(data: bytes) -> int:
-    """The line of the first byte that is no UTF-8, else the last one."""
-    try:
-        data.decode()
-    except UnicodeDecodeError as error:
-        data = data[: error.start]
-    return data.rstrip().count(10) + 1
 
 
 def operations(data: bytes, kind: str | None, initial: Any) -> History:

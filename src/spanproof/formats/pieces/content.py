@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from codecs import BOM_UTF8
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from itertools import repeat
 from os import SEEK_END
 from pathlib import Path
 from shutil import copyfileobj
@@ -12,9 +14,10 @@ from tempfile import SpooledTemporaryFile
 from typing import IO, Final, NamedTuple
 
 from spanproof.errors import LimitError, TraceError
-from spanproof.formats import framed_json, marked_text, source
+from spanproof.formats import framed_json, source
 from spanproof.formats.how import How
 from spanproof.formats.storage import open_binary
+from spanproof.guards.text import HEAD_BYTES, as_utf8, is_marked
 
 END: Final = 2**62  # an offset beyond every file
 _LIMIT_MIN: Final = 4 * 2**20
@@ -169,14 +172,11 @@ def _unframe(packed: Content, how: How) -> _Chunks:
         yield chunk, at
 
 
-def _recode(wide: Content) -> _Chunks:
-    def read_pieces() -> Iterator[bytes]:
-        at = 0
-        while piece := wide.read(at, _SEARCHED_MAX):
-            wide.release(at := at + len(piece))
-            yield piece
-
-    return ((piece, wide.stored_bytes) for piece in marked_text.as_utf8(read_pieces()))
+def _read_pieces(content: Content) -> Iterator[bytes]:
+    at = 0
+    while piece := content.read(at, _SEARCHED_MAX):
+        content.release(at := at + len(piece))
+        yield piece
 
 
 @contextmanager
@@ -193,11 +193,12 @@ def open_content(path: str, how: How, room: Room) -> Iterator[Content]:
         if (framed := framed_json.recognise_compression(content.read)) is not None:
             content = _Unpacked(content, _unframe(content, how), compression or framed, how, room)
             stack.callback(content.close)
-        elif marked_text.is_marked(head := content.read(0, marked_text.HEAD_BYTES)):
+        elif is_marked(head := content.read(0, HEAD_BYTES)):
             content.notes["byte_order_mark"] = 1
-            if head.startswith(marked_text.UTF8_MARK):  # it can still be read in shares
-                content.skip(len(marked_text.UTF8_MARK))
+            if head.startswith(BOM_UTF8):  # it can still be read in shares
+                content.skip(len(BOM_UTF8))
             else:
-                content = _Unpacked(content, _recode(content), compression, how, room)
+                chunks = zip(as_utf8(_read_pieces(content)), repeat(size))
+                content = _Unpacked(content, chunks, compression, how, room)
                 stack.callback(content.close)
         yield content

@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from spanproof.errors import TraceError
-from spanproof.guards.text import decode
 from spanproof.recording.conversion import write_traces
 from spanproof.recording.output import refuse_inputs
 from spanproof.table import Table
@@ -42,7 +41,7 @@ def machines(source: str) -> Iterator[Named]:
         return
     from spanproof.formats.source import read_unpacked
 
-    text = decode(read_unpacked(source))
+    text = read_unpacked(source)
     lines = (
         (number, row.partition("#")[0].strip()) for number, row in enumerate(text.split("\n"), 1)
     )

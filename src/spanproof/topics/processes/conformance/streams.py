@@ -15,10 +15,10 @@ from typing import Final
 
 from spanproof.errors import LimitError, TraceError, UsageError
 from spanproof.formats.how import How, Options
-from spanproof.formats.marked_text import as_utf8
 from spanproof.formats.readers import read_file
 from spanproof.formats.reading import Reading
 from spanproof.formats.source import MAX_BYTES, is_remote, is_stored
+from spanproof.guards.text import as_utf8
 from spanproof.recording.files import expand, read_files
 from spanproof.topics.processes.conformance.cases import HEAD, holds_cases, id_of, objects
 from spanproof.topics.processes.conformance.judges import Judges

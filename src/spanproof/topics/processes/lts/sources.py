@@ -31,11 +31,10 @@ class Source(NamedTuple):
 def read_source(path: str) -> Source:
     """A file ("-": standard input), as `decoded`. Raises TraceError."""
     try:
-        data = read_bounded(path)
+        return Source(path, decoded(read_bounded(path)))
     except (OSError, ValueError) as error:
         found = getattr(error, "strerror", None) or str(error)
         raise ModelError(found, hint="check the path", path=path) from None
-    return Source(path, decoded(data))
 
 
 def decoded(data: bytes) -> str:
