@@ -35,7 +35,9 @@ def transactions(path: str, initial: Any, max_bytes: int | None) -> Transactions
     found: list[Transaction] = []
     remarks = Remarker()
     others = sorted(file.name for file in Path(path).iterdir() if file.suffix != ".log")
-    remarks.add(len(others), "file", f"left out, not named *.log: {some(others)}")
+    has_logs = any(".log." in name for name in others)  # rotated or compressed ones
+    what = f"left out, not named *.log: {some(others)}"
+    remarks.add(len(others), "file", what, lacking=has_logs)
     for file in files:
         try:
             data = open_source(str(file), max_bytes=max_bytes).data.tobytes()

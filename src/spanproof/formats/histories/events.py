@@ -15,7 +15,7 @@ import numpy as np
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.errors import TraceError
 from spanproof.formats.histories.notation import Tokens
-from spanproof.formats.histories.remarks import Remarker, meant, some
+from spanproof.formats.histories.remarks import COMPARED_MAX, Remarker, meant, some
 from spanproof.history import NEVER, NOTHING
 from spanproof.history.building import Names
 from spanproof.history.operations import Servers
@@ -25,7 +25,6 @@ TYPES: Final = {"invoke": INVOKE, "ok": OK, "fail": FAIL, "info": INFO}
 FIELDS: Final = ("type", "f", "process", "value", "time", "index", "key", "error", "tied", "node")
 NEMESIS: Final = "nemesis"
 _JUDGED_BY: Final = ("f", "process", "value", "key", "error")
-_FIELDS_MAX: Final = 1000  # unknown ones that are compared with these
 _EVENT: Final = "an event is written {:type :invoke, :f :read, :process 0, :value nil}"
 
 
@@ -138,7 +137,8 @@ def events_of(tokens: Tokens) -> Events:
     if (strange := event[type_ < 0]).size:
         raise TraceError("an event without a type", tokens.place(int(strange[0])), _EVENT)
     events = Events(tokens, Remarker(), event, type_, *found.values())
-    for atom, name in list(others.items())[:_FIELDS_MAX]:
+    events.remarks.add_uncompared(len(others))
+    for atom, name in list(others.items())[:COMPARED_MAX]:
         if right := meant(name, _JUDGED_BY):
             rows = owner[named == atom]
             what = f"with the unknown field {name!r:.40} and without {right!r}"
@@ -230,27 +230,36 @@ def _with_own_value(events: Events, lonely: Mask) -> Mask:
     """
     tokens = events.tokens
     mute = lonely & (events.type != OK) & ((events.value < 0) | tokens.are_words(events.value))
-    events.remark(np.flatnonzero(mute), "completion", "left out, without invocation or value")
+    what = "left out, without invocation or value"
+    events.remark(np.flatnonzero(mute), "completion", what, lacking=True)
     return lonely & ~mute
 
 
 def _remark_on(events: Events, calls: Calls) -> None:
-    """Name the calls that are not one invocation and its completion."""
+    """Name the calls that are not one invocation and its completion.
+
+    Only the last call of a process can be open in a whole file, since a process does one thing at a
+    time, and logs :info if it gives up. Source: the README of jepsen-io/history.
+    """
     lonely, ended = calls.asked == calls.answered, calls.answered >= 0
-    events.remark(
-        calls.asked[lonely],
-        "completion",
-        "without an invocation: assumed to begin as early as possible",
-    )
-    events.remark(calls.asked[~ended], "invocation", "without a completion: outcome unknown")
+    what = "without an invocation: assumed to begin as early as possible"
+    events.remark(calls.asked[lonely], "completion", what, lacking=True)
     nameless = calls.process == NOTHING
+    is_last = nameless.copy()
+    is_last[-1 - np.unique(calls.process[::-1], return_index=True)[1]] = True
+    what = "without a completion: outcome unknown"
+    events.remark(calls.asked[~ended & is_last], "invocation", what)
+    what = "without a completion, although its process goes on"
+    events.remark(calls.asked[~ended & ~is_last], "invocation", what, lacking=True)
     if not nameless.all():
-        events.remark(calls.asked[nameless], "operation", "without a process, unlike the others")
+        what = "without a process, unlike the others"
+        events.remark(calls.asked[nameless], "operation", what, lacking=True)
     asked, answered = calls.asked[ended], calls.answered[ended]
-    f = np.where(events.f < 0, -1, events.tokens.value[events.f])
-    other = (f[asked] != f[answered]) & (f[asked] >= 0) & (f[answered] >= 0)
-    what = "whose function differs from the invocation's"
-    events.remark(answered[other], "completion", what, lacking=True)
+    for field, column in (("function", events.f), ("key", events.key)):
+        code = events.tokens.coded(column, Names().codes)
+        other = (code[asked] != code[answered]) & (column[asked] >= 0) & (column[answered] >= 0)
+        what = f"whose {field} differs from the invocation's"
+        events.remark(answered[other], "completion", what, lacking=True)
 
 
 def _types(tokens: Tokens, picked: Int64) -> Int64:

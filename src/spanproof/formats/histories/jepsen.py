@@ -240,11 +240,8 @@ def _remark_on(said: _Said, calls: Calls, ret: Int32) -> None:
     asked, told = said.asked[rows], said.told[rows]
     other = (tokens.kind[asked] == 0) & (tokens.kind[told] == 0)  # integers
     other &= tokens.value[asked] != tokens.value[told]
-    events.remark(
-        calls.answered[rows[other]],
-        "write",
-        "whose completion and invocation have different values",
-    )
+    what = "whose completion and invocation have different values"
+    events.remark(calls.answered[rows[other]], "write", what, lacking=True)
 
 
 def _find_results(said: _Said) -> Int64:

@@ -24,7 +24,13 @@ from msgspec import UNSET, Struct, UnsetType
 
 from spanproof.errors import LimitError, TraceError
 from spanproof.formats.histories.functions import functions_of, guessed, kind_of, own_name
-from spanproof.formats.histories.remarks import UNCHECKED_RESULT, Remarker, meant, some
+from spanproof.formats.histories.remarks import (
+    COMPARED_MAX,
+    UNCHECKED_RESULT,
+    Remarker,
+    meant,
+    some,
+)
 from spanproof.history import NEVER, NOTHING, History, Transaction, Transactions, transactions_of
 from spanproof.history.building import OUTCOMES, Columns, history_from
 from spanproof.vocabulary.consistency import BY_ONE, CONTAINERS, OBJECTS
@@ -43,8 +49,8 @@ class Call(Struct, rename={"returned": "return"}):
 
     f: str
     invoke: Time
-    returned: Time | None = None
-    arg: Any = None
+    returned: Time | UnsetType | None = UNSET
+    arg: Any = ...
     ret: Any = ...
     value: Any = ...
     process: Name = None
@@ -80,7 +86,6 @@ _FIELDS: Final[dict[type[Struct], frozenset[str]]] = {
     each: frozenset(each.__struct_encode_fields__) for each in (Call, Unit, WholeHistory)
 }
 _NOT_JUDGED_BY: Final = frozenset({"span", "id"})
-_COMPARED_MAX: Final = 1000  # unknown fields that are compared with the known ones
 _BYTE: Final = re.compile(r" \(byte (\d+)\)$")
 _ITEM: Final = re.compile(r" - at `\$\[(\d+)\](.*)`$")
 _EMPTY: Final[tuple[Any, ...]] = ({}, [], "free")
@@ -125,12 +130,13 @@ def _unread(records: Iterable[tuple[type[Struct], Fields]]) -> Remarker:
     for (type_, names), n in Counter((type_, tuple(fields)) for type_, fields in records).items():
         missing = sorted(_FIELDS[type_].difference(names) - _NOT_JUDGED_BY)
         for name in (name for name in names if name not in _FIELDS[type_]):
-            if len(unknown) < _COMPARED_MAX and (right := meant(name, missing)):
+            if len(unknown) <= COMPARED_MAX and (right := meant(name, missing)):
                 misspelt[name, right] += n
             else:
                 unknown[name] += n
     remarks = Remarker()
     remarks.add(unknown.total(), "field", f"left out: {some(unknown)}")
+    remarks.add_uncompared(len(unknown))
     for (name, right), n in misspelt.most_common(5):
         what = f"with the unknown field {name!r:.40} and without {right!r}"
         remarks.add(n, "record", what, lacking=True)
@@ -191,15 +197,18 @@ def _named(kind: str | None) -> str | None:
 
 
 def _columns(calls: list[Call], kind: str, *, is_guess: bool) -> Columns:
-    names = (call.f for call in calls)
+    names, returned = (call.f for call in calls), [*map(_find_return, calls)]
     return Columns(
         f=functions_of(kind, names, lambda i: f"operation {i + 1}", is_guess=is_guess),
-        arg=[call.value if _writes_value(call, kind) else call.arg for call in calls],
+        arg=[_find_argument(call, kind) for call in calls],
         ret=[call.value if call.ret is ... else call.ret for call in calls],
         invoke=[call.invoke for call in calls],
-        returned=[call.returned for call in calls],
-        process=[call.session if call.process is None else call.process for call in calls],
-        outcome=[call.outcome or ("info" if call.returned is None else "ok") for call in calls],
+        returned=returned,
+        process=[*map(_find_process, calls)],
+        outcome=[
+            call.outcome or ("info" if end is None else "ok")
+            for call, end in zip(calls, returned, strict=True)
+        ],
         key=[call.key for call in calls],
         row=[call.span for call in calls],
     )
@@ -212,16 +221,17 @@ def _history(calls: list[Call], kind: str | None, initial: Any) -> History:
         history_from(kind, columns, initial=... if initial in _EMPTY else initial), said
     )
     remarks = Remarker()
-    open_ = [i for i, call in enumerate(calls) if call.returned is None and not call.outcome]
-    remarks.add(len(open_), "operation", "without a return: outcome unknown", _first(open_))
+    _remark_on_returns(remarks, calls)
+    _remark_on_absent(remarks, "operation", "process", columns.process)
+    _remark_on_absent(remarks, "operation", "key", columns.key)
     if kind in OBJECTS:
         _remark_on_results(remarks, calls, columns.f)
+        _remark_on_arguments(remarks, calls, columns)
         answers = {f for f, returns in OBJECTS[kind].functions.items() if returns == "value"}
         mute = np.isin(history.f, [history.functions.index(f) for f in answers])
-        rows = np.flatnonzero(
-            mute & (history.outcome == OUTCOMES["ok"]) & (history.ret == NOTHING)
-        ).tolist()
-        remarks.add(len(rows), "answer", "without a value", _first(rows))
+        mute &= (history.outcome == OUTCOMES["ok"]) & (history.returned != NEVER)
+        rows = np.flatnonzero(mute & (history.ret == NOTHING)).tolist()
+        remarks.add(len(rows), "answer", "without a value", _first(rows), lacking=True)
     if kind in CONTAINERS and initial not in (..., None, *_EMPTY):
         remarks.lacking.append(f"the initial value is ignored: a {kind} starts empty")
     history = remarks.onto(history)
@@ -237,18 +247,70 @@ def _history(calls: list[Call], kind: str | None, initial: Any) -> History:
     return replace(history, heard=heard)
 
 
+def _remark_on_returns(remarks: Remarker, calls: list[Call]) -> None:
+    """A record has lost its return if it omits that field, although it must have ended."""
+    last = {_find_process(call): i for i, call in enumerate(calls)}
+    open_: list[int] = []
+    damaged: list[int] = []
+    for i, call in enumerate(calls):
+        if _find_return(call) is not None or call.outcome in ("fail", "info"):
+            continue
+        has_answer = call.outcome == "ok" or call.ret not in (..., None)
+        process = _find_process(call)
+        goes_on = process is not None and calls[last[process]].invoke > call.invoke
+        if call.returned is UNSET and (has_answer or goes_on):
+            damaged.append(i)
+        elif not call.outcome:
+            open_.append(i)
+    remarks.add(len(open_), "operation", "without a return: outcome unknown", _first(open_))
+    what = 'with an answer or a successor, but neither a "return" nor the outcome "info"'
+    remarks.add(len(damaged), "operation", what, _first(damaged), lacking=True)
+
+
+def _find_process(call: Call) -> Name:
+    return call.session if call.process is None else call.process
+
+
+def _find_return(call: Call) -> int | None:
+    return None if call.returned is UNSET else call.returned
+
+
+def _remark_on_absent(remarks: Remarker, noun: str, field: str, values: Sequence[object]) -> None:
+    """A field may be absent from all records. If only some lack it, those are damaged."""
+    rows = [i for i, value in enumerate(values) if value is None]
+    if len(rows) < len(values):
+        what = f"without a {field}, unlike the others"
+        remarks.add(len(rows), noun, what, _first(rows, noun), lacking=True)
+
+
+def _remark_on_arguments(remarks: Remarker, calls: list[Call], columns: Columns) -> None:
+    """If a function has an argument in some calls, it needs one in all, if only null."""
+    given = zip(columns.f, columns.arg, strict=True)
+    needing = {f for f, argument in given if argument not in (..., None)}.difference(BY_ONE)
+    rows = [
+        i
+        for i, call in enumerate(calls)
+        if call.arg is ... and columns.arg[i] in (..., None) and call.value is not None
+        if columns.f[i] in needing and call.outcome != "fail"
+    ]
+    what = "without an argument, unlike the others"
+    remarks.add(len(rows), "operation", what, _first(rows), lacking=True)
+
+
 def _remark_on_results(remarks: Remarker, calls: list[Call], functions: Sequence[str]) -> None:
     rows = [i for i, f in enumerate(functions) if f in BY_ONE and calls[i].ret not in (..., None)]
     remarks.add(len(rows), "result", UNCHECKED_RESULT, _first(rows), lacking=True)
 
 
-def _first(rows: list[int]) -> str:
-    return f"operation {rows[0] + 1}" if rows else ""
+def _first(rows: list[int], noun: str = "operation") -> str:
+    return f"{noun} {rows[0] + 1}" if rows else ""
 
 
-def _writes_value(call: Call, kind: str) -> bool:
+def _find_argument(call: Call, kind: str) -> Any:
+    if call.arg not in (..., None):
+        return call.arg
     changes_integer = kind == "integer" and own_name(kind, call.f) != "read"
-    return call.arg is None and (changes_integer or call.f in {"write", "put", "append"})
+    return call.value if changes_integer or call.f in {"write", "put", "append"} else None
 
 
 def _likely(calls: list[Call]) -> str:
@@ -260,11 +322,12 @@ def _likely(calls: list[Call]) -> str:
 def _transactions(units: list[Unit], kind: str | None, initial: Any) -> Transactions:
     appends = any(op[:1] == ("append",) for unit in units for op in unit.ops)
     remarks = Remarker()
-    untimed = sum(unit.begin is None for unit in units)
-    if untimed < len(units):
-        remarks.add(untimed, "transaction", "without a begin, unlike the others")
+    _remark_on_absent(remarks, "transaction", "session", [unit.session for unit in units])
+    _remark_on_absent(remarks, "transaction", "begin", [unit.begin for unit in units])
+    commits = [unit.commit if unit.outcome == "ok" else unit.begin for unit in units]
+    _remark_on_absent(remarks, "transaction", "commit", commits)
     mute = sum(len(op) == 2 for unit in units if unit.outcome == "ok" for op in unit.ops)
-    remarks.add(mute, "read", "without a value")
+    remarks.add(mute, "read", "without a value", lacking=True)
     found = transactions_of(
         kind or ("list-append" if appends else "transactions"),
         [

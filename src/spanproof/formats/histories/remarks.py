@@ -14,6 +14,7 @@ from spanproof.history.operations import Remarks
 H = TypeVar("H", bound=History | Transactions)
 
 UNCHECKED_RESULT: Final = "of an increment or decrement, which may be the old value or the new one"
+COMPARED_MAX: Final = 1000  # unknown fields that are compared with the known ones
 _NAMED_MAX: Final = 5
 _ALIKE: Final = 0.7
 
@@ -30,6 +31,12 @@ class Remarker:
         if n:
             where = f" ({'first: ' * (n > 1)}{first})" if first else ""
             (self.lacking if lacking else self.notes).append(f"{plural(n, noun)} {what}{where}")
+
+    def add_uncompared(self, n_unknown: int) -> None:
+        """Remark on so many different unknown fields, if one of them may be misspelt unnoticed."""
+        if n_unknown > COMPARED_MAX:
+            what = f"with unknown names: only {COMPARED_MAX:,} are searched for misspellings"
+            self.add(n_unknown, "field", what, lacking=True)
 
     def onto(self, history: H) -> H:
         """The history with these remarks, before those that it has."""
