@@ -45,8 +45,8 @@ _PREFIXES: Final = {
 }
 _GRAPHQL: Final = "ariadne graphene graphene_django graphql strawberry strawberry_django"
 _LIBRARIES: Final = f"""aiohttp aiosqlite amqp anyio asgiref asyncpg billiard bottle.py cachalot
-    cheroot click coverage daphne databases debug_toolbar django eventlet falcon fastapi
-    flask flask_sqlalchemy gevent granian greenlet gunicorn httpcore httpcore2 httpx httpx2
+    cheroot click coverage daphne databases debug_toolbar django django_redis eventlet falcon
+    fastapi flask flask_sqlalchemy gevent granian greenlet gunicorn httpcore httpcore2 httpx httpx2
     hypercorn jinja2 litestar marshmallow opentelemetry peewee.py playhouse pluggy psycopg
     psycopg2 psycopg_pool pydantic pymysql pyramid pytest quart redis requests rest_framework
     sentry_sdk sqlalchemy sqlmodel starlette tornado tortoise typer urllib3 uvicorn uvloop valkey

@@ -76,3 +76,21 @@ def dev(tmp_path, monkeypatch, request):
         assert not [*(tmp_path / "temporary").glob("spanproof-*")]
 
     return start
+
+
+@pytest.fixture
+def broker():
+    """A client of a new Redis."""
+    import redis
+
+    if not shutil.which("redis-server"):
+        pytest.skip("it needs redis-server")
+    port = reserve_port()
+    command = "redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
+        try:
+            next(line for line in server.stdout if "Ready to accept" in line)
+            with redis.Redis("127.0.0.1", port) as client:
+                yield client
+        finally:
+            server.kill()

@@ -80,6 +80,7 @@ def make_serial(first, second, *, key="tries:7", rows=(), reads=True, **of_steps
         ([make_serial("1", None, rows=[ROW])], False),
         ([make_serial("1", "2", path=THROTTLE)], False),
         ([make_serial("1", "2", key="django.sessions.cache7")], False),
+        ([make_serial("1", "2", key="rq:queue:default")], False),
         ([make_serial("1", "2", key=f"code:{n}") for n in (1, 2)], False),
     ],
 )

@@ -23,6 +23,7 @@ from spanproof.probe.races.model import (
     Run,
     Schedule,
 )
+from spanproof.probe.races.redis_commands import Command
 from spanproof.probe.races.searching import Search
 from spanproof.probe.races.steps import read_sql
 
@@ -60,19 +61,16 @@ def test_a_statement_may_reach_any_table_if_a_trigger_can_lead_there():
 
 
 @pytest.mark.parametrize(
-    ("commands", "is_read", "access"),
+    ("commands", "access"),
     [
-        ([("GET", "a")], True, touch("a")),
-        ([("set", b"a", "b")], False, touch(written="a")),
-        ([("DEL", "a", "b")], False, touch(written="a b")),
-        ([("HINCRBYFLOAT", "a", "b", 1), ("EXPIRE", "c", 1)], False, touch(written="a c")),
-        ([("SET", "a", 1), ("RENAME", "a", "b")], False, None),
-        ([("EVAL", "return 1", 1, "a")], False, None),
-        ([("FLUSHDB",)], False, None),
+        ([Command(("a",), True, True)], touch("a")),
+        ([Command((b"a", "b"), False, True)], touch(written="a b")),
+        ([Command(("a",), True, True), Command(("c",), False, True)], touch("a", written="c")),
+        ([Command(("a",), False, True), Command(("a",), False)], None),
     ],
 )
-def test_a_command_touches_its_keys_or_else_any(commands, is_read, access):
-    assert find_keys(commands, is_read=is_read) == access
+def test_a_command_touches_its_keys_or_else_any(commands, access):
+    assert find_keys(commands) == access
 
 
 def reads(name, **fields):

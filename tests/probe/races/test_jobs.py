@@ -3,34 +3,15 @@
 import json
 import os
 import re
-import shutil
-import subprocess
 import sys
 from pathlib import Path
 
 import pytest
-import redis
-from tests.support.ports import reserve_port
 from tests.support.race_sessions import PROGRAMS
 
 pytestmark = pytest.mark.integration
 
 STATUSES = {"ship": 202, "ship_new": 201, "ship_locked": 202, "count": 202, "announce": 200}
-
-
-@pytest.fixture
-def broker():
-    if not shutil.which("redis-server"):
-        pytest.skip("it needs redis-server")
-    port = reserve_port()
-    command = "redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
-        try:
-            next(line for line in server.stdout if "Ready to accept" in line)
-            with redis.Redis("127.0.0.1", port) as client:
-                yield client
-        finally:
-            server.kill()
 
 
 def count_messages(broker, queue):

@@ -29,7 +29,7 @@ def talk():
 
 def does_ask(talk, key="k"):
     n_asked = len(talk.asked)
-    with talk.gate.run_command("GET", key, None, is_read=True):
+    with talk.gate.run_command("GET", (key,), None, is_read=True):
         return len(talk.asked) > n_asked
 
 

@@ -54,6 +54,8 @@ _FOR_A_CACHE: Final = "read and change the key in one command: add() or SET NX, 
 _BY_COMMAND: Final = {  # that writes the key. Source: Redis 8, "Commands" and "Transactions"
     "DEL|DELETE|UNLINK": "go on only if delete() says that it has removed the key, or use GETDEL",
     r"H?(?:INCR|DECR)\w*": "count first, and check the value that this command returns",
+    "EVAL|EVALSHA|FCALL": "count first and check the value that this returns, or move the check "
+    "into the script",  # django-redis counts by a script
     "SADD": "add the member first, and go on only if SADD returns 1",
     r"H(?:M?SET|DEL)|[LR]PUSH|Z\w+": "read and write between WATCH and EXEC, or in a Lua script",
 }
@@ -102,8 +104,8 @@ def _advise_on_cause(cause: Cause, race: Race, changed_elsewhere: AbstractSet[st
 def _advise_on_key(cause: Cause, race: Race) -> str:
     """Return the fix for the command by which the worker changes the key that it has read."""
     steps = cause.write, *reversed(race.run.list_steps(cause.write.worker))
-    key = cause.read.tables if cause.read else cause.write.tables
-    verb = next((step.verb for step in steps if is_own_write(step) and step.tables == key), "")
+    keys = set(cause.read.tables if cause.read else cause.write.tables)
+    verb = next((step.verb for step in steps if is_own_write(step) and keys & {*step.tables}), "")
     fitting = (text for verbs, text in _BY_COMMAND.items() if re.fullmatch(verbs, verb))
     return next(fitting, _FOR_A_CACHE)
 

@@ -353,7 +353,7 @@ def _find_lost_count(race: Race) -> Cause | None:
         if not _has_lost_change(race, Cell(key.table, key.key, model.CACHE_VALUE)):
             continue
         writes = (step for step in reversed(run.steps) if is_own_write(step))
-        for write in (step for step in writes if step.tables == (key.table,)):
+        for write in (step for step in writes if key.table in step.tables):
             if read := find_stale_read(run, write, key.table):
                 return Cause(Kind.LOST_UPDATE, write, read, key.table)
     return None

@@ -86,5 +86,5 @@ def _list_missed_tables(run: Run, number: int) -> set[str]:
             missed.update(step.tables[:1])
     for step in run.steps[number:]:
         if step.worker == other and step.action == model.WRITE:
-            missed.update(step.tables[:1])
+            missed.update(step.tables if step.system == model.CACHE else step.tables[:1])
     return missed

@@ -26,6 +26,7 @@ from ..objects import (
     peek_item,
     read_text,
 )
+from ..races.redis_commands import describe_redis
 from ..races.serving.deliveries import Parts, watch_delivery
 from ..races.serving.messages import CELERY, DRAMATIQ, RQ
 from ..races.serving.recordings import find_recording
@@ -116,8 +117,6 @@ def watch_rq(module: Any) -> None:
 
 def _pack_rq(send: _Send) -> Callable[[], Parts | None]:
     def pack() -> Parts | None:
-        from ..races.serving.stores import describe_redis
-
         if send.serialised is None:
             return None
         store = describe_redis(peek(send.owner, "connection"))

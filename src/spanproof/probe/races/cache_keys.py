@@ -28,16 +28,7 @@ _SHOWN_BYTES_MAX: Final = 10**4
 _PICKLED: Final = b"\x80"  # the first opcode, from protocol 2 on
 _BOOKKEEPING: Final = ("PROTO", "FRAME", "BINGET", "LONG_BINGET", "BINPUT", "LONG_BINPUT")
 _CONSTANTS: Final = {"NEWTRUE": "true", "NEWFALSE": "false", "NONE": "null"}
-# Source: Redis 8, "Commands". The last is Django's. What is not known counts as a write.
-_READS: Final = re.compile(
-    r"M?GET|EXISTS|TYPE|P?TTL|STRLEN|[HSZ]?SCAN|KEYS|H(?:M?GET|GETALL|EXISTS|KEYS|VALS|LEN)"
-    r"|S(?:M?ISMEMBER|MEMBERS|CARD)|L(?:RANGE|LEN|INDEX)|Z(?:CARD|COUNT|SCORE|RANK|(?:REV)?RANGE)"
-    r"|Z(?:REV)?RANGEBYSCORE|PING|INFO|TIME|HAS_KEY"
-)
-
-
-def is_read(verb: str) -> bool:
-    return bool(_READS.fullmatch(verb))
+_OF_QUEUES: Final = ("rq:", "celery-task", "dramatiq:")  # their jobs are counted as effects
 
 
 def name_key(key: object) -> str:
@@ -55,6 +46,10 @@ def read_key(key: object) -> str:
 
 def is_of_session(pattern: str) -> bool:
     return "session" in pattern.lower()
+
+
+def is_of_queue(key: str) -> bool:
+    return key.startswith(_OF_QUEUES)
 
 
 def describe_change(key: object, old: Value, new: Value) -> Change:
@@ -87,7 +82,18 @@ def is_own_write(step: Step) -> bool:
     """Return whether the application writes a key itself, unlike a framework's throttle."""
     if step.system != CACHE or step.action != WRITE:
         return False
-    return rank_path(step.path) <= APPLICATION and not any(map(is_of_session, step.tables))
+    if step.tables and all(map(is_of_session, step.tables)):
+        return False
+    return rank_path(step.path) <= APPLICATION
+
+
+def list_read_keys(steps: Iterable[Step]) -> set[str]:
+    """Return the patterns of those that these steps read, be it in a pipeline that also writes."""
+    patterns: set[str] = set()
+    for step in (one for one in steps if one.system == CACHE):
+        patterns.update(step.tables if step.action == READ else ())
+        patterns.update(map(name_key, step.access.read if step.access else ()))
+    return patterns
 
 
 def choose_keys(orders: list[list[Run]]) -> set[tuple[str, object]]:
@@ -97,9 +103,7 @@ def choose_keys(orders: list[list[Run]]) -> set[tuple[str, object]]:
     *counters*, if any: the keys that the second function reads and changes after the first has.
     """
     runs = [run for order in orders for run in order]
-    own = {
-        table for run in runs for step in run.steps if is_own_write(step) for table in step.tables
-    }
+    own = _list_own_patterns(runs)
     # A key that some repetition lacks has a random name.
     stable = [set.intersection(*(_list_keys(run.outcome) for run in order)) for order in orders]
     keys = {key for key in set().union(*stable) if key[0] in own}
@@ -107,6 +111,16 @@ def choose_keys(orders: list[list[Run]]) -> set[tuple[str, object]]:
     if all(change.is_in_cache for outcome in outcomes for change in outcome.changes):
         return keys
     return keys.intersection(_list_counters(runs))
+
+
+def _list_own_patterns(runs: list[Run]) -> set[str]:
+    writes = [step for run in runs for step in run.steps if step.action == WRITE]
+    own_writes = [*filter(is_own_write, writes)]
+    own = {table for step in own_writes for table in step.tables}
+    if any(step.access is None for step in own_writes):  # a script need not declare its keys
+        changed = {table for run in runs for table, _key in _list_keys(run.outcome)}
+        own |= changed.difference(*(step.tables for step in writes))
+    return {pattern for pattern in own if not (is_of_session(pattern) or is_of_queue(pattern))}
 
 
 def _list_keys(outcome: Outcome) -> set[tuple[str, object]]:
@@ -117,8 +131,7 @@ def _list_counters(runs: list[Run]) -> Iterable[tuple[str, object]]:
     for run in runs:
         assert run.alone
         first = {one.row: one.new[CACHE_VALUE] for one in run.alone.changes if one.is_in_cache}
-        later = (step for step in run.steps if step.worker != run.schedule.first)
-        read = {table for step in later if step.action == READ for table in step.tables}
+        read = list_read_keys(step for step in run.steps if step.worker != run.schedule.first)
         for change in run.outcome.changes:
             old, new = first.get(change.row), change.new.get(CACHE_VALUE)
             if change.table in read and None not in (old, new) and old != new:

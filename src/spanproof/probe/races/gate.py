@@ -105,14 +105,14 @@ class Gate:
         return self._run("statement", route.name, orm, statement, is_in_transaction, has_begun)
 
     def run_command(
-        self, verb: str, key: str, access: Access | None, *, is_read: bool
+        self, verb: str, keys: tuple[str, ...], access: Access | None, *, is_read: bool
     ) -> AbstractContextManager[None]:
         """The same for a cache."""
-        return self._run("command", CACHE, verb, key, access, is_read)
+        return self._run("command", CACHE, verb, keys, access, is_read)
 
     def run_call(self, method: str, address: str, *, is_read: bool) -> AbstractContextManager[None]:
         """The same for an outside call. Its answer is fixed, so it depends on no other step."""
-        return self._run("command", HTTP, method, address, Access(), is_read)
+        return self._run("command", HTTP, method, (address,), Access(), is_read)
 
     def _begin_step(self, what: tuple[object, ...]) -> int:
         """Return its place in the log. Each step and each stack is described only once."""

@@ -313,13 +313,13 @@ class Handle:
         self,
         system: str,
         verb: str,
-        key: str,
+        keys: tuple[str, ...],
         access: Access | None,
         is_read: bool,
         origin: _Origin,
     ) -> Step:
         """Or an outside call. The pattern of a key counts as a table, and so does an address."""
-        what = system, "", READ if is_read else WRITE, verb, (key,) if key else (), verb
+        what = system, "", READ if is_read else WRITE, verb, keys, verb
         step = Step(self.name, *what, *origin.place, is_in_transaction=False, access=access)
         return step._replace(callers=origin.callers)
 

@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Final, NamedTuple
 
 from . import reasons
-from .cache_keys import is_own_write
+from .cache_keys import is_own_write, list_read_keys
 from .comparing import Oracle, is_same_race
 from .equivalence import list_equivalents
 from .model import (
@@ -317,9 +317,8 @@ def _changes_key(run: Run) -> bool:
     One that only sets or deletes a key may not have got as far as its real work.
     """
     steps = run.list_steps(run.schedule.first)
-    read = {step.tables for step in steps if step.system == CACHE and step.action == READ}
-    writes = filter(is_own_write, steps)
-    does_build = any(one.tables in read or one.verb not in _BLIND_WRITES for one in writes)
+    read, writes = list_read_keys(steps), filter(is_own_write, steps)
+    does_build = any(read & {*one.tables} or one.verb not in _BLIND_WRITES for one in writes)
     return does_build and any(change.is_in_cache for change in _list_changes_alone(run))
 
 

@@ -39,7 +39,10 @@ _QUERY_VERBS: Final = ("SELECT", "WITH", "VALUES", "PRAGMA")
 _SEQUENCE: Final = r"(?i)\b(?:nextval|setval)\b"
 _STATES: Final = {"40P01": DEADLOCK, "40001": NOT_SERIALIZABLE, "23505": DUPLICATE}
 _MESSAGES: Final = {"database is locked": BUSY, "UNIQUE constraint failed": DUPLICATE}  # SQLite's
-_PLUMBING: Final = ("django/db/", "sqlalchemy/", "asgiref/", "redis/", "django/core/cache/")
+_PLUMBING: Final = (
+    *("django/db/", "sqlalchemy/", "asgiref/"),
+    *("redis/", "django/core/cache/", "django_redis/"),
+)
 _CLIENTS: Final = (  # of HTTP; they only carry a call, even those that rank as applications
     *("aiobotocore/", "aiohttp/client", "boto3/", "botocore/", "httpcore", "httplib2/", "httpx"),
     *("requests/", "stripe/", "urllib3/"),

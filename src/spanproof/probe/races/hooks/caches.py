@@ -9,25 +9,25 @@ import _socket
 import asyncio
 import sys
 from collections.abc import Callable
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
 from typing import Any, Final
 
 from ..access import find_keys
-from ..cache_keys import is_read, name_key
+from ..cache_keys import name_key
 from ..copies.base import Route
 from ..copies.local_caches import PREFIX, Content
 from ..gate import Gate, replace
 from ..heap import Heap
 from ..model import CACHE
+from ..redis_commands import LIBRARIES, Command, ask, describe_command, describe_redis
 
-_LIBRARIES: Final = ("redis", "valkey")
 _MESSAGES: Final = ("PUBLISH", "XADD", "LPUSH", "RPUSH")
 
 
 def detach(heap: Heap) -> None:
     """Asynchronous pools do not notice a fork."""
-    for library in _LIBRARIES:
+    for library in LIBRARIES:
         for name in ("Connection", "UnixDomainSocketConnection"):
             for connection in heap.find(f"{library}.connection", name):
                 connection._sock = None
@@ -37,6 +37,7 @@ def detach(heap: Heap) -> None:
 
 def _hook_redis(module: Any, gate: Gate) -> None:
     library, _, is_asynchronous = module.__name__.partition(".")
+    ask.cache_clear()  # the application's server may have refused what the copy answers
 
     def connect(_original: object, connection: Any) -> Any:
         with _find_copy(gate, library, connection) as route:
@@ -83,12 +84,19 @@ def _run(gate: Gate, method: str, client: Any, args: Any) -> AbstractContextMana
     commands = [words for words, _ in client.command_stack] if method == "execute" else [args]
     verbs = [str(words[0]).upper() for words in commands]
     gate.effects += [f"Redis {verb}" for verb in verbs if verb in _MESSAGES]
-    key = next((name_key(words[1]) for words in commands if len(words) > 1), "")
-    verb = "+".join(dict.fromkeys(verbs))
-    only_reads = all(map(is_read, verbs))
-    is_watching = getattr(client, "watching", False)  # then it depends on further keys
-    access = None if is_watching else find_keys(commands, is_read=only_reads)
-    return gate.run_command(verb, key, access, is_read=only_reads)
+    if not (commands and (store := describe_redis(client))):  # the workers share no stand-in
+        return nullcontext()
+    described = [describe_command(store, words) for words in commands]
+    if getattr(client, "watching", False):  # then it depends on further keys
+        described.append(Command((), is_read=True))
+    return run_commands(gate, "+".join(dict.fromkeys(verbs)), described)
+
+
+def run_commands(gate: Gate, verb: str, commands: list[Command]) -> AbstractContextManager[None]:
+    """They are one step. If it writes, it is named by the keys that it writes."""
+    writes = [command for command in commands if not command.is_read]
+    patterns = dict.fromkeys(name_key(key) for one in writes or commands for key in one.keys)
+    return gate.run_command(verb, tuple(patterns), find_keys(commands), is_read=not writes)
 
 
 def _share_local_cache(module: Any, gate: Gate) -> None:
@@ -101,9 +109,8 @@ def _share_local_cache(module: Any, gate: Gate) -> None:
         name = next((own for own, keys in module._caches.items() if keys is values), "")
         path = f"{gate.scratch}/{PREFIX}{hash(name)}"
         given = args[:1] or [kwargs[word] for word in kwargs.keys() & {"key"}]
-        pattern = name_key(cache.make_key(*given)) if given else ""
-        access = find_keys([(verb, *given)], is_read=is_read(verb)) if given else None
-        with gate.run_command(verb, pattern, access, is_read=is_read(verb)):
+        keys, is_read = tuple(map(cache.make_key, given)), verb in ("GET", "HAS_KEY")
+        with run_commands(gate, verb, [Command(keys, is_read, is_confined=bool(keys))]):
             if path not in in_memory:
                 in_memory[path] = Content(dict(values), dict(values), dict(expiry))
             shared = in_memory[path]
@@ -113,12 +120,12 @@ def _share_local_cache(module: Any, gate: Gate) -> None:
                 part.clear()
                 part.update(content)
             result = original(cache, *args, **kwargs)
-            if not is_read(verb):
+            if not is_read:
                 shared._replace(values=values, expiry=expiry).write(path)
             return result
 
 
 HOOKS: Final = {
     "django.core.cache.backends.locmem": _share_local_cache,
-    **{library + part: _hook_redis for library in _LIBRARIES for part in ("", ".asyncio")},
+    **{library + part: _hook_redis for library in LIBRARIES for part in ("", ".asyncio")},
 }

@@ -8,7 +8,7 @@ from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Final, NamedTuple
 
-from ..cache_keys import is_own_write
+from ..cache_keys import is_own_write, list_read_keys
 from ..copies.postgres_clients import ServerError
 from ..copies.snapshots import Snapshots, ask_nobody
 from ..heap import Heap, Remember
@@ -276,7 +276,7 @@ def _is_before_write(search: Search, schedule: Schedule) -> bool:
         return step.action != READ
     if not is_own_write(step):
         return False
-    if any(one.action == READ and one.tables == step.tables for one in earlier):
+    if list_read_keys(earlier).intersection(step.tables):
         return True  # it has looked at the key
     if any(map(_is_database_write, steps[schedule.pause :])):
         return True  # the key may be a lock

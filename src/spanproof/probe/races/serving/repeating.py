@@ -80,8 +80,9 @@ def list_checked_tables(run: Run) -> tuple[str, ...]:
 
 def _list_checks(run: Run) -> list[Step]:
     """Return the reads of A on which its writes may depend."""
-    keys = {step.tables for step in run.list_steps("A") if is_own_write(step)}
-    steps = [step for step in run.list_steps("A") if step.is_in_database or step.tables in keys]
+    own = run.list_steps("A")
+    keys = {key for step in own if is_own_write(step) for key in step.tables}
+    steps = [step for step in own if step.is_in_database or keys.intersection(step.tables)]
     last = max((n for n, step in enumerate(steps) if step.action in (WRITE, COMMIT)), default=0)
     # What follows the last write only fills the answer, unless it counts and may undo that write.
     checks = [*steps[:last], *(step for step in steps[last:] if _COUNTING.search(step.text))]

@@ -1,4 +1,4 @@
-"""How a fork can reach the database or the Redis that the application is using.
+"""How a fork can reach the database that the application is using.
 
 The facts come from the open connection, so they hold however the application was configured.
 """
@@ -8,11 +8,11 @@ from __future__ import annotations
 from typing import Any
 
 from ...connections import Database, find_driver_connection
-from ...objects import get_class_name, get_module_name, peek, peek_first, peek_item, read_text
+from ...objects import peek, peek_item, read_text
 from ...origins import ORM
 from ..copies.postgres_clients import TLS_KEYS
 from ..copies.uncommitted import identify_sqlite
-from ..model import CACHE, POSTGRESQL, SQLITE, Store
+from ..model import POSTGRESQL, SQLITE, Store
 
 
 def list_holders(database: Database, owner: object) -> list[Any]:
@@ -55,21 +55,3 @@ def _read_tls(driver: str, login: Any) -> dict[str, str]:
     if driver == "psycopg":
         given = {read_text(option.keyword): read_text(option.val) for option in login.info}
     return {key: given.get(key, "") for key in TLS_KEYS}
-
-
-def describe_redis(client: object) -> Store | None:
-    """Return None for a cluster, and for a stand-in such as fakeredis."""
-    pool = peek(client, "connection_pool")
-    settings = peek_first(pool, "connection_kwargs", "_connection_kwargs")
-    kind = peek(pool, "connection_class")
-    if settings is None or kind is None or not get_module_name(kind).startswith("redis."):
-        return None
-    parameters = {key: peek_item(settings, key) for key in ("username", "password")}
-    parameters["db"] = int(peek_item(settings, "db") or 0)
-    if path := peek_item(settings, "path"):
-        parameters["unix_socket_path"] = path
-    else:
-        parameters["host"] = peek_item(settings, "host") or "localhost"
-        parameters["port"] = int(peek_item(settings, "port") or 6379)
-        parameters["ssl"] = "SSL" in get_class_name(kind)
-    return Store(CACHE, "redis", parameters)

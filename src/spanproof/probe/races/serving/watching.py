@@ -20,7 +20,8 @@ from ...origins import ORM
 from ...places import find_caller
 from ...spans import SERVER, Span, current, recorded
 from ...statements import drop_comments, read_statement
-from ..cache_keys import is_of_session, is_read, name_key
+from ..cache_keys import is_of_queue, is_of_session, name_key
+from ..redis_commands import describe_command, describe_redis
 from .bodies import BYTES_MAX
 from .forking import copy_data, excuse_time, forking_lock, park
 from .messages import ASGI, WSGI
@@ -42,7 +43,6 @@ if TYPE_CHECKING:
 _STATUS: Final = "http.response.status_code"
 _SAFE: Final = ("GET", "HEAD", "OPTIONS")
 _LOCKING: Final = r"(?i)\s*(?:LOCK\b|BEGIN\s+EXCLUSIVE)"  # after these, nobody else could read
-_OF_QUEUES: Final = ("rq:", "celery-task")  # their own keys, which a replay keeps in memory
 _REPEATS_MAX: Final = 10  # in a row with nothing new; then a path counts as that of a GET
 _STATEMENTS_MAX: Final = 300
 _REMEMBERED_MAX: Final = 5000
@@ -148,17 +148,18 @@ def note_commands(client: object, commands: Sequence[Sequence[object]]) -> None:
     """Each is a verb of Redis, with its arguments."""
     if not (found := find_recording()):
         return
-    from .stores import describe_redis
-
     recording, span = found
     if (pool := id(peek(client, "connection_pool"))) not in recording.stores:
         recording.stores[pool] = remember_store(describe_redis(client))
     if not (store := recording.stores[pool]):
         return
     recording.has_used_cache = True
-    for verb, *arguments in commands:
-        if arguments and not is_read(read_text(verb).upper()):
-            note_cache_write(arguments[0])
+    with excuse_time(span):
+        described = [describe_command(store, words) for words in commands]
+    for write in (command for command in described if not command.is_read):
+        for key in write.keys or [""]:  # a script or a message may have none
+            if not is_of_queue(read_text(key)):
+                note_cache_write(key)
     if recording.fork:
         copy_data(recording, span, [store])
 
@@ -177,8 +178,6 @@ def note_cache_write(key: object) -> None:
         return
     (recording, span), pattern = found, name_key(read_text(key))
     if pattern in recording.keys or len(recording.keys) >= _STATEMENTS_MAX:
-        return
-    if read_text(key).startswith(_OF_QUEUES):
         return
     if is_of_session(pattern) or find_caller({}).rank > APPLICATION:
         return
