@@ -60,7 +60,7 @@ def space_time() -> str:
 def _machine(name: str, tape: str = "") -> Any:
     from spanproof.topics.machines.turing.answer import answer, machines
 
-    ((_name, machine),) = machines(str(EXAMPLES / f"machines/{name}.yaml"))
+    ((_name, machine, _own),) = machines(str(EXAMPLES / f"machines/{name}.yaml"))
     return answer(f"{name}.yaml", machine, tape=tape)
 
 

@@ -70,9 +70,9 @@ def test_inputs_of_any_length(a, b):
     """Rules hold for some numbers only: each of them comes to its least."""
     folder = "examples/machines"
     for name, word in (("copy", "1" * a), ("addition", "1" * a + "+" + "1" * b)):
-        ((_path, machine),) = machines(f"{folder}/{name}.yaml")
+        ((_path, machine, _word),) = machines(f"{folder}/{name}.yaml")
         agree(machine, word, 10**6)
-    ((_path, machine),) = machines(f"{folder}/palindrome.yaml")
+    ((_path, machine, _word),) = machines(f"{folder}/palindrome.yaml")
     agree(machine, "a" * a + "b" * b + "a" * a, 10**6)
 
 

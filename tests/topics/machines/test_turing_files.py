@@ -21,7 +21,7 @@ delta:
 
 def read(tmp_path, text, encoding="utf-8", name="m.yaml"):
     (tmp_path / name).write_bytes(text.encode(encoding))
-    return [machine for _, machine in machines(str(tmp_path / name))]
+    return [named.machine for named in machines(str(tmp_path / name))]
 
 
 @pytest.mark.integration

@@ -30,7 +30,7 @@ MACHINES = {  # time, and T(n); space
 @pytest.mark.parametrize("name", MACHINES)
 def test_shipped_machines_grow_as_is_known(name):
     time, exact, space = MACHINES[name]
-    ((_path, machine),) = machines(f"examples/machines/{name}.yaml")
+    ((_path, machine, _word),) = machines(f"examples/machines/{name}.yaml")
     found = complexity(name, machine, LENGTHS)
     assert [fit.growth for fit in found.time.best] == [time]
     assert [fit.growth for fit in found.space.best] == [space]

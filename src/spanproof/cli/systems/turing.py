@@ -31,6 +31,8 @@ This YAML file accepts an even number of ones:
     even: {1: [odd, 1, R], _: [yes, _, R]}
     odd: {1: [even, 1, R], _: [no, _, R]}
 
+The YAML of turingmachine.io is read too, and runs on its own `input`.
+
 The tape is infinite in both directions, and the input starts at cell 0. A timeout means only that
 the machine did not halt within the step limit. `non_termination` is a proof that it never halts.
 
@@ -53,7 +55,9 @@ def parser() -> argparse.ArgumentParser:
         help="a line, a file, or -",
     )
     parser.add_argument(
-        "--input", default="", metavar="WORD", help="the input on the tape (default: nothing)"
+        "--input",
+        metavar="WORD",
+        help="the input on the tape (default: the file's own, or nothing)",
     )
     parser.add_argument(
         "--max-steps",
@@ -116,7 +120,7 @@ def _complexity(args: argparse.Namespace) -> int:
             name, machine, args.inputs or range(1, 41), max_steps=args.max_steps, progress=doing
         )
         for source in args.machines
-        for name, machine in machines(source)
+        for name, machine, _word in machines(source, args.input)
     ]
     forms: Forms = {
         "text": lambda: "\n".join(map(report.text, found)),
@@ -141,8 +145,8 @@ def _accelerated(args: argparse.Namespace) -> int:
 
     def run_each(form: str) -> Iterator[str]:
         for source in args.machines:
-            for name, machine in machines(source):
-                found = accelerate(machine, machine.read(args.input), args.max_steps or 10**100)
+            for name, machine, word in machines(source, args.input):
+                found = accelerate(machine, machine.read(word), args.max_steps or 10**100)
                 statuses.add(3 if found.result == "timeout" else 0)
                 yield report.accelerated(name, found, form)
 

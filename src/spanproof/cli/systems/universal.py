@@ -45,7 +45,9 @@ def parser() -> argparse.ArgumentParser:
         help="a line, a file, or -",
     )
     parser.add_argument(
-        "--input", default="", metavar="WORD", help="the input on the tape (default: nothing)"
+        "--input",
+        metavar="WORD",
+        help="the input on the tape (default: the file's own, or nothing)",
     )
     parser.add_argument(
         "--max-steps",
@@ -90,7 +92,7 @@ def run(args: argparse.Namespace) -> int:
                 status = status or 3
             yield render(answer)
             if args.traces:
-                traces.append(traced(answer, args.input, every=args.every))
+                traces.append(traced(answer, every=args.every))
         if args.traces:
             keep_traces(traces, args.traces, files)
 

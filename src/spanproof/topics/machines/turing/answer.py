@@ -11,12 +11,13 @@ from spanproof.recording.conversion import write_traces
 from spanproof.recording.output import refuse_inputs
 from spanproof.table import Table
 from spanproof.topics.machines.deciders import as_fields, decide
-from spanproof.topics.machines.turing import line, yaml_table
+from spanproof.topics.machines.turing import line, visualizer, yaml_table
 from spanproof.topics.machines.turing.configuration import Configuration, initial
 from spanproof.topics.machines.turing.engine import Answer, Result, resume
 from spanproof.topics.machines.turing.line import parse
 from spanproof.topics.machines.turing.machine import Machine
 from spanproof.topics.machines.turing.spans import Sampling, trace_of
+from spanproof.topics.machines.turing.yaml_nodes import parse_fields
 
 MAX_STEPS: Final = 100_000_000
 SPANS: Final = 100_000  # of a run that nobody asked for more of; 100 MB of JSON
@@ -24,20 +25,22 @@ _FIRST_STEPS: Final = 10_000  # before somebody is asked whether the machine eve
 
 
 class Named(NamedTuple):
-    """A machine, as it was called: its line, or its file."""
+    """A machine, as it was called: its line, or its file. `tape` is its input."""
 
     name: str
     machine: Machine
+    tape: str
 
 
-def machines(source: str) -> Iterator[Named]:
+def machines(source: str, tape: str | None = None) -> Iterator[Named]:
     """The machines of a file, a YAML table or one-line machines, or the one that `source` is.
 
+    Without `tape`, the input is the file's own, if it has one.
     In a file of lines, empty ones and what stands behind `#` is passed over. Raises TraceError
     with the line's number, UsageError where there is no such file.
     """
     if source != "-" and not Path(source).exists() and line.looks_like_one(source):
-        yield Named(source, parse(source))
+        yield Named(source, parse(source), tape or "")
         return
     from spanproof.formats.source import read_unpacked
 
@@ -52,22 +55,29 @@ def machines(source: str) -> Iterator[Named]:
         first = "---"
     try:
         if not line.looks_like_one(first or ""):
-            yield Named(source, yaml_table.parse(text))
+            yield _read_yaml(source, text, tape)
             return
     except TraceError as error:
         raise error.within(source) from None
     for number, row in rows:
         try:
-            yield Named(row, parse(row))
+            yield Named(row, parse(row), tape or "")
         except TraceError as error:
             place = f"line {number}, {error.place}"
             raise TraceError(error.found, place, error.hint, source) from None
 
 
+def _read_yaml(source: str, text: str, tape: str | None) -> Named:
+    fields = parse_fields(text)
+    if visualizer.looks_like(fields):
+        return Named(source, *visualizer.parse(fields, tape))
+    return Named(source, yaml_table.read_machine(fields, text), tape or "")
+
+
 def answers(
     sources: Sequence[str],
     *,
-    tape: str = "",
+    tape: str | None = None,
     max_steps: int = MAX_STEPS,
     progress: Callable[[str], None] | None = None,
 ) -> Iterator[Answer]:
@@ -76,13 +86,13 @@ def answers(
     A run that is proved never to halt goes no further than the proof needs.
     """
     for source in sources:
-        for name, machine in machines(source):
+        for name, machine, word in machines(source, tape):
 
             def reached(steps: int, name: str = name) -> None:
                 if progress:
                     progress(f"{name[:60]}: {steps:,} steps")
 
-            yield answer(name, machine, tape=tape, max_steps=max_steps, progress=reached)
+            yield answer(name, machine, tape=word, max_steps=max_steps, progress=reached)
 
 
 def answer(

@@ -29,7 +29,8 @@ def _edges(machine: Machine) -> dict[tuple[str, str], list[str]]:
     """(from, to) → what is on the arrow, a line an entry of δ."""
     edges: dict[tuple[str, str], list[str]] = {}
     for (state, symbol), (following, write, move) in machine.delta.items():
-        label = f"{printable(symbol, 12)}/{printable(write, 12)},{move}"
+        read, written = ("␣" if each == " " else printable(each, 12) for each in (symbol, write))
+        label = f"{read}/{written},{move}"
         edges.setdefault((state, following), []).append(label)
     return edges
 

@@ -20,7 +20,7 @@ _NOW_AND_THEN = 1000
 def simulated(
     sources: Sequence[str],
     *,
-    tape: str = "",
+    tape: str | None = None,
     max_steps: int = MAX_STEPS,
     progress: Callable[[str], None] | None = None,
 ) -> Iterator[Simulated]:
@@ -30,29 +30,27 @@ def simulated(
     the one that it has by itself.
     """
     for source in sources:
-        for named in machines(source):
-            yield _simulated(named, tape, max_steps, progress)
+        for named in machines(source, tape):
+            yield _simulated(named, max_steps, progress)
 
 
-def encoded(source: str, tape: str = "") -> Iterator[str]:
+def encoded(source: str, tape: str | None = None) -> Iterator[str]:
     """What the universal machine is given for each machine of a source, and its input."""
-    for _name, machine in machines(source):
-        yield encode(machine.arrays, machine.read(tape))
+    for _name, machine, word in machines(source, tape):
+        yield encode(machine.arrays, machine.read(word))
 
 
-def traced(found: Simulated, tape: str = "", *, every: int | None = None) -> Table:
+def traced(found: Simulated, *, every: int | None = None) -> Table:
     """The universal machine's own run, as that of any other: a span for each configuration."""
-    word = UNIVERSAL.read(encode(found.machine.arrays, found.machine.read(tape)))
+    word = UNIVERSAL.read(encode(found.machine.arrays, found.word))
     steps = found.simulation.universal_steps
     run = resume(UNIVERSAL.arrays, initial(word), steps)
     answer = Answer(f"the universal machine on {found.name}", UNIVERSAL, word, run, None)
     return trace_of_run(answer, max_steps=steps, every=every)
 
 
-def _simulated(
-    named: Named, word: str, max_steps: int, progress: Callable[[str], None] | None
-) -> Simulated:
-    name, machine = named
+def _simulated(named: Named, max_steps: int, progress: Callable[[str], None] | None) -> Simulated:
+    name, machine, word = named
     tape = machine.read(word)
     itself = Stepper(machine.arrays, initial(tape))
     shown: list[Fetch] = []
@@ -71,6 +69,7 @@ def _simulated(
     return Simulated(
         name=name,
         machine=machine,
+        word=tape,
         simulation=found,
         fetches=tuple(
             (fetch, "".join(UNIVERSAL.symbols[i] for i in fetch.universal.tape)) for fetch in shown

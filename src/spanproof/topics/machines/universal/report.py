@@ -34,6 +34,7 @@ class Simulated:
 
     name: str
     machine: Machine
+    word: tuple[int, ...]
     simulation: Simulation
     fetches: Sequence[tuple[Fetch, str]]
     differs: int | None

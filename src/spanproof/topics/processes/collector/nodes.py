@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple
 import yaml
 
 from spanproof.findings.printable import printable
+from spanproof.guards.yaml_events import parse_events
 from spanproof.topics.processes.lts.sources import ModelError
 
 _DEPTH_MAX: Final = 80
@@ -128,7 +129,7 @@ class Node(NamedTuple):
 def documents(text: str, start: Place) -> list[Node]:
     """The documents of a text that begins at `start`. Raises ModelError."""
     try:
-        events = yaml.parse(text, Loader=getattr(yaml, "CBaseLoader", yaml.BaseLoader))
+        events = parse_events(text)
         reader = _Reader(events, start)
         return [reader.node(event, 0) for event in events if isinstance(event, yaml.NodeEvent)]
     except yaml.MarkedYAMLError as error:
