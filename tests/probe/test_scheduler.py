@@ -28,20 +28,42 @@ PERIODS = [
 ]
 
 
-def usage(elapsed, running, waiting, slowdown):
-    return Usage(elapsed * MS, running * MS, waiting * MS, slowdown)
+# The load, the processor time of other threads and children, and the unclear part of 1 s of sleep.
+HELPED = [(4, 0, 0), (4, 99, 0), (4, 100, 900), (4, 300, 750), (1.9, 900, 0)]
+
+
+def usage(elapsed, running, waiting, slowdown, helping=1000):
+    return Usage(elapsed * MS, running * MS, waiting * MS, slowdown, helping * MS)
 
 
 @pytest.mark.parametrize(("first", "last", "period", "load", "lost", "unclear"), PERIODS)
 def test_a_period_is_split(first, last, period, load, lost, unclear):
-    readings = [(*(ms * MS for ms in one), "thread") for one in (first, last)]
+    readings = [(*(ms * MS for ms in one), 0, "thread") for one in (first, last)]
     found = compare_readings(*readings, *(ms * MS for ms in period), load)
     assert (found.waiting, found.measure_unclear()) == (lost * MS, unclear * MS)
 
 
 def test_the_readings_of_two_threads_are_not_compared():
-    found = compare_readings((0, 0, 0, "one"), (900, 50, 800, "other"), 0, 900, 3)
-    assert found == (900, 0, 0, 3)
+    found = compare_readings((0, 0, 0, 0, "one"), (900, 50, 800, 70, "other"), 0, 900, 3)
+    assert found == (900, 0, 0, 3, 70)
+
+
+@pytest.mark.parametrize(("waiting", "helping"), [(1, 20), (0, 70)])
+def test_a_thread_helps_itself_where_its_waits_are_not_counted(waiting, helping):
+    found = compare_readings((0, 0, 0, 0, "one"), (900, 50, waiting, 70, "one"), 0, 900, 3)
+    assert found.helping == helping
+
+
+@pytest.mark.parametrize(("load", "helping", "unclear"), HELPED)
+def test_a_sleep_is_unclear_only_if_helpers_can_explain_it(load, helping, unclear):
+    asleep = usage(1000, 0, 0, load, helping)
+    assert measure_unclear(asleep, [], counts_other_threads=True) == unclear * MS
+
+
+@pytest.mark.parametrize(("running", "unclear"), [(4, 0), (5, 5800 - 29 * 5)])
+def test_samples_show_a_thread_that_is_slower_than_the_load_suggests(running, unclear):
+    asleep, steps = usage(5800, 0, 0, 3, 29 * running), [Step(200 * MS, running * MS)] * 29
+    assert measure_unclear(asleep, steps, counts_other_threads=True) == unclear * MS
 
 
 @pytest.mark.parametrize(
@@ -68,6 +90,7 @@ def test_a_line_weighs_what_it_ran_or_slept_but_not_what_it_waited():
         ((460, 7, 153, 16), [RUNS, *[SLEEPS] * 7, RUNS], 0, (307, 0)),  # time.sleep
         ((400, 5, 75, 16), [RUNS, SLEEPS] * 3, 0, (325, 300)),
         ((400, 5, 75, 16), [SLEEPS._replace(waits_for_others=True)] * 8, 0, (325, 300)),
+        ((400, 5, 75, 3, 2), [SLEEPS._replace(waits_for_others=True)] * 8, 0, (325, 0)),  # `sleep`
         ((900, 0, 0, 1), [Step(900 * MS, 0)], 0, (900, 900)),  # the process was stopped
         ((900, 900, 0, 1), [Step(900 * MS, 900 * MS)], 0, (900, 0)),  # C code kept the GIL
     ],
@@ -100,15 +123,21 @@ def run_node(module, function, calls, folder):
 
 @pytest.mark.integration
 def test_node_splits_a_period_alike(tmp_path):
-    def write(clock, running, waiting):
-        return {"ticks": f"{clock * MS}n", "running": running * MS, "waiting": waiting * MS}
+    def write(clock, running, waiting, helping=0):
+        times = {"running": running * MS, "waiting": waiting * MS, "helping": helping * MS}
+        return {"ticks": f"{clock * MS}n", **times}
 
     calls = [
-        [write(*first), write(*last), *(f"{ms * MS}n" for ms in period), load]
+        [write(*first), write(*last), *(f"{ms * MS}n" for ms in period), load, True]
         for first, last, period, load, *_ in PERIODS
     ]
+    calls += [
+        [write(0, 0, 0), write(1000, 0, 0, helping), "0n", f"{1000 * MS}n", load, False]
+        for load, helping, _ in HELPED
+    ]
+    expected = [*(one[4:] for one in PERIODS), *((0, unclear) for *_, unclear in HELPED)]
     found = run_node("scheduler.cjs", "compareReadings", calls, tmp_path)
-    assert [(one["lost"] / MS, one["unclear"] / MS) for one in found] == [p[4:] for p in PERIODS]
+    assert [(one["lost"] / MS, one["unclear"] / MS) for one in found] == expected
 
 
 @pytest.mark.integration

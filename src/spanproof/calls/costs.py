@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from spanproof.arrays import Int32, Mask
+from spanproof.arrays import Int32, Int64, Mask
 from spanproof.calls.requests import Requests, subtree_maxima
 from spanproof.calls.routes import name_requests
 from spanproof.table.grouping import mask_of, rows_where
@@ -43,6 +43,18 @@ def are_on_critical_path(requests: Requests, rows: Int32) -> Mask:
 def are_idle(requests: Requests, rows: Int32) -> Mask:
     """For these rows: whether they only wait for a client, a message or a stream."""
     return requests.remember(_find_idle)[rows] if rows.size else np.zeros(0, np.bool_)
+
+
+def measure_calls(requests: Requests, rows: Int32) -> Int64:
+    """Return their durations, less the waits for a processor of each caller and of its callee."""
+    own = requests.delays.time_spans(rows).most
+    if not requests.delays.has_any:
+        return own
+    answers = requests.answer[rows]
+    callees = requests.delays.time_spans(answers)
+    # The two may wait at the same time, so the callee's own time is a lower bound.
+    rest = np.maximum(own - callees.lost, np.minimum(own, callees.most))
+    return np.where(answers >= 0, rest, own)
 
 
 def are_delayed(requests: Requests, rows: Int32) -> Mask:

@@ -4,7 +4,10 @@
              own         unclear    lost
 
 *Lost* time is a wait for a processor. *Unclear* time was spent asleep, perhaps because another
-thread or process waited for one. Spans without these attributes have neither.
+thread or a child waited for one. Spans without these attributes have neither.
+
+The other side of a call may have waited too, but nothing measures that. So a call's length is all
+but its lost time: if doubt excused a call, load would let every slow one pass.
 """
 
 from __future__ import annotations
@@ -21,7 +24,7 @@ from spanproof.vocabulary.thresholds import MS
 
 _KEYS: Final = *names.LOST_MS, *names.UNCLEAR_MS, *names.LOST_BEFORE_MS, *names.UNCLEAR_BEFORE_MS
 _MS_MAX: Final = 10**9
-_ROUND_TRIP_NS: Final = 100 * MS  # which the other side may wait for its turn before it answers
+_ROUND_TRIP_NS: Final = 100 * MS  # which another thread may wait for its turn before it answers
 _DELAYED_NS: Final = 100 * MS  # no finding about time needs less
 _DELAYED_SHARE: Final = 2 / 3
 
@@ -51,7 +54,7 @@ class Times(NamedTuple):
 
     @property
     def likely(self) -> Int64:
-        """What is left if the other side waited for a processor about as long as this one."""
+        """What is left if the other thread waited for a processor about as long as this one."""
         return self.most - np.minimum(self.unclear, self.lost + _ROUND_TRIP_NS)
 
     def choose(self, limit: Numbers | float) -> Int64:
@@ -65,14 +68,18 @@ class Times(NamedTuple):
 class Delays:
     """By row. A span's *pause* is the time since a span of its request last ended or began."""
 
-    def __init__(self, attributes: CallAttributes, duration: Int64) -> None:
-        self._attributes, self._duration = attributes, duration
+    def __init__(self, attributes: CallAttributes, duration: Int64, is_call: Mask) -> None:
+        self._attributes, self._duration, self._is_call = attributes, duration, is_call
         self.has_any = bool(attributes.find_keys(_KEYS.__contains__))
 
     def time_spans(self, rows: Integers, elapsed: Int64 | None = None) -> Times:
         """`elapsed` is a part of each span that has all its delay; by default, the whole."""
         elapsed = self._duration[rows] if elapsed is None else elapsed
-        return Times.of(elapsed, self._lost[rows], self._unclear[rows])
+        return Times.of(elapsed, self._lost[rows], self._unclear[rows] * ~self._is_call[rows])
+
+    def doubt_calls(self, rows: Integers) -> Times:
+        """With the time for which the other side of each may have waited for a processor."""
+        return Times.of(self._duration[rows], self._lost[rows], self._unclear[rows])
 
     def time_pauses(self, rows: Integers, elapsed: Int64) -> Times:
         """Of the given times before these spans."""
@@ -83,8 +90,7 @@ class Delays:
         """The spans whose length says more about the machine than about the application."""
         if not self.has_any:
             return np.zeros(self._duration.size, np.bool_)
-        taken = self._lost + self._unclear
-        return np.asarray(taken >= np.maximum(_DELAYED_NS, _DELAYED_SHARE * self._duration))
+        return np.asarray(self._lost >= np.maximum(_DELAYED_NS, _DELAYED_SHARE * self._duration))
 
     @cached_property
     def _lost(self) -> Int64:

@@ -20,7 +20,7 @@ def measure_pauses(requests: Requests, before: Int32, after: Int32) -> Int64:
     rows = rows_where(mask_of(requests.entry[after], len(requests))[requests.entry])
     rows = requests.by_start(Groups.by(rows, requests.entry[rows])).rows
     ahead = delays.time_pauses(rows, requests.start[rows]).lost
-    within = (requests.duration[rows] - delays.time_spans(rows).least) * requests.is_call[rows]
+    within = (requests.duration[rows] - delays.doubt_calls(rows).least) * requests.is_call[rows]
     until_end, until_start = np.zeros((2, len(requests)), np.int64)
     until_end[rows] = np.cumsum(ahead + within)
     until_start[rows] = until_end[rows] - within

@@ -165,7 +165,7 @@ class Requests(Timeline, Remembering):
 
     @cached_property
     def delays(self) -> Delays:
-        return Delays(self.attributes, self.duration)
+        return Delays(self.attributes, self.duration, self.of_kind(SpanKind.CLIENT))
 
     @cached_property
     def services(self) -> frozenset[Service]:

@@ -4,8 +4,9 @@
 
 The thread's processor clock gives the first part. Linux gives the second (the kernel's
 Documentation/scheduler/sched-stats.rst, "/proc/<pid>/schedstat"). A thread may be asleep because
-another one waits for a processor: the holder of the GIL, a child, or a database. So on a busy
-machine, only a part of the sleep is surely its own.
+a *helper* waits for a processor: the holder of the GIL, a worker thread, or a child. So on a busy
+machine, its sleep is in doubt if the helpers have run for long enough to explain it. During a call
+it is always noted as unclear, though the rules count it for the call's length.
 
 `node/scheduler.cjs` does the same for Node, and `calls/delays.py` reads the results.
 """
@@ -27,30 +28,48 @@ _SLICE_NS: Final = 3 * 10**6  # about as long as a thread runs when its turn com
 _LONG_WAIT_NS: Final = 5 * 10**7  # a shorter one may be chance
 _LOAD_PERIOD_NS: Final = 10**8
 _NOTABLE_SHARE: Final = 0.1
+_MARGIN: Final = 2  # the load is that of one moment, and is not spread evenly over the processors
 _N_PROCESSORS: Final = os.cpu_count() or 1
 
-Reading = tuple[
-    int, int, int, object
-]  # the clock; a thread's time running and waiting; that thread
+# The clock; a thread's time running and waiting; the time that its process and the children that
+# have ended were running; that thread.
+Reading = tuple[int, int, int, int, object]
 
 
 class Usage(NamedTuple):
-    """Nanoseconds of a thread. Work takes `slowdown` times as long as on an idle machine."""
+    """Nanoseconds of a thread. Work takes `slowdown` times as long as on an idle machine.
+
+    `helping` is the processor time of the work whose waits are not in `waiting`.
+    """
 
     elapsed: int
     running: int
     waiting: int
     slowdown: float
+    helping: int
+
+    @property
+    def asleep(self) -> int:
+        return max(self.elapsed - self.running - self.waiting, 0)
 
     @property
     def is_busy(self) -> bool:
         return self.slowdown >= _BUSY
 
-    def measure_unclear(self, proven: int = 0) -> int:
-        """Return the time asleep that may be the machine's. `proven` of it is known not to be."""
-        asleep = max(self.elapsed - self.running - self.waiting, 0)
+    @property
+    def is_helped(self) -> bool:
+        """Whether its helpers have worked enough to explain its sleep, at this load."""
+        return self.helping * (self.slowdown + 1) * _MARGIN >= self.asleep
+
+    def measure_unclear(self) -> int:
+        """Return the time asleep that may be the machine's, if it slept for any other program."""
         # Even work that did nothing but compute would need its share on an idle machine.
-        return max(asleep - max(proven, int(asleep / self.slowdown)), 0) if self.is_busy else 0
+        return self.asleep - int(self.asleep / self.slowdown) if self.is_busy else 0
+
+    def measure_for_helpers(self, proven: int = 0) -> int:
+        """Return the same if it slept for its helpers. `proven` of it is known to be its own."""
+        own = max(proven, min(self.helping, int(self.asleep / self.slowdown)))
+        return max(self.asleep - own, 0) if self.is_busy else 0
 
 
 class _State:
@@ -62,10 +81,11 @@ def read_thread(now: int) -> Reading:
     """Return a reading of this thread that is younger than `PERIOD_NS`."""
     last: Reading | None = getattr(_State.thread, "last", None)
     if last is None or now - last[0] >= PERIOD_NS:
-        fields, thread = _read_fields("/proc/thread-self/schedstat"), last[3] if last else object()
+        fields, thread = _read_fields("/proc/thread-self/schedstat"), last[4] if last else object()
         # Without a descriptor to spare, the count stands still.
         waiting = int(fields[1]) if len(fields) > 1 else last[2] if last else 0
-        last = _State.thread.last = now, Held.thread_clock(), waiting, thread
+        family = Held.process_clock() + int(sum(Held.times()[2:4]) * 10**9)
+        last = _State.thread.last = now, Held.thread_clock(), waiting, family, thread
     return last
 
 
@@ -80,14 +100,17 @@ def compare_readings(
 ) -> Usage:
     """`load` is the number of other threads for each processor that run or wait to."""
     running = waiting = 0
-    if first and first[3] is last[3]:  # else the work has moved to another thread
+    helping = last[3] - first[3] if first else until - since
+    if first and first[4] is last[4]:  # else the work has moved to another thread
         outside = max(since - first[0], 0) + max(last[0] - until, 0)
         running = max(last[1] - first[1] - outside, 0)
         waiting = max(last[2] - first[2] - outside, 0)
+        if last[2]:  # the system counts this thread's waits
+            helping -= last[1] - first[1]
     waiting = min(waiting, until - since)
     # A quota, or a choice of processors, delays a thread although the machine has idle ones.
     own = 1 + waiting / max(running, _SLICE_NS) if waiting >= _LONG_WAIT_NS else 1
-    return Usage(until - since, running, waiting, max(load, own))
+    return Usage(until - since, running, waiting, max(load, own), max(helping, 0))
 
 
 def describe_delay(usage: Usage, unclear: int, keys: tuple[str, str]) -> dict[str, int]:

@@ -244,9 +244,13 @@ class Work:
     ) -> None:
         """Put on the span what the machine took of this period."""
         usage = measure_usage(first, since, until)
-        span.attributes.update(describe_delay(usage, unclear := usage.measure_unclear(), keys))
+        if span.kind == CLIENT and keys is OF_SPAN:
+            unclear = usage.measure_unclear()
+        else:
+            unclear = usage.measure_for_helpers() if usage.is_helped else 0
+        span.attributes.update(describe_delay(usage, unclear, keys))
         if self.root.is_finished and span is not self.root:
-            self._delay_ns += usage.waiting + unclear
+            self._delay_ns += usage.waiting + usage.measure_unclear()
 
     def announce(self, span: Span) -> None:
         """Write what is known of a span that goes on."""

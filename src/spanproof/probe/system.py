@@ -27,7 +27,7 @@ class Held:
     process_clock, make_local = time.process_time_ns, _thread._local
     thread_clock = getattr(time, "thread_time_ns", time.process_time_ns)
     sleep, make_reentrant_lock, is_finalizing = time.sleep, _thread.RLock, sys.is_finalizing
-    load_average = getattr(os, "getloadavg", None)
+    load_average, times = getattr(os, "getloadavg", None), os.times
 
 
 class Interpreter:

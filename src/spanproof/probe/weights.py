@@ -46,14 +46,19 @@ def measure_unclear(usage: Usage, steps: Sequence[Step], *, counts_other_threads
         # stopped, or C code slept with the GIL.
         stopped = sum(s.elapsed - s.running for s in steps if s.elapsed - s.running > _LATE_NS)
         return max(min(stopped, usage.elapsed - usage.running) - usage.waiting, 0)
+    of_threads = max(sum(step.running for step in steps) - usage.running, 0)
+    # The load does not show how small a share the process gets, as under a quota.
+    do_threads_work = of_threads >= 2 * _STILL_SHARE * usage.asleep
+    if not (usage.is_helped or do_threads_work):
+        return 0
     proven = 0
     for is_asleep, run in groupby(steps, lambda step: step.is_still and not step.waits_for_others):
         # One still step may be a wait for a processor. A sleep also fills a part of two others.
         if is_asleep and len(own := [*run]) > 1:
             proven += sum(min(step.elapsed, _LATE_NS) for step in own) + _PERIOD_NS
     if counts_other_threads:
-        proven += max(sum(step.running for step in steps) - usage.running, 0)
-    return usage.measure_unclear(proven)
+        proven += of_threads
+    return usage.measure_for_helpers(proven)
 
 
 def measure_block(usage: Usage, unclear: int, excused: int) -> tuple[int, int]:

@@ -44,16 +44,17 @@ LENGTHS = [
     (1000, 0, 500, NAMED),
     (1000, 0, 501, MINOR),
     (1000, 200, 750, MINOR),
-    (1000, 201, 750, NONE),  # the other side has waited as long, and for its turn
+    (1000, 201, 750, NONE),  # the other thread has waited as long, and for its turn
     (1000, 10**15, 10**15, NONE),
 ]
 
 
-@pytest.mark.integration
-@pytest.mark.parametrize(("length", "lost", "unclear", "expected"), LENGTHS)
-def test_a_query_is_slow_by_its_own_time(length, lost, unclear, expected):
+@pytest.mark.parametrize(
+    ("lost", "unclear", "expected"), [(0, 950, NAMED), (500, 450, NAMED), (501, 0, NONE)]
+)
+def test_a_query_is_slow_by_all_but_the_waits_for_a_processor(lost, unclear, expected):
     world, times = Script(0), {"lost": lost, "unclear": unclear}
-    query(world, request(world, length, **times), 0, length, **times)
+    query(world, request(world, 1000, **times), 0, 1000, **times)
     assert are_minor(world, "slow_query") == expected
 
 
@@ -79,26 +80,36 @@ def test_a_slow_query_is_not_hidden_by_the_delay_of_its_request():
 
 def test_one_clear_case_is_enough():
     world = Script(0)
-    query(world, request(world, 1000), 0, 1000)
-    query(world, request(world, 2000, 3000, unclear=1900), 3000, 2000, unclear=1900)
-    assert are_minor(world, "slow_query") == NAMED
+    query(world, request(world, 1001), 1000, 1)
+    query(world, request(world, 2001, 3000, unclear=1900), 5000, 1, unclear_before=1900)
+    assert are_minor(world, "gap") == NAMED
 
 
 @pytest.mark.parametrize(
-    ("lost", "unclear", "expected"), [(200, 0, NAMED), (201, 0, MINOR), (100, 190, MINOR)]
+    ("lost", "unclear", "callee", "expected"),
+    [
+        (200, 0, None, NAMED),
+        (201, 0, None, NONE),
+        (5, 280, None, NAMED),  # the server sleeps
+        (50, 200, (160, 150), NAMED),
+        (50, 200, (160, 151), NONE),  # it computes, and has a probe
+        (190, 0, (290, 190), NAMED),  # both wait at the same time
+    ],
 )
-def test_a_call_in_a_transaction_is_long_by_its_own_time(lost, unclear, expected):
+def test_a_call_in_a_transaction_is_long_by_its_own_time(lost, unclear, callee, expected):
     world = Script(0)
     root = request(world, 400)
     call = {"http.request.method": "POST", "url.full": "http://mail/send"}
     query(world, root, 0, 1, "BEGIN")
-    world.add(WEB, "POST", CLIENT, 2, 300, root, call | busy(lost=lost, unclear=unclear))
+    sent = world.add(WEB, "POST", CLIENT, 2, 300, root, call | busy(lost=lost, unclear=unclear))
+    if callee:
+        world.add(host("mail"), "POST /send", SERVER, 3, callee[0], sent, busy(lost=callee[1]))
     query(world, root, 310, 1, "COMMIT")
     assert are_minor(world, "call_in_transaction") == expected
 
 
 @pytest.mark.parametrize(
-    ("lost", "unclear", "expected"), [(0, 0, NAMED), (1600, 0, NONE), (0, 1600, MINOR)]
+    ("lost", "unclear", "expected"), [(0, 0, NAMED), (1600, 0, NONE), (0, 1600, NAMED)]
 )
 def test_reads_in_turn_are_slow_by_their_own_time(lost, unclear, expected):
     world = Script(0)
@@ -128,6 +139,15 @@ def test_a_poll_pauses_by_itself(rule, times, expected):
     for nth in range(12):
         query(world, root, 301 * nth, 1, more={"spanproof.query.values_hash": "1"}, **times)
     assert are_minor(world, rule) == expected
+
+
+@pytest.mark.parametrize(("lost", "expected"), [(1, NAMED), (99, NONE)])
+def test_a_few_calls_in_a_loop_are_slow_by_all_but_the_waits_for_a_processor(lost, expected):
+    world = Script(0)
+    root = request(world, 510, lost=5 * lost)
+    for nth in range(5):
+        query(world, root, 101 * nth, 100, lost=lost, unclear=99 - lost)
+    assert are_minor(world, "n_plus_one") == expected
 
 
 @pytest.mark.parametrize(("unclear", "expected"), [(0, NONE), (38, NAMED)])
@@ -177,10 +197,12 @@ def test_a_stall_of_the_machine_is_no_hold(lost, expected):
     assert are_minor(world, "blocked_server") == expected
 
 
-@pytest.mark.parametrize(("lost", "expected"), [(0, NAMED), (300, NONE)])
-def test_tasks_that_wait_for_a_processor_are_no_pool(lost, expected):
+@pytest.mark.parametrize(
+    ("times", "expected"), [({}, NAMED), ({"lost": 300}, NONE), ({"unclear": 380}, NAMED)]
+)
+def test_tasks_that_wait_for_a_processor_are_no_pool(times, expected):
     world = Script(0)
-    root = request(world, 401, lost=lost)
+    root = request(world, 401, **times)
     for nth in range(8):
         world.add(WEB, "resize", INTERNAL, 100 * (nth // 2), 100, root)
     assert are_minor(world, "queue") == expected

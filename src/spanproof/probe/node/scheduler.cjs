@@ -15,10 +15,13 @@ const BUSY = 2; // the slowdown from which the time asleep is in doubt
 const SLICE = 3e6; // about as long as a thread runs when its turn comes
 const LONG_WAIT = 50e6; // a shorter one may be chance
 const [NOTABLE, NOTABLE_SHARE] = [5e6, 0.1];
+const MARGIN = 2; // the load is that of one moment, and is not spread evenly over the processors
+const TICK = 1e7; // the unit of the times in /proc/self/stat
 
 const readUsage = (process.threadCpuUsage ?? process.cpuUsage).bind(process);
+const readProcessUsage = process.cpuUsage.bind(process);
 const buffer = Buffer.alloc(256);
-let last = { ticks: 0n, running: 0, waiting: 0 };
+let last = { ticks: 0n, running: 0, waiting: 0, helping: 0 };
 let load = { ticks: -LONG_PERIOD, value: 0 };
 let dueAt = 0n; // the next reading
 let delayedUntil = 0n;
@@ -38,18 +41,27 @@ function readFields(file) {
   }
 }
 
-function readRunning() {
-  const { user, system } = readUsage();
+function readRunning(read = readUsage) {
+  const { user, system } = read();
   return Math.round(user + system) * 1000;
+}
+
+/** The processor time of the children that have ended. Source: proc_pid_stat(5), 16 and 17. */
+function readChildren() {
+  const fields = readFields("/proc/self/stat");
+  const name = fields.findLastIndex((field) => field.endsWith(")")); // which is field 2
+  return (Number(fields[name + 14]) + Number(fields[name + 15]) || 0) * TICK;
 }
 
 /** A recent reading of this thread. Node's file functions are slow, so they are used sparingly. */
 function readThread(ticks) {
   if (ticks >= dueAt) {
-    const waiting = Number(readFields("/proc/thread-self/schedstat")[1] ?? last.waiting);
+    const all = readRunning(readProcessUsage); // first, since it brings the next count up to date
+    const [own = 0, waiting = last.waiting] = readFields("/proc/thread-self/schedstat").map(Number);
     if (dueAt && waiting - last.waiting >= DELAYED) delayedUntil = ticks + DELAYED_FOR;
     dueAt = ticks + (ticks < delayedUntil ? PERIOD : LONG_PERIOD);
-    last = { ticks, running: readRunning(), waiting };
+    const running = own || readRunning(); // in older releases, the latter is that of all threads
+    last = { ticks, running, waiting, helping: all - own + readChildren() };
   }
   return last;
 }
@@ -66,7 +78,7 @@ function readLoad(ticks) {
 }
 
 /** How long the thread waited for a processor, and how much of its sleep may be the machine's. */
-function compareReadings(first, second, since, until, load) {
+function compareReadings(first, second, since, until, load, isCall) {
   const elapsed = Number(until - since);
   const outside =
     Math.max(Number(since - first.ticks), 0) + Math.max(Number(second.ticks - until), 0);
@@ -75,12 +87,14 @@ function compareReadings(first, second, since, until, load) {
   // A quota, or a choice of processors, delays a thread although the machine has idle ones.
   const slowdown = Math.max(load, lost >= LONG_WAIT ? 1 + lost / Math.max(running, SLICE) : 1);
   const asleep = Math.max(elapsed - running - lost, 0);
-  return { elapsed, lost, unclear: slowdown >= BUSY ? asleep - asleep / slowdown : 0 };
+  const helping = isCall ? Infinity : Math.max(second.helping - first.helping, 0);
+  const isInDoubt = slowdown >= BUSY && helping * (slowdown + 1) * MARGIN >= asleep;
+  return { elapsed, lost, unclear: isInDoubt ? asleep - Math.min(helping, asleep / slowdown) : 0 };
 }
 
 /** The same for a period that has just ended. `first` is a reading from its start. */
-function measureDelay(first, since, until) {
-  return compareReadings(first, readThread(until), since, until, readLoad(until));
+function measureDelay(first, since, until, isCall = false) {
+  return compareReadings(first, readThread(until), since, until, readLoad(until), isCall);
 }
 
 /** The attributes of a period, or none if the machine made little difference to it. */

@@ -150,14 +150,15 @@ class Work {
     return this.epoch + readTicks();
   }
 
-  #measure(first, since, until) {
-    return scheduler.measureDelay(first, since - this.epoch, until - this.epoch);
+  #measure(first, since, until, isCall) {
+    return scheduler.measureDelay(first, since - this.epoch, until - this.epoch, isCall);
   }
 
   /** Puts on the span what the machine took of this period. */
   #noteDelay(span, first, since, until, keys) {
     if (!first || until - since < scheduler.PERIOD) return;
-    const delay = this.#measure(first, since, until);
+    const isCall = span.kind === CLIENT && keys === scheduler.OF_SPAN;
+    const delay = this.#measure(first, since, until, isCall);
     Object.assign(span.attributes, scheduler.describeDelay(delay, keys));
     if (this.root.end && span !== this.root) this.lateDelay += BigInt(delay.lost);
   }

@@ -102,6 +102,8 @@ class Measurements:
         calls, times = self._count_calls(rows), requests.delays.time_spans(rows)
         queries = rows_where(attributes.catalog.present)
         entries = requests.entry[queries]
+        of_calls = requests.delays.doubt_calls(self._calls).unclear  # which differs between runs
+        unclear = np.bincount(requests.entry[self._calls], of_calls, len(requests))[rows]
         for nth, row in enumerate(rows.tolist()):
             route = f"{requests.service.at(row)} · {routes.at(nth)}"
             method, url = attributes.method.at(row), attributes.read_target(row)
@@ -119,7 +121,7 @@ class Measurements:
                 rows=_parse_sizes(attributes.texts(names.ROW_COUNTS).at(row)),
                 doubts=list_doubts(attributes, row, queries[entries == row].tolist()),
                 lost_ns=int(times.lost[nth]),
-                unclear_ns=int(times.unclear[nth]),
+                unclear_ns=int(max(times.unclear[nth], unclear[nth])),
                 origins={call: dict(calls[row][call]) for call in counts},
                 start_ns=int(requests.start[row]),
                 url_hash=self._hash_url(row),

@@ -24,6 +24,7 @@ import numpy as np
 
 from spanproof.arrays import Int32, Int64, Mask
 from spanproof.calls import statements
+from spanproof.calls.costs import measure_calls
 from spanproof.calls.gen_ai import GenAi
 from spanproof.calls.inferred_transactions import infer_transactions
 from spanproof.calls.keys import Keys
@@ -78,12 +79,10 @@ def tally_enclosed(part: Recording) -> Tally:
         return {}
     if not (enclosed := _find_enclosed(requests, slow)):
         return {}
-    chosen = is_slow[enclosed[0].calls]
+    time = measure_calls(requests, enclosed[0].calls)
+    chosen = time >= least
     calls, begins, ends, end_ns, is_inferred = _Enclosed._make(one[chosen] for one in enclosed[0])
-    # The callee works while its caller waits for a processor, so no delay proves that it is quick.
-    times = requests.delays.time_spans(calls)
-    unclear = times.least < least
-    time = np.where(unclear, times.elapsed, times.least)
+    time = time[chosen]
 
     def describe(case: int) -> Example:
         call, begin = Operation(requests, calls[case]), Operation(requests, begins[case])
@@ -111,7 +110,6 @@ def tally_enclosed(part: Recording) -> Tally:
         cost_ns=time,
         revisions=1 + (is_inferred | requests.attributes.are_of_extension(begins)).astype(np.int32),
         located=calls,
-        unclear=unclear,
     )
 
 

@@ -82,7 +82,7 @@ def tally_inside(part: Recording) -> Tally:
 
 def tally_between(part: Recording) -> Tally:
     """By calling service and operation called. A case is a call that outlasts its server span."""
-    requests, ((callers, servers, describe), gap, unclear) = part.requests, _find_between(part)
+    requests, ((callers, servers, describe), gap) = part.requests, _find_between(part)
     keys = requests.service.codes[callers], number_operations(requests, servers)
     cost = gap * are_on_critical_path(requests, callers)
     return tally(
@@ -93,7 +93,6 @@ def tally_between(part: Recording) -> Tally:
         marked=(callers, servers),
         sizes=(gap,),
         cost_ns=cost,
-        unclear=unclear,
     )
 
 
@@ -159,13 +158,13 @@ def _find_inside(part: Recording) -> tuple[Suspects, Int64, Mask, Int32]:
     return Suspects(parent, parent, describe), gap, unclear[chosen], sampled
 
 
-def _find_between(part: Recording) -> tuple[Suspects, Int64, Mask]:
+def _find_between(part: Recording) -> tuple[Suspects, Int64]:
     requests, limits = part.requests, part.thresholds
     servers = requests.only_servers
     callers = requests.parent[servers]
     gap = requests.duration[callers] - requests.duration[servers] - requests.connecting_ns[callers]
     times, whole = requests.delays.time_spans(callers, gap), requests.delays.time_spans(callers)
-    chosen, gap, unclear = _judge_lengths(times, whole, limits)
+    chosen, gap, _unclear = _judge_lengths(times, whole, limits)  # a call has no such time
     chosen &= ~requests.attributes.failed[callers] & requests.ordinary[callers]
     chosen[chosen] = ~are_idle(requests, callers[chosen])
     for spans in (callers, servers):
@@ -186,7 +185,7 @@ def _find_between(part: Recording) -> tuple[Suspects, Int64, Mask]:
             operations=frozenset({caller.in_service, caller.in_route, server.in_request, late})
         )
 
-    return Suspects(callers, servers, describe), gap, unclear[chosen]
+    return Suspects(callers, servers, describe), gap
 
 
 def _judge_lengths(gaps: Times, whole: Times, limits: Thresholds) -> tuple[Mask, Int64, Mask]:

@@ -31,8 +31,8 @@ from spanproof.vocabulary.thresholds import Threshold, Thresholds
 _Overview = tuple[dict[str, int], Thresholds, frozenset[Service], Counter[str], bool]
 _EXCUSED: Final = ":excused"  # the parts whose queries need no request
 _BUSY: Final = (
-    "the machine was busy, so waits for a processor do not count; a slow query, a gap or a "
-    "blocked event loop may be minor or missing; to see them, run it again with less load"
+    "the machine was busy, so the application's waits for a processor do not count; those of a "
+    "database or another untraced program do; for exact times, run it again with less load"
 )
 
 

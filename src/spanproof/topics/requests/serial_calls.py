@@ -16,7 +16,7 @@ from typing import Final
 import numpy as np
 
 from spanproof.arrays import Float64, Int32
-from spanproof.calls.costs import are_on_critical_path
+from spanproof.calls.costs import are_on_critical_path, measure_calls
 from spanproof.calls.keys import (
     Basis,
     find_keys,
@@ -58,7 +58,7 @@ def tally_serial(part: Recording) -> Tally:
     requests, limits, attributes = part.requests, part.thresholds, part.requests.attributes
     calls = requests.is_call & (requests.local_parent >= 0) & requests.ordinary
     reads = rows_where(calls & (requests.duration >= limits[TIME] * MS))
-    reads = reads[requests.delays.time_spans(reads).likely >= limits[TIME] * MS]
+    reads = reads[measure_calls(requests, reads) >= limits[TIME] * MS]
     reads = reads[~attributes.failed[reads] & attributes.are_gets(reads)]
     if reads.size < limits[CALLS]:
         return {}
@@ -110,7 +110,6 @@ def tally_serial(part: Recording) -> Tally:
         marked=(runs.first, parents),
         sizes=(saving,),
         cost_ns=cost,
-        unclear=runs.sum(requests.delays.time_spans(runs.rows).least < limits[TIME] * MS) > 0,
     )
 
 
@@ -126,7 +125,7 @@ def _find_runs(requests: Requests, calls: Groups, shape: Int32, limits: Threshol
 
 
 def _measure_saving(requests: Requests, runs: Groups) -> Float64:
-    duration = requests.delays.time_spans(runs.rows).likely
+    duration = measure_calls(requests, runs.rows)
     return runs.sum(duration) - runs.max(duration)
 
 

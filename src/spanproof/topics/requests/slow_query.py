@@ -4,7 +4,7 @@
       SELECT cards  ━━━━━━━━━━━━━━━━━━━━
 
 An ORM's span may include the wait for a connection, so the driver's span below it must be slow too.
-On a busy machine, only its own time counts (calls/delays.py).
+The application's waits for a processor do not count (calls/delays.py).
 """
 
 from __future__ import annotations
@@ -72,10 +72,9 @@ def tally_slow(part: Recording) -> Tally:
     np.maximum.at(worked, above[inner], requests.duration[inner])
     time = np.where(worked[rows] >= 0, worked[rows], requests.duration[rows])
     time += prepared.preparing_ns[rows]
-    times, whole = requests.delays.time_spans(rows, time), requests.entry[rows]
+    time, whole = requests.delays.time_spans(rows, time).most, requests.entry[rows]
     least = np.maximum(limits[TIME] * MS, limits[SHARE] * requests.delays.time_spans(whole).least)
-    chosen = times.likely >= least
-    rows, time, unclear = rows[chosen], times.choose(least)[chosen], (times.least < least)[chosen]
+    rows, time = rows[time >= least], time[time >= least]
 
     def describe(case: int) -> Example:
         query = Operation(requests, rows[case])
@@ -106,7 +105,6 @@ def tally_slow(part: Recording) -> Tally:
         cost_ns=time,
         revisions=revisions,
         located=rows,
-        unclear=unclear,
     )
 
 

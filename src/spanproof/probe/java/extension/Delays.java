@@ -12,7 +12,8 @@ import java.util.Deque;
  * Records the time that a busy machine takes from a span, and from the pause before it.
  *
  * <p>probe/scheduler.py has the method and its sources, and calls/delays.py reads the results. Only
- * Linux has the counts, and a virtual thread has none of its own.
+ * Linux has the counts, and a virtual thread has none of its own. Outside a call no sleep is in
+ * doubt, since the work of the JVM's compilers would always explain it.
  */
 final class Delays {
   private static final long MS = 1_000_000;
@@ -73,22 +74,22 @@ final class Delays {
       own.starts.removeLast();
     }
     if (before != null && !isRoot) {
-      describe(span, before, own.last, "_before_ms");
+      describe(span, before, own.last, "_before_ms", false);
     }
   }
 
-  static void noteEnd(Span span) {
+  static void noteEnd(Span span, boolean isCall) {
     Delays own = OF_THREAD.get();
     for (Event start : own.starts) {
       if (start.span == span) {
         own.starts.remove(start);
-        describe(span, start, own.last = new Event(null, own.last, false), "_ms");
+        describe(span, start, own.last = new Event(null, own.last, false), "_ms", isCall);
         return;
       }
     }
   }
 
-  private static void describe(Span span, Event first, Event last, String suffix) {
+  private static void describe(Span span, Event first, Event last, String suffix, boolean isCall) {
     long elapsed = last.time - first.time;
     if (elapsed < PERIOD || last.reading.running == 0) {
       return;
@@ -99,7 +100,7 @@ final class Delays {
         Math.min(Math.max(last.reading.waiting - first.reading.waiting - outside, 0), elapsed);
     long asleep = Math.max(elapsed - running - waiting, 0);
     double own = waiting < LONG_WAIT ? 1 : 1 + (double) waiting / Math.max(running, SLICE);
-    double slowdown = Math.max(own, readLoad());
+    double slowdown = isCall ? Math.max(own, readLoad()) : 1;
     long unclear = slowdown < BUSY ? 0 : asleep - (long) (asleep / slowdown);
     if (waiting + unclear >= Math.max(PERIOD / 2, elapsed / 10)) {
       span.setAttribute("spanproof.busy.lost" + suffix, waiting / MS);

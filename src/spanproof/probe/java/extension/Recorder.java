@@ -66,7 +66,7 @@ public final class Recorder implements AutoConfigurationCustomizerProvider, Exte
   public void onEnding(ReadWriteSpan span) {
     try {
       if (!isOff) {
-        Delays.noteEnd(span);
+        Delays.noteEnd(span, span.getKind() == SpanKind.CLIENT);
         Starts.markFirst(span);
       }
     } catch (RuntimeException | LinkageError error) {

@@ -316,7 +316,7 @@ def _are_unpaused(requests: Requests, series: Groups, keys: Keys, limits: Thresh
     # A poll that returns its connection for each pause begins and ends a transaction each time.
     resets = requests.attributes.db_operation.take(calls).matches("RESET".__eq__)
     is_control = resets | (find_control(requests, calls) > 0)
-    is_long = 2 * requests.delays.time_spans(calls).least >= limits[POLL] * MS
+    is_long = 2 * requests.delays.doubt_calls(calls).least >= limits[POLL] * MS
     calls = calls[~is_control | is_long]
     calls = requests.by_start(Groups.by(calls, requests.entry[calls])).rows
     place = np.zeros(len(requests), np.int32)
