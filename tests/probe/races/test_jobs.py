@@ -79,3 +79,18 @@ def test_tasks_that_only_the_worker_imports_on_flask_and_sqlalchemy(dev):
     assert re.search("job crash .* raises KeyError", session.out)
     assert re.search("job elsewhere .* no code that the application can import", session.out)
     assert re.search("POST /waiting .* waits for the result of a job", session.out)
+
+
+@pytest.mark.extended
+def test_both_requests_know_the_ids_of_rq(dev, broker):
+    if not (python := os.environ.get("SPANPROOF_NEWEST_LIBRARIES")):
+        pytest.skip("`.ci/run` installs the newest libraries")
+    port = str(broker.get_connection_kwargs()["port"])
+    command = python, "served_exports.py", "runserver", "--noreload"
+    with dev(*command, QUEUES="rq", REDIS=port) as session:
+        for view in ("unique", "anew", "fetch", "exists", "remembered"):
+            assert session.send(f"/{view}") == 200
+        found = session.end()
+    assert {route for _code, route in found} == {"POST /fetch", "POST /exists", "POST /remembered"}
+    assert "unique=True" in session.out
+    assert "not raced" not in session.check["reason"]

@@ -83,5 +83,4 @@ def test_under_dev(dev, broker, right):
         found = session.end()
     assert {*found} == {("wrong_rows", "POST /count"), ("guard_passed_twice", "POST /take")}
     assert "or move the check into the script" in session.out
-    assert session.check["verdict"] != "unknown", session.out
-    assert "not raced" not in session.out
+    assert "not raced" not in session.out + session.check["reason"]

@@ -56,6 +56,8 @@ _BY_COMMAND: Final = {  # that writes the key. Source: Redis 8, "Commands" and "
     r"H?(?:INCR|DECR)\w*": "count first, and check the value that this command returns",
     "EVAL|EVALSHA|FCALL": "count first and check the value that this returns, or move the check "
     "into the script",  # django-redis counts by a script
+    "ENQUEUE": "enqueue the job with its job_id and unique=True before you do anything else, and "
+    "stop at a DuplicateJobError; that needs a recent RQ",
     "SADD": "add the member first, and go on only if SADD returns 1",
     r"H(?:M?SET|DEL)|[LR]PUSH|Z\w+": "read and write between WATCH and EXEC, or in a Lua script",
 }

@@ -30,6 +30,7 @@ from ..races.redis_commands import describe_redis
 from ..races.serving.deliveries import Parts, watch_delivery
 from ..races.serving.messages import CELERY, DRAMATIQ, RQ
 from ..races.serving.recordings import find_recording
+from ..races.serving.watching import note_cache_write, note_commands
 from .celery import HEADER
 from .dramatiq import BROKERS
 from .rq import name_task
@@ -105,6 +106,13 @@ def watch_rq(module: Any) -> None:
     def serialise(job: object, fields: object, _keywords: object) -> None:
         if (send := _sending.get()) and send.owner is job:
             send.serialised = _copy(fields)
+
+    @around(module.Queue, "create_job")
+    def create(call: Call) -> Steps:
+        if job_id := read_text(call.kwargs.get("job_id")):  # another request can ask for that
+            note_commands(peek(call.get(0), "connection"), [])  # to copy Redis without this job
+            note_cache_write(f"rq:job:{job_id}")
+        yield
 
     @around(module.Queue, *names.intersection(vars(module.Queue)))
     def enqueue(call: Call) -> Steps:

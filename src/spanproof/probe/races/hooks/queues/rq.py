@@ -1,24 +1,32 @@
 """RQ's jobs. Source: RQ 1.15 to 3.1, `job.py`, `queue.py` and the worker's `perform_job`.
 
-RQ keeps each job in Redis. Those that a run sends or is given stay in its memory instead.
+RQ keeps each job in Redis. Here, the one that a worker is given stays in its memory, and those that
+a run sends pass between the workers in files. So only older jobs need a copy of Redis.
 """
 
 from __future__ import annotations
 
+import os
+import pickle
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import reduce
 from importlib import import_module
 from typing import Any, Final, NoReturn
 
 from ....hooks.rq import name_task
 from ....objects import read_text
+from ...copies.local_caches import PREFIX, Content
 from ...gate import Gate, replace
-from ...model import Answer, KeyedEffect
+from ...model import Answer
+from ...redis_commands import Command
+from ..caches import run_commands
 from .running import DONE, RETRIED, Replay, read_failure, refuse_unknown
 
-_saved: Final[dict[str, dict[str, Any]]] = {}  # the fields of this run's jobs, by id
+Fields = dict[str, Any]  # of a job
+
+_given: Final[dict[str, Fields]] = {}  # by id
 
 
 class _UnknownRedis:
@@ -33,7 +41,7 @@ class _UnknownRedis:
 
 def run(parts: dict[str, Any]) -> Answer:
     connection = _connect(parts["redis"], parts["id"])
-    _saved[parts["id"]] = {**parts["fields"], "status": "started"}
+    _given[parts["id"]] = {**parts["fields"], "status": "started"}
     try:
         serializer = _load(*parts["serializer"])
         job = _load(*parts["class"]).fetch(
@@ -95,33 +103,95 @@ def _make_current(connection: Any) -> Iterator[None]:
             stack.pop()
 
 
+def _name_key(job_id: str) -> str:
+    return f"rq:job:{job_id}"
+
+
+def _name_file(job_id: str) -> str:
+    return f"{Replay.gate.scratch}/{PREFIX}-job{hash(job_id)}"
+
+
+def _find(job_id: str) -> Fields | None:
+    """Return the job if this worker was given it, or either has sent it."""
+    if job_id in _given:
+        return _given[job_id]
+    with suppress(FileNotFoundError):
+        [data] = Content.read(_name_file(job_id)).values.values()
+        return pickle.loads(data)  # noqa: S301 - `_store` has written it
+    return None
+
+
+def _store(job_id: str, fields: Fields) -> None:
+    if job_id in _given:
+        _given[job_id] = fields
+    else:
+        Content({_name_key(job_id): pickle.dumps(fields)}, {}, {}).write(_name_file(job_id))
+
+
+def _run_step(verb: str, job_id: str | None, *, is_read: bool) -> AbstractContextManager[None]:
+    """The other worker cannot ask for a job that has no id yet, and has its own given one."""
+    if job_id is None or job_id in _given:
+        return nullcontext()
+    command = Command((_name_key(job_id),), is_read, is_confined=True)
+    return run_commands(Replay.gate, verb, [command])
+
+
+def _look_up(job_id: str) -> Fields | None:
+    with _run_step("FETCH", job_id, is_read=True):
+        return _find(job_id)
+
+
 def _hook_jobs(module: Any, gate: Gate) -> None:
-    gate.before_run.append(_saved.clear)
+    gate.before_run.append(_given.clear)
 
     def in_memory(*names: str) -> Callable[[Callable[..., Any]], None]:
         def install(own: Callable[..., Any]) -> None:
             @replace(module.Job, *names)
             def choose(original: Callable[..., Any], job: Any, *args: Any, **kwargs: Any) -> Any:
-                return (own if job.id in _saved else original)(job, *args, **kwargs)
+                return (own if _find(job.id) else original)(job, *args, **kwargs)
 
         return install
 
-    @in_memory("save", "save_meta")
-    def save(job: Any, *_: object, **__: object) -> None:
-        _saved[job.id] = job.to_dict()
-
-    @in_memory("refresh")
-    def refresh(job: Any) -> None:
-        fields = _saved[job.id].items()
-        job.restore({key.encode(): _encode(value) for key, value in fields if value is not None})
-
     @in_memory("set_status")
     def set_status(job: Any, status: Any, *_: object, **__: object) -> None:
-        job._status = _saved[job.id]["status"] = status
+        job._status = status
+        _store(job.id, {**(_find(job.id) or {}), "status": status})
 
-    in_memory("get_status")(lambda job, *_, **__: job._status)
+    in_memory("save", "save_meta")(lambda job, *_, **__: _store(job.id, job.to_dict()))
+    in_memory("get_status", "_fetch_status")(lambda job, *_, **__: job._status)
     in_memory("get_meta")(lambda job, *_, **__: job.meta)
     in_memory("heartbeat", "latest_result", "return_value")(lambda *_, **__: None)
+
+    @replace(module.Job, "delete")
+    def delete(original: Callable[..., Any], job: Any, *args: Any, **kwargs: Any) -> None:
+        original(job, *args, **kwargs)
+        with suppress(FileNotFoundError):
+            os.unlink(_name_file(job.id))
+
+    _hook_look_ups(module.Job)
+
+
+def _hook_look_ups(kind: Any) -> None:
+    find_older, fetch_older = kind.exists.__func__, kind.fetch_many.__func__
+
+    @replace(kind, "refresh")
+    def refresh(original: Callable[..., Any], job: Any) -> None:
+        if not (fields := _look_up(job.id)):
+            return original(job)
+        return job.restore({k.encode(): _encode(v) for k, v in fields.items() if v is not None})
+
+    def exists(own: Any, job_id: str, *args: Any, **kwargs: Any) -> bool:
+        return bool(_look_up(job_id)) or find_older(own, job_id, *args, **kwargs)
+
+    def fetch_many(own: Any, job_ids: Iterable[str], *args: Any, **kwargs: Any) -> list[Any]:
+        return [
+            own.fetch(job_id, *args, **kwargs)
+            if _look_up(job_id)
+            else fetch_older(own, [job_id], *args, **kwargs)[0]
+            for job_id in job_ids
+        ]
+
+    kind.exists, kind.fetch_many = classmethod(exists), classmethod(fetch_many)
 
 
 def _encode(value: object) -> bytes:
@@ -133,10 +203,14 @@ def _hook_queues(module: Any, gate: Gate) -> None:
     """With `is_async=False`, a job runs as a part of the request."""
 
     def count(queue: Any, job: Any, status: str, *, is_unique: bool = False) -> Any:
-        effect = f"task {name_task(job) or job.func_name}"
-        gate.effects.append(KeyedEffect(effect, job.id) if is_unique else effect)
-        job.origin, job._status = queue.name, module.JobStatus(status)
-        _saved[job.id] = job.to_dict()
+        is_old = is_unique and queue.connection.exists(job.key)
+        with _run_step("ENQUEUE", job._id, is_read=False):
+            if is_unique and (is_old or _find(job.id)):
+                duplicate = sys.modules["rq.exceptions"].DuplicateJobError
+                raise duplicate(f"Job with ID '{job.id}' already exists")
+            job.origin, job._status = queue.name, module.JobStatus(status)
+            _store(job.id, job.to_dict())
+        gate.effects.append(f"task {name_task(job) or job.func_name}")
         return job
 
     @replace(module.Queue, "enqueue_job", "_enqueue_job")
