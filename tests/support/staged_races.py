@@ -21,6 +21,8 @@ from itertools import takewhile
 
 from tests.support.race_worlds import make_answer, make_step
 
+from spanproof.diagnosis.races.blaming import blame
+from spanproof.diagnosis.races.fixes import plan_trial
 from spanproof.probe.races.cache_keys import describe_change, name_key
 from spanproof.probe.races.comparing import Oracle
 from spanproof.probe.races.model import (
@@ -59,6 +61,14 @@ def stage(tables, first, second=None, *, pause=1, paused="A", **of_all_steps):
     oracle = Oracle(serial)
     assert not oracle.allows(run), "this schedule is no race"
     return Race(oracle.mask_run(run), oracle.serial, {}, Setup((5, 1)))
+
+
+def cure(race, cause=None, number=0):
+    """Return it as after a trial in which that candidate has cured it, if it has any."""
+    trial = plan_trial(cause or blame(race), race)
+    return (
+        race._replace(setup=race.setup._replace(cure=trial.candidates[number])) if trial else race
+    )
 
 
 class Record:

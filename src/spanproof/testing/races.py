@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable
 
-from spanproof.diagnosis.races.text import describe_race, shorten_path
+from spanproof.diagnosis.races.text import describe_race, plan_trial_in_test, shorten_path
 from spanproof.errors import SpanproofError
 from spanproof.findings.printable import printable
 from spanproof.probe.races import mocks  # noqa: F401 - it must load before the test's mocks
@@ -47,7 +47,7 @@ def assert_no_race(first: Callable[[], object], second: Callable[[], object] | N
     from spanproof.probe.races.replaying import replay
 
     try:
-        race = replay(first, second)
+        race = replay(first, second, plan_trial_in_test)
     except NotReplayedError as error:
         raise ReplayError(_explain(error)) from None
     if race:

@@ -134,6 +134,14 @@ def count(db, before_write=lambda _db: None):
     return 201
 
 
+def lock_missing_row(db):
+    db.run(LOCK, "seat", verb="SELECT", text="SELECT WHERE a FOR UPDATE", is_in_transaction=True)
+    is_taken = db._find("seat", {})
+    db.run(COMMIT)
+    if not is_taken:
+        db.insert("seat", row=1)
+
+
 def commit_too_early(db):
     lock(db)
     return count(db, lambda db: db.run(COMMIT))
@@ -147,6 +155,7 @@ def commit_too_early(db):
         ([lambda db: count(db, lock)], 1, ["read seat again after the lock"]),
         ([lambda db: count(db, lock), count], 1, ["read seat again", "take that lock in the code"]),
         ([count, lock_and_count], 1, ["first lock a row that both share", "without such a row"]),
+        ([lock_missing_row], 2, ["first lock a row that both share", "without such a row"]),
         ([lock_and_count], 2, ["first lock a row that both share", "without such a row"]),
     ],
 )
@@ -154,3 +163,24 @@ def test_no_lock_is_advised_that_the_code_takes(functions, pause, starts):
     race = stage(ROWS, *functions, pause=pause)
     helps = advise(blame(race), race).helps
     assert [line[: len(start)] for line, start in zip(helps, starts, strict=True)] == starts
+
+
+@pytest.mark.parametrize(
+    ("is_same", "start"),
+    [(True, "lock the row of card"), (False, "in the code of B too, read card only after")],
+)
+def test_the_code_of_b_is_named_only_if_it_is_other_code(is_same, start):
+    def spend(db):
+        lock(db)
+        is_used = db.get("card").used
+        db.update("card", used=True)
+        db.run(COMMIT)
+        return 409 if is_used else 200
+
+    def redeem(db):
+        return spend(db)
+
+    race = stage(ROWS, spend, spend if is_same else redeem, pause=2)
+    waiting = [one._replace(has_waited=one.action == LOCK) for one in race.run.steps]
+    race = race._replace(run=race.run._replace(steps=tuple(waiting)))
+    assert start in advise(blame(race), race).helps[-1]

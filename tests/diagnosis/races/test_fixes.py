@@ -9,7 +9,7 @@ from tests.support.racy_views import (
     visit,
     visit_unless_changed,
 )
-from tests.support.staged_races import make_race, stage
+from tests.support.staged_races import cure, make_change, make_outcome, make_race, stage
 
 from spanproof.diagnosis.races.fixes import advise
 from spanproof.diagnosis.races.kinds import Cause, Kind, find_cause
@@ -31,7 +31,7 @@ AT_THE_READ, OWN_QUERY = "lock the row of card at the stale read", "in a query o
 
 
 def advise_on(race):
-    return advise(find_cause(race), race)
+    return advise(find_cause(race), cure(race))
 
 
 @pytest.mark.parametrize(
@@ -160,6 +160,22 @@ def test_a_race_on_a_cache_gets_one_command(systems):
 )
 def test_the_lock_on_postgresql_fits_the_read(read, words):
     assert words in advise_on_steps(read)
+
+
+@pytest.mark.parametrize(
+    ("condition", "changes", "words"),
+    [
+        ('"card"."member_id" = %s', [], SHARED_ROW),
+        ('"card"."id" = %s', [], SHARED_ROW),
+        ('"card"."member_id" = %s', [make_change("card", {"a": 1}, {"a": 2})], SHARED_ROW),
+        ('"card"."id" = %s', [make_change("card", {"a": 1}, {"a": 2})], AT_THE_READ),
+    ],
+)
+def test_no_lock_of_a_row_keeps_a_new_one_out(condition, changes, words):
+    read = make_step(READ, "card", text=f"SELECT a FROM card WHERE {condition}")
+    steps = read, make_step(WRITE, "card", verb="INSERT", worker="B"), make_step(WRITE, "card")
+    cause = Cause(Kind.STALE_READ, steps[-1], read, "card", first_read=read)
+    assert words in advise(cause, make_race(make_outcome(*changes), steps=steps)).helps[0]
 
 
 def test_a_lock_needs_no_known_read():

@@ -5,7 +5,7 @@ import linecache
 import pytest
 from tests.support.race_worlds import make_step
 from tests.support.racy_views import ROWS, reset
-from tests.support.staged_races import make_race, make_visit, stage
+from tests.support.staged_races import cure, make_race, make_visit, stage
 
 from spanproof.diagnosis.races.proofs import write_proof
 from spanproof.diagnosis.races.text import describe_race, shorten_path
@@ -305,4 +305,5 @@ def test_a_constant_that_is_passed_to_a_helper_makes_the_constraint_partial():
         if not has(db, "plan", member=member, kind="gold"):
             db.insert("plan", member=member, kind="gold")
 
-    assert 'on plan (member), with condition=Q(kind="gold")' in prove(stage({}, view)).advice
+    advice = prove(cure(stage({}, view))).advice
+    assert 'on plan (member), with condition=Q(kind="gold")' in advice

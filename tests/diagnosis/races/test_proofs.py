@@ -14,6 +14,7 @@ from tests.support.racy_views import (
     visit_unless_changed,
 )
 from tests.support.staged_races import (
+    cure,
     make_change,
     make_crash,
     make_new_row,
@@ -295,7 +296,7 @@ def test_get_or_create_is_mentioned_only_if_the_code_has_it():
         return db.get_or_create("tag", name="red")
 
     assert "_or_create" not in prove(stage(ROWS, add_tag)).advice
-    assert "(your get_or_create() does so already)" in prove(stage(ROWS, view)).advice
+    assert "(your get_or_create() does so already)" in prove(cure(stage(ROWS, view))).advice
 
 
 def test_notes_name_the_repetitions_and_a_file_that_dev_does_not_watch():

@@ -19,7 +19,6 @@ from spanproof.probe.races.model import (
     Raised,
     Run,
     Schedule,
-    Setup,
     name_effects,
 )
 from spanproof.probe.races.outside import Sent, choose_exchange, find_effect, list_matches
@@ -238,7 +237,7 @@ def test_each_part_of_a_race_is_hidden():
         answer = Answer((), f"to {token}", error=Raised("KeyError", f"'{token}'"))
         outcome = Outcome({"A": answer}, (), (change,))
         run = Run(Schedule("A"), (), outcome, outcome, False, 0)
-        return Race(run, {"A": run}, {}, Setup((), {"orders": [{"a": token}]}))
+        return Race(run, {"A": run}, {})
 
     calls, token = [Exchange("POST", URL, 0, HEAD + b"\r\n" + BODY)], "ch_3Nq8x72eZvKY"
     race, error = hide_answers((make(token), NotReplayedError(f"answers 302 to {token}")), calls)

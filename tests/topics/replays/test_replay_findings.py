@@ -158,3 +158,11 @@ def test_each_card_has_the_two_requests_side_by_side_and_a_test():
         assert "assert_no_race(" in card.test
     assert [card.is_brief for card in findings.cards] == [False] * 4 + [True] * 3
     assert "raced: 8 different requests" in str(vars(list_findings(findings, 0)))
+
+
+@pytest.mark.parametrize(("version", "n_findings"), [(1, 0), (2, 1)])
+def test_a_proof_that_is_replaced_before_any_edit_is_no_finding(tmp_path, version, n_findings):
+    proven = Record("POST /a", 1, proof := PROOFS[BY_HARM[2]])
+    replaced = Record("POST /a", version, decided=(proof.code, proof.key, "replaced", ""))
+    assert len(check(tmp_path, proven, replaced).findings) == n_findings
+    assert len(check(tmp_path, proven, replaced, proven).findings) == 1

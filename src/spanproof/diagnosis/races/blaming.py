@@ -1,23 +1,36 @@
 """Chooses, among the stale reads of a long request, the one on which its check rests.
 
 `kinds.py` takes the last stale read before a write. In a request with dozens of reads, that is
-often the wrong one. Four facts tell them apart:
+often the wrong one. These facts tell them apart:
 
 - A worker that has waited for a lock goes on with what it read before. The one that held the lock
   has missed nothing.
 - A check stops the request that comes second. So that request still makes the check's read.
 - A read that only joins a changed table, as a prefetch does, says less than one of its rows.
 - A read of a table in which nothing of note changes says less than any other.
+- Of several inserts into one table, the other worker may have seen one, and missed the next.
 """
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 from spanproof.diagnosis.races import kinds
 from spanproof.diagnosis.races.kinds import Cause, Kind
-from spanproof.diagnosis.races.stale_reads import find_number, list_stale_reads, misses_own_table
-from spanproof.diagnosis.races.taken_locks import TakenLock, is_exclusive_lock, list_taken_locks
+from spanproof.diagnosis.races.stale_reads import (
+    find_number,
+    find_stale_read,
+    list_stale_reads,
+    may_miss_insert,
+    misses_own_table,
+)
+from spanproof.diagnosis.races.taken_locks import (
+    TakenLock,
+    has_same_code,
+    is_exclusive_lock,
+    list_taken_locks,
+)
 from spanproof.probe.races.comparing import list_differences
 from spanproof.probe.races.model import CACHE, WRITE, Race, Step, name_other
 
@@ -32,6 +45,7 @@ _OF_CHECKS: Final = (
 def blame(race: Race) -> Cause:
     """Return the cause of the race, with the lock that its code takes in vain."""
     cause = kinds.find_cause(race)
+    cause = _blame_missed_insert(race, cause) or cause
     if cause.kind is Kind.MIXED_WRITES:
         return cause._replace(lock=_find_common_lock(race, cause.write))
     if not cause.read or cause.read.system == CACHE or cause.kind is Kind.UNHANDLED_CONFLICT:
@@ -39,6 +53,22 @@ def blame(race: Race) -> Cause:
     if cause.kind in _OF_CHECKS and not cause.write.error and cause.read.verb != kinds.LOADED:
         cause = _blame_waiter(race, cause) or _blame_check(race, cause) or cause
     return cause._replace(lock=_choose_lock(race, cause))
+
+
+def _blame_missed_insert(race: Race, cause: Cause) -> Cause | None:
+    """Return the insert that has doubled a row, if a later step on that table is blamed for it."""
+    if cause.kind not in (Kind.CHECK_THEN_UPDATE, Kind.STALE_READ, Kind.WRITE_SKEW):
+        return None
+    run, table = race.run, cause.table
+    if any(run.count_new_rows(table) <= one.count_new_rows(table) for one in race.serial.values()):
+        return None
+    later = run.list_steps(run.schedule.first)[run.schedule.pause :]
+    write = next((step for step in later if step.is_insert_into(table)), None)
+    if not write or not (read := find_stale_read(run, write, table)):
+        return None
+    if kinds.name_check(race, read, write) is not Kind.CHECK_THEN_INSERT:
+        return None
+    return kinds.add_details(run, Cause(Kind.CHECK_THEN_INSERT, write, read, table))
 
 
 def _blame_waiter(race: Race, cause: Cause) -> Cause | None:
@@ -130,6 +160,23 @@ def _choose_lock(race: Race, cause: Cause) -> TakenLock | None:
         lock
         for lock in list_taken_locks(race.run, cause.read, cause.write)
         if lock.is_shared or cause.table in lock.step.tables[:1] or cause.lacks_own_row
+        if not _is_useless(race, cause, lock)
     )
     # One that is still held needs the smaller change.
-    return min(fitting, key=lambda lock: lock.is_released, default=None)
+    lock = min(fitting, key=lambda lock: lock.is_released, default=None)
+    return lock._replace(is_shared=True) if lock and has_same_code(race) else lock
+
+
+def _is_useless(race: Race, cause: Cause, lock: TakenLock) -> bool:
+    """Return whether no other place in the code would let this lock end the race."""
+    assert cause.read
+    is_on_table = cause.table in lock.step.tables[:1]
+    is_of_check = is_on_table and _read_condition(lock.step) == _read_condition(cause.read)
+    if is_of_check and may_miss_insert(race.run, cause.read, cause.table):
+        return True  # FOR UPDATE locks no row that does not exist yet
+    # If both hold it from the read to the write by the same lines, each has a lock of its own.
+    return has_same_code(race) and not (lock.is_late or lock.is_released)
+
+
+def _read_condition(step: Step) -> str:
+    return re.split(" (?:ORDER BY|LIMIT|FOR) ", step.text.partition(" WHERE ")[2])[0]

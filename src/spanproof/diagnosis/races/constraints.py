@@ -1,21 +1,36 @@
-"""The unique constraint that ends a race of a check and an insert, if one forbids nothing else.
+"""The unique constraints that may end a race of a check and an insert, and forbid nothing else.
 
 A check for `state="active"` allows a member many ended plans. A constraint on (member, state) would
-refuse those, and whoever removes such "duplicates" deletes history. So a constraint is tried on the
-rows first, and a check with a constant gets a partial one. In any doubt there is none.
+refuse those, and whoever removes such "duplicates" deletes history. So a check with a constant gets
+a partial one. So does a check for NULL, since no NULL equals another in a plain one. In any doubt
+there is none. These are only candidates: `probe/races/curing.py` tries them on the copy.
+Sources: PostgreSQL 15, "Unique Constraints"; SQLite, "CREATE INDEX" and "Partial Indexes"; Django
+5.0, `UniqueConstraint.nulls_distinct`; SQLAlchemy 2.0.16, `postgresql_nulls_not_distinct`.
 """
 
 from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from collections.abc import Set as AbstractSet
 from typing import Final, NamedTuple
 
 from spanproof.diagnosis.races.facts import SENSITIVE_NAME
+from spanproof.diagnosis.races.kinds import Cause
+from spanproof.diagnosis.races.lines import find_helper_call
 from spanproof.diagnosis.races.scopes import read_function
-from spanproof.probe.races.model import DJANGO, SQLITE, Frame, Race, Row, Step
+from spanproof.probe.races.indexes import Cure, Index, Key, Trial
+from spanproof.probe.races.model import (
+    DJANGO,
+    POSTGRESQL,
+    SQLALCHEMY,
+    SQLITE,
+    Frame,
+    Race,
+    Row,
+    Step,
+)
 
 _OF_A_STATE: Final = (
     r"(?i)(?:^|_)(?:state|status|stage|phase|active|archived|current|default|deleted|enabled"
@@ -24,109 +39,128 @@ _OF_A_STATE: Final = (
 _PLAIN_VALUE: Final = r"[\w .-]{1,40}"  # it needs no escaping in Python or in SQL
 _QUERIES: Final = r"a?(?:filter(?:_by)?|get\w*|update_or_create)|Q"
 _TRUTHS: Final = {"true": "1", "false": "0"}
+_HAS_EQUAL_NULLS: Final = {DJANGO: (5, 0), SQLALCHEMY: (2, 0, 16)}  # since this release
 
 
-class Key(NamedTuple):
-    """A column that the check compares with a value."""
+class Check(NamedTuple):
+    """A condition. It compares `keys` with values, except those in `nulls`, which must be NULL."""
 
-    column: str
-    ignores_case: bool = False
-
-
-class Constraint(NamedTuple):
-    """With a `condition`, it holds only for the rows that have these values."""
-
-    keys: list[Key]
-    condition: dict[str, str]
+    keys: tuple[Key, ...] = ()
+    nulls: frozenset[str] = frozenset()
 
 
-class Evidence(NamedTuple):
-    """What the runs have shown of one table.
+def list_candidates(
+    cause: Cause, race: Race, fields: dict[str, str], changed_elsewhere: AbstractSet[str]
+) -> Trial | None:
+    """Return what is worth a try, the best first.
 
-    right    the rows from before, with those that a serial order adds
-    raced    the rows that the race adds
-    changed  the columns that any request has changed in a row
+    `fields` has the code's names by column. `changed_elsewhere` has what other requests change,
+    each as "table.column".
     """
-
-    right: list[Row]
-    raced: list[Row]
-    changed: AbstractSet[str]
-
-
-def collect_evidence(race: Race, table: str, changed_elsewhere: AbstractSet[str]) -> Evidence:
-    """Return what the runs show of the table.
-
-    `changed_elsewhere` has what other requests change, each as "table.column".
-    """
-    serial, _, raced = (
-        [change for change in run.outcome.changes if change.table == table]
-        for run in (*race.serial.values(), race.run)
-    )
-    changed = {column for change in (*serial, *raced) if change.old for column in change.new}
-    changed |= {name.removeprefix(f"{table}.") for name in changed_elsewhere}
-    right = [*race.setup.rows.get(table, ()), *(change.new for change in serial if not change.old)]
-    return Evidence(right, [change.new for change in raced if not change.old], changed)
-
-
-def choose_constraint(
-    keys: list[Key], constants: AbstractSet[str], seen: Evidence
-) -> Constraint | None:
-    """Return the constraint that forbids just what the check does, or None in any doubt.
-
-    `keys` are those of the check, which compares the columns in `constants` with constants.
-    """
-    if not keys or not _has_duplicates(seen.raced, keys):
-        return None  # it would not stop this race
-    condition = {column: seen.raced[0].get(column) or "" for column in sorted(constants)}
+    read, write, table = cause.read, cause.write, cause.table
+    if not read:
+        return None
+    check = read_check(read, table)
+    raced = [change for change in race.run.outcome.changes if change.table == table]
+    row = _find_doubled([change.new for change in raced if not change.old], check)
+    if row is None:
+        return None  # no constraint would stop this race
+    columns = {fields.get(key.column, key.column): key.column for key in check.keys}
+    constants = find_constants(read, columns, row, find_helper_call(read, write)) - check.nulls
+    condition = {column: row.get(column) or "" for column in sorted(constants)}
     if not all(map(_can_show, condition, condition.values())):
         return None
-    variable = [key for key in keys if key.column not in condition]
-    if any(key.column in seen.changed for key in variable):
-        return None  # an update could collide with an older row
-    if any(re.search(_OF_A_STATE, key.column) for key in variable):
-        return None  # its constant may stand where we do not look, as in a manager
-    concerned = [row for row in seen.right if condition.items() <= row.items()]
-    if _has_duplicates(concerned, keys):
-        return None  # the migration would fail, or a request would
-    return Constraint(variable or keys, condition)
+    # One line may look for a page, and then for the total, whose page is None.
+    checks = {check: read.text}
+    for step in race.serial[write.worker].list_steps(write.worker):
+        if step.verb == read.verb and {*(other := read_check(step, table)).keys} == {*check.keys}:
+            checks.setdefault(other, step.text)
+    indexes = [*dict.fromkeys(_make_index(one, condition) for one in checks)]
+    cures: list[Cure] = [(indexes[0],)]
+    if len(indexes) > 1:
+        if write.system == POSTGRESQL and _can_equate_nulls(write.orm, race):
+            whole = _make_index(Check(check.keys), condition)
+            cures.insert(0, (whole._replace(has_equal_nulls=True),))
+        cures.append(tuple(sorted(indexes, key=lambda index: len(index.condition))))
+    changed = _list_changed(race, table, changed_elsewhere)
+    safe = tuple(cure for cure in cures if all(_is_safe(index, changed) for index in cure))
+    return Trial(table, write.worker, tuple(checks.values()), safe) if safe else None
+
+
+def _can_equate_nulls(orm: str, race: Race) -> bool:
+    setup = race.setup
+    version = setup.django_version if orm == DJANGO else setup.sqlalchemy_version
+    return version >= _HAS_EQUAL_NULLS[orm]
+
+
+def _make_index(check: Check, constants: dict[str, str]) -> Index:
+    condition: Row = {**constants, **dict.fromkeys(sorted(check.nulls))}
+    compared = tuple(key for key in check.keys if key.column not in check.nulls)
+    variable = tuple(key for key in compared if key.column not in constants)
+    return Index(variable or compared, tuple(condition.items()))
+
+
+def _is_safe(index: Index, changed: AbstractSet[str]) -> bool:
+    if not index.keys:
+        return False  # the check only looks for NULL
+    variable = [key.column for key in index.keys if key.column not in dict(index.condition)]
+    if not changed.isdisjoint(variable):
+        return False  # an update could collide with an older row
+    # The constant of a state may stand where we do not look, as in a manager.
+    return not any(re.search(_OF_A_STATE, column) for column in variable)
+
+
+def _list_changed(race: Race, table: str, changed_elsewhere: AbstractSet[str]) -> set[str]:
+    """Return the columns that any request has changed in a row of the table."""
+    changes = (one for run in (*race.serial.values(), race.run) for one in run.outcome.changes)
+    changed = {column for one in changes if one.table == table and one.old for column in one.new}
+    return changed | {name.removeprefix(f"{table}.") for name in changed_elsewhere}
 
 
 def _can_show(column: str, value: str) -> bool:
     return bool(re.fullmatch(_PLAIN_VALUE, value)) and not re.search(SENSITIVE_NAME, column)
 
 
-def _has_duplicates(rows: Iterable[Row], keys: list[Key]) -> bool:
-    """Return whether two rows agree in all keys.
+def _find_doubled(rows: list[Row], check: Check) -> Row | None:
+    """Return one that the check would find, and that agrees with another in all its keys.
 
-    NULL equals nothing. Case never counts, since the column's collation may ignore it.
+    Case never counts, since the column's collation may ignore it.
     """
-    values = ([row.get(key.column) for key in keys] for row in rows)
-    folded = [tuple(str(part).casefold() for part in row) for row in values if None not in row]
-    return len(set(folded)) < len(folded)
+    seen = set()
+    for row in rows if check.keys else ():
+        if {key.column for key in check.keys if row.get(key.column) is None} == check.nulls:
+            values = tuple(str(row.get(key.column)).casefold() for key in check.keys)
+            if values in seen:
+                return row
+            seen.add(values)
+    return None
 
 
-def list_keys(read: Step, table: str) -> list[Key]:
-    """Return none unless each part of its condition compares a column of the table with a value.
+def read_check(read: Step, table: str) -> Check:
+    """It is empty unless each part of the condition compares a column with a value or with NULL.
 
     If that ignores case, as Django's `iexact` does by LIKE on SQLite, the constraint must too.
     """
     condition = read.text.partition(" WHERE ")[2].replace('"', "").replace("::text", "")
-    condition = re.split(r" (?:GROUP BY|ORDER BY|LIMIT) |\) AS ", condition)[0]
+    condition = re.split(r" (?:GROUP BY|ORDER BY|LIMIT|FOR) |\) AS ", condition)[0]
     column, value = rf"{re.escape(table)}\.(\w+)", r"(?:[%?$:]\S*|\d+)"
     like = "LIKE" if read.system == SQLITE else "ILIKE"
     # Between two UPPERs, Django's LIKE is `icontains` or its kin. SQLAlchemy's is `ilike`.
     equals = "=" if read.orm == DJANGO else "(?:=|LIKE)"
     folded = rf"(?:upper|lower)\({column}\) {equals} \w*\(?{value}"
     folded += rf"|{column} {like} {value}(?: ESCAPE \S+)?"
-    keys = []
+    keys, nulls = [], set()
     for part in (term.strip("() ") for term in condition.split(" AND ")):
         if exact := re.fullmatch(rf"{column} = {value}|{value} = {column}", part):
             keys.append(Key(exact[1] or exact[2]))
         elif loose := re.fullmatch(folded, part, re.IGNORECASE):
             keys.append(Key(loose[1] or loose[2], ignores_case=True))
+        elif null := re.fullmatch(rf"{column} IS NULL", part):
+            keys.append(Key(null[1]))
+            nulls.add(null[1])
         else:
-            return []
-    return [*dict.fromkeys(keys)]
+            return Check()
+    return Check(tuple(dict.fromkeys(keys)), frozenset(nulls))
 
 
 def find_constants(

@@ -13,18 +13,12 @@ from typing import Final, NamedTuple
 
 from spanproof.diagnosis.races.assignments import list_update_fields
 from spanproof.diagnosis.races.callers import drops_update_fields
-from spanproof.diagnosis.races.constraints import (
-    Constraint,
-    choose_constraint,
-    collect_evidence,
-    find_constants,
-    list_keys,
-)
+from spanproof.diagnosis.races.constraints import list_candidates
 from spanproof.diagnosis.races.guards import list_extra_calls
 from spanproof.diagnosis.races.kinds import Cause, Kind
-from spanproof.diagnosis.races.lines import find_helper_call
 from spanproof.diagnosis.races.locks import Names, advise_lock
 from spanproof.probe.races.cache_keys import is_own_write
+from spanproof.probe.races.indexes import Cure, Index, Trial, write_term
 from spanproof.probe.races.model import (
     BUSY,
     CACHE,
@@ -65,6 +59,11 @@ _LOCKED_IN_MEMORY: Final = (
     "a lock in memory, which is made at its first use, prevents this race within one process, "
     "but not between the processes of a server"
 )
+_NULLS_DIFFER: Final = "the check looks for NULL, which a plain unique constraint lets pass twice"
+_MAY_BE_NULL: Final = (
+    "this allows many rows whose {} is NULL; if the code also checks for None there, add a partial "
+    "constraint for those"
+)
 _FROM_STALE_READS: Final = (
     Kind.LOST_UPDATE,
     Kind.CHECK_THEN_UPDATE,
@@ -100,7 +99,23 @@ def _advise_on_cause(cause: Cause, race: Race, changed_elsewhere: AbstractSet[st
         return Advice(["wait for the other one, or say so: answer 409, or return False"], [])
     if any(step.system == CACHE for step in (cause.write, cause.read) if step):
         return Advice([_advise_on_key(cause, race)], [])
-    return Advice(_choose_fix(cause, race, changed_elsewhere), _list_notes(cause))
+    trial, cure = plan_trial(cause, race, changed_elsewhere), race.setup.cure
+    if trial and cure in trial.candidates:
+        return _advise_on_cure(cure, cause, race)
+    return Advice(_choose_fix(cause, race), _list_notes(cause))
+
+
+def plan_trial(
+    cause: Cause, race: Race, changed_elsewhere: AbstractSet[str] = frozenset()
+) -> Trial | None:
+    """Return the constraints that would be advised, if they cured the race on the copy."""
+    if cause.kind is not Kind.CHECK_THEN_INSERT or cause.write.error == DUPLICATE:
+        return None
+    if cause.lock:  # the code means to rely on it
+        return None
+    if list_extra_calls(race):  # a constraint would stop the loser only after its call
+        return None
+    return list_candidates(cause, race, _find_names(cause, race).fields, changed_elsewhere)
 
 
 def _advise_on_key(cause: Cause, race: Race) -> str:
@@ -147,7 +162,7 @@ def _find_names(cause: Cause, race: Race) -> Names:
     return Names(table, model, {column: field for column, (_, field) in attributes.items()})
 
 
-def _choose_fix(cause: Cause, race: Race, changed_elsewhere: AbstractSet[str]) -> list[str]:
+def _choose_fix(cause: Cause, race: Race) -> list[str]:
     kind, write = cause.kind, cause.write
     if kind is Kind.DEADLOCK:
         return ["take the locks in one order everywhere: by table, and rows sorted by primary key"]
@@ -168,7 +183,7 @@ def _choose_fix(cause: Cause, race: Race, changed_elsewhere: AbstractSet[str]) -
     if cause.lock and not (cause.is_counter or write.error):  # the code means to rely on it
         return lock
     if kind is Kind.CHECK_THEN_INSERT:
-        return _advise_on_insert(cause, race, names, changed_elsewhere) or lock
+        return _advise_on_insert(cause, race, names) or lock
     if cause.is_counter:
         checked = _lead_in("if the code checks the value first,", lock)
         return [_advise_on_counter(cause, names), *checked]
@@ -234,29 +249,29 @@ def _advise_on_save(cause: Cause, names: Names, lock: list[str], *, saver: str) 
     ]
 
 
-def _advise_on_insert(
-    cause: Cause, race: Race, names: Names, changed_elsewhere: AbstractSet[str]
-) -> list[str]:
-    """Return a fix by a constraint, or nothing if that might forbid more than the check does."""
-    read, write = cause.read, cause.write
-    if list_extra_calls(race):  # a constraint would stop the loser only after its call
+def _advise_on_insert(cause: Cause, race: Race, names: Names) -> list[str]:
+    """Return how to make use of a constraint that exists, if one does."""
+    if list_extra_calls(race):  # it stops the loser only after its call
         return []
     if cause.is_caught:
         return ["if the row exists by the time of the insert, stop and answer as the check does"]
-    if write.error == DUPLICATE:
-        return [_advise_on_duplicate(write, names)]
-    seen = collect_evidence(race, cause.table, changed_elsewhere)
-    if not (read and seen.raced):
-        return []
-    keys = list_keys(read, cause.table)
-    columns = {names.fields.get(key.column, key.column): key.column for key in keys}
-    constants = find_constants(read, columns, seen.raced[0], find_helper_call(read, write))
-    if not (constraint := choose_constraint(keys, constants, seen)):
-        return []
-    return [
-        f"migrate to {_name_constraint(constraint, cause, names)}",
-        f"then wherever these columns are set, {_advise_on_duplicate(write, names)}",
+    return [_advise_on_duplicate(cause.write, names)] if cause.write.error == DUPLICATE else []
+
+
+def _advise_on_cure(cure: Cure, cause: Cause, race: Race) -> Advice:
+    names = _find_names(cause, race)
+    constraints = ", and ".join(_name_constraint(index, cause, names) for index in cure)
+    helps = [
+        f"migrate to {constraints}",
+        f"then wherever these columns are set, {_advise_on_duplicate(cause.write, names)}",
     ]
+    keys = dict.fromkeys(key.column for index in cure for key in index.keys)
+    nulls = [column for index in cure for column, value in index.condition if value is None]
+    if nulls or cure[0].has_equal_nulls:
+        return Advice(helps, [_NULLS_DIFFER])
+    if nullable := [column for column in keys if (cause.table, column) in race.setup.nullable]:
+        return Advice(helps, [_MAY_BE_NULL.format(" or ".join(nullable))])
+    return Advice(helps, [])
 
 
 def _advise_on_duplicate(write: Step, names: Names) -> str:
@@ -274,17 +289,28 @@ def _advise_on_duplicate(write: Step, names: Names) -> str:
     return _INSERT_ONCE[write.orm]
 
 
-def _name_constraint(constraint: Constraint, cause: Cause, names: Names) -> str:
-    is_django, condition = cause.write.orm == DJANGO, constraint.condition
+def _name_constraint(index: Index, cause: Cause, names: Names) -> str:
+    is_django, options = cause.write.orm == DJANGO, []
     lower = 'Lower("{}")' if is_django else "func.lower({})"
-    keys = (lower.format(column) if is_folded else column for column, is_folded in constraint.keys)
-    target = f"{cause.table} ({', '.join(keys)})"
-    if not condition:
-        return f"a unique constraint on {target}"
-    if is_django:
-        parts = (f'{names.fields.get(name, name)}="{value}"' for name, value in condition.items())
-        return f"a partial unique constraint on {target}, with condition=Q({', '.join(parts)})"
-    sql = " AND ".join(f"{column} = '{value}'" for column, value in condition.items())
+    keys = (lower.format(column) if is_folded else column for column, is_folded in index.keys)
+    kind, target = "unique constraint", f"{cause.table} ({', '.join(keys)})"
+    if index.condition and is_django:
+        kind = "partial unique constraint"
+        terms = (_write_lookup(names.fields.get(name, name), one) for name, one in index.condition)
+        options.append(f"condition=Q({', '.join(terms)})")
+    elif index.condition:
+        kind = "partial unique index"
+        sql = " AND ".join(write_term(column, value) for column, value in index.condition)
+        options.append(f'{cause.write.system.lower()}_where=text("{sql}")')
+    if index.has_equal_nulls:
+        option = "nulls_distinct=False" if is_django else "postgresql_nulls_not_distinct=True"
+        options.append(f"{option} (NULLS NOT DISTINCT)")
     return (
-        f'a partial unique index on {target}, with {cause.write.system.lower()}_where=text("{sql}")'
+        f"a {kind} on {target}, with {' and '.join(options)}"
+        if options
+        else f"a {kind} on {target}"
     )
+
+
+def _write_lookup(field: str, value: str | None) -> str:
+    return f"{field}__isnull=True" if value is None else f'{field}="{value}"'

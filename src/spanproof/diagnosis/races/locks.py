@@ -13,7 +13,8 @@ from typing import Final, NamedTuple
 from spanproof.diagnosis.races.callers import is_read_outside_view, name_function, place_transaction
 from spanproof.diagnosis.races.kinds import Cause
 from spanproof.diagnosis.races.lines import find_helper_call
-from spanproof.diagnosis.races.taken_locks import TakenLock, is_exclusive_lock
+from spanproof.diagnosis.races.stale_reads import may_miss_insert
+from spanproof.diagnosis.races.taken_locks import TakenLock, has_same_code, is_exclusive_lock
 from spanproof.probe.races.model import DJANGO, NEUTRAL, SQLITE, Race, Step, name_other
 
 _HAS_TRANSACTION_MODE: Final = 5, 1  # Django
@@ -45,18 +46,19 @@ class Names(NamedTuple):
     fields: dict[str, str]
 
 
-def choose_lock(cause: Cause, steps: list[Step], django_version: tuple[int, ...]) -> Lock:
-    """Return the lock that fits the setup. `steps` are those of the worker that writes."""
-    write, read = cause.write, cause.first_read
+def choose_lock(cause: Cause, race: Race) -> Lock:
+    """Return the lock that fits the setup."""
+    write, read, steps = cause.write, cause.first_read, race.run.list_steps(cause.write.worker)
     if write.system == SQLITE and write.orm == DJANGO:
-        is_old = django_version < _HAS_TRANSACTION_MODE
+        is_old = race.setup.django_version < _HAS_TRANSACTION_MODE
         return Lock.EMPTY_UPDATE if is_old else Lock.TRANSACTION_MODE
     if write.system == SQLITE:
         # A second BEGIN is an error.
         if any((step.verb, step.action) == ("BEGIN", NEUTRAL) for step in steps):
             return Lock.IN_THE_LISTENER
         return Lock.EMPTY_UPDATE if (read or steps[0]).has_begun else Lock.BEGIN_IMMEDIATE
-    if cause.lacks_own_row:
+    # No lock on the rows of a table keeps a new one out.
+    if cause.lacks_own_row or (read and may_miss_insert(race.run, read, cause.table)):
         return Lock.SHARED_ROW
     if cause.is_in_loop:
         return Lock.ALL_IN_ORDER
@@ -76,9 +78,9 @@ def advise_lock(cause: Cause, race: Race, names: Names, *, is_brief: bool = Fals
     If it `is_brief`, that line has no second clause.
     """
     if cause.lock:
-        return _word_for_taken(cause.lock, cause)
+        return _word_for_taken(cause.lock, cause, is_same_code=has_same_code(race))
     write, read, steps = cause.write, cause.first_read, race.run.list_steps(cause.write.worker)
-    lock = choose_lock(cause, steps, race.setup.django_version)
+    lock = choose_lock(cause, race)
     where = ""
     if read and write.orm == DJANGO:  # a session of SQLAlchemy is in a transaction anyway
         where = place_transaction(read, write)
@@ -89,7 +91,7 @@ def advise_lock(cause: Cause, race: Race, names: Names, *, is_brief: bool = Fals
     return _word_for_postgresql(lock, cause, steps, names, where)
 
 
-def _word_for_taken(lock: TakenLock, cause: Cause) -> list[str]:
+def _word_for_taken(lock: TakenLock, cause: Cause, *, is_same_code: bool) -> list[str]:
     """Return how to make use of the lock that the code already takes."""
     step, table, other = lock.step, cause.table, name_other(cause.write.worker)
     its = f"the lock that {name_function(step.place)} already takes" if step.path else "the lock"
@@ -97,7 +99,8 @@ def _word_for_taken(lock: TakenLock, cause: Cause) -> list[str]:
     if lock.is_released:
         first = f"keep {its} until all writes are done, by committing only then"
     elif not cause.read:
-        return [f"in the code of both, take {its} before the first write"]
+        fix = f"take {its} before the first write"
+        return [fix if is_same_code else f"in the code of both, {fix}"]
     elif lock.is_late:
         # A query leaves the objects of a session as they are ("Populate Existing").
         how = "refresh_from_db()" if cause.write.orm == DJANGO else "session.refresh(row)"

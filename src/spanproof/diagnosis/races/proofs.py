@@ -16,7 +16,7 @@ from spanproof.diagnosis.races.facts import (
     list_all_steps,
     name_row,
 )
-from spanproof.diagnosis.races.fixes import advise, advise_briefly_on_save
+from spanproof.diagnosis.races.fixes import advise, advise_briefly_on_save, plan_trial
 from spanproof.diagnosis.races.funnels import skip_wrappers
 from spanproof.diagnosis.races.guards import is_passed_by_answers
 from spanproof.diagnosis.races.keys import identify, identify_as_released
@@ -36,6 +36,7 @@ from spanproof.findings import races
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import printable
 from spanproof.findings.replays import Proof, Row
+from spanproof.probe.races.indexes import Trial
 from spanproof.probe.races.model import (
     DJANGO,
     HTTP,
@@ -123,6 +124,14 @@ def write_proof(
         steps=_list_rows(all_steps, cause, lines),
         revision=2 if _is_beyond_release(diagnosis, visits) else 1,
     )
+
+
+def plan_trial_for_proof(
+    race: Race, lasting: Failure | None, visits: tuple[Visit, Visit]
+) -> Trial | None:
+    """Return the constraints that `write_proof` could advise."""
+    diagnosis = _diagnose(race, lasting, visits)
+    return plan_trial(diagnosis.cause, diagnosis.race)
 
 
 def describe_overwrite(race: Race, lasting: Failure | None, visits: tuple[Visit, Visit]) -> str:

@@ -52,6 +52,19 @@ def misses_own_table(run: Run, read: Step) -> bool:
     return bool(read.tables) and _is_stale(run, find_number(run, read), read.tables[0])
 
 
+def may_miss_insert(run: Run, read: Step, table: str) -> bool:
+    """Return whether the other worker adds a row to the table that the read could have found.
+
+    It could not if it selects a row that both change by its primary key.
+    """
+    if not any(one.is_insert_into(table) for one in run.list_steps(model.name_other(read.worker))):
+        return False
+    old = (change for change in run.outcome.changes if change.table == table and change.old)
+    keys = {column for change in old for column, _value in change.key}
+    compared = re.findall(r'(\w+)"? (?:=|IN) ', read.text.partition(" WHERE ")[2])
+    return not (keys and keys.issubset(compared))
+
+
 def _loads_rows(read: Step, table: str) -> bool:
     """Return whether it does more than join the table, count its rows or test for one."""
     if read.action == model.LOCK:

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 from spanproof.diagnosis.races.stale_reads import find_number
 from spanproof.probe.races import model
-from spanproof.probe.races.model import Run, Step
+from spanproof.probe.races.model import Race, Run, Step
 
 _NOT_EXCLUSIVE: Final = r"(?i)\bFOR (?:KEY )?SHARE\b|_lock_shared\b|_advisory_unlock"
 _OF_SESSION: Final = r"(?i)\bpg_(?:try_)?advisory_lock\b"
@@ -46,6 +46,15 @@ def list_taken_locks(run: Run, read: Step, write: Step) -> list[TakenLock]:
         if not any(_do_overlap(run, number, n) for n in theirs):
             found.append(TakenLock(step, is_late, is_released, is_shared=bool(theirs)))
     return found
+
+
+def has_same_code(race: Race) -> bool:
+    """Return whether the two workers run the same lines when each comes first."""
+    of_a, of_b = (
+        {(step.callers, step.place) for step in run.list_steps(name)}
+        for name, run in race.serial.items()
+    )
+    return of_a == of_b
 
 
 def is_exclusive_lock(step: Step) -> bool:

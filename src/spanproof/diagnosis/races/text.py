@@ -11,7 +11,7 @@ from typing import Final
 
 from spanproof.diagnosis.races.blaming import blame
 from spanproof.diagnosis.races.facts import choose_steps, list_facts
-from spanproof.diagnosis.races.fixes import advise
+from spanproof.diagnosis.races.fixes import advise, plan_trial
 from spanproof.diagnosis.races.funnels import skip_wrappers
 from spanproof.diagnosis.races.kinds import Cause, Kind, add_loading, has_same_rows
 from spanproof.diagnosis.races.lines import Lines, is_call_of_helper
@@ -19,6 +19,7 @@ from spanproof.findings.printable import printable
 from spanproof.findings.races import count_hidden, name_copy
 from spanproof.probe.files import find_installed
 from spanproof.probe.races import model
+from spanproof.probe.races.indexes import Trial
 from spanproof.probe.races.masking import VARIES
 from spanproof.probe.races.model import NAMES, Frame, Outcome, Race, name_other
 
@@ -43,6 +44,12 @@ _BEFORE_LOCK: Final = (
 )
 _STEPS_MAX: Final = 24
 _FACTS_MAX: Final = 10
+
+
+def plan_trial_in_test(race: Race) -> Trial | None:
+    """Return the constraints that `describe_race` could advise."""
+    race = skip_wrappers(add_loading(race))
+    return plan_trial(blame(race), race)
 
 
 def describe_race(race: Race) -> str:

@@ -13,7 +13,7 @@ from functools import cached_property
 from typing import Any, Final, TypeVar
 from urllib.parse import unquote
 
-from .model import Answer, Change, Exchange, NotReplayedError, Raised, Row, Setup, Step, Value
+from .model import Answer, Change, Exchange, NotReplayedError, Raised, Row, Step, Value
 from .outside import is_plain
 from .replies import read_reply
 
@@ -52,9 +52,6 @@ class _Hider:
         if isinstance(part, Change):
             key = tuple(self._hide_row(dict(part.key)).items())
             return Change(part.table, key, self._hide_row(part.old), self._hide_row(part.new))
-        if isinstance(part, Setup):
-            rows = {table: [*map(self._hide_row, own)] for table, own in part.rows.items()}
-            return part._replace(rows=rows)
         if isinstance(part, Answer):
             return part._replace(location=self._hide(part.location), error=self.visit(part.error))
         if isinstance(part, Raised):

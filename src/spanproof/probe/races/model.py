@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from typing import Any, Final, NamedTuple, Optional, Union
+
+from .indexes import Cure
 
 NAMES: Final = ("A", "B")
 THIRD: Final = "C"  # runs alone, before or after them
@@ -178,6 +180,9 @@ class Step(NamedTuple):
     def is_in_database(self) -> bool:
         return self.system not in (CACHE, HTTP)
 
+    def is_insert_into(self, table: str) -> bool:
+        return self.verb == "INSERT" and self.tables[:1] == (table,)
+
 
 class Ending(NamedTuple):
     """What the caller of a function gets.
@@ -332,16 +337,17 @@ class Run(NamedTuple):
     def list_steps(self, worker: str) -> list[Step]:
         return [step for step in self.steps if step.worker == worker]
 
+    def count_new_rows(self, table: str) -> int:
+        return sum(change.table == table and not change.old for change in self.outcome.changes)
+
 
 class Setup(NamedTuple):
-    """What advice must fit, beyond the steps.
-
-    rows  by table, those with which the runs began. Only tables to which the race adds several
-          rows are there, with only the columns that conditions of their reads name.
-    """
+    """What advice must fit, beyond the steps. `nullable` has columns, each with its table."""
 
     django_version: tuple[int, ...] = ()  # major and minor
-    rows: Mapping[str, list[Row]] = {}
+    sqlalchemy_version: tuple[int, ...] = ()
+    nullable: tuple[tuple[str, str], ...] = ()
+    cure: Cure = ()  # with these indexes on the copy, the race was gone
 
 
 class Race(NamedTuple):

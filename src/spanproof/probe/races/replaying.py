@@ -15,18 +15,20 @@ import signal
 import sqlite3
 import sys
 import threading
-from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, NamedTuple
 
+from .comparing import Oracle
 from .copies.collection import Copies
 from .copies.folder import describe_full_disk
 from .copies.postgres_clients import ServerError
 from .copies.snapshots import Snapshots
 from .copies.uncommitted import read_uncommitted
+from .curing import note_cure
 from .heap import Heap, Remember
 from .hooks import caches, django, files, instances, sqlalchemy, threads
+from .indexes import Trial
 from .lazy_locks import note_lazy_lock
 from .mocks import Attributes, remove_mocks
 from .model import NAMES, NotReplayedError, Race, Setup
@@ -38,14 +40,18 @@ from .timeline import Timeline
 from .worker import Setting, describe_own_failure
 
 Function = Callable[[], object]
+Plan = Callable[[Race], "Trial | None"]
 
 
-def replay(first: Function, second: Function) -> Race | None:
-    """Return a race between the two, or None if there is none. Raise NotReplayedError otherwise."""
+def replay(first: Function, second: Function, plan: Plan = lambda _race: None) -> Race | None:
+    """Return a race between the two, or None if there is none. Raise NotReplayedError otherwise.
+
+    `plan` says which cures to try on a race.
+    """
     django.warm_up()
     heap, (ours, theirs), supervisor = Heap(), Channel.make_pair(), 0
     try:
-        supervisor = fork(lambda: _supervise(first, second, heap, theirs))
+        supervisor = fork(lambda: _supervise(first, second, plan, heap, theirs))
         theirs.close()
         while (message := ours.receive())[0] != "result":
             ours.send(read_uncommitted(heap, *message))
@@ -64,17 +70,22 @@ def replay(first: Function, second: Function) -> Race | None:
     return result
 
 
-def _supervise(first: Function, second: Function, heap: Heap, program: Channel) -> None:
+def _supervise(first: Function, second: Function, plan: Plan, heap: Heap, program: Channel) -> None:
     result: Race | NotReplayedError | None
+    is_symmetric = first is second
+
+    def complete(race: Race, oracle: Oracle) -> Race:
+        race = note_lazy_lock(stage, add_setup(stage, race), is_symmetric=is_symmetric)
+        return note_cure(stage, oracle, race, plan(race))
+
     try:
         gc.freeze()
         os.setsid()
         with open_stage(heap, leave_program(program), program.descriptor, program.ask) as stage:
             stage.functions.update(zip(NAMES, (first, second)))
-            result = stage.attempt(lambda: find_race(stage.play, is_symmetric=first is second))
-            if result:
-                result = add_setup(stage, result)
-                result = note_lazy_lock(stage, result, is_symmetric=first is second)
+            result = stage.attempt(
+                lambda: find_race(stage.play, is_symmetric=is_symmetric, complete=complete)
+            )
     except Exception as error:  # noqa: BLE001 - the program shows it, if it still listens
         result = explain_failure(error)
     program.send(("result", result))
@@ -137,18 +148,16 @@ def open_stage(
 
 def add_setup(stage: Stage, race: Race) -> Race:
     """Return it with what its advice needs: the code's names for columns, and its `Setup`."""
-    steps, rows = race.run.steps, {}
-    n_added = Counter(change.table for change in race.run.outcome.changes if not change.old)
-    for table in (own for own in n_added if n_added[own] > 1):
-        conditions = (step.text.partition(" WHERE ")[2] for step in steps if table in step.tables)
-        named = set(re.findall(r"\w+", " ".join(conditions)))
-        rows[table] = [
-            {column: row[column] for column in named & row.keys()}
-            for row in stage.copies.list_rows(table)
-        ]
-    names = instances.name_columns(stage.setting.heap, {t for step in steps for t in step.tables})
-    version = getattr(sys.modules.get("django"), "VERSION", ())[:2]
-    return race._replace(attributes=names, setup=Setup(version, rows))
+    tables = {table for step in race.run.steps for table in step.tables}
+    fields = instances.list_fields(stage.setting.heap, tables)
+    release = getattr(sys.modules.get("sqlalchemy"), "__version__", "")
+    setup = Setup(
+        django_version=getattr(sys.modules.get("django"), "VERSION", ())[:2],
+        sqlalchemy_version=tuple(map(int, re.findall(r"\d+", release)[:3])),
+        nullable=tuple(column for column, field in fields.items() if field.is_nullable),
+    )
+    names = {column: field.name for column, field in fields.items()}
+    return race._replace(attributes=names, setup=setup)
 
 
 def explain_failure(error: Exception) -> NotReplayedError:

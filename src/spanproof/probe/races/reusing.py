@@ -40,10 +40,14 @@ class ReusingPlay:
             self._check(run, serial)
         return run
 
-    def check_last_runs(self) -> None:
-        """A limit in memory may be reached only after many runs, and shows in a new answer."""
-        if self._needs_check:
+    def check_last_runs(self) -> bool:
+        """A limit in memory may be reached only after many runs, and shows in a new answer.
+
+        Return whether that has taken a run.
+        """
+        if needs_check := self._needs_check:
             self(Schedule(NAMES[1]), 0, [])
+        return needs_check
 
     def _check(self, run: Run, serial: list[Run]) -> None:
         if run.schedule.pause is None:

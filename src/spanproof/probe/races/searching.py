@@ -55,8 +55,17 @@ class Clock(NamedTuple):
 _REAL_CLOCK: Final = Clock()
 
 
-def find_race(play: Play, *, is_symmetric: bool, clock: Clock = _REAL_CLOCK) -> Race | None:
-    """Return the first race between the two functions, or None if they have none."""
+def find_race(
+    play: Play,
+    *,
+    is_symmetric: bool,
+    clock: Clock = _REAL_CLOCK,
+    complete: Callable[[Race, Oracle], Race] = lambda race, _oracle: race,
+) -> Race | None:
+    """Return the first race between the two functions, or None if they have none.
+
+    `complete` adds what further runs show of it.
+    """
     search = Search(play, clock)
     # A test whose requests never reach their code must not pass.
     if error := _find_useless_function(search.serial) or _find_lack_of_changes(search.serial):
@@ -64,7 +73,7 @@ def find_race(play: Play, *, is_symmetric: bool, clock: Clock = _REAL_CLOCK) -> 
     # If a function races against itself, pausing the second worker would show nothing new.
     schedules = list_schedules(search.serial, NAMES[:1] if is_symmetric else NAMES)
     if race := next(search.find_races(schedules, SCHEDULES_MAX, SECONDS_MAX), None):
-        return race
+        return complete(race, search.oracle)
     # This comes last, since a race would be real anyway.
     if error := _find_idle_writer(search.serial):
         raise error
@@ -98,7 +107,7 @@ class Search:
         if len({_get_first_answer(run).has_request for run in self.serial}) > 1:
             self.serial = self._run_serial(0, self.serial)
         self._next_tick = clock.read_seconds() + _TICK_SECONDS
-        self._oracle = Oracle(self.serial)
+        self.oracle = Oracle(self.serial)
 
     def find_races(self, schedules: list[Schedule], n_max: int, seconds: int) -> Iterator[Race]:
         """Yield a race for each wrong outcome. Raise NotReplayedError if there may be others.
@@ -123,15 +132,15 @@ class Search:
                 continue
             self._repeat_serial_later()
             # A clock that has ticked since the first serial runs explains it.
-            if self._oracle.allows(run):
+            if self.oracle.allows(run):
                 continue
             again = self._run(schedule, 0, self.serial)
             # A race is reported only after it has been reproduced. But this is no pass either.
-            if self._oracle.allows(again):
+            if self.oracle.allows(again):
                 has_unrepeated = True
                 continue
             proven.append((run, again))
-            yield Race(self._oracle.mask_run(run), self._oracle.serial, attributes={})
+            yield Race(self.oracle.mask_run(run), self.oracle.serial, attributes={})
         if has_unrepeated:
             raise reasons.describe_unrepeated()
 
@@ -140,7 +149,7 @@ class Search:
 
         The first time that one does, the serial orders are repeated before it is judged.
         """
-        if self._oracle.allows(run):
+        if self.oracle.allows(run):
             return False
         # Many schedules end alike, and one proof of each wrong outcome is enough.
         if any(self._ends_alike(run, runs) for runs in proven):
@@ -148,11 +157,11 @@ class Search:
         # Until the serial orders have run twice, a generated key or a random value looks wrong.
         if len(self.serial) == len(NAMES):
             self._repeat_serial()
-        return not self._oracle.allows(run)
+        return not self.oracle.allows(run)
 
     def _ends_alike(self, run: Run, proof: tuple[Run, Run]) -> bool:
         """Of two equal functions, it is all the same which one gets the wrong answer."""
-        outcome, *known = (self._oracle.mask(one.outcome) for one in (run, *proof))
+        outcome, *known = (self.oracle.mask(one.outcome) for one in (run, *proof))
         if is_same_race(outcome, known):
             return True
         return self._is_symmetric and is_same_race(_swap_answers(outcome), known)
@@ -195,9 +204,9 @@ class Search:
         self._learn_masks()
 
     def _learn_masks(self) -> None:
-        self._oracle = Oracle(self.serial)
+        self.oracle = Oracle(self.serial)
         # If a serial order has no one outcome, nothing can be compared with it.
-        if disagreement := self._oracle.find_disagreement():
+        if disagreement := self.oracle.find_disagreement():
             raise reasons.describe_disagreement(disagreement)
 
 

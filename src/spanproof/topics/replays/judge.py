@@ -14,7 +14,7 @@ from spanproof.findings.durations import plural
 from spanproof.findings.frames import CodeFrame
 from spanproof.findings.harm import Impact
 from spanproof.findings.races import BY_HARM, HARMLESS, count_hidden, name_copy
-from spanproof.findings.replays import FORMAT, Extent, Proof, Row, describe_skip
+from spanproof.findings.replays import FORMAT, Extent, Proof, Record, Row, describe_skip
 from spanproof.probe.files import APPLICATION, find_installed, rank_file
 from spanproof.recording import Recording
 from spanproof.recording.steps import Steps, collect
@@ -46,7 +46,7 @@ def analyse(limit: int | None) -> Steps[Judgement]:
     proofs = [one.record.proof for one in stored if one.record and one.record.proof]
     proven = {route for proof in proofs for route in proof.routes}
     tried = [one.record.tried for one in stored if one.record and one.record.tried]
-    for position, service, record, number in sorted(stored, key=lambda one: one.row):
+    for position, service, record, number in _drop_replaced(stored):
         if number != FORMAT:
             reason = f"its record has format {number}, which needs a later version of spanproof"
             skipped.setdefault((reason, ""), {})["a replay"] = None
@@ -75,6 +75,19 @@ def analyse(limit: int | None) -> Steps[Judgement]:
         lacking = "no request was raced; record with `spanproof dev --races`"
     covered = {"spans": len(stored), **covered}
     return Judgement.of("replay", findings, limit, covered=covered, lacking=lacking)
+
+
+def _drop_replaced(stored: list[Stored]) -> list[Stored]:
+    """Return them in order, without the proofs that were replaced before any edit."""
+    kept, replaced = [], set()
+    for one in sorted(stored, key=lambda one: one.row, reverse=True):
+        record = one.record or Record()
+        if record.decided and record.decided[2] == "replaced":
+            replaced.add((one.service, record.version, *record.decided[:2]))
+        proof = record.proof
+        if not proof or (one.service, record.version, proof.code, proof.key) not in replaced:
+            kept.append(one)
+    return kept[::-1]
 
 
 def _read_part(part: Recording) -> list[Stored]:

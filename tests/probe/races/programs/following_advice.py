@@ -54,15 +54,23 @@ class Plan(models.Model):
         app_label = "club"
 
 
+class Visit(models.Model):
+    page = models.IntegerField(null=True)
+    day = models.IntegerField()
+
+    class Meta:
+        app_label = "club"
+
+
 @pytest.fixture
 def _tables():
     with connection.schema_editor() as editor:
-        for model in (Team, Player, Plan):
+        for model in (Team, Player, Plan, Visit):
             editor.create_model(model)
     Player.objects.create(pk=1)
     yield
     with connection.schema_editor() as editor:
-        for model in (Plan, Player, Team):
+        for model in (Visit, Plan, Player, Team):
             editor.delete_model(model)
     connection.settings_dict["OPTIONS"].clear()
     connection.close()
@@ -189,6 +197,47 @@ class TestDjango:
         Plan.objects.bulk_create([Plan(member=2), Plan(member=2)])
         assert "constraint" not in race(lambda: join(1), kind="check, then insert")
 
+    @pytest.mark.parametrize("has_plain", [False, True])
+    def test_a_key_with_null(self, has_plain):
+        def count(day=1):
+            for page in (7, None):
+                row, _ = Visit.objects.get_or_create(page=page, day=day)
+                Visit.objects.filter(pk=row.pk).update(day=day)
+
+        def migrate(name, **options):
+            with connection.schema_editor() as editor:
+                editor.add_constraint(Visit, models.UniqueConstraint(name=name, **options))
+
+        if has_plain:
+            connection.cursor().execute("CREATE UNIQUE INDEX plain ON club_visit (page, day)")
+        advice = race(count, kind="check, then insert")
+        named = re.findall(r"on club_visit \((.*?)\)(?:, with (\w+=(?:False|Q\(.*?\))))?", advice)
+        has_equal_nulls = not IS_SQLITE and django.VERSION >= (5, 0)
+        assert ("nulls_distinct=False" in advice) == has_equal_nulls
+        assert len(named) == (1 if has_plain or has_equal_nulls else 2)
+        for n, (fields, option) in enumerate(named):
+            migrate(f"one_{n}", fields=fields.split(", "), **eval(f"dict({option})"))
+        assert_no_race(count)
+
+    @pytest.mark.parametrize("is_bonus_first", [False, True])
+    def test_a_constraint_that_comes_too_late(self, is_bonus_first):
+        def join():
+            if not Plan.objects.filter(member=1).exists():
+                if is_bonus_first:
+                    Player.objects.filter(pk=1).update(points=F("points") + 1)
+                Plan.objects.create(member=1)
+
+        assert ("constraint" in race(join, kind="check, then insert")) != is_bonus_first
+
+    def test_a_constraint_whose_error_is_ignored(self):
+        def join():
+            if not Plan.objects.filter(member=1).exists():
+                with suppress(IntegrityError), transaction.atomic():
+                    Plan.objects.create(member=1)
+                Player.objects.filter(pk=1).update(points=F("points") + 1)
+
+        assert "constraint" not in race(join, kind="check, then insert")
+
 
 Base = declarative_base()
 
@@ -260,11 +309,13 @@ def test_a_read_from_before_the_lock_in_sqlalchemy(engine):
     assert_no_race(lambda: mark(quote(r"again after the lock .*? as with (\S+),", advice)))
 
 
-def test_a_partial_index_in_sqlalchemy(engine):
+@pytest.mark.parametrize("state", ["taken", None])
+def test_a_partial_index_in_sqlalchemy(engine, state):
     def book(guest, add, end=Session.commit):
         with Session(engine) as session:
-            if not session.query(Seat).filter(Seat.guest == guest, Seat.state == "taken").first():
-                add(session, guest=guest, state="taken")
+            is_in_state = Seat.state == "taken" if state else Seat.state.is_(None)
+            if not session.query(Seat).filter(Seat.guest == guest, is_in_state).first():
+                add(session, guest=guest, state=state)
             end(session)
 
     def add_plainly(session, **values):

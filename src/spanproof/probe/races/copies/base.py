@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
+from ..indexes import Cure
 from ..model import Change, ForeignKeys, NotReplayedError, Row, Value
 from ..reasons import TOO_LARGE
 from ..sandbox.supervising import Address
@@ -49,9 +50,12 @@ class Copy:
     def use_own_role(self) -> None:
         """From now on, workers log in as the application does."""
 
-    def list_rows(self, _table: str, /) -> Iterator[Row]:
-        """Return those with which each run begins."""
-        return iter(())
+    def add_indexes(self, _table: str, _cure: Cure, /) -> bool:
+        """Call it after `restore`. Return False if it lacks that table, or refuses them."""
+        return False
+
+    def drop_indexes(self) -> None:
+        """Remove those that were added, if any."""
 
     def read_changes(self) -> Iterator[Change]:
         return iter(())

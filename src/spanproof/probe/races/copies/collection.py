@@ -7,7 +7,8 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from typing import Any
 
-from ..model import CACHE, POSTGRESQL, SQLITE, Change, Row, Store
+from ..indexes import Cure
+from ..model import CACHE, POSTGRESQL, SQLITE, Change, Store
 from .base import Copy, Route
 from .folder import make_folder, remove_tree
 from .local_caches import LocalCaches
@@ -50,8 +51,14 @@ class Copies:
         for copy in self._copies.values():
             copy.use_own_role()
 
-    def list_rows(self, table: str) -> list[Row]:
-        return [row for copy in self._copies.values() for row in copy.list_rows(table)]
+    def add_indexes(self, table: str, cure: Cure) -> bool:
+        """Return whether a database has got them. Several may have such a table."""
+        added = [copy.add_indexes(table, cure) for copy in self._copies.values()]
+        return any(added)
+
+    def drop_indexes(self) -> None:
+        for copy in self._copies.values():
+            copy.drop_indexes()
 
     def keep(self) -> None:
         for copy in self._copies.values():

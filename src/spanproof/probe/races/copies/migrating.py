@@ -9,8 +9,9 @@ from __future__ import annotations
 import sqlite3
 from contextlib import closing
 
+from ..indexes import quote_name
 from .postgres_snapshot import Snapshot
-from .sqlite import query, quote_name
+from .sqlite import query
 
 
 def migrate_postgres(older: Snapshot, today: Snapshot) -> Snapshot | None:

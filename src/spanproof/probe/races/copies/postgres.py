@@ -12,7 +12,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from ..model import POSTGRESQL, Change, ForeignKey, ForeignKeys, NotReplayedError, Row
+from ..indexes import Cure, write_statements
+from ..model import POSTGRESQL, Change, ForeignKey, ForeignKeys, NotReplayedError
 from .base import Copy, Route, subtract
 from .postgres_clients import ServerError, quote
 from .postgres_reach import find_in_definition, find_in_routine
@@ -31,6 +32,7 @@ _TRIGGERS: Final = """SELECT json_build_array(tgrelid::regclass::text, quote_ide
 _REFRESHES: Final = f"""SELECT 'REFRESH MATERIALIZED VIEW ' || oid::regclass v
     FROM {RELATIONS} c WHERE relkind = 'm' ORDER BY oid"""
 _OBJECTS: Final = f"SELECT oid v FROM {RELATIONS} c ORDER BY oid"
+_ADDED: Final = "SELECT oid::regclass::text v FROM pg_class WHERE relname IN ({})"
 _CONSTRAINTS: Final = f"""SELECT json_build_array(
         (SELECT oid::regclass::text FROM pg_class WHERE oid = conrelid AND NOT relhassubclass),
         format('ALTER %s DROP CONSTRAINT %I', owner, conname),
@@ -97,6 +99,7 @@ class PostgresCopy(Copy):
         client.begin_preparing()  # what follows is repeated for each run
         self._versions = self._read_first_versions(list(self._relations))
         self._written: list[str] = []
+        self._indexes: list[str] = []  # that are on trial
         tables = frozenset(relation.table.name for relation in snapshot.relations)
         names = tables, frozenset(snapshot.routines)
         keys = None if self._triggers else _list_foreign_keys(snapshot)
@@ -114,10 +117,21 @@ class PostgresCopy(Copy):
             self._disarm_routines()
             self.route = self.route._replace(login=None)
 
-    def list_rows(self, table: str) -> Iterator[Row]:
-        for name, relation in self._relations.items():
-            for row in self._rows[name] if relation.table.name == table else ():
-                yield dict(zip(relation.table.columns, json.loads(row)))
+    def add_indexes(self, table: str, cure: Cure) -> bool:
+        names = (name for name, one in self._relations.items() if one.table.name == table)
+        if not (name := next(names, "")):
+            return False
+        statements = write_statements(name, cure)
+        try:
+            self._client.execute(*statements.values())  # in one transaction
+        except ServerError:
+            return False
+        self._indexes = self._client.fetch(_ADDED.format(", ".join(map(quote, statements))))
+        return True
+
+    def drop_indexes(self) -> None:
+        self._client.execute(*(f"DROP INDEX {name}" for name in self._indexes))
+        self._indexes = []
 
     def restore(self, key_offset: int) -> None:
         names, self._written = self._written, []

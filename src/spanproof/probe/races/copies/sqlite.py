@@ -11,7 +11,8 @@ from contextlib import closing, suppress
 from typing import Any, Final
 from urllib.parse import quote
 
-from ..model import SQLITE, Change, NotReplayedError, Row, Value
+from ..indexes import Cure, quote_name, write_statements
+from ..model import SQLITE, Change, NotReplayedError, Value
 from ..processes import read_file, write_file
 from .base import Copy, Route, Table, check_size, subtract
 
@@ -45,7 +46,7 @@ class SqliteCopy(Copy):
     """It keeps no connection open, since a worker would inherit SQLite's record of its locks."""
 
     def __init__(self, name: str, image: bytes, path: str) -> None:
-        self._image, self._path = image, path
+        self._image, self._indexed_image, self._path = image, b"", path
         self._rows: list[tuple[Table, Counter[Any]]] = []
         self.restore(0)
         with self._connect() as connection:
@@ -68,7 +69,7 @@ class SqliteCopy(Copy):
         for end in ("", "-journal", "-wal", "-shm"):
             with suppress(FileNotFoundError):
                 os.unlink(self._path + end)
-        write_file(self._path, self._image)
+        write_file(self._path, self._indexed_image or self._image)
         if key_offset:
             with self._connect() as connection:
                 query(connection, "UPDATE sqlite_sequence SET seq = seq + ?", key_offset)
@@ -78,10 +79,18 @@ class SqliteCopy(Copy):
             self._rows = [(table, _read_rows(connection, table)) for table, _ in self._rows]
         self._image = read_file(self._path)
 
-    def list_rows(self, table: str) -> Iterator[Row]:
-        for own, rows in self._rows:
-            for row in _format([*rows.elements()]) if own.name == table else ():
-                yield dict(zip(own.columns, row))
+    def add_indexes(self, table: str, cure: Cure) -> bool:
+        try:
+            with self._connect() as connection:
+                for statement in write_statements(quote_name(table), cure).values():
+                    query(connection, statement)
+        except sqlite3.Error:
+            return False
+        self._indexed_image = read_file(self._path)
+        return True
+
+    def drop_indexes(self) -> None:
+        self._indexed_image = b""
 
     def read_changes(self) -> Iterator[Change]:
         with self._connect() as connection:
@@ -137,10 +146,6 @@ def _read_rows(connection: sqlite3.Connection, table: Table) -> Counter[Any]:
 def _scan(table: str) -> str:
     """An index may need a collation that only the application has."""
     return f"{quote_name(table)} NOT INDEXED"
-
-
-def quote_name(name: str) -> str:
-    return '"' + name.replace('"', '""') + '"'
 
 
 def _format(rows: list[Any]) -> list[list[Value]]:

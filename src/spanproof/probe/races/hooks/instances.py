@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from enum import Enum
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from ...objects import read_text
 from ..heap import Heap
@@ -40,18 +40,27 @@ def refresh(heap: Heap, changes: tuple[Change, ...]) -> None:
             one()
 
 
-def name_columns(heap: Heap, tables: set[str]) -> dict[tuple[str, str], str]:
-    """By table and column, return what the code calls it, as in "Order.total"."""
-    names = {}
+class Field(NamedTuple):
+    """A column in the ORM. `name` is what the code calls it, as in "Order.total"."""
+
+    name: str
+    is_nullable: bool
+
+
+def list_fields(heap: Heap, tables: set[str]) -> dict[tuple[str, str], Field]:
+    """Return them by table and column."""
+    fields = {}
     if registry := sys.modules.get("django.apps"):
         for model in (own for app in registry.apps.all_models.values() for own in app.values()):
             for field in model._meta.local_fields:
-                names[model._meta.db_table, field.column] = f"{model.__name__}.{field.name}"
+                name = f"{model.__name__}.{field.name}"
+                fields[model._meta.db_table, field.column] = Field(name, bool(field.null))
     for mapper in heap.find("sqlalchemy.orm", "Mapper"):
         for key, table, column in _list_columns(mapper):
-            names[table, column.name] = f"{mapper.class_.__name__}.{key}"
+            is_nullable = bool(getattr(column, "nullable", False))
+            fields[table, column.name] = Field(f"{mapper.class_.__name__}.{key}", is_nullable)
     # SQLAlchemy's names have a class of their own, which `dev` could not read.
-    return {(read_text(t), read_text(c)): name for (t, c), name in names.items() if t in tables}
+    return {(read_text(t), read_text(c)): one for (t, c), one in fields.items() if t in tables}
 
 
 def _find_in_django(heap: Heap, updates: _Updates) -> Iterator[Refresh]:

@@ -4,7 +4,7 @@
     the application             notes each request, and forks       `watching`, `forking`
     └─ a parked fork            has the memory and the data of      `parking`
        │                        the moment before one request
-       └─ a supervisor          does the jobs that `dev` sends      `racing`, `repeating`
+       └─ a supervisor          does the jobs that `dev` sends      `racing`, `repeating`, `telling`
           └─ workers            call the application again          `sending`
 
 A fork is made when a request begins that may write, or else at its first write. The data are read

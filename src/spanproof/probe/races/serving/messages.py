@@ -2,6 +2,7 @@
 
 The fork sends one `Visit`. From then on `dev` sends a `Job` and gets its `Result`, or sends None,
 after which the fork gives up its copies until the next job. It ends when the connection does.
+Before that result, it sends `News` of each race.
 A visit without a fork comes from the application itself.
 """
 
@@ -11,7 +12,7 @@ import io
 import pickle
 from typing import Any, Final, NamedTuple
 
-from .. import model
+from .. import indexes, model
 from ..model import Change, Exchange, NotReplayedError, Race, Raised
 from ..processes import Channel
 
@@ -20,6 +21,7 @@ WSGI, ASGI = "WSGI", "ASGI"
 DJANGO_WSGI, DJANGO_ASGI = "Django's Client", "Django's AsyncClient"
 DELIVERY: Final = "job"  # in place of a method
 CELERY, DRAMATIQ, RQ = "Celery", "Dramatiq", "RQ"
+PROVEN, RANKED, COMPLETE = "proven", "ranked", "complete"  # the states of a race, in their order
 
 
 class Request(NamedTuple):
@@ -174,11 +176,23 @@ class Result(NamedTuple):
     n_places_second: int = 0
 
 
+class News(NamedTuple):
+    """The result of a job so far, and the state of its last race.
+
+    If that is RANKED, `dev` answers with the `Trial` of its cures, or with None.
+    """
+
+    result: Result
+    state: str
+
+
 class _Reader(pickle.Unpickler):
     """It makes only our own values. The two sides know this package by different names."""
 
     def find_class(self, module: str, name: str) -> Any:
-        found = {**vars(model), **globals()}.get(name) if ".races." in module else None
+        found = (
+            {**vars(model), **vars(indexes), **globals()}.get(name) if ".races." in module else None
+        )
         if not (isinstance(found, type) and issubclass(found, (tuple, NotReplayedError))):
             raise pickle.UnpicklingError(f"{module}.{name} is no message")
         return found

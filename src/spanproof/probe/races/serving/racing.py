@@ -13,7 +13,6 @@ from ..copies.postgres_clients import ServerError
 from ..copies.snapshots import Snapshots, ask_nobody
 from ..heap import Heap, Remember
 from ..hooks import clients, django, queues
-from ..lazy_locks import note_lazy_lock
 from ..model import (
     CACHE,
     NAMES,
@@ -29,7 +28,7 @@ from ..model import (
     Store,
 )
 from ..reasons import NOT_AS_SENT, NOT_REPEATED, OUT_OF_TIME, TOO_MANY_SCHEDULES
-from ..replaying import Isolation, add_setup, explain_failure, open_stage
+from ..replaying import Isolation, explain_failure, open_stage
 from ..reusing import MemoryMattersError, ReusingPlay
 from ..searching import Clock, Play, Search, list_schedules
 from ..shared_answers import rests_on_shared_answer
@@ -37,8 +36,9 @@ from ..staging import Stage
 from ..timeline import Timeline
 from .messages import DevChannel, Job, Result
 from .priority import Courtesy
-from .repeating import count_places, find_lasting_failure, list_checked_tables, repeat
+from .repeating import count_places, list_checked_tables, repeat
 from .sending import Origin, send
+from .telling import Teller
 
 SCHEDULES_MAX, SECONDS_MAX = 60, 120  # of one pair; the seconds are the workers' own
 _BETWEEN_RUNS: Final = (TOO_MANY_SCHEDULES, OUT_OF_TIME, NOT_REPEATED)  # they cut no run short
@@ -86,8 +86,6 @@ def do_jobs(site: Site, job: Job) -> None:
                     stage.stop_spares()
                 else:
                     result = Result(does_apply=False)
-                if result.races and job.save_as and not os.path.exists(job.save_as):
-                    site.snapshots.save(job.save_as)
             except EOFError:
                 raise
             except Exception as error:  # noqa: BLE001 - `dev` shows it
@@ -146,12 +144,12 @@ def _do_job(site: Site, stage: Stage, job: Job) -> Result:
         stage.keep()
     if not stage.setting.has_test_objects:  # a worker would keep their values of the last run
         with suppress(MemoryMattersError):
-            return _race(stage, ReusingPlay(stage, is_symmetric=job.is_symmetric), job)
+            return _race(site, stage, ReusingPlay(stage, is_symmetric=job.is_symmetric), job)
         stage.stop_spares()
-    return _race(stage, stage.play, job)
+    return _race(site, stage, stage.play, job)
 
 
-def _race(stage: Stage, play: Play, job: Job) -> Result:
+def _race(site: Site, stage: Stage, play: Play, job: Job) -> Result:
     reusing = play if isinstance(play, ReusingPlay) else None
     clock = Clock(sleep=stage.timeline.skip)
     search = Search(play, clock, is_symmetric=job.is_symmetric, repeats_first=bool(reusing))
@@ -162,12 +160,16 @@ def _race(stage: Stage, play: Play, job: Job) -> Result:
         return result._replace(does_apply=False, error=obstacle if is_news else None)
     schedules = list_schedules(search.serial, NAMES[:1] if job.is_symmetric else NAMES)
     schedules = [schedule for schedule in schedules if _is_before_write(search, schedule)]
-    races, error = [], None
+    teller, error = Teller(site.dev, site.snapshots, stage, job), None
+
+    def count(result: Result) -> Result:
+        n_listed, n_covered = len(schedules), search.n_covered
+        return result._replace(n_schedules=search.n_tried, n_covered=n_covered, n_listed=n_listed)
+
     try:
         for race in search.find_races(schedules, SCHEDULES_MAX, SECONDS_MAX):
             if not _is_artefact(job, race):
-                failure = find_lasting_failure(stage, play, job, race)
-                races.append((_complete(stage, job, race), failure))
+                result = teller.add_race(count(result), race, play, search.oracle)
     except OwnRoleNeededError:
         raise
     except NotReplayedError as raised:
@@ -175,8 +177,7 @@ def _race(stage: Stage, play: Play, job: Job) -> Result:
     is_intact = not error or error.kind in _BETWEEN_RUNS
     if reusing and is_intact:
         reusing.check_last_runs()
-    result = result._replace(races=tuple(races), error=error, n_schedules=search.n_tried)
-    result = result._replace(n_covered=search.n_covered, n_listed=len(schedules))
+    result = count(result)._replace(error=error)
     return _add_places(stage, job, first, result) if is_intact else result
 
 
@@ -216,11 +217,6 @@ def _is_artefact(job: Job, race: Race) -> bool:
     if any(step.is_mocked for step in race.run.steps):
         return True
     return rests_on_shared_answer(race, job.list_exchanges())
-
-
-def _complete(stage: Stage, job: Job, race: Race) -> Race:
-    """Return it with all that its rank and its advice need."""
-    return note_lazy_lock(stage, add_setup(stage, race), is_symmetric=job.is_symmetric)
 
 
 def _find_obstacle(job: Job, first: Run, second: Run) -> NotReplayedError | None:

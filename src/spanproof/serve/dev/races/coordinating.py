@@ -13,17 +13,27 @@ import threading
 import time
 import traceback
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple, Self
 
+from spanproof.diagnosis.races.proofs import plan_trial_for_proof
 from spanproof.findings.replays import Record
 from spanproof.probe.races.copies.shelf import Shelf
+from spanproof.probe.races.indexes import Trial
 from spanproof.probe.races.model import NotReplayedError
 from spanproof.probe.races.obstacles import KINDS, OF_SQLITE
 from spanproof.probe.races.reasons import NOT_RECORDED
-from spanproof.probe.races.serving.messages import DevChannel, Job, Result, Visit
+from spanproof.probe.races.serving.messages import (
+    COMPLETE,
+    RANKED,
+    DevChannel,
+    Job,
+    News,
+    Result,
+    Visit,
+)
 from spanproof.probe.races.worker import describe_own_failure
 from spanproof.scale.machine import count_cores, measure_free_memory
 from spanproof.serve.dev.races.explaining import (
@@ -101,6 +111,7 @@ class Coordinator:
         self._slots: list[Candidate | None] = [None] * min(self._n_cores + 1, _JOBS_MAX)
         self._progress, self._service, self._quiet_at = Progress(), "", 0.0
         self._starts: dict[Task, float] = {}  # of those that run
+        self._news: dict[Task, Result] = {}  # of those that run and have proven a race
         self._durations: deque[float] = deque(maxlen=_TIMED_MAX)
         self._skips, self._obstacles = Skips(self._save, warn), obstacles
         self._is_last, self._is_skipped = threading.Event(), threading.Event()
@@ -159,6 +170,7 @@ class Coordinator:
                 is_last = self._is_last.is_set()  # then every fork has connected already
                 if not self._serve(_TICK_S) and is_last and self._is_done():
                     break
+            self._read_last_news()
         except Exception:  # noqa: BLE001 - the application and the other checks go on
             reason = "spanproof failed"
             self._warn(f"--races has failed; please report this: {traceback.format_exc()}")
@@ -166,6 +178,12 @@ class Coordinator:
         fcntl.flock(self._folder, fcntl.LOCK_UN)
         for channel in [*self._forks]:
             self._release(channel, reason)
+
+    def _read_last_news(self) -> None:
+        """A proof may be on its way when the user stops."""
+        for channel, host in [*self._forks.items()]:
+            while self._find_running(host) and _wait_for([channel], 0):
+                self._read(channel)
 
     def _is_done(self) -> bool:
         return not self.read_progress().n_left and None not in self._forks.values()
@@ -201,7 +219,21 @@ class Coordinator:
             is_certain = message.kind != OF_SQLITE
             (self._obstacles.add if is_certain else self._obstacles.announce)(message)
         elif task := self._find_running(self._forks[channel]):
-            self._finish(task, self._calls.hide_tokens(message, (task.host.visit, *task.visits)))
+            self._hear(task, message)
+
+    def _hear(self, task: Task, message: News | Result) -> None:
+        visits = task.host.visit, *task.visits
+        if isinstance(message, Result):
+            self._finish(task, self._calls.hide_tokens(message, visits))
+            return
+        result = self._news[task] = self._calls.hide_tokens(message.result, visits)
+        if message.state == COMPLETE:
+            self._save_all(task, self._follower.list_early_records(task, result))
+        elif message.state == RANKED:
+            trial = None
+            with suppress(Exception):  # writing its proof fails alike, and names the failure
+                trial = plan_trial_for_proof(*result.races[-1], task.visits)
+            self._send(task.host, trial)
 
     def _admit_in_order(self) -> None:
         """A fork that reads its data reports late. The pairs must not depend on how late."""
@@ -257,14 +289,17 @@ class Coordinator:
         is_user_busy = time.monotonic() < self._quiet_at and not self._is_last.is_set()
         return is_user_busy and slot >= max(self._n_cores - 1, 1)
 
-    def _send(self, host: Candidate | None, job: Job | None) -> None:
-        """Send a job to the host's fork, if it has one. None makes it remove its copies."""
+    def _send(self, host: Candidate | None, job: Job | Trial | None) -> None:
+        """Send it to the host's fork, if it has one. Between jobs, None removes its copies."""
         for channel, candidate in self._forks.items():
             if host and candidate is host:
                 with suppress(EOFError):  # the next read notices it
                     channel.send(job)
 
     def _finish(self, task: Task, result: Result) -> None:
+        news = self._news.pop(task, Result())
+        if result.error and len(news.races) > len(result.races):  # it has broken off
+            result = news._replace(error=result.error)
         self._planner.finish(task, result)
         self._skips.note_jobs(task, result)
         self._durations.append(time.monotonic() - self._starts.pop(task))
@@ -273,17 +308,20 @@ class Coordinator:
         )
         if is_raced and task.is_race:
             self._count(task, result)
-        try:
-            for record in self._follower.list_records(task, result):
-                self._save(record, task.host.visit)
-        except Exception:  # noqa: BLE001 - it costs only this pair
-            self._skips.add_task(task, explain_error(describe_own_failure()))
+        self._save_all(task, self._follower.list_records(task, result))
         if result.error and result.error.kind in KINDS:  # it is the same for every request
             self._obstacles.add(result.error)
         elif _is_worth_naming(task, result):
             requests = tuple(visit.request for visit in task.visits)
             self._skips.add_task(task, explain_result(result, requests))
         self._show(self.read_progress())
+
+    def _save_all(self, task: Task, records: Iterable[Record]) -> None:
+        try:
+            for record in records:
+                self._save(record, task.host.visit)
+        except Exception:  # noqa: BLE001 - it costs only this pair
+            self._skips.add_task(task, explain_error(describe_own_failure()))
 
     def _count(self, task: Task, result: Result) -> None:
         """Add a pair that was raced to the progress. Each different request has one DOUBLE."""
@@ -300,6 +338,9 @@ class Coordinator:
         candidate = self._forks.pop(channel)
         for task in self._planner.drop(candidate) if candidate else ():
             self._starts.pop(task, None)
+            if news := self._news.pop(task, None):
+                self._count(task, news)
+                self._save_all(task, self._follower.list_last_records(task, news))
             self._skips.add_task(task, reason, is_news=not self._is_skipped.is_set())
         with suppress(OSError):
             channel.socket.shutdown(socket.SHUT_WR)

@@ -67,6 +67,7 @@ class _Proven:
     data       the file with the data on which they raced, or "" if there was no room for it
     version    that of the newest code that has decided the race
     tried      the versions and routes whose requests have started a confirmation
+    is_early   it was reported before the end of its task, which may still take it back
     """
 
     proof: Proof
@@ -78,6 +79,7 @@ class _Proven:
     version: int
     is_open: bool = True
     has_overwrite_note: bool = False
+    is_early: bool = False
     tried: set[tuple[int, str]] = field(default_factory=set)
 
     @property
@@ -127,30 +129,58 @@ class Follower:
                     self._confirming[task.fallback] = races
                 yield task
 
+    def list_early_records(self, task: Task, result: Result) -> Iterator[Record]:
+        """Yield the harmful races that nobody knows yet, from the result of a task that goes on."""
+        for proven in _drop_echoes(self._list_proven(task, result)):
+            old = self._known.get(proven.identity)
+            if proven.proof.code != HARMLESS and (not old or (old.is_early and old.task is task)):
+                proven.is_early = True
+                yield from self._add(proven, result)
+
+    def list_last_records(self, task: Task, result: Result) -> Iterator[Record]:
+        """Yield what is new in the result of a task that was stopped. That decides no fix."""
+        self._confirming.pop(task, None)
+        yield from self._settle(task, self._list_proven(task, result), result)
+
     def list_records(self, task: Task, result: Result) -> Iterator[Record]:
         """Yield what is new: a race, a worse proof of one, or what the edited code does with it."""
         if task.purpose is Purpose.TRIAL:
             return
-        footprint = Footprint.read(result)
-        yield from self._renew_advice(set[str]().union(*footprint.columns))
+        yield from self._renew_advice(set[str]().union(*Footprint.read(result).columns))
 
+        shown = self._list_proven(task, result)
+        harmful = {proven.identity for proven in shown if proven.proof.code != HARMLESS}
+        if_absent = self._interpret_absence(task, harmful)
+        yield from self._settle(task, shown, result)
+
+        for known in self._end_confirmation(task, result):
+            if known.identity not in harmful:
+                yield _judge(known, task, result, if_absent)
         file = task.data or self._name_file(task.host)
+        if not any(known.is_open and known.data == file for known in self._known.values()):
+            Path(file).unlink(missing_ok=True)
+
+    def _list_proven(self, task: Task, result: Result) -> list[_Proven]:
+        file, footprint = task.data or self._name_file(task.host), Footprint.read(result)
         data = file if Path(file).exists() else ""
         shown = []
         for race, lasting in result.races:
             proof = write_proof(race, lasting, task.visits, task.n_before, self._changed)
             proof = replace(proof, revision=2) if task.is_new_pair else proof
             shown.append(_Proven(proof, race, lasting, task, footprint, data, task.host.version))
-        harmful = {proven.identity for proven in shown if proven.proof.code != HARMLESS}
-        if_absent = self._interpret_absence(harmful)  # before they are added, and so are known
-        for proven in _drop_echoes(shown):
-            yield from self._add(proven, result)
+        return shown
 
-        for known in self._end_confirmation(task, result):
-            if known.identity not in harmful:
-                yield _judge(known, task, result, if_absent)
-        if not any(known.is_open and known.data == file for known in self._known.values()):
-            Path(file).unlink(missing_ok=True)
+    def _settle(self, task: Task, shown: list[_Proven], result: Result) -> Iterator[Record]:
+        """Keep all races of a task, and take back an early one whose stale read has a worse."""
+        kept = [*_drop_echoes(shown)]
+        final = {(proven.identity, proven.proof.code) for proven in kept}
+        for early in [one for one in self._known.values() if one.is_early and one.task is task]:
+            early.is_early = False
+            if (early.identity, early.proof.code) not in final:
+                del self._known[early.identity]
+                yield _record_decision(early, early.version, _REPLACED)
+        for proven in kept:
+            yield from self._add(proven, result)
 
     def _renew_advice(self, changed: AbstractSet[str]) -> Iterator[Record]:
         """Yield the proofs whose advice no longer fits, now that a request changes these columns.
@@ -167,18 +197,20 @@ class Follower:
                     known.race, known.lasting, task.visits, task.n_before, self._changed
                 )
                 if renewed.advice != known.proof.advice:
-                    known.proof = replace(known.proof, advice=renewed.advice)
+                    notes = [*known.proof.notes[: known.has_overwrite_note], *renewed.notes]
+                    known.proof = replace(known.proof, advice=renewed.advice, notes=notes)
                     yield known.make_record()
 
-    def _interpret_absence(self, harmful: set[tuple[str, str]]) -> _Decision:
+    def _interpret_absence(self, task: Task, harmful: set[tuple[str, str]]) -> _Decision:
         """Return what it means that a pair shows only these races, and not the one it had."""
-        if harmful - self._known.keys():
+        if harmful - {identity for identity, one in self._known.items() if one.task is not task}:
             return _REPLACED  # the edit may only have moved the stale write
         return _ONE_OF_SEVERAL if harmful else _NO_RACE
 
     def _add(self, new: _Proven, result: Result) -> Iterator[Record]:
         """Keep a race if it is news. One stale write keeps the worst proof of the newest code."""
         if old := self._known.get(new.identity):
+            old.is_early &= old.task is new.task  # what another pair shows too, stays
             if _is_outdated(new, old):
                 return
             if new.version == old.task.host.version:
@@ -212,7 +244,7 @@ class Follower:
             self._confirming.pop(task.fallback, None)
         # Meanwhile another task may have decided a race, or a newer proof have taken its place.
         undecided = [known for known in races if known.version < task.host.version]
-        return [known for known in undecided if self._known[known.identity] is known]
+        return [known for known in undecided if self._known.get(known.identity) is known]
 
     def _name_file(self, host: Candidate) -> str:
         return str(self._folder / f"{host.visit.span_id}-{host.visit.start_ns}.data")
