@@ -77,7 +77,9 @@ def test_so_is_the_clock_of_postgres(postgres_folder):
     clocks = "now()", "CURRENT_TIMESTAMP(3)", "LOCALTIMESTAMP", "current_date", "CLOCK_TIMESTAMP()"
     sql = f"""SELECT 'now()', $a$now()$a$ "now()", {", ".join(clocks)}, STATEMENT_TIMESTAMP()"""
     with psycopg.connect(host=postgres_folder, user="test", dbname="postgres") as connection:
-        row = connection.execute(shift_statement(sql, Route(POSTGRESQL, ""), SHIFT_NS)).fetchone()
+        cursor = connection.execute(shift_statement(sql, Route(POSTGRESQL, ""), SHIFT_NS))
+        row, original = cursor.fetchone(), connection.execute(sql)
+        assert [one[:2] for one in cursor.description] == [one[:2] for one in original.description]
     assert (row[:2], [*map(count_days, row[2:])]) == (("now()", "now()"), [-400] * 6)
 
 

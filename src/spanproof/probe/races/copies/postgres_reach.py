@@ -65,6 +65,7 @@ _CATALOG_WRITE: Final = re.compile(
     r'\b(?:copy|delete from|into|truncate(?: table)?|update) (?:only )?(?:"?pg_catalog"? ?\. ?)?'
     rf'"?({_SHARED_CATALOGS})\b'
 )
+_NOTIFYING: Final = re.compile(r'(?:^|;) ?notify\b|\bpg_notify"? ?\(')
 _IS_PLAIN: Final = re.compile(r"(?:SELECT|INSERT|UPDATE|DELETE) ")
 _ANY_NAME: Final = re.compile("|".join((*_FUNCTIONS, _SHARED_CATALOGS)))
 
@@ -89,6 +90,11 @@ def find_in_routine(language: str, body: str) -> str:
 def find_in_definition(sql: str) -> str:
     """Return such a function if a view, a default, a rule or the like calls one, or ""."""
     return _find(sql, _CALL, _CATALOG_WRITE)
+
+
+def does_notify(sql: str) -> bool:
+    """Return whether it sends a notification, which reaches only the sessions of its database."""
+    return "notify" in sql.lower() and bool(_find(sql, _NOTIFYING))
 
 
 def _find(sql: str, *patterns: re.Pattern[str]) -> str:

@@ -210,6 +210,7 @@ class Original:
         except ServerError:  # a restart of the server or a timeout may have ended our session
             try:
                 self._open_session(stays_outside=True)
+                self._prepare_session()
                 self._drop_own()
             except ServerError as error:
                 fact, remedy = self._describe_leftover()

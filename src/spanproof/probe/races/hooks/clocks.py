@@ -110,9 +110,11 @@ def _reads_clock(statement: str, system: str) -> bool:
 
 
 def _shift(now: str, amount: str) -> str:
+    """A CASE gives its column the name of its ELSE. Source: PostgreSQL, `FigureColnameInternal`."""
+    shifted = f"{now} + interval {amount}"
     if now.lower() == "current_date":
-        return f"CAST(now() + interval {amount} AS date)"
-    return f"({now} + interval {amount})"
+        shifted = f"CAST(now() + interval {amount} AS date)"
+    return f"(CASE WHEN true THEN {shifted} ELSE {now} END)"
 
 
 def _shift_sqlite(now: str, amount: str) -> str:

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
-from contextlib import AbstractContextManager, suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from importlib import import_module
 from typing import Any, Final
 from weakref import WeakKeyDictionary
@@ -15,6 +15,7 @@ from ..heap import Heap
 from ..model import DJANGO
 from .clocks import shift_statement
 from .drivers import connect_to_copy
+from .notifications import count_notifications
 
 _BASE: Final = "django.db.backends.base.base"
 
@@ -49,11 +50,14 @@ def detach(heap: Heap) -> None:
 def _hook_databases(module: Any, gate: Gate) -> None:
     routes: dict[Any, Route] = {}  # by Django's connection
 
-    def run(wrapper: Any, statement: Any, *, is_atomic: bool) -> AbstractContextManager[None]:
+    @contextmanager
+    def run(wrapper: Any, statement: Any, cursor: Any, *, is_atomic: bool) -> Iterator[None]:
         if hasattr(statement, "as_string"):  # composed with psycopg's `sql`
             statement = statement.as_string(wrapper.connection)
-        route = routes.get(wrapper)
-        return gate.run_statement(route, DJANGO, str(statement), is_in_transaction=is_atomic)
+        route, sql = routes.get(wrapper), str(statement)
+        step = gate.run_statement(route, DJANGO, sql, is_in_transaction=is_atomic)
+        with step, count_notifications(gate, wrapper, sql, cursor, is_in_transaction=is_atomic):
+            yield
 
     @replace(module.BaseDatabaseWrapper, "connect")
     def connect(original: Callable[..., Any], wrapper: Any) -> None:
@@ -76,14 +80,14 @@ def _hook_databases(module: Any, gate: Gate) -> None:
 
     @replace(module.utils.CursorWrapper, "_execute", "_executemany", "callproc")
     def execute(original: Callable[..., Any], cursor: Any, sql: Any, *args: Any, **kw: Any) -> Any:
-        with run(cursor.db, sql, is_atomic=not cursor.db.autocommit):
+        with run(cursor.db, sql, cursor, is_atomic=not cursor.db.autocommit):
             shifted = shift_statement(sql, routes.get(cursor.db), gate.shift_ns)
             return original(cursor, shifted, *args, **kw)
 
     @replace(module.BaseDatabaseWrapper, "_commit", "_rollback")
     def end(original: Callable[..., Any], wrapper: Any) -> None:
         if wrapper.connection is not None:
-            with run(wrapper, original.__name__.strip("_").upper(), is_atomic=True):
+            with run(wrapper, original.__name__.strip("_").upper(), None, is_atomic=True):
                 original(wrapper)
 
 

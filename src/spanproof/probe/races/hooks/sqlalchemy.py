@@ -15,6 +15,7 @@ from ..model import SQLALCHEMY
 from ..steps import read_stack
 from .clocks import shift_statement
 from .drivers import connect_to_copy
+from .notifications import count_notifications
 
 _unflushed: Final[list[Any]] = []  # the sessions whose changes no copy has
 loaded: Final[dict[int, dict[str, Any]]] = {}  # by id, what objects of an AsyncSession had
@@ -97,12 +98,19 @@ def _hook_dialect(dialect: Any, gate: Gate) -> None:
 
     @replace(dialect, "do_execute", "do_executemany", "do_execute_no_params")
     def execute(original: Callable[..., Any], cursor: Any, sql: str, *args: Any, **kw: Any) -> Any:
-        with run(sql, kw.get("context") or args[-1]):
+        context = kw.get("context") or args[-1]
+        connection, is_atomic = (
+            _find_pooled(context) or dialect,
+            not _is_autocommit(dialect, context),
+        )
+        counting = count_notifications(gate, connection, sql, cursor, is_in_transaction=is_atomic)
+        with run(sql, context), counting:
             return original(cursor, shift_statement(sql, route, gate.shift_ns), *args, **kw)
 
     @replace(dialect, "do_commit", "do_rollback")
     def end(original: Callable[..., Any], connection: Any) -> None:
-        with run(original.__name__.removeprefix("do_").upper()):
+        verb = original.__name__.removeprefix("do_").upper()
+        with run(verb), count_notifications(gate, connection, verb, None, is_in_transaction=True):
             original(connection)
 
 
@@ -116,8 +124,13 @@ def _is_autocommit(dialect: Any, context: Any) -> bool:
 
 def _has_begun(context: Any) -> bool:
     """Whether SQLite's driver is in a transaction, which SQLAlchemy's own does not imply."""
-    pooled = getattr(getattr(context, "root_connection", None), "connection", None)
-    return getattr(getattr(pooled, "driver_connection", None), "in_transaction", False) is True
+    connection = getattr(_find_pooled(context), "driver_connection", None)
+    return getattr(connection, "in_transaction", False) is True
+
+
+def _find_pooled(context: Any) -> Any:
+    """Return the connection that the dialect will get to commit or roll back."""
+    return getattr(getattr(context, "root_connection", None), "connection", None)
 
 
 def _hook_pools(module: Any, gate: Gate) -> None:
