@@ -56,6 +56,10 @@ class NotATraceError(TraceError):
     """The input is something else than traces, whole as it may be; or there is nothing in it."""
 
 
+class EmptyFileError(NotATraceError):
+    """Internal: a file has no content, as a log has just after its rotation."""
+
+
 class LimitError(TraceError):
     """An input exceeds a limit. `hint` names the option that sets the limit."""
 

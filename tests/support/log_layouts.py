@@ -2,6 +2,8 @@
 
 import gzip
 import random
+import re
+from datetime import datetime, timedelta
 from itertools import accumulate, pairwise
 
 from spanproof import Harm
@@ -89,3 +91,13 @@ def sum_up(report):
 
 def admits_mixed_lines(report):
     return any("several nodes' lines" in row.reason for row in report.checks)
+
+
+def set_clock(lines, seconds):
+    """Return the lines as a clock would have timed them that is so far ahead."""
+
+    def move(found):
+        time = datetime.fromisoformat(found[0].replace("/", "-")) + timedelta(seconds=seconds)
+        return time.strftime(f"%Y{found[1]}%m{found[1]}%d{found[2]}%H:%M:%S")
+
+    return [re.sub(r"\d{4}([-/])\d\d[-/]\d\d([T ])\d\d:\d\d:\d\d", move, line) for line in lines]

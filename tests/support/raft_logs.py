@@ -56,7 +56,7 @@ def check(lines, **options):
 
 
 def clock(second):
-    return f"{10 + second // 3600}:{second // 60 % 60:02}:{second % 60:02}"
+    return f"{10 + second // 3600:02}:{second // 60 % 60:02}:{second % 60:02}"
 
 
 def timed(messages, form="2026-01-05T{0}.000Z [INFO]  raft: {1}"):
@@ -97,6 +97,11 @@ def start(second, node, term, voters):
         (second, f"newRaft {node} [peers: [], term: {term}, commit: 0, applied: 0]"),
         switch(second, node, voters),
     ]
+
+
+def vote(second, node, candidate, term):
+    log = "[logterm: 1, index: 3"
+    return second, f"{node} {log}, vote: 0] cast MsgVote for {candidate} {log}] at term {term}"
 
 
 def configure(host, servers, index=1):

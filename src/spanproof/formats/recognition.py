@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from spanproof.arrays import Bytes
-from spanproof.errors import NotATraceError
+from spanproof.errors import EmptyFileError, NotATraceError
 from spanproof.formats import answers
 from spanproof.formats.otlp import frames
 from spanproof.formats.source import SEGMENT_MAGIC
@@ -133,14 +133,14 @@ def recognise(data: Bytes) -> str:
     of frames.py. Raises TraceError for anything else."""
     head = data[:_HEAD].tobytes()
     if not data.size:
-        raise NotATraceError("empty file", "byte 0", _EXPECTED)
+        raise EmptyFileError("empty file", "byte 0", _EXPECTED)
     if head.startswith(b"PAR1"):
         return "parquet"
     if other := next((name for magic, name in _MAGIC if head.startswith(magic)), ""):
         raise NotATraceError(f"not a trace: {other}", "byte 0", _EXPECTED)
     text = head.lstrip(_SPACE)
     if not text and not data[_HEAD:].size:
-        raise NotATraceError("empty file: nothing but white space", "byte 0", _EXPECTED)
+        raise EmptyFileError("empty file: nothing but white space", "byte 0", _EXPECTED)
     answers.refuse_page(text)
     if b"SpanId" in text and (table := _clickhouse(text)):  # or a name within a message
         binary = _CONTROL.search(COLOUR.sub(b"", head), 0, _SOON)

@@ -72,7 +72,8 @@ class Shows(IntEnum):
 class Sign(NamedTuple):
     """`node` is "" if the log does not tell whose line it is. `time_ns` is 0 and `term` −1 if the
     line has none. `path` is set where a cluster has several files. A peer or a voter has the name
-    of its node, if the logs show which node has that id or address."""
+    of its node, if the logs show which node has that id or address. Only the times of signs with
+    the same `clock` are known to be comparable."""
 
     shows: Shows
     node: str
@@ -83,3 +84,4 @@ class Sign(NamedTuple):
     detail: str = ""
     path: str = ""
     voters: frozenset[str] = frozenset()
+    clock: str = ""

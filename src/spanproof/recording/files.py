@@ -13,7 +13,7 @@ from pathlib import Path
 from time import time_ns
 from typing import Final, TypeGuard, TypeVar
 
-from spanproof.errors import NotATraceError, SpanproofError, TraceError, UsageError
+from spanproof.errors import EmptyFileError, NotATraceError, SpanproofError, TraceError, UsageError
 from spanproof.formats.how import AS_USUAL, How
 from spanproof.formats.readers import read_file
 from spanproof.formats.reading import SEGMENT, STORE, Reading
@@ -216,7 +216,7 @@ def _drop_copies(results: list[Reading | TraceError]) -> list[Reading | TraceErr
 
 def may_skip(error: SpanproofError, how: How, *, found: bool) -> TypeGuard[TraceError]:
     """Whether the other files are read although one raised this error."""
-    is_other = found and isinstance(error, NotATraceError)
+    is_other = isinstance(error, NotATraceError if found else EmptyFileError)
     return isinstance(error, TraceError) and (is_other or how.keep_going)
 
 
@@ -225,17 +225,25 @@ def conclude(
 ) -> list[Reading]:
     """A reading for each file, an empty one if it was skipped. Warns of what is missing.
 
-    Raises the first error if every file was skipped.
+    Raises the first error if every file was skipped. A named file may be empty only among logs,
+    which rotation leaves so.
     """
     errors = [result for result in results if isinstance(result, TraceError)]
     if len(errors) == len(files):
         raise errors[0]
-    readings = [
-        result
-        if isinstance(result, Reading)
-        else _nothing(path, None if found and isinstance(result, NotATraceError) else result)
-        for (path, found), result in zip(files, results, strict=True)
-    ]
+    has_logs = any(isinstance(result, Reading) and result.has_events for result in results)
+    readings = []
+    for (path, found), result in zip(files, results, strict=True):
+        is_other = found and isinstance(result, NotATraceError)
+        is_rotated = has_logs and isinstance(result, EmptyFileError)
+        if isinstance(result, Reading):
+            readings.append(result)
+        elif is_other or is_rotated:
+            readings.append(_nothing(path, None))
+        elif how.keep_going:
+            readings.append(_nothing(path, result))
+        else:
+            raise result
     for reading in readings:
         _warn_of_gaps(reading, how)
     return readings

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from tests.support.raft_logs import check, configure, repeated, start, switch, timed
+from tests.support.raft_logs import check, configure, repeated, start, switch, timed, vote
 
 from spanproof import Verdict
 from spanproof.report.known import baseline_of
@@ -73,13 +73,40 @@ def test_voters_that_shrink_at_a_start_need_no_line_that_says_so():
     assert grave(judge(a=one_left, b=b)) == []  # b2 was removed, and has not heard of it
 
 
-def test_a_clock_that_is_ahead_makes_no_split():
-    def ahead(seconds):
-        own = [*B_LEADS, (20, MISSES_A)]
-        return [(second + seconds, line) for second, line in own]
+def ahead(seconds, own):
+    return [(second + seconds, line) for second, line in own]
 
-    assert (SPLIT, "error") not in grave(judge(a=FORCED, b=ahead(3600)))
-    assert grave(judge(a=FORCED, b=[*ahead(3600), (3710, MISSES_A)])) == [(SPLIT, "error")]
+
+VOTED = [*follow("a1")[:-1], vote(1, "a1", "b2", 2), *FORCED[3:]]
+B_ASKS = [*B_LEADS[:-1], (1, "b2 became candidate at term 2"), B_LEADS[-1]]
+
+
+@pytest.mark.parametrize("seconds", [-3600, -30, -2, 2, 30, 3600])
+@pytest.mark.parametrize(("last", "expected"), [(99, []), (103, [(SPLIT, "error")])])
+def test_a_vote_corrects_a_clock(seconds, last, expected):
+    assert grave(judge(a=VOTED, b=ahead(seconds, [*B_ASKS, (last, MISSES_A)]))) == expected
+
+
+@pytest.mark.parametrize("seconds", [-3600, -30, 30, 3600])
+@pytest.mark.parametrize("last", [99, 103])
+def test_without_a_vote_clocks_that_disagree_leave_a_split_unknown(seconds, last):
+    report = judge(a=FORCED, b=ahead(seconds, [*B_LEADS, (last, MISSES_A)]))
+    assert (report.verdict, grave(report)) == (Verdict.UNKNOWN, [(SPLIT, "minor")])
+    assert "depends on the clocks of nodes a1 and b2" in report.text().splitlines()[0]
+    assert [row.verdict for row in report.checks if row.check == SPLIT] == [Verdict.UNKNOWN]
+
+
+def test_a_clock_that_was_set_between_two_votes_is_not_corrected():
+    a = [*VOTED[:5], vote(50, "a1", "b2", 3), *ahead(100, FORCED[4:])]
+    b = [*B_ASKS, (80, "b2 became candidate at term 3"), (80, "b2 became leader at term 3")]
+    assert (SPLIT, "minor") in grave(judge(a=a, b=[*b, (215, MISSES_A)]))
+
+
+@pytest.mark.parametrize(("last", "expected"), [(3721, "minor"), (3722, "error")])
+def test_missing_a_node_for_longer_than_it_took_to_leave_needs_no_clocks(last, expected):
+    a = [*follow("a1"), (90, "raft.node: a1 lost leader b2 at term 2"), *FORCED[4:]]
+    b = [*ahead(3600, B_LEADS), (3704, MISSES_A), (last, MISSES_A)]
+    assert [one for one in grave(judge(a=a, b=b)) if one[0] == SPLIT] == [(SPLIT, expected)]
 
 
 def test_a_side_that_was_shut_down_leads_no_longer():
@@ -165,6 +192,15 @@ def test_a_member_of_hashicorp_raft_starts_blank(was_removed):
     assert grave(judge(a=own[2:])) == []  # a new server
 
 
+@pytest.mark.parametrize("seconds", [-3600, 0, 3600])
+def test_a_new_member_has_lost_nothing_whatever_its_clock(seconds):
+    leader = [(0, "election won: term=2 tally=2")]
+    leader += [(61, 'pipelining replication: peer="{Voter n1 h1:7000}"')]
+    report = judge(a=at(60 + seconds, configure(1, "[]", index=0)), b=leader)
+    assert report.verdict is Verdict.UNKNOWN
+    assert all("depends on the clocks" in finding.message for finding in report.findings)
+
+
 def isolate(error):
     misses = (f"health check for peer {peer} could not connect: {error}" for peer in ("b2", "c3"))
     return [*follow("a1"), *repeated(8, "a1 became pre-candidate at term 2", *misses, start=10)]
@@ -233,12 +269,12 @@ def test_a_line_without_a_node_is_a_witness_unless_another_node_starts_then(seco
     assert grave(check(timed(sorted(lines, key=lambda line: line[0])))) == expected
 
 
-def test_other_logs_without_an_election_leave_the_suspicion():
+def test_other_logs_without_an_election_leave_it_to_the_clocks():
     others = {
         n: [(0, f"{node} [commit: 9] restored snapshot ["), (115, MISSES_A)]
         for n, node in (("b", "b2"), ("c", "c3"))
     }
-    assert grave(judge(a=FORCED, **others)) == [(SPLIT, "damage")]
+    assert grave(judge(a=FORCED, **others)) == [(SPLIT, "minor")]
 
 
 def test_two_nodes_that_are_forced_at_once_are_split():

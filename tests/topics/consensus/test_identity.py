@@ -2,6 +2,7 @@
 
 import pytest
 from tests.support.consensus_verdicts import failed
+from tests.support.paths import ROOT
 from tests.support.raft_logs import (
     PREFIXES,
     check,
@@ -11,6 +12,7 @@ from tests.support.raft_logs import (
     hclog_json,
     start,
     timed,
+    vote,
     zap,
 )
 
@@ -108,7 +110,8 @@ def test_cluster_ids_join_and_separate(other, n_clusters):
 def restore(restored, *, old_goes_on=False, voters="abc"):
     """a1 led term 2. The restored nodes start in term 1, and b2 wins term 2."""
     lines = [line for node in ("a1", "b2", "c3") for line in start(0, node, 0, "abc")]
-    lines += [leads(1, "a1", 2), *((1, f"{n} became follower at term 2") for n in ("b2", "c3"))]
+    lines += [(1, "a1 became candidate at term 2"), leads(1, "a1", 2)]
+    lines += [vote(1, node, "a1", 2) for node in ("b2", "c3")]
     lines += [line for node in restored for line in start(60, node, 1, voters)]
     lines += [leads(62, "b2", 2), *[(70, "a1 became follower at term 2")] * old_goes_on]
     return check(timed(lines))
@@ -133,13 +136,36 @@ def test_a_restore_is_a_new_run_unless_the_old_one_goes_on(report, is_new_run):
 
 
 def test_a_restore_whose_first_leader_has_a_new_term_is_a_new_run_too():
-    vote = "{} [logterm: 1, index: 3, vote: 0] cast MsgVote for {} [logterm: 1, index: 3] at term 2"
-    lines = [(1, vote.format("b2", "a1")), leads(1, "a1", 2)]
+    lines = [vote(1, "b2", "a1", 2), leads(1, "a1", 2)]
     lines += [*start(60, "a1", 1, "ab"), *start(60, "b2", 1, "ab")]
     report = check(timed([*lines, (61, "b2 became candidate at term 2"), leads(64, "a1", 3)]))
     assert [(one.code, one.severity.label) for one in report.findings] == [
         ("raft.lost_state", "note")
     ]
+
+
+@pytest.mark.parametrize("seconds", [-3600, -30, 0, 30, 3600])
+@pytest.mark.parametrize("skewed", ["a1", "b2", "c3"])
+def test_a_restore_without_shared_moments_is_unknown_whatever_the_clocks(skewed, seconds):
+    logs = {
+        "a1": [*start(0, "a1", 0, "abc"), leads(1, "a1", 2), (55, "a1 became follower at term 2")],
+        "b2": [*start(0, "b2", 0, "abc"), (1, "b2 became follower at term 2")],
+        "c3": [*start(0, "c3", 0, "abc"), (1, "c3 became follower at term 2")],
+    }
+    logs["b2"] += [*start(60, "b2", 1, "abc"), leads(62, "b2", 2)]
+    logs["c3"] += start(60, "c3", 1, "abc")
+    logs[skewed] = [(second + seconds, line) for second, line in logs[skewed]]
+    report = check(f"{node}-1 | {line}" for node, own in logs.items() for line in timed(own))
+    assert report.verdict is spanproof.Verdict.UNKNOWN
+    assert "depends on the clocks of nodes a1, b2, c3" in reason(report, LEADERS)
+
+
+def test_an_empty_file_is_skipped_only_among_logs(files):
+    logs = {"a.log.1": timed([leads(0, "a1", 3), leads(0, "b2", 3)]), "a.log": []}
+    assert failed(files(logs)) == {LEADERS}
+    for others in ([], [ROOT / "examples/shop/recorded/one.jsonl.gz"]):
+        with pytest.raises(spanproof.TraceError, match="empty file"):
+            spanproof.check([*others, *files({"a.log": []})])
 
 
 def test_a_node_that_lags_and_hears_of_an_old_leader_begins_no_run():

@@ -1,11 +1,19 @@
 """Logs of real clusters: the true answer, and the same one however the lines lie in files."""
 
 import json
+import random
 
 import pytest
 from tests.clusters.faults import Truth
 from tests.clusters.judging import advises_recovery, names_cause
-from tests.support.log_layouts import LAYOUTS, admits_mixed_lines, lay_out, read_logs, sum_up
+from tests.support.log_layouts import (
+    LAYOUTS,
+    admits_mixed_lines,
+    lay_out,
+    read_logs,
+    set_clock,
+    sum_up,
+)
 from tests.support.paths import ROOT
 from tests.support.properties import draw_seeds
 
@@ -77,6 +85,22 @@ def test_the_layout_changes_no_verdict_unless_the_report_says_so(run, layout, tm
             assert set(sum_up(report)[1]) <= set(expected[1])
         else:
             assert sum_up(report) == expected, seed
+
+
+@pytest.mark.extended
+@pytest.mark.parametrize("run", RUNS)
+def test_a_wrong_clock_changes_no_verdict_unless_the_report_names_the_clocks(run, tmp_path):
+    logs, (verdict, grave) = read_logs(CLUSTERS / run), sum_up(check(run))
+    for seed in draw_seeds(12):
+        rng = random.Random(seed)
+        name, seconds = rng.choice(sorted(logs)), rng.choice((-1, 1)) * int(3 ** rng.uniform(0, 11))
+        skewed = logs | {name: set_clock(logs[name], seconds)}
+        report = spanproof.check(lay_out("a file each", skewed, tmp_path / str(seed)))
+        if "depends on the clocks" in report.text():
+            assert report.verdict.value in (verdict, "unknown"), (name, seconds)
+            assert set(sum_up(report)[1]) <= set(grave), (name, seconds)
+        else:
+            assert sum_up(report) == (verdict, grave), (name, seconds)
 
 
 @pytest.mark.extended

@@ -46,10 +46,11 @@ class State(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class Entry:
-    """A line that matters. The package `identity` fills in the last four fields.
+    """A line that matters. The package `identity` fills in the last five fields.
 
     `node` is "" if nothing tells whose line it is. A node of hashicorp/raft is named by its prefix
     or its address; its `file_name` is set if findings on safety name it after its file.
+    Only the times of lines with the same `clock` are known to be comparable.
     """
 
     path: str
@@ -63,6 +64,7 @@ class Entry:
     address: str = ""
     file_name: str = ""
     group: str = ""
+    clock: str = ""
 
     @property
     def kind(self) -> Kind | None:

@@ -20,10 +20,12 @@ def list_signs(entries: Sequence[Entry], *, with_paths: bool) -> list[Sign]:
         where = entry.node, entry.message.line, entry.time_ns
         for one in _add_observed(entry, seen) if seen else entry.phrases:
             peer = names.get(one.peer, one.peer)
-            signs.append(Sign(one.shows, *where, one.term, peer, one.detail, path))
+            signs.append(
+                Sign(one.shows, *where, one.term, peer, one.detail, path, clock=entry.clock)
+            )
         if seen and seen.members:
             voters = frozenset(names.get(member, member) for member in seen.members)
-            signs.append(Sign(Shows.VOTERS, *where, path=path, voters=voters))
+            signs.append(Sign(Shows.VOTERS, *where, path=path, voters=voters, clock=entry.clock))
     return signs
 
 

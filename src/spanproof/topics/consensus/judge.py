@@ -144,13 +144,17 @@ def _judge_journal(
     for one in properties(journal, complete=recording.threads.complete, limit=limit):
         parts.append(judgement(journal, one, path))
         found += zip((breach.row for breach in one.breaches), parts[-1].findings, strict=True)
+    notes, leadership = _judge_leadership(journal, path)
+    undecided = (note for note in notes if "clocks" in note.evidence)
+    parts += (Judgement(check=note.code, lacking=note.message) for note in undecided)
     return _Cluster(
         (0, journal.first_order, int(journal.place.min())) if journal.of_spans else (1,),
         parts,
         [finding for _row, finding in sorted(found, key=lambda pair: pair[0])],
         journal.n_records,
         bool(journal.cluster),
-        *_judge_leadership(journal, path),
+        notes,
+        leadership,
     )
 
 

@@ -1,11 +1,12 @@
 """Which lines of servers' logs belong to which member, cluster and run. Nothing else decides it.
 
 The files are only where lines happen to lie: a member can have several, and a file can have several
-members, clusters and runs. So the lines of all files are taken together, in four steps:
+members, clusters and runs. So the lines of all files are taken together, in five steps:
 
     members.py   whose is each line?       ids, prefixes, addresses, and the lines around it
     clusters.py  which members are peers?  Raft groups, lists of voters, votes, cluster ids
     ordering.py  which file comes first?   times, or else terms
+    clocks.py    whose times can be compared?  votes and elections that both nodes logged
     runs.py      where do terms begin anew?  all members start again without their state
 
 The law: one file for each member, rotated files, and a merged file with or without prefixes give
@@ -21,6 +22,7 @@ from pathlib import PurePath
 from typing import Final, NamedTuple
 
 from spanproof.formats.journals import hashicorp
+from spanproof.formats.journals.identity.clocks import align_clocks
 from spanproof.formats.journals.identity.clusters import Cluster, split_clusters
 from spanproof.formats.journals.identity.members import name_members
 from spanproof.formats.journals.identity.ordering import Overlap, order_files
@@ -66,9 +68,24 @@ def find_runs(lines: Iterable[Entry]) -> Iterator[Run]:
             termless = hashicorp.add_events(part)
             hashicorp.add_transfers(part)
             of_files = _doubt_files(part) | doubts
-            for run in split_runs(part):
+            align_clocks(part)
+            runs = split_runs(part)
+            of_files |= _doubt_clocks(part) if len(runs) > 1 else {}
+            for run in runs:
                 at_lines = _doubt_lines(run, termless, mixed)
                 yield Run(cluster.name, cluster.is_hashicorp, run, of_files | at_lines)
+
+
+def _doubt_clocks(entries: list[Entry]) -> dict[Kind, Doubt]:
+    """Two runs are one, with two leaders of a term, if a node went on with its old state."""
+    clocks = {entry.node: entry.clock for entry in entries if entry.event and entry.time_ns}
+    if len(set(clocks.values())) < 2:
+        return {}
+    why = (
+        "whether all nodes had stopped before the cluster started anew depends on the clocks of "
+        f"nodes {', '.join(sorted(clocks))}, and the logs do not show how far those differ"
+    )
+    return {Kind.BECAME_LEADER: Doubt(why)}
 
 
 def _doubt_files(entries: list[Entry]) -> dict[Kind, Doubt]:

@@ -8,7 +8,8 @@ from members that lose their state in a running cluster, which does break Raft:
     c  ── term 2 ──┤      ├─ leads 2 ───          c  ── term 2 ──┤ ├── term 2 ───────
     two runs: nothing of the first goes on        one run: a goes on with its old state
 
-It takes clocks that agree better than the time for which the cluster was down.
+That takes clocks that can be compared. Where they cannot, the runs are told apart if some
+difference between the clocks would allow it.
 """
 
 from __future__ import annotations
@@ -17,13 +18,14 @@ import math
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import chain, pairwise, takewhile
 from typing import Final, NamedTuple
 
 from spanproof.formats.journals.identity.streams import BLUR_NS, find_period
 from spanproof.formats.journals.observations import Entry
 from spanproof.formats.journals.phrases import Phrase
+from spanproof.guards.budget import check_deadline
 from spanproof.journal.signs import Shows
 from spanproof.vocabulary.consensus import Kind
 
@@ -60,6 +62,23 @@ class _Life:
     def may_be_fresh(self) -> bool:
         return self.is_reset or (self.nth > 0 and self.start_term < 0)
 
+    @property
+    def clock(self) -> str:
+        return self.entries[0].clock
+
+    def move(self, ns: int) -> _Life:
+        """Return a copy, in the first run, whose times are so much later."""
+        claims = [claim._replace(time_ns=claim.time_ns + ns) for claim in self.claims]
+        begin_ns, end_ns = self.begin_ns + ns, self.end_ns + ns
+        return replace(self, begin_ns=begin_ns, end_ns=end_ns, claims=claims, run=0)
+
+
+class _Division(NamedTuple):
+    """Lives with their runs. `starts`: each later run's first line, and the top term before it."""
+
+    lives: list[_Life]
+    starts: list[tuple[Entry, int]]
+
 
 class _Past:
     """The leaders of the current run so far."""
@@ -91,8 +110,11 @@ def split_runs(entries: list[Entry]) -> list[list[Entry]]:
         by_node[entry.node].append(entry)
     # A node without events shows neither a start nor a term.
     lives = {n: _list_lives(own) for n, own in by_node.items() if n and any(e.event for e in own)}
-    begins = list(_number_runs(dict(lives), by_node[""]))
-    numbers = {entry: life.run for own in lives.values() for life in own for entry in life.entries}
+    division = _choose_division(lives, by_node[""])
+    for start, top in division.starts:
+        start.phrases = (Phrase(Shows.NEW_RUN, detail=str(top)), *start.phrases)
+    begins = sorted((start.time_ns, start.message.line) for start, _top in division.starts)
+    numbers = {entry: life.run for life in division.lives for entry in life.entries}
     runs: list[list[Entry]] = [[] for _ in range(len(begins) + 1)]
     for entry in entries:
         by_time = bisect_right(begins, (entry.time_ns, entry.message.line))
@@ -100,8 +122,62 @@ def split_runs(entries: list[Entry]) -> list[list[Entry]]:
     return runs
 
 
-def _number_runs(lives: dict[str, list[_Life]], unnamed: list[Entry]) -> Iterator[tuple[int, int]]:
-    """Set each life's run, and yield the time and the line at which each later run begins.
+def _choose_division(lives: dict[str, list[_Life]], unnamed: list[Entry]) -> _Division:
+    """By the times as they are, unless other offsets of the clocks leave fewer lives at odds."""
+
+    def divide(offsets_ns: dict[str, int]) -> _Division:
+        moved = {n: [x.move(offsets_ns.get(x.clock, 0)) for x in own] for n, own in lives.items()}
+        return _Division(list(chain(*moved.values())), list(_number_runs(moved, unnamed)))
+
+    best = divide({})
+    at_odds = _list_at_odds(best.lives)
+    for offsets_ns in _guess_offsets(best.lives, at_odds):
+        check_deadline()
+        other = divide(offsets_ns)
+        if len(left := _list_at_odds(other.lives)) < len(at_odds):
+            best, at_odds = other, left
+        if not at_odds:
+            break
+    return best
+
+
+def _list_at_odds(lives: list[_Life]) -> list[_Life]:
+    """Those that have lost terms within a run, or win a term that another life of it wins too."""
+    winners: defaultdict[tuple[int, int], list[_Life]] = defaultdict(list)
+    for life in lives:
+        for term in {claim.term for claim in life.claims if claim.is_own}:
+            winners[life.run, term].append(life)
+    fallen = (b for a, b in pairwise(lives) if b.is_reset and a.run == b.run)
+    return list(dict.fromkeys(chain(fallen, *(own for own in winners.values() if len(own) > 1))))
+
+
+def _guess_offsets(lives: list[_Life], at_odds: list[_Life]) -> Iterator[dict[str, int]]:
+    """Yield what to add to each clock so that the others start again when one of these lives does.
+
+    Either one clock is wrong, or all are, and their nodes start equally often from then on.
+    """
+    timed = [life for life in lives if life.begin_ns]
+    pivots = {life.clock: life for life in reversed(at_odds) if life.begin_ns}
+    for clock, pivot in pivots.items():
+        starts: defaultdict[str, list[int]] = defaultdict(list)
+        for life in (life for life in timed if life.clock != clock):
+            if life.nth > 0 or life.start_term == _FIRST_TERM:
+                starts[life.clock].append(life.begin_ns)
+            yield {life.clock: pivot.begin_ns - life.end_ns}  # it may never start again
+        for other, times_ns in starts.items():
+            for begin_ns in times_ns:
+                yield {other: pivot.begin_ns - begin_ns + 1}
+                yield {clock: begin_ns - pivot.begin_ns - 1}
+        for n in range(1, 1 + max(map(len, starts.values()), default=0)):
+            yield {other: pivot.begin_ns - ns[-n:][0] + 1 for other, ns in starts.items()}
+        ends_ns = (life.end_ns for life in timed if life.clock != clock)
+        yield {clock: max(ends_ns, default=pivot.begin_ns) - pivot.begin_ns}
+
+
+def _number_runs(
+    lives: dict[str, list[_Life]], unnamed: list[Entry]
+) -> Iterator[tuple[Entry, int]]:
+    """Set each life's run, and yield each later run's first line, with the top term before it.
 
     `lives` is left with those of the last run. `unnamed`: the lines of no known node.
     """
@@ -125,9 +201,8 @@ def _number_runs(lives: dict[str, list[_Life]], unnamed: list[Entry]) -> Iterato
                 later.run = run
         firsts = {own[0] for own in lives.values() if own}
         start = min(firsts, key=lambda one: (one.begin_ns, one.entries[0].message.line)).entries[0]
-        start.phrases = (Phrase(Shows.NEW_RUN, detail=str(max(past.top, 0))), *start.phrases)
+        yield start, max(past.top, 0)
         past = _Past()
-        yield start.time_ns, start.message.line
 
 
 def _get_order(life: _Life) -> tuple[int, int]:

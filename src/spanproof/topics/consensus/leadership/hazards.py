@@ -27,6 +27,7 @@ _IF_SPLIT: Final = (
     "check now whether those nodes have a leader, and add their logs; keep them stopped until "
     "their data directories are empty"
 )
+_IF_UNTIMELY: Final = "check now whether the nodes that it left behind have a leader"
 _IF_UNINTENDED: Final = (
     "if that was not intended, keep the data directories on volumes that outlive a restart"
 )
@@ -80,6 +81,12 @@ def _list_splits(timeline: Timeline) -> Iterator[_Hazard]:
         if others := splits.list_unaccounted(timeline, secession):
             yield _describe_risk(timeline, secession, others)
             return
+    forced = {one.node for one in secessions if one.is_forced}
+    for secession in secessions:
+        has_joined = not (secession.is_forced or forced.isdisjoint(secession.voters))
+        if not has_joined and (others := splits.list_untimely(timeline, secession)):
+            yield _describe_doubt(timeline, secession, others)
+            return
 
 
 def _describe_split(timeline: Timeline, secession: Secession, rival: Rival) -> _Hazard:
@@ -103,6 +110,18 @@ def _describe_risk(timeline: Timeline, secession: Secession, others: list[str]) 
     signs = [timeline.signs[secession.start], timeline.signs[secession.won]]
     evidence = {"nodes": [node], "voters": sorted(secession.voters)}
     return _Hazard(_SPLIT, Harm.DAMAGE, node, message, signs, [detail], evidence, _IF_SPLIT)
+
+
+def _describe_doubt(timeline: Timeline, secession: Secession, others: list[str]) -> _Hazard:
+    nodes = [secession.node, *others]
+    message = f"whether the cluster is split depends on the clocks of {name_nodes(nodes)}"
+    details = [
+        to_sentence(describe_secession(timeline, secession)),
+        "The logs do not show how far the clocks differ, and so whether the others had stopped.",
+    ]
+    signs = [timeline.signs[secession.start], timeline.signs[secession.won]]
+    evidence = {"nodes": nodes[:1], "voters": sorted(secession.voters), "clocks": nodes}
+    return _Hazard(_SPLIT, Harm.MINOR, nodes[0], message, signs, details, evidence, _IF_UNTIMELY)
 
 
 def _describe_loss(loss: Loss) -> _Hazard:
@@ -130,6 +149,12 @@ def _describe_loss(loss: Loss) -> _Hazard:
         detail = "etcd refuses to start it, so the cluster survives one failure fewer."
     harm = Harm.ERROR if loss.proof else Harm.DAMAGE
     signs = [*filter(None, (loss.sign, loss.earlier, loss.proof))]
+    if loss.clocks:
+        clocks = name_nodes(loss.clocks)
+        message = f"whether node {node} lost its state depends on the clocks of {clocks}"
+        details = [to_sentence(f"{what} ({where})"), "It may have been new, or removed before."]
+        evidence["clocks"] = list(loss.clocks)
+        return _Hazard(_LOST, Harm.MINOR, node, message, signs, details, evidence, _IF_UNINTENDED)
     message = f"node {node} lost its state: {what} ({where})"
     return _Hazard(_LOST, harm, node, message, signs, [detail], evidence)
 

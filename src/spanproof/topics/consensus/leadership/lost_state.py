@@ -19,12 +19,14 @@ _OWN_TERMS: Final = (
     Shows.START, Shows.FOLLOWER, Shows.PRE_VOTE, Shows.ELECTION, Shows.LEADS, Shows.NEW_LEADER,
 )  # fmt: skip
 _ON_DISK: Final = (Shows.START, Shows.LEADS)
+_REMOVALS: Final = (Shows.REMOVES, Shows.REMOVED)
 
 
 class Loss(NamedTuple):
     """`sign` shows the loss, and `earlier` the state before. Terms are −1 where none fell.
 
     `proof`: a line that shows a lost term to have been on disk, if the cluster also goes on.
+    `clocks`: nodes whose clocks cannot be compared, if only their times make it a loss.
     """
 
     kind: Literal["term_fell", "started_blank", "log_emptied", "refused_to_start"]
@@ -33,6 +35,7 @@ class Loss(NamedTuple):
     term: int = -1
     earlier_term: int = -1
     proof: Sign | None = None
+    clocks: tuple[str, ...] = ()
 
     @property
     def node(self) -> str:
@@ -50,7 +53,7 @@ def find_losses(timeline: Timeline) -> Iterator[Loss]:
         own = by_node[node]
         refusals = (Loss("refused_to_start", s) for s in own if s.shows is Shows.KNOWN_MEMBER)
         loss = _find_fall(timeline, own) or next(refusals, None)
-        if loss := loss or (_find_empty_log(timeline, node) if node in empty else None):
+        if loss := loss or (_judge_empty_log(timeline.signs, node) if node in empty else None):
             yield loss
 
 
@@ -120,15 +123,43 @@ def _is_on_disk(sign: Sign, start: Sign) -> bool:
     return (sign.shows, sign.peer, sign.detail) == (Shows.ANSWERED, start.node, "vote")
 
 
-def _find_empty_log(timeline: Timeline, node: str) -> Loss | None:
+def _judge_empty_log(signs: list[Sign], node: str) -> Loss | None:
+    """It is certain if the lines of one clock show it, and no other clock's show a removal."""
+    by_clock: defaultdict[str, list[Sign]] = defaultdict(list)
+    for sign in signs:
+        by_clock[sign.clock if sign.time_ns else ""].append(sign)
+    removals = [sign for own in by_clock.values() for sign in _list_removals(own, node)]
+    for own in by_clock.values():
+        loss = _find_empty_log(own, node)
+        if loss and all(sign.clock == loss.sign.clock for sign in removals):
+            return loss
+    if (loss := _find_empty_log(signs, node)) is None or not loss.sign.time_ns:
+        return loss
+    nodes = {node, *(sign.node for sign in (loss.sign, loss.earlier, *removals) if sign)}
+    return loss._replace(clocks=tuple(sorted(nodes - {""})))
+
+
+def _list_removals(signs: list[Sign], node: str) -> Iterator[Sign]:
+    """Yield the lines on which the node may have been taken out of the cluster."""
+    voters: dict[str, frozenset[str]] = {}  # by the node that lists them
+    for sign in signs:
+        before = voters.get(sign.node, frozenset())
+        has_shrunk = 0 < len(sign.voters) < len(before) and node not in sign.voters
+        is_removal = sign.shows in _REMOVALS and (sign.peer or sign.node) == node
+        if has_shrunk or is_removal or sign.shows is Shows.FORCED:
+            yield sign
+        voters[sign.node] = sign.voters or before
+
+
+def _find_empty_log(signs: list[Sign], node: str) -> Loss | None:
     """A member of hashicorp/raft has no entries again, although it was not taken out.
 
     After a recovery, the nodes left behind are meant to start like that.
     """
     member = caught_up = None
-    for sign in timeline.signs:
+    for sign in signs:
         is_about_it = (sign.peer or sign.node) == node
-        is_removal = is_about_it and sign.shows in (Shows.REMOVES, Shows.REMOVED)
+        is_removal = is_about_it and sign.shows in _REMOVALS
         if is_removal or (sign.node != node and sign.voters and _lacks(sign, node, member)):
             member = caught_up = None
         elif not is_about_it:

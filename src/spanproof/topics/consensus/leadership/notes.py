@@ -254,7 +254,8 @@ def _find_flapping(timeline: Timeline) -> _Case | None:
         last = None
         for reign in sorted(reigns, key=lambda reign: reign.end or 0):
             sign = timeline.signs[reign.end or 0]
-            if last is None or is_after(last, sign, _CHANGES_APART_NS):
+            was_stable = is_after(timeline.signs[reign.begin], sign, _CHANGES_APART_NS)
+            if last is None or was_stable or is_after(last, sign, _CHANGES_APART_NS):
                 series.append((node, []))
             series[-1][1].append(reign)
             last = sign
@@ -283,9 +284,13 @@ def _find_unplanned(timeline: Timeline) -> Iterator[Reign]:
     """The reigns that ended, but not with a transfer or their leader's restart."""
     own = [reign for reign in timeline.reigns if reign.is_planned and reign.leader == reign.node]
     terms, begins = {reign.term for reign in own} - {-1}, [reign.begin for reign in own]
+    clocks = {reign.node: timeline.signs[reign.begin].clock for reign in own}
     for reign in timeline.reigns:
         if reign.end is None or reign.is_planned or reign.term in terms:
             continue
+        clock = timeline.signs[reign.end].clock
+        if reign.term < 0 and clocks.get(reign.leader, clock) != clock:
+            continue  # only the clocks could tell it from its leader's planned end
         at = bisect_right(begins, reign.end)
         before = own[max(at - 2, 0) : at]  # its successor may lead already
         if reign.term >= 0 or all((other.restart or 0) < reign.end for other in before):

@@ -4,7 +4,9 @@
     b  ── leads term 2 ─────────────────── cannot reach a ──    both take writes
 
 The terms differ, so no property of Raft shows it. The evidence is a line of the other side, well
-after the forced node's election, at which that side has a leader. O(signs log signs).
+after the forced node's election, at which that side has a leader. "After" needs clocks that can be
+compared, or a side that misses the forced node for longer than that took to leave and win.
+O(signs log signs).
 """
 
 from __future__ import annotations
@@ -28,6 +30,7 @@ from spanproof.topics.consensus.leadership.timeline import (
 
 _BLUR_NS: Final = SECOND_NS  # some lines have whole seconds
 _LEAVING_NS: Final = 2 * SECOND_NS  # for nodes that learn of their removal to exit
+_NOTICING_NS: Final = 5 * SECOND_NS  # the default heartbeat timeout of Consul and Vault
 _ELECTED: Final = (Shows.LEADS, Shows.NEW_LEADER)
 
 
@@ -49,16 +52,19 @@ def find_rival(timeline: Timeline, secession: Secession, forced: Collection[int]
     for reign in timeline.reigns:
         if reign.leader in outsiders and reign.node in outsiders:
             reigns[reign.node].append(reign)
-    leads_ns = {node: _measure_lead(timeline, node, secession.node) for node in reigns}
     won, alone_until = timeline.signs[secession.won], _find_growth(timeline, secession)
-    for at in range(secession.won, _find_end(timeline, secession)):
+    end = _find_end(timeline, secession)
+    leads_ns = {node: _bound_lead(timeline, node, secession) for node in {"", *reigns}}
+    for at in range(secession.won, end):
         sign = timeline.signs[at]
         # A line that names no node and misses the forced one can be a new member's too.
         is_of_other_side = at < alone_until and timeline.is_missed(at, secession.node)
         for reign in _list_witnessed(timeline, reigns, at, is_of_other_side=is_of_other_side):
             is_outside = at < min(outsiders[reign.leader], outsiders[reign.node])
-            is_later = at in forced or is_after(won, sign, _BLUR_NS + leads_ns[reign.node])
-            if is_outside and is_later:
+            lead_ns = leads_ns[reign.node if sign.clock == won.clock else sign.node]
+            is_later = lead_ns is not None and is_after(won, sign, _BLUR_NS + lead_ns)
+            both_go_on = at in forced and (sign.clock == won.clock or end == len(timeline.signs))
+            if is_outside and (is_later or both_go_on):
                 is_over = _was_rolled_back(timeline, secession, reign)
                 return None if is_over else Rival(reign.leader, reign.term, sign)
     return None
@@ -78,6 +84,7 @@ def list_unaccounted(timeline: Timeline, secession: Secession) -> list[str]:
     leaderless = {gap.node for gap in timeline.gaps if gap.is_open}
     leads_ns = {node: _measure_lead(timeline, node, secession.node) for node in left}
     start, running = signs[secession.start], dict[str, bool]()
+    left -= {*list_untimely(timeline, secession)}
     for sign in (sign for sign in signs if sign.node in left):
         if sign.shows in (Shows.STOPS, Shows.REMOVED):
             running[sign.node] = False
@@ -88,6 +95,16 @@ def list_unaccounted(timeline: Timeline, secession: Secession) -> list[str]:
     led = [node for node, runs in running.items() if runs and node not in leaderless]
     has_quorum = 2 * len(unseen) > len(secession.before)
     return [*led, *unseen] if led or has_quorum else []
+
+
+def list_untimely(timeline: Timeline, secession: Secession) -> list[str]:
+    """Return the nodes left behind that were at work at a time that the forced node's clock cannot
+    place. Whether the cluster is split then depends on the clocks."""
+    won, outsiders = timeline.signs[secession.won], _list_outsiders(timeline, secession)
+    at_work = (sign for sign in timeline.signs if sign.shows in (*AT_WORK, *_ELECTED))
+    apart = {sign.node for sign in at_work if sign.time_ns and sign.clock != won.clock}
+    members = secession.before or outsiders.keys()  # one that joins later can seem to be older
+    return sorted(apart & outsiders.keys() & members) if won.time_ns else []
 
 
 def _may_follow(first: Sign, last: Sign, lead_ns: int) -> bool:
@@ -164,6 +181,41 @@ def _lasts(timeline: Timeline, reign: Reign, sign: Sign) -> bool:
     end = timeline.signs[reign.end]
     is_sudden = end.shows in (Shows.REMOVED, Shows.START, Shows.FOLLOWER)
     return is_after(sign, end, _LEAVING_NS if is_sudden else TIMEOUT_NS)
+
+
+def _bound_lead(timeline: Timeline, node: str, secession: Secession) -> int | None:
+    """Return how far the node's clock may be ahead of the forced one's; None if nothing tells.
+
+    The node began to miss the forced one, for good, no sooner than that one last had a leader.
+    """
+    signs = timeline.signs
+    if node and timeline.last_signs[node].clock == signs[secession.won].clock:
+        return _measure_lead(timeline, node, secession.node)
+    missed: Sign | None = None
+    for sign in (sign for sign in signs if (sign.node, sign.peer) == (node, secession.node)):
+        if sign.shows is Shows.REACHED:
+            missed = None
+        elif sign.shows is Shows.UNREACHABLE:
+            missed = missed or sign
+    led_ns = _find_last_led(timeline, secession)
+    return max(missed.time_ns - led_ns, 0) if missed and led_ns else None
+
+
+def _find_last_led(timeline: Timeline, secession: Secession) -> int:
+    """Return a late time, by its own clock, at which the node still had a leader; 0 for none."""
+    signs, node = timeline.signs, secession.node
+    reigns = [r for r in timeline.reigns if r.node == node and r.begin < secession.start]
+    if reigns:
+        end = signs[reigns[-1].end or reigns[-1].begin]
+        was_down = end.shows is Shows.START  # for any length of time
+        return signs[reigns[-1].begin].time_ns if was_down else end.time_ns - _NOTICING_NS
+    if any(gap.node == node and gap.begin < secession.start for gap in timeline.gaps):
+        return 0
+    # A follower of hashicorp/raft is silent while it has a leader.
+    starts = (
+        s for s in reversed(signs[: secession.start]) if (s.node, s.shows) == (node, Shows.START)
+    )
+    return next((start.time_ns for start in starts), 0)
 
 
 def _measure_lead(timeline: Timeline, node: str, other: str) -> int:

@@ -127,6 +127,7 @@ class Timeline:
         }
         won = (sign for sign in self.signs if sign.shows in (Shows.LEADS, Shows.NEW_LEADER))
         self._led_terms = sorted({sign.term for sign in won})
+        self._handed_terms = set(_list_handed_terms(self.signs))
         self._gap: dict[str, Gap] = {}
         self._reign: dict[str, Reign] = {}
         self._last_reign: dict[str, Reign] = {}  # since the node's start
@@ -269,6 +270,7 @@ class Timeline:
             if transfer and not is_after(transfer, sign, TIMEOUT_NS):
                 begun = self.signs[reign.begin]
                 reign.is_planned = (begun.time_ns, begun.line) < (transfer.time_ns, transfer.line)
+            reign.is_planned |= reign.term in self._handed_terms
 
     def _widen(self, at: int, sign: Sign) -> Gap:
         gap = self._gap.get(sign.node)
@@ -306,8 +308,24 @@ class Timeline:
         is_unsure = gap.may_follow or self.is_of_events
         if is_after(gap.signs[-1], end, TIMEOUT_NS if gap.may_follow else SILENCE_NS):
             return
-        gap.is_before_leader = self._last_found > gap.end
+        gap.is_before_leader = self._last_found > gap.end or self._is_overtaken(gap)
         gap.is_open = not (is_unsure and (gap.is_before_leader or self._was_led(gap.term, 2**64)))
+
+    def _is_overtaken(self, gap: Gap) -> bool:
+        """Whether a node with another clock shows a leader in a term that this one has not had."""
+        last, clock = self._last_reign.get(gap.node), gap.signs[0].clock
+        term = max(gap.term - 1, last.term if last else -1)
+        later = (reign for reign in self.reigns if reign.is_announced and reign.term > term >= 0)
+        return any(self.signs[reign.begin].clock != clock for reign in later)
+
+
+def _list_handed_terms(signs: Sequence[Sign]) -> Iterator[int]:
+    """Yield the terms that ended with a transfer, as the successor's log alone shows."""
+    for transfer, election in pairwise(signs):
+        is_one_line = (transfer.node, transfer.line) == (election.node, election.line)
+        is_prompted = (transfer.shows, election.shows) == (Shows.TRANSFER, Shows.ELECTION)
+        if is_one_line and is_prompted and election.term > 0:
+            yield election.term - 1
 
 
 def _find_ends(signs: Sequence[Sign]) -> dict[str, Sign]:
