@@ -63,8 +63,9 @@ CORRECT = [
     ("{}", "x.setdefault(1, []).append(1)", "x.setdefault(2, []).append(1); len(x[2])"),
 ]
 UNSEEN = {
-    "mutable object of type bytearray": ("bytearray(1)", "x[0] = 1", "x[0]"),
-    "mutable object of type Locked": ("Locked()", "x[0] = 1", "x[0] = 2"),
+    "own operations, of type bytearray": ("bytearray(1)", "x[0] = 1", "x[0]"),
+    "own operations, of type Locked": ("Locked()", "x[0] = 1", "x[0] = 2"),
+    "mutable object of type Key": ("Key()", "x.n = 1", "x.n = 2"),
     "mutable items of type Key": ("{1: Key()}", "x[1].n = 1", "x[1].n = 2"),
     "keys of type Key": ("{}", "x[Key()] = 1", "x[Key()] = 2"),
     "passed to setitem()": ("{1: 1}", "operator.setitem(x, 1, 2)", "x[1]"),
@@ -170,6 +171,52 @@ def test_what_was_not_seen_is_unknown(python: str, tmp_path: Path) -> None:
     lacking = judge(Recording.of(tmp_path / "x.jsonl", None)).lacking
     for n, reason in enumerate(UNSEEN):
         assert re.search(f"v{n} was not fully checked: [^;]*{re.escape(reason)}", lacking)
+
+
+BASES = ("dict", "list", "set", "deque", "OrderedDict", "defaultdict", "Counter", "UserDict")
+SUBCLASS = """
+from collections import *
+class C{n}({base}):
+    def __len__(self): return 0
+v{n}, w{n} = C{n}(), [C{n}()]
+v{n}.note = len(w{n})
+"""
+WRAPPED = """
+import threading
+from contextlib import nullcontext
+class Routes:
+    def __init__(self): self.items = {{}}
+    def __getitem__(self, path):
+        with guard: return self.items.setdefault(path, len([*self.items]))
+routes, guard = Routes(), {guard}
+threads = [threading.Thread(target=routes.__getitem__, args=(path,)) for path in "ab"]
+for thread in threads: thread.start()
+for thread in threads: thread.join()
+"""
+
+
+@every_python
+def test_an_attribute_does_not_stand_for_a_subclass_of_a_container(
+    python: str, tmp_path: Path
+) -> None:
+    names = [name for n in range(len(BASES)) for name in (f"v{n}", f"w{n}", f"C{n}.note")]
+    source = "".join(SUBCLASS.format(n=n, base=base) for n, base in enumerate(BASES))
+    assert record(python, tmp_path, source, *names).verdict is Verdict.UNKNOWN
+    lacking = judge(Recording.of(tmp_path / "x.jsonl", None)).lacking
+    for name in (name for name in names if "." not in name):
+        assert re.search(f"{name} was not fully checked: [^;]*items in a plain dict", lacking)
+
+
+@pytest.mark.extended
+@every_python
+@pytest.mark.parametrize(
+    ("guard", "verdict"), [("nullcontext()", Verdict.VIOLATED), ("threading.Lock()", Verdict.HOLDS)]
+)
+def test_the_advice_for_a_subclass_decides_the_check(
+    python: str, guard: str, verdict: Verdict, tmp_path: Path
+) -> None:
+    report = record(python, tmp_path, WRAPPED.format(guard=guard), "routes", "Routes.items")
+    assert report.verdict is verdict, report.text()
 
 
 OWNERS = """

@@ -21,6 +21,7 @@ NEVER_USED: Final = "the program used no such attribute of a class"
 # How other reasons begin.
 MUTABLE_OBJECT: Final = "it holds a mutable object of type "
 MUTABLE_ITEMS: Final = "it holds mutable items of type "
+OTHER_CONTAINER: Final = "it holds a container with its own operations, of type "
 PASSED_TO: Final = "it is passed to "
 ITS_ATTRIBUTE: Final = "its attribute "
 USED_BY: Final = "it is used by the unwatched function "

@@ -22,10 +22,23 @@ from collections.abc import Callable, Hashable, Iterable
 from typing import Any, Final
 
 from spanproof.runtime import tasks
-from spanproof.runtime.items.values import hash_state, identify_key, is_safe, name_class
+from spanproof.runtime.items.values import (
+    hash_state,
+    identify_key,
+    is_other_container,
+    is_safe,
+    name_class,
+)
 from spanproof.runtime.memory import READ, WRITE, Location
 from spanproof.runtime.recording import SpanWriter
-from spanproof.vocabulary.items import CHANGED_BY, ITEMS, MUTABLE_ITEMS, READ_BY, SIZE
+from spanproof.vocabulary.items import (
+    CHANGED_BY,
+    ITEMS,
+    MUTABLE_ITEMS,
+    OTHER_CONTAINER,
+    READ_BY,
+    SIZE,
+)
 
 VALUES: Final = "values"  # what is stored under them
 EVERY_KEY: Final = "keys"  # each lookup reads this, and `clear` changes it
@@ -119,7 +132,8 @@ class Contents:
         for value in values:
             is_class = issubclass(type(value), type)  # like a function, it counts as a constant
             if not (is_class or is_safe(value) or self._adopt(value, are_new)):
-                self.note_gap(f"{MUTABLE_ITEMS}{name_type(value)}")
+                reason = OTHER_CONTAINER if is_other_container(value) else MUTABLE_ITEMS
+                self.note_gap(f"{reason}{name_type(value)}")
                 return
 
     def check_all(self, container: Any) -> None:

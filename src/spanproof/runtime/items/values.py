@@ -6,17 +6,24 @@ Classes are compared by identity or by name, since even hashing one can call its
 from __future__ import annotations
 
 import gc
-from collections import Counter, OrderedDict, defaultdict, deque
+from array import array
+from collections import ChainMap, Counter, OrderedDict, UserDict, UserList, defaultdict, deque
 from collections.abc import Hashable, Iterable, Mapping
 from enum import Enum
 from itertools import islice
 from types import GetSetDescriptorType, MemberDescriptorType
 from typing import Any, Final
+from weakref import WeakKeyDictionary, WeakSet, WeakValueDictionary
 
 from spanproof.runtime.attributes import TracedAttribute
 from spanproof.runtime.identity_map import IdentityMap
 
 _CONTAINERS: Final = frozenset(map(id, (dict, list, set, deque, defaultdict, OrderedDict, Counter)))
+_OTHER_CONTAINERS: Final = (
+    *(bytearray, array, UserDict, UserList, ChainMap),
+    *(WeakKeyDictionary, WeakValueDictionary, WeakSet),
+)
+_WITH_ITEMS: Final = _CONTAINERS | frozenset(map(id, _OTHER_CONTAINERS))
 SCALARS: Final = frozenset(map(id, (str, bytes, int, float, complex, bool, type(None))))
 _HARMLESS_OVERRIDES: Final = frozenset(
     {"__init__", "__doc__", "__module__", "__dict__", "__weakref__"}
@@ -81,6 +88,15 @@ def is_container(value: object) -> bool:
     return False
 
 
+def is_other_container(value: object) -> bool:
+    """Return whether it is a mutable container whose operations are not known."""
+    return _has_items(value) and not is_container(value)
+
+
+def _has_items(value: object) -> bool:
+    return any(id(base) in _WITH_ITEMS for base, _members in _list_bases(type(value)))
+
+
 def is_safe(value: object, depth: int = 0) -> bool:
     """Return whether threads can share it without accesses that go unrecorded."""
     cls = type(value)
@@ -88,6 +104,8 @@ def is_safe(value: object, depth: int = 0) -> bool:
         return True
     if name_class(cls).startswith(_SAFE):
         return True
+    if _has_items(value):  # which none of its attributes stands for
+        return False
     is_frozen = getattr(find_in_class(cls, "__dataclass_params__"), "frozen", False)
     if is_frozen or issubclass(cls, tuple | frozenset):
         fields = read_fields(value)

@@ -19,7 +19,7 @@ from opentelemetry.trace import Tracer
 
 from spanproof.runtime import tasks
 from spanproof.runtime.items.contents import VALUES, Contents, name_type
-from spanproof.runtime.items.values import is_container, is_safe
+from spanproof.runtime.items.values import is_container, is_other_container, is_safe
 from spanproof.runtime.places import place
 from spanproof.runtime.recording import SpanWriter, here
 from spanproof.vocabulary import items as names
@@ -106,7 +106,9 @@ class Watchlist:
         value = read()
         if not is_container(value):
             if not is_safe(value):
-                self.note_gap(name, f"{names.MUTABLE_OBJECT}{name_type(value)}")
+                is_other = is_other_container(value)
+                reason = names.OTHER_CONTAINER if is_other else names.MUTABLE_OBJECT
+                self.note_gap(name, f"{reason}{name_type(value)}")
             return
         entry = self._enter(name, label, value, (label,), read)
         entry.users.add(tasks.current().name)

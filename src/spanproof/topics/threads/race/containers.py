@@ -30,6 +30,10 @@ if TYPE_CHECKING:
 
 _LOCATION: Final = re.compile(rf"([^\[]*){re.escape(items.NUMBERED)}\d+{re.escape(items.ITEMS)}")
 _ITEM: Final = re.compile(rf"(key \d+|\w+)({items.READ_BY}|{items.CHANGED_BY})?")
+_WRAP: Final = (
+    "keep its items in a plain dict, list, set or deque, as an attribute of a class that derives "
+    "from no container, and name that attribute with --memory"
+)
 
 
 class Item(NamedTuple):
@@ -103,6 +107,8 @@ def list_gaps(recording: Recording) -> list[str]:
             at = f" at {base(f'{paths[row]}:{lines[row]}')}" if paths[row] else ""
             if reason.startswith((items.MUTABLE_OBJECT, items.MUTABLE_ITEMS)):
                 at += " (if that class is yours, add --memory CLASS.ATTRIBUTE)"
+            elif reason.startswith(items.OTHER_CONTAINER):
+                at += f" ({_WRAP})"
             gaps.setdefault(name, f"{name} was not fully checked: {reason}{at}")
     return list(gaps.values())
 
