@@ -54,6 +54,7 @@ _READ: Final = (
     names.MEMORY_OP,
     names.MEMORY_SEQ,
     names.MEMORY_VALUE,
+    names.MEMORY_RETURNED,
     names.LOOP_ID,
     names.LOOP_STEP,
     names.TASK_PARENT,

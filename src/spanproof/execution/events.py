@@ -109,6 +109,7 @@ class Execution:
     time_ns  int64   Unix time; empty where nothing was timed
     limited  bool    a lock was had by who would not have waited for ever; empty where nobody was
     unsure   bool    what is not recorded may order it after any earlier event; empty where none is
+    returned bool    an access on a line that only returns what it reads; empty where none is
     value    int32   of an access: row of `values`, what it read or stored; −1 unknown
 
     `process` and `python` have an entry for each of `variables`: a number for its process, and
@@ -131,6 +132,7 @@ class Execution:
     time_ns: Nanoseconds = field(default_factory=lambda: np.empty(0, np.int64))
     limited: Mask = field(default_factory=lambda: np.empty(0, np.bool_))
     unsure: Mask = field(default_factory=lambda: np.empty(0, np.bool_))
+    returned: Mask = field(default_factory=lambda: np.empty(0, np.bool_))
     value: Int32 = field(default_factory=lambda: np.empty(0, np.int32))
     values: pa.StringArray = field(default_factory=_names)
     process: Int32 = field(default_factory=lambda: np.empty(0, np.int32))

@@ -183,6 +183,7 @@ def _execution(
     at = np.where(np.isin(steps["op"], _ASKS), asked[steps["record"]], had[steps["record"]])
     place, places_met = first_met(at)
     limited = records.numbers(names.TIMEOUT_MS)[steps["record"]] >= 0
+    returned = records.numbers(names.MEMORY_RETURNED)[steps["record"]] > 0
     partial = np.zeros(threads_met.size, np.bool_)
     if (processes := _partial(records, make, losses, steps)).any():
         of = processes[records.process[steps["record"]]]
@@ -201,6 +202,7 @@ def _execution(
         time_ns=steps["time"].copy(),
         limited=limited if limited.any() else limited[:0],
         unsure=_unsure(records, steps),
+        returned=returned if returned.any() else returned[:0],
         value=records.codes(names.MEMORY_VALUE)[steps["record"]],
         values=records.texts,
         process=records.process[a_record],

@@ -31,6 +31,7 @@ from spanproof.vocabulary.concurrency import (
     MEMORY_ACCESS,
     MEMORY_LOCATION,
     MEMORY_OP,
+    MEMORY_RETURNED,
     MEMORY_SEQ,
     MEMORY_VALUE,
     PROC,
@@ -48,6 +49,9 @@ WRITE: Final = "write"
 ATOMIC: Final = "atomic"
 _KEY_CHARACTERS_MAX: Final = 80
 _BITS_MAX: Final = 128
+
+returning_lines: Final[set[tuple[str, int]]] = set()
+"""The paths and lines of watched modules that only return what they read."""
 
 
 def itself(value: T) -> T:
@@ -121,6 +125,8 @@ class Location:
         }
         if value:
             fields[MEMORY_VALUE] = value
+        if (path, line) in returning_lines:
+            fields[MEMORY_RETURNED] = True
         loop, n_awaits = tasks.current_loop()
         if loop:
             fields[LOOP_ID], fields[LOOP_STEP] = loop, n_awaits + 1

@@ -102,6 +102,7 @@ CONDITION_ALL: Final = "spanproof.condition.all"  # all that waited were notifie
 MEMORY_LOCATION: Final = "spanproof.memory.location"
 MEMORY_OP: Final = "spanproof.memory.op"  # read, write, atomic
 MEMORY_VALUE: Final = "spanproof.memory.value"
+MEMORY_RETURNED: Final = "spanproof.memory.returned"
 MEMORY_SEQ: Final = "spanproof.memory.seq"
 # In an event loop, which runs one step of one task at a time:
 LOOP_ID: Final = "spanproof.loop.id"

@@ -221,6 +221,7 @@ EVENTS: Final = {
             n.MEMORY_OP: REQUIRED,
             n.MEMORY_SEQ: RECOMMENDED,
             n.MEMORY_VALUE: "if it is one value",
+            n.MEMORY_RETURNED: "if true",
             n.LOOP_ID: "if in an event loop",
             n.LOOP_STEP: "if in an event loop",
         },

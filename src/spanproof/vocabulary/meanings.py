@@ -71,6 +71,7 @@ ATTRIBUTES: Final = {
         n.MEMORY_SEQ: (_I, "the number of this access among all accesses of the location", "99"),
         n.MEMORY_VALUE: (_S, ("the value that was read or written: a number itself, the hash of a "
             "string, or the identity of any other object"), "42"),
+        n.MEMORY_RETURNED: (_B, "the line only returns what it reads", "true"),
         n.LOOP_ID: (_S, "the event loop that the task runs in", "event loop of MainThread#1"),
         n.LOOP_STEP: (_I, ("changes whenever the task awaits; no other task runs in the loop "
             "between two awaits"), "17"),

@@ -73,6 +73,15 @@ def write_twice(test: str, *body: str, **more: str) -> str:
     return write_get(test, f"if {test}:", *(f"    {line}" for line in body), **more)
 
 
+def write_returns(test: str, value: str, *body: str, again: bool = True) -> str:
+    """The form that returns early, before the lock and, if `again`, under it."""
+    leave = [f"if {test}:", f"    return {value}"]
+    locked = [*(leave if again else ()), *body, f"return {value}"]
+    lines = ["global shared", *leave, "meet()", "with lock:", *(f"    {x}" for x in locked)]
+    return "\n".join(["def get():", *(f"    {line}" for line in lines), ""])
+
+
+RETURNS = write_returns("shared is not None", "shared", "shared = Box()")
 GLOBAL = write_twice("shared is None", "shared = Box()", end="return shared")
 EARLY_RETURN = """
     def get():
@@ -123,6 +132,17 @@ CORRECT = {
         write_twice("not shared", "new = Box()", "new.load()", "shared = new", end="shared.loaded"),
     ),
     "return under the lock": ("shared", dedent(EARLY_RETURN)),
+    "two returns": ("shared", RETURNS),
+    "two returns, and a use": ("shared", RETURNS + "def get_0(): get(); shared\nget_1 = get_0"),
+    "two returns of an item": (
+        "cache",
+        write_returns("'k' in cache", "cache['k']", "cache['k'] = 1"),
+    ),
+    "two returns of an attribute": ("Box.own", write_returns("box.own", "box.own", "box.own = 1")),
+    "two returns of a local": (
+        "cache",
+        write_returns("hit := cache.get('k')", "hit or cache['k']", "cache['k'] = 1"),
+    ),
     "local": ("shared", dedent(LOCAL)),
     "rounds": ("shared", GLOBAL + "ROUNDS = 3\ndef reset():\n    global shared\n    shared = None"),
 }
@@ -146,6 +166,18 @@ BROKEN = {
     "changed after publishing": (
         "shared Box.loaded",
         write_twice("not shared", "new = shared = Box()", "new.load()", end="shared.loaded"),
+    ),
+    "returns without a second test": (
+        "shared",
+        write_returns("shared is not None", "shared", "shared = Box()", again=False),
+    ),
+    "returns after a use": (
+        "shared",
+        write_returns("shared is not None", "shared", "shared = Box()", "shared.load()"),
+    ),
+    "returns after a change": (
+        "shared Box.loaded",
+        write_returns("shared", "shared.loaded", "new = shared = Box()", "new.load()"),
     ),
     "flag first": (
         "ready stock",
@@ -209,6 +241,11 @@ def test_broken_locking_is_an_error(tmp_path, name, late):
 @pytest.mark.parametrize("name", BROKEN_IF_LATE)
 def test_another_use_of_the_variable_is_an_error(tmp_path, name):
     assert_error(record(tmp_path, *BROKEN_IF_LATE[name], late=True))
+
+
+def test_returning_under_the_lock_is_one_note(tmp_path):
+    (finding,) = judge(record(tmp_path, "shared", RETURNS, late=False), limit=20).findings
+    assert finding.code == NOTE
 
 
 def test_a_lock_for_each_thread_is_an_error(tmp_path):

@@ -10,7 +10,10 @@ CONTENTS = {"-": Content.UNSET, "+": Content.SET, "?": Content.UNKNOWN, "k": Con
 
 
 def parse(text: str) -> list[Access]:
-    """In "Ar2-L1", thread A reads an unset value at line 2, in section 1 of the lock L."""
+    """In "Ar2-L1", thread A reads an unset value at line 2, in section 1 of the lock L.
+
+    A final "!" marks a line that only returns the value.
+    """
     return [
         Access(
             event,
@@ -19,6 +22,7 @@ def parse(text: str) -> list[Access]:
             writes=word[1] == "w",
             content=CONTENTS[word[3]],
             sections={ord(word[4]): int(word[5])} if word[4:] else {},
+            is_returned=word.endswith("!"),
         )
         for event, word in enumerate(text.split())
     ]
@@ -47,6 +51,10 @@ def parse(text: str) -> list[Access]:
         ("Ar1- Br1- Ar2-L1 Aw3+L1 Ar4+L1 Br2+L2", 0),  # only the writer runs line 4
         ("Ar1- Ar2-L1 Aw3+L1 Ar4+L1 Ar5+", 0),  # line 4 did something else with it
         ("Ar1- Ar2-L1 Aw3+L1 Ar4+L1 Ar5+L1", 0),
+        ("Ar1- Br1- Ar2-L1 Aw3+L1 Ar4+L1! Br2+L2 Br3+L2!", 1),  # each has its own `return`
+        ("Ar1- Ar2-L1 Aw3+L1 Ar4+L1! Ar5+", 1),
+        ("Ar1- Ar2-L1 Aw3+L1 Ar4+L1 Ar5+L1!", 0),
+        ("Ar1- Aw3+L1 Ar4+L1!", 0),
         ("Ar1- Ar2-L1 Aw3+L1 Mw9- Br1- Br2-L2 Bw3+L2", 2),
     ],
 )

@@ -18,6 +18,7 @@ from typing import Any, Final
 from spanproof.runtime.items.callees import LAMBDA
 from spanproof.runtime.items.hooks import Hooks
 from spanproof.runtime.items.values import mangle
+from spanproof.runtime.memory import returning_lines
 
 GLOBALS: Final = "__spanproof_globals__"
 _HOOKS: Final = "\0the hooks of spanproof"  # replaced after compiling
@@ -26,6 +27,7 @@ _REFERENCES: Final = (
     *(ast.IfExp, ast.BoolOp, ast.Yield, ast.YieldFrom, ast.Tuple),
 )
 _DISPLAYS: Final = (ast.List, ast.Dict, ast.Set, ast.ListComp, ast.DictComp, ast.SetComp)
+_ACTIONS: Final = (ast.Call, ast.Await, ast.Assign, ast.AugAssign, ast.AnnAssign, ast.Delete)
 # Annotations may be kept as text, and patterns allow no calls.
 _UNTOUCHED: Final = ("annotation", "returns", "pattern", "type_params")
 _COMPILERS: Final = ("jit", "vectorize", "cfunc")  # decorators that translate the bytecode
@@ -59,6 +61,7 @@ def compile_watched(tree: ast.Module, path: str, hooks: Hooks) -> CodeType:
     nodes: list[Any] = [tree]
     for node in nodes:
         nodes += _list_children(node)
+    returning_lines.update((path, line) for line in _list_returning_lines(nodes))
     _mangle_attributes(nodes)
     rewriter = _Rewriter(nodes, attributes)
     for node in reversed(nodes):
@@ -75,6 +78,12 @@ def _list_children(node: ast.AST) -> list[ast.AST]:
     fields = (value for name, value in ast.iter_fields(node) if name not in _UNTOUCHED)
     values = (one for value in fields for one in (value if isinstance(value, list) else [value]))
     return [one for one in values if isinstance(one, ast.AST) and not _is_global(one)]
+
+
+def _list_returning_lines(nodes: list[Any]) -> set[int]:
+    """Those of `return shared` and `return cache[key]`, which call and assign nothing."""
+    returns = {node.value.lineno for node in nodes if isinstance(node, ast.Return) and node.value}
+    return returns - {node.lineno for node in nodes if isinstance(node, _ACTIONS)}
 
 
 def _mangle_attributes(nodes: list[Any]) -> None:

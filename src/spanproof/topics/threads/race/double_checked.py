@@ -9,6 +9,7 @@ races, and if the writer changes nothing after it that threads use without the l
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache, cached_property
@@ -123,7 +124,8 @@ class DoubleChecks:
             content = Content.NEW_KEY if inserts else Content.UNKNOWN
         else:
             content = self._read_content(event)
-        return Access(event, thread, place, writes, content, sections)
+        is_returned = bool(plain.returned.size and plain.returned[event])
+        return Access(event, thread, place, writes, content, sections, is_returned)
 
     def _item_at(self, event: int) -> Item | None:
         return self._items[self._execution.object[event]]
@@ -180,7 +182,8 @@ class DoubleChecks:
         return spoilt
 
     def _find_early_publications(self, found: list[Initialisation]) -> Iterator[int]:
-        """The variables whose writer goes on to change what others use without the lock."""
+        """The variables whose writer goes on to change the new value, or what others use without
+        the lock."""
         execution = self._execution
         changes = {section: self._list_changes(section) for section in {x.section for x in found}}
         changed = np.unique(execution.object[np.concatenate([*changes.values()])])
@@ -192,8 +195,19 @@ class DoubleChecks:
         }
         for write, section, _reads in found:
             own, last = self._statement(write), last_exposed[section]
-            if any(last[statement] > write for statement in last if statement != own):
+            exposes = any(last[statement] > write for statement in last if statement != own)
+            if exposes or self._is_completed(write, changes[section]):
                 yield int(self.variable[execution.object[write]])
+
+    def _is_completed(self, write: int, changes: list[int]) -> bool:
+        """Whether a later change is to an attribute of the class of the value that it stored."""
+        execution = self._execution
+        if (code := int(execution.value[write])) < 0:
+            return False
+        stored = execution.values[code].as_py().partition(" ")[0]  # runtime/memory.py, `shown`
+        later = {execution.object[event] for event in changes if event > write}
+        names = (execution.variables[at].as_py() for at in later - {execution.object[write]})
+        return any(re.match(rf"{re.escape(stored)}#\d+\.", name) for name in names)
 
 
 def _find_rewrites(execution: Execution) -> Integers:

@@ -185,6 +185,7 @@ def picked(execution: Execution, events: slice | Integers) -> Execution:
         "row",
         "time_ns",
         "unsure",
+        "returned",
         "value",
     )
     columns = {name: getattr(execution, name) for name in names}

@@ -28,7 +28,10 @@ class Content(Enum):
 
 
 class Access(NamedTuple):
-    """A read or a write. `sections`: for each lock that it holds alone, the critical section."""
+    """A read or a write. `sections`: for each lock that it holds alone, the critical section.
+
+    `is_returned`: its line does nothing but return what it reads.
+    """
 
     event: int
     thread: int
@@ -36,6 +39,7 @@ class Access(NamedTuple):
     writes: bool
     content: Content
     sections: Mapping[int, int]
+    is_returned: bool = False
 
 
 class Initialisation(NamedTuple):
@@ -112,13 +116,13 @@ def _is_used_under_lock(
 ) -> bool:
     """Whether the writer may be completing an object that others can already see.
 
-    One more line under the lock is harmless if that is where the writer gets its result, as in
-    `return shared`. Other threads under the lock then come to that line too, and the writer does
-    not read the variable again before its next first test.
+    `return shared` is harmless. So is one other line under the lock, if that is where the writer
+    gets its result. Other threads under the lock then come to that line too, and the writer
+    does not read the variable again before its next first test.
     """
     own = [read for read in after if read.thread == write.thread]
     inside = [read for read in own if read.sections.get(lock) == write.sections[lock]]
-    if not inside:
+    if all(read.is_returned for read in inside):
         return False
     places = {read.place for read in inside}
     if len(places) > 1:
