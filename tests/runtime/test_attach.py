@@ -90,6 +90,21 @@ CASES = {  # the program, the exit status, and what the report says
         "waits for child process yes.* full",
     ),
     "blocked loop": ("async def f(): queue.Queue().get()\nasyncio.run(f())", 1, "blocks its event"),
+    "sleeping": (
+        "import time\ndef f(): time.sleep(999)\nstart(f).join()",
+        3,
+        "unless it is a server",
+    ),
+    "pausing": ("while not threading.Event().wait(999): pass", 3, "unless it is a server"),
+    "reading": ("import socket\nx, y = socket.socketpair()\nx.recv(1)", 3, "unless it is a server"),
+    "reading under a lock": (
+        (
+            "import socket\nx, y = socket.socketpair()\ndef f():\n with a: pass\n"
+            "with a:\n start(f)\n x.recv(1)"
+        ),
+        1,
+        r"other#2 waits for lock a",
+    ),
     "working": ("while True:\n with a: pass", 3, r"MainThread#1 runs at app.py.*no thread"),
 }
 

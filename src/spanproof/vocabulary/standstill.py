@@ -95,6 +95,7 @@ class LocalFact(StrEnum):
     CHANNEL_UNREAD = "channel_unread"
     CONSUMER_PUTS = "consumer_puts"
     WORKERS_BLOCKED = "workers_blocked"
+    THREAD_SENSITIVE = "thread_sensitive"  # calls of asgiref's `sync_to_async` share a thread
     OWN_PRODUCER = "own_producer"
     SIGNALLER_WAITS = "signaller_waits"
     READER_WAITS = "reader_waits"
@@ -103,6 +104,7 @@ class LocalFact(StrEnum):
     LOOP_CLOSED = "loop_closed"
     FOREIGN_LOOP = "foreign_loop"
     SIGNAL_REENTRY = "signal_reentry"
+    SIGNAL_NOTIFIES = "signal_notifies"  # a handler wakes the very wait that it interrupted
     FINALISER_REENTRY = "finaliser_reentry"
     NOT_RETURNED = "not_returned"  # the taker of a connection or permit has ended
     HOLDS_ALL = "holds_all"  # the waiter has all connections or permits itself

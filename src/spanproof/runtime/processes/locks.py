@@ -24,6 +24,7 @@ from spanproof.vocabulary.interprocess import Holding, ProcessFact, Resource
 from spanproof.vocabulary.standstill import Fact
 
 ACQUIRES: Final = f"{__name__}.SharedLock.acquire"
+RELEASES: Final = f"{__name__}.SharedLock.release"
 _PERMITS_MAX: Final = 32  # a semaphore that counts items is never released by its taker
 _RECURSIVE: Final = 0  # `synchronize.RECURSIVE_MUTEX`
 

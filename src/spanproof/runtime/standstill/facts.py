@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-import signal
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from itertools import pairwise
-from types import FrameType
 from typing import Any, Final
 
-from spanproof.runtime import tasks
 from spanproof.runtime.processes.pools import list_empty_executors
 from spanproof.runtime.standstill import frames
 from spanproof.runtime.standstill.cancellation import list_cancellations
@@ -19,9 +15,10 @@ from spanproof.runtime.standstill.futures import CHANGED, Scene, Wait, find_runn
 from spanproof.runtime.standstill.generators import list_suspended_holders
 from spanproof.runtime.standstill.parties import Party
 from spanproof.runtime.standstill.pending_errors import list_pending_errors
+from spanproof.runtime.standstill.reentry import explain_reentry
 from spanproof.runtime.standstill.requests import list_unanswered
 from spanproof.runtime.standstill.signallers import list_signallers
-from spanproof.runtime.tracebacks import is_ours
+from spanproof.runtime.standstill.sync_to_async import list_shared_threads
 from spanproof.vocabulary.standstill import Doing, Fact, LocalFact
 
 _FACTS_MAX: Final = 100
@@ -46,6 +43,7 @@ def list_facts(scene: Scene, waits: Mapping[str, Wait]) -> list[Fact]:
         list_cancellations(scene, waits),
         _list_open_ends(scene, waits),
         list_unanswered(scene, waits),
+        list_shared_threads(scene, waits),
         _list_abandoned_jobs(scene, waits),
         list_flow_facts(scene, waits),
         list_signallers(scene, waits),
@@ -53,7 +51,7 @@ def list_facts(scene: Scene, waits: Mapping[str, Wait]) -> list[Fact]:
     ]
     for party in scene.standing:
         wait = waits[party.name]
-        sources += _explain_loop(scene, party, wait), _explain_reentry(party, wait)
+        sources += _explain_loop(scene, party, wait), explain_reentry(party, wait)
         sources += _explain_pool(party, wait), _explain_start(party, wait)
         sources.append(_explain_kept_lock(party, wait))
     merged: dict[Fact, set[str]] = {}
@@ -82,21 +80,6 @@ def _explain_loop(scene: Scene, party: Party, wait: Wait) -> Iterator[Fact]:
         yield Fact(kind, who, concerns=(party.name,))
 
 
-def _explain_reentry(party: Party, wait: Wait) -> Iterator[Fact]:
-    """A signal handler or finaliser wants a lock of the code that it has interrupted."""
-    if wait.doing is not Doing.LOCK or party.name not in wait.on:
-        return
-    for depth, frame in enumerate(party.stack):
-        place = frames.place(party.stack[depth + 1 :])
-        at = f"{place.f_code.co_filename}:{place.f_lineno}" if place else ""
-        function = tasks.shorten(frame.f_code.co_qualname)
-        if name := _find_signal(frame):
-            yield Fact(LocalFact.SIGNAL_REENTRY, function, name, at, concerns=(party.name,))
-        elif frame.f_code.co_name == "__del__" or function == "finalize.__call__":
-            function = function.replace("finalize.__call__", "weakref.finalize")
-            yield Fact(LocalFact.FINALISER_REENTRY, function, "", at, concerns=(party.name,))
-
-
 def _explain_kept_lock(party: Party, wait: Wait) -> Iterator[Fact]:
     """It took the lock on this or a later line of the function, and did not recurse."""
     if wait.doing is Doing.LOCK and party.name in wait.on and (frame := frames.place(party.stack)):
@@ -106,19 +89,6 @@ def _explain_kept_lock(party: Party, wait: Wait) -> Iterator[Fact]:
         is_recursive = sum(other.f_code is code for other in party.stack) > 1
         if is_back and not is_recursive and {"acquire", "release"} <= set(code.co_names):
             yield Fact(LocalFact.NOT_RELEASED, concerns=(party.name,))
-
-
-def _find_signal(frame: FrameType) -> str:
-    """Name the signal that the frame handles: its arguments are that number and its caller."""
-    if is_ours(frame.f_globals):
-        return ""
-    values = list(frames.read_variables(frame).values())
-    values += [one for value in values if type(value) is tuple for one in value[:3]]  # `*args`
-    caller = frames.skip_ours(frame.f_back)
-    for number, other in pairwise(values):
-        if type(number) is int and type(other) is FrameType and frames.skip_ours(other) is caller:
-            return next((one.name for one in signal.Signals if one == number), "")
-    return ""
 
 
 def _explain_pool(party: Party, wait: Wait) -> Iterator[Fact]:

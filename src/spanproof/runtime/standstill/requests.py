@@ -22,7 +22,7 @@ from spanproof.runtime.standstill.parties import Party
 from spanproof.vocabulary.standstill import Doing, EndsBy, Fact, LocalFact
 
 _REPLIES: Final = (Doing.EVENT, Doing.FUTURE, Doing.CHANNEL, Doing.ITEM, Doing.CONDITION)
-_SIGNALS: Final = (*_REPLIES, Doing.BARRIER, Doing.ROOM, Doing.WORK, Doing.QUEUE_DONE)
+SIGNALS: Final = (*_REPLIES, Doing.BARRIER, Doing.ROOM, Doing.WORK, Doing.QUEUE_DONE)
 _DELIVERS: Final = frozenset({"set_result", "set", "send", "send_nowait", "put", "put_nowait"})
 _BUFFERS: Final = {
     "MemoryObjectReceiveStream": ("buffer", "waiting_senders"),
@@ -89,7 +89,7 @@ def _list_blocked_executors(scene: Scene, waits: Mapping[str, Wait]) -> Iterator
     """Every worker waits for a signal, which one of the queued jobs might give."""
     queued = {tuple(wait.on): wait.object for _key, wait in scene.list_queued_jobs()}
     for workers, job in queued.items():
-        if all(waits[name].doing in _SIGNALS and not waits[name].on for name in workers):
+        if all(waits[name].doing in SIGNALS and not waits[name].on for name in workers):
             yield Fact(LocalFact.WORKERS_BLOCKED, job, concerns=workers)
 
 

@@ -12,6 +12,7 @@ from spanproof.vocabulary.standstill import Doing, EndsBy
 
 # Those of periodic work, if they have a limit.
 _PAUSES: Final = (Doing.EVENT, Doing.CONDITION, Doing.ITEM)
+_JOINS: Final = (Doing.JOIN, Doing.EXIT, Doing.LOOP)
 _NO_SIGNS: Final = (StackFact.WORKING, StackFact.TASKS_HIDDEN)
 
 
@@ -28,13 +29,16 @@ def judge_idleness(causes: Sequence[Cause]) -> Idleness | None:
     """Of all causes of one program's standstill. Return None if one of them looks like a hang."""
     if all(map(_was_stopped, causes)):
         return Idleness.STOPPED
-    if any(map(_has_sign, causes)) or not all(map(_may_rest, causes)):
+    if any(map(_has_sign, causes)):
+        return None
+    if not all(_may_rest(cause) or _is_glimpsed(cause) for cause in causes):
         return None
     if any(map(_works, causes)):
         return Idleness.WORKS
     if any(map(_listens, causes)):
         return Idleness.LISTENS if all(map(_rests, causes)) else Idleness.MAY_REST
-    return Idleness.MAY_REST if any(map(_may_listen, causes)) else None
+    may_rest = any(_may_listen(cause) or _is_glimpsed(cause) for cause in causes)
+    return Idleness.MAY_REST if may_rest else None
 
 
 def _was_stopped(cause: Cause) -> bool:
@@ -49,6 +53,13 @@ def _has_sign(cause: Cause) -> bool:
 
 def _works(cause: Cause) -> bool:
     return cause.lead.process.attached and cause.lead.doing is Doing.MOVES
+
+
+def _is_glimpsed(cause: Cause) -> bool:
+    """Stacks alone cannot tell one endless wait for a timer or a socket from many short ones."""
+    is_outside = _has_timer(cause) or cause.kind == "socket"
+    is_only_joined = all(party.doing in _JOINS for party in cause.root.victims)
+    return cause.lead.process.attached and is_outside and is_only_joined
 
 
 def _listens(cause: Cause) -> bool:

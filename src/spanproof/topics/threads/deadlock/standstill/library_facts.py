@@ -20,7 +20,13 @@ _KEEP_LOOP: Final = "keep the event loop running until its tasks have ended"
 EXPLANATIONS: Final[dict[str, Explanation]] = {
     LocalFact.SIGNAL_REENTRY: Explanation(
         "{who}() handles {detail}, and interrupted the lock's holder{at}",
-        "take no lock in a signal handler: set a variable, or put an item into a queue.SimpleQueue",
+        "take no lock in a signal handler, not even inside an event or a queue: set a variable, "
+        "or put an item into a queue.SimpleQueue, and leave the rest to other code",
+    ),
+    LocalFact.SIGNAL_NOTIFIES: Explanation(
+        "{who}() handles {detail}, and waits for the sleeper that it interrupted{at} to wake up",
+        "call set() or notify() in another thread, and let the signal handler only put an item "
+        "into a queue.SimpleQueue for which that thread waits",
     ),
     LocalFact.FINALISER_REENTRY: Explanation(
         "the finaliser {who}() interrupted the lock's holder{at}",
@@ -126,6 +132,11 @@ EXPLANATIONS: Final[dict[str, Explanation]] = {
     LocalFact.CONSUMER_PUTS: Explanation(
         "it is itself the consumer that last took from that queue",
         "let a consumer use put_nowait() on its own queue, or make the queue unbounded",
+    ),
+    LocalFact.THREAD_SENSITIVE: Explanation(
+        "calls of sync_to_async share this one thread, so that of task {who} cannot start",
+        "pass thread_sensitive=False to the sync_to_async whose function waits, or do that "
+        "waiting in async code",
     ),
     LocalFact.WORKERS_BLOCKED: Explanation(
         "all workers of its executor wait, so the queued job {who}() cannot start",
