@@ -286,6 +286,27 @@ def test_two_tiers_in_two_files_or_in_one(ask, processors, exporter, gateway, fo
         assert kinds(ask(f"{agent}---\n{gateway}", name=":g")) == found
 
 
+def test_a_tier_behind_many_others_is_checked(ask):
+    agent = resource(config("", OTLP, otlp("g-collector")), "mode: daemonset", "a")
+    others = [resource(config(), name=f"other{n}") for n in range(31)]
+    assert kinds(ask("---\n".join([agent, *others, SAMPLERS]), name=":a")) == "split-trace"
+
+
+def test_a_configuration_is_found_at_any_depth(ask):
+    nested = yaml.safe_load(config())
+    for _ in range(12):
+        nested = {"within": nested}
+    assert ask(json.dumps(nested))["well_formed"]
+
+
+@pytest.mark.parametrize(("n", "more"), [(20, False), (23, True)])
+def test_mistakes_that_the_text_omits_are_counted(ask, n, more):
+    missing = json.dumps([f"batch/{i}" for i in range(n)])
+    text = config().replace('"processors": []', f'"processors": {missing}')
+    assert ("… and 3 more" in ask(text, form="text")) == more
+    assert f"batch/{n - 1}" in json.dumps(ask(text))
+
+
 def test_a_service_of_the_manifests_leads_to_its_workload(ask):
     agent = resource(config("", OTLP, balancer("dns: {hostname: s}")), "mode: daemonset", "a")
     service = "---\nkind: Service\nmetadata: {name: s}\nspec: {selector: {a: b}, clusterIP: %s}\n"

@@ -21,8 +21,8 @@ from spanproof.topics.processes.collector.configuration import (
     Reference,
 )
 
-_LISTED_MAX: Final = 20
 _CANDIDATES_MAX: Final = 200  # for "did you mean"
+_COMPARISONS_MAX: Final = 20_000  # for all such hints
 _SURPLUS: Final = (  # no addition mends these
     "duplicate-processor", "ambiguous-id", "cycle", "unsupported-signal", "unknown-key",
     "invalid-id", "variable", "unknown-type",
@@ -30,12 +30,12 @@ _SURPLUS: Final = (  # no addition mends these
 
 
 def mistakes(config: Configuration) -> list[Mistake]:
-    """The first few, most basic first; none if the Collector may start."""
+    """The most basic first; none if the Collector may start."""
     rules = (
         _empty, _undefined, _repeated, _ambiguous, _extensions, _connectors, _cycle, _signals,
         _routing_keys,
     )  # fmt: skip
-    found = islice(chain(*(rule(config) for rule in rules), config.refused), _LISTED_MAX)
+    found = chain(*(rule(config) for rule in rules), config.refused)
     partial = any(note.partial for note in config.notes)
     return [one._replace(certain=not partial or one.kind in _SURPLUS) for one in found]
 
@@ -77,9 +77,16 @@ def _missing(
     for name, place in listed:
         if not any(name in section for section in sections):
             message = f"{user} uses the {role} {name}, which is not configured"
-            candidates = islice(chain(*sections), _CANDIDATES_MAX)
+            candidates = islice(chain(*sections), _count_candidates(config))
             hint = suggestion(name, candidates, f"add {name} under the top-level {role}s")
             yield Mistake(f"undefined-{role}", name, place, message, hint)
+
+
+def _count_candidates(config: Configuration) -> int:
+    """The more names can be wrong, the fewer are compared with each."""
+    lists = ((one.receivers, one.processors, one.exporters) for one in config.pipelines)
+    n_names = len(config.started) + sum(map(len, chain.from_iterable(lists)))
+    return min(_CANDIDATES_MAX, _COMPARISONS_MAX // n_names)
 
 
 def _repeated(config: Configuration) -> Iterator[Mistake]:

@@ -19,6 +19,7 @@ from spanproof.topics.processes.collector.problems import Problem, label_advice,
 from spanproof.topics.processes.collector.terms import PERMANENT
 from spanproof.topics.processes.lts.runs import Run
 
+_MISTAKES_MAX: Final = 20  # in the text; JSON has all
 _HEADINGS: Final = {  # what is particular to a file comes before what most files have
     "unsafe": "lost without a crash",
     "stuck": "at a shutdown during an outage",
@@ -47,9 +48,10 @@ def of_mistakes(
     else:
         yield "unknown: these Helm values are incomplete, but their chart may add what is missing"
     yield ""
-    for one in mistakes:
+    for one in mistakes[:_MISTAKES_MAX]:
         yield f"{one.place}: {one.message} [{one.kind}]"
         yield f"  help: {one.help}"
+    yield from _more(len(mistakes), _MISTAKES_MAX)
     yield from _problems(problems, "")
     places = {one.place for one in mistakes if one.kind == "variable"}
     yield from _notes((note for note in notes if note.place not in places), "")

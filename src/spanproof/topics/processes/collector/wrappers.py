@@ -15,8 +15,6 @@ from spanproof.topics.processes.collector.deployments import Deployment, Service
 from spanproof.topics.processes.collector.nodes import Node, Place, documents
 from spanproof.topics.processes.lts.sources import ModelError, read_source
 
-_WRAPPING_MAX: Final = 8  # levels above a configuration
-_NEIGHBOURS_MAX: Final = 30
 _CHART_MODES: Final = ("daemonset", "deployment", "statefulset")
 _COMPOSE: Final = re.compile(r"\$\$|\$\{(?=\w+:-)")  # what Docker Compose replaces in `content`
 _SKIPPED: Final = ("metadata", "schema")  # kubectl's copy in an annotation; a resource's definition
@@ -86,7 +84,7 @@ def unwrapped(file: str, *, partial: bool = False) -> Found:
         return _parsed(one, start)._replace(deployment=deployments.deployment(*above, around))
 
     neighbours = []
-    for one, above in within[:_NEIGHBOURS_MAX]:
+    for one, above in within:
         if one is not picked:
             with suppress(ModelError):  # it is then no known sender, which the report says
                 neighbours.append(opened(one, above))
@@ -123,12 +121,9 @@ def _picked(found: list[Found], wanted: str, start: Place) -> Found:
 def _within(
     node: Node, resource: str, key: str, depth: int, above: _Above
 ) -> Iterator[tuple[Found, _Above]]:
-    if isinstance(named := node.at("metadata", "name").value, str) and node.fields:
-        resource = named
-    if "kind" in node.fields and (named or "spec" in node.fields):
-        above = above._replace(resource=node)
+    resource, above = _enter_resource(node, resource, above)
     name, here = f"{resource}/{key}".strip("/"), above._replace(holder=node, key=key)
-    if depth > _WRAPPING_MAX or key in _SKIPPED:
+    if key in _SKIPPED:
         return
     if isinstance(node.value, list):
         for item in node.value:
@@ -136,18 +131,33 @@ def _within(
     elif isinstance(node.value, str):
         if depth and all(word in node.value for word in ("pipelines", "receivers", "exporters")):
             yield Found(name, node), above
-    elif node.at("alternateConfig").fields:
-        yield _of_helm(name, node), here
-    elif _is_configuration(config := node.at("config"), bare=True):
-        yield Found(resource, config) if key == "spec" else _of_helm(name, node), here
-    elif _is_configuration(node, bare=not depth):
-        yield Found(name, node), above
-    elif not (depth or config.value) and _has_presets(node):
-        values = node._replace(value=node.fields | {"config": Node({}, node.place)})
-        yield _of_helm(name, values), here
+    elif found := _recognise(node, name, resource, key, is_top=not depth):
+        yield found, above if found.root is node else here
     else:
         for inner, value in node.fields.items():
             yield from _within(value, resource, inner, depth + 1, here)
+
+
+def _recognise(node: Node, name: str, resource: str, key: str, *, is_top: bool) -> Found | None:
+    """The configuration that a mapping is, or has under a key that is meant for one."""
+    if node.at("alternateConfig").fields:
+        return _of_helm(name, node)
+    if _is_configuration(config := node.at("config"), bare=True):
+        return Found(resource, config) if key == "spec" else _of_helm(name, node)
+    if _is_configuration(node, bare=is_top):
+        return Found(name, node)
+    if is_top and not config.value and _has_presets(node):
+        return _of_helm(name, node._replace(value=node.fields | {"config": Node({}, node.place)}))
+    return None
+
+
+def _enter_resource(node: Node, resource: str, above: _Above) -> tuple[str, _Above]:
+    """The name and the surroundings of what is within it, if it is a Kubernetes resource."""
+    if isinstance(named := node.at("metadata", "name").value, str) and node.fields:
+        resource = named
+    if "kind" in node.fields and (named or "spec" in node.fields):
+        above = above._replace(resource=node)
+    return resource, above
 
 
 def _has_presets(values: Node) -> bool:
