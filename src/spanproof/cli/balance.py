@@ -5,7 +5,8 @@ from __future__ import annotations
 import argparse
 import os
 import stat
-from collections.abc import Callable, Sequence
+import sys
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
@@ -13,6 +14,7 @@ from typing import Final
 from spanproof.cli.answers import Answer, Forms, Output, as_text
 from spanproof.cli.progress import doing
 from spanproof.errors import NotATraceError, UsageError
+from spanproof.findings.printable import printable
 from spanproof.formats.collector_files import (
     PACKED_HEAD_BYTES,
     File,
@@ -25,18 +27,17 @@ from spanproof.guards.pipes import open_input, peek, substitute
 
 _FOR_OTHER_INPUT: Final = ("monitor", "log_regex", "log_map", "trace")
 _FOR_FINDINGS: Final = ("only", "ignore", "baseline", "write_baseline", "checks")
-_FILES_MAX: Final = 200  # among more paths than these, nobody means one Collector
 
 
 def answer_or(args: argparse.Namespace, outputs: Sequence[Output], check: Callable[[], int]) -> int:
     """The answer for a Collector's own files; for any other input, that of `check`."""
-    is_other = any(getattr(args, option, None) for option in _FOR_OTHER_INPUT)
-    if is_other or len(args.paths) > _FILES_MAX:
+    if any(getattr(args, option, None) for option in _FOR_OTHER_INPUT):
         return check()
     with ExitStack() as stack:
-        files = _identify(args.paths, stack)
+        files = [one._replace(max_bytes=args.max_bytes) for one in _identify(args.paths, stack)]
+        files = _open_if_scraped(files)
         if _is_collectors(files, keep_going=args.keep_going):
-            return _answer(args, outputs, files)
+            return _answer(args, outputs, _search(files))
         try:
             return check()
         except NotATraceError:
@@ -110,35 +111,60 @@ def _is_collectors(files: Sequence[File], *, keep_going: bool) -> bool:
     return True
 
 
+def _open_if_scraped(files: list[File]) -> list[File]:
+    """A folder with a scrape is a Collector's, even if its log has the debug exporter's spans."""
+    opened = []
+    for file in _open_folders(files):
+        if file.kind == "other":
+            return files
+        opened.append(file)
+    if not any(file.kind == "scrape" for file in opened):
+        return files
+    texts = (file for file in opened if file.is_found and file.kind == "text")
+    return files if any(map(may_hold_spans, texts)) else opened
+
+
+def _open_folders(files: Iterable[File]) -> Iterator[File]:
+    """The files, with each folder or glob replaced by all that it holds."""
+    for file in files:
+        if not (names := _list_found(file)):
+            yield file
+        for name in names:
+            yield identify(name, Path(name))._replace(is_found=True, max_bytes=file.max_bytes)
+
+
+def _list_found(file: File) -> list[str]:
+    from spanproof.recording.files import expand
+
+    if file.kind != "other" or "://" in file.name or file.name == "-":
+        return []
+    try:
+        return [name for name in expand([file.name]) if name != file.name]
+    except UsageError:  # there are none
+        return []
+
+
+def _search(files: Iterable[File]) -> list[File]:
+    """Each file once, under each of its kinds."""
+    distinct = {os.path.realpath(file.path): file for file in files}
+    return [one for file in distinct.values() for one in search(file)]
+
+
 def _reconsider(files: Sequence[File]) -> list[File]:
     """A Collector's files among an input in which no trace was found. Raises UsageError."""
-    named = [one for file in files for one in _find_own_in(file) or [search(file)]]
-    own = [file for file in named if file.is_collectors]
-    others = [file for file in named if not file.is_collectors]
+    searched = _search(_open_folders(files))
+    own = [file for file in searched if file.is_collectors]
+    others = [file for file in searched if not (file.is_collectors or file.is_found)]
     if all(file.kind == "log" for file in own):
-        return [] if others else own
+        return searched if own and not others else []
     if not (foreign := next((file for file in others if file.kind == "other"), None)):
-        return named
+        return searched
     if "://" not in foreign.name and not os.path.lexists(foreign.path):
         raise UsageError(f"{foreign.name}: No such file or directory", "check the path")
     raise UsageError(
         f"{own[0].name} belongs to a Collector, but {foreign.name} is not its log or metrics",
         "save those as files, and check traces in a separate command",
     )
-
-
-def _find_own_in(file: File) -> list[File]:
-    """A Collector's files in a folder, or among those that a glob matches."""
-    from spanproof.recording.files import expand
-
-    if file.kind != "other" or "://" in file.name or file.name == "-":
-        return []
-    try:
-        names = expand([file.name])[:_FILES_MAX]
-    except UsageError:  # there are none
-        return []
-    found = (identify(name, Path(name)) for name in names)
-    return [one for one in found if one.is_collectors]
 
 
 def _answer(args: argparse.Namespace, outputs: Sequence[Output], files: Sequence[File]) -> int:
@@ -165,10 +191,14 @@ def _ask(files: Sequence[File]) -> Answer:
     if configs[1:]:
         hint = "give one Collector's files at a time; spanproof collector can merge and compare"
         raise UsageError(f"{configs[0]} and {configs[1]} are both configurations", hint)
-    if len(files) == len(configs):
+    others = [file for file in files if file.kind != "configuration"]
+    if all(file.is_found and not file.is_collectors for file in others):
+        for file in others:
+            sys.stderr.write(
+                f"warning: {printable(file.name)} was left out: it is not a Collector's\n"
+            )
         return collector.answer_by_default(configs[0])
-    distinct = {file.path.resolve(): search(file) for file in files}
-    balance = read_balance(list(distinct.values()), doing)
+    balance = read_balance(files, doing)
     forms: Forms = {
         "text": lambda: as_text(text.write_lines(balance)),
         "json": lambda: documents.make_document(balance),

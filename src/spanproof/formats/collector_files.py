@@ -6,9 +6,9 @@ Decides that by content. Refuses to know what they mean: topics/processes/collec
 from __future__ import annotations
 
 import re
+import sys
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import suppress
 from functools import partial
 from io import SEEK_END, BytesIO
 from pathlib import Path
@@ -16,9 +16,15 @@ from typing import IO, Final, Literal, NamedTuple
 
 import numpy as np
 
-from spanproof.errors import TraceError
+from spanproof.errors import LimitError, TraceError
 from spanproof.formats.recognition import recognise
-from spanproof.formats.source import compression_of, gunzip, unzstd_file
+from spanproof.formats.source import (
+    allowance,
+    compression_of,
+    gunzip,
+    unpacks_too_far,
+    unzstd_file,
+)
 from spanproof.guards.text import as_utf8
 
 Kind = Literal[
@@ -33,22 +39,35 @@ _HEAD_BYTES: Final = 65536
 PACKED_HEAD_BYTES: Final = 2**18  # zstd unpacks nothing before a whole block, of up to 128 KiB
 _CHUNK_BYTES: Final = 2**20
 _PRINTED_SPAN_BYTES: Final = 2**16
-_LINE_BYTES_MAX: Final = 4 * 2**20  # a longer line is no message about data, and is cut
+_LINE_BYTES_MAX: Final = 4 * 2**20  # a longer line comes in pieces
+_OVERLAP_BYTES: Final = 128  # of such pieces, so that the words of a message are whole in one
 _METRICS: Final = re.compile(  # how Prometheus's text begins, perhaps as it was pasted
     rb'(?:HTTP/.*?\n\r?\n|```\w*)?\s*(?:# (?:HELP|TYPE) \S++ |\{?"?otelcol[_.][\w.]++[ {"])',
     re.DOTALL,
 )
 _OWN_METRIC: Final = re.compile(rb'otelcol[_.](?:rec|proc|exp)[\w.]++[ {"]')
+_OWN_SAMPLE: Final = re.compile(rb'(?m)(?:^|\r)[ \t]*+\{?"?' + _OWN_METRIC.pattern)
+# What a Collector prints when it gives up (core, otelcol/collector.go and service/service.go).
+LAST_WORDS: Final = (
+    r"(?:collector server run finished with error: |Error: (?="
+    r"failed to get config: cannot (?:unmarshal|resolve)|cannot start pipelines"
+    r"|invalid configuration: (?:service|\w{1,12}s::|no \w{8} configuration|empty configuration)"
+    r"|failed to (?:(?:build|start) (?:pipelines|extensions)|setup configuration components"
+    r"|create (?:meter provider|tracer provider|resource:)|register process metrics"
+    r"|shutdown (?:service after|the retiring))))"
+)
 _LOG: Final = re.compile(
     rb'otelcol\.component\.(?:id|kind)\\?":|service(?:@v0[\w.]{1,20})?/service\.go:\d'
     rb'|"kind\\?": ?\\?"(?:exporter|receiver|processor)\\?", ?\\?"(?:name|data_type)'
-    rb"|otelconftelemetry/\w++\.go:\d"
+    rb"|otelconftelemetry/\w++\.go:\d|" + LAST_WORDS.encode()
 )
 _SECTION: Final = re.compile(  # in YAML, in JSON, or in the quoted text of a ConfigMap
     rb'(?m)(?:(?:^|\r)[ \t]*+"?|[{,] ?"?|\\n *+)(receivers|exporters|pipelines)"?:'
 )
 _DOCUMENT: Final = re.compile(rb'(?i)"(?:resource_?(?:spans|logs|metrics)|trace_?id)"\s*+:')
-_WORDS: Final = (b"otelco", b"exporter", b"receiver", b"service.go")  # each mark above has one
+_WORDS: Final = (  # each mark above has one
+    b"otelco", b"exporter", b"receiver", b"processor", b"service.go", b"Error: ", b"with error: ",
+)  # fmt: skip
 _OF_TELEMETRY: Final = (  # spans as they are printed or sent, or logs and metrics as they are sent
     b"ResourceSpans #", b"Trace ID  ", b"resourceSpans", b"resource_spans", b"resourceLogs",
     b"resourceMetrics",
@@ -63,6 +82,8 @@ class File(NamedTuple):
     name: str
     path: Path
     kind: Kind
+    is_found: bool = False  # in a folder or by a glob, and not named
+    max_bytes: int | None = None  # what it may unpack to, if the user has said so
 
     @property
     def is_collectors(self) -> bool:
@@ -83,20 +104,42 @@ def may_be_collectors(beginning: bytes) -> bool:
     return bool(_find_kind(head)) or _is_prometheus(head)
 
 
-def search(file: File) -> File:
-    """Text in which a Collector's lines come late gets its kind too."""
-    if file.kind != "text":
-        return file
-    is_metrics = _is_prometheus(_read_head(file.path) or b"")
-    with suppress(OSError, TraceError):
-        if any(map((_OWN_METRIC if is_metrics else _LOG).search, read_lines(file.path))):
-            return file._replace(kind="scrape" if is_metrics else "log")
-    return file
+def search(file: File) -> list[File]:
+    """The file under each kind that it has anywhere: a scrape may follow a log. Raises TraceError.
+
+    What stays "other" has not been searched: it is no text, or it is a named file of traces.
+    """
+    if file.kind == "configuration" or (file.kind == "other" and not _is_searchable(file)):
+        return [file]
+    kinds: set[Kind] = {file.kind} if file.is_collectors else set()
+    sections: set[bytes] = set()
+    for lines in filter(_has_words, read_lines(file)):
+        if "log" not in kinds and _LOG.search(lines):
+            kinds.add("log")
+        if "scrape" not in kinds and _OWN_METRIC.search(lines) and _OWN_SAMPLE.search(lines):
+            kinds.add("scrape")
+        if not kinds:
+            sections.update(_SECTION.findall(lines))
+    if kinds:
+        return [file._replace(kind=kind) for kind in sorted(kinds)]
+    is_configuration = file.kind == "text" and len(sections) > 1
+    return [file._replace(kind="configuration" if is_configuration else "text")]
+
+
+def _is_searchable(file: File) -> bool:
+    head = _read_head(file.path)
+    if head is None or _BINARY.search(head, 0, 512):
+        return False
+    return file.is_found or not may_hold_spans(file)
+
+
+def _has_words(text: bytes) -> bool:
+    return any(word in text for word in _WORDS)
 
 
 def _find_kind(head: bytes) -> Kind | None:
     """None if these first bytes are of none of the three."""
-    if not any(word in head for word in _WORDS) or _BINARY.search(head, 0, 512):
+    if not _has_words(head) or _BINARY.search(head, 0, 512):
         return None
     if _is_prometheus(head):
         return "scrape" if _OWN_METRIC.search(head) else None
@@ -122,15 +165,15 @@ def _has_own_reader(head: bytes) -> bool:
 def may_hold_spans(file: File) -> bool:
     """Anywhere in it; also if it breaks off, since the reader of traces can keep going."""
     try:
-        return any(map(_has_spans, _read_overlapping(file.path)))
-    except (OSError, TraceError):
+        return any(map(_has_spans, _read_overlapping(file)))
+    except TraceError:
         return True
 
 
-def _read_overlapping(path: Path) -> Iterator[bytes]:
+def _read_overlapping(file: File) -> Iterator[bytes]:
     """A span that is printed on many lines is whole in one of these texts."""
     text = b""
-    for lines in read_lines(path):
+    for lines in read_lines(file):
         text += lines
         if len(text) >= _CHUNK_BYTES:
             yield text
@@ -172,20 +215,44 @@ def _unpack_head(file: IO[bytes]) -> bytes | None:
     return head[:_HEAD_BYTES]
 
 
-def read_lines(path: Path) -> Iterator[bytes]:
-    """The unpacked file in chunks of whole lines. Raises OSError and TraceError."""
+def read_lines(file: File) -> Iterator[bytes]:
+    """The unpacked file in chunks of whole lines. Raises TraceError."""
+    try:
+        with file.path.open("rb") as stored:
+            yield from _join_lines(as_utf8(_read_unpacked(stored, _CHUNK_BYTES, file.max_bytes)))
+    except OSError as error:
+        raise TraceError(error.strerror or str(error), "", "check the path", file.name) from None
+    except LimitError as error:
+        raise error.within(file.name) from None
+    except TraceError as error:
+        raise TraceError(error.found, error.place, "fetch it again", file.name) from None
+
+
+def _join_lines(pieces: Iterator[bytes]) -> Iterator[bytes]:
     rest = b""
-    with path.open("rb") as file:
-        for piece in as_utf8(_read_unpacked(file, _CHUNK_BYTES)):
-            lines, newline, begun = piece.rpartition(b"\n")
-            if newline:
-                yield rest + lines + newline
-                rest = b""
-            rest = (rest + begun)[:_LINE_BYTES_MAX]
+    for piece in pieces:
+        lines, newline, begun = piece.rpartition(b"\n")
+        if newline:
+            yield rest + lines + newline
+            rest = b""
+        rest += begun
+        if len(rest) > _LINE_BYTES_MAX:
+            yield rest
+            rest = rest[-_OVERLAP_BYTES:]
     yield rest
 
 
-def _read_unpacked(file: IO[bytes], n_bytes: int) -> Iterator[bytes]:
+def _limit(pieces: Iterator[tuple[bytes, int]], size: int, most: int | None) -> Iterator[bytes]:
+    """By default only the ratio to the stored size is limited, since nothing is kept."""
+    allowed, total = allowance(size, most, sys.maxsize), 0
+    for piece, at in pieces:
+        total += len(piece)
+        if total > allowed:
+            raise unpacks_too_far(allowed, total, at, explicit=most is not None)
+        yield piece
+
+
+def _read_unpacked(file: IO[bytes], n_bytes: int, max_bytes: int | None = None) -> Iterator[bytes]:
     def read_at(at: int, n: int) -> bytes:
         file.seek(at)
         return file.read(n)
@@ -194,8 +261,8 @@ def _read_unpacked(file: IO[bytes], n_bytes: int) -> Iterator[bytes]:
     compression, pieces = compression_of(magic), iter(partial(file.read, n_bytes), b"")
     file.seek(0)
     if compression == "gzip":
-        yield from (piece for piece, _ in gunzip(read_at, size, Counter()))
+        yield from _limit(gunzip(read_at, size, Counter()), size, max_bytes)
     elif compression == "zstd":
-        yield from (piece for piece, _ in unzstd_file(file, size))
+        yield from _limit(unzstd_file(file, size), size, max_bytes)
     else:
         yield from pieces

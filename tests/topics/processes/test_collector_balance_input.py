@@ -97,6 +97,9 @@ ENCODINGS = {
     "older text": lambda one: as_text(older(one)),
     "older json": lambda one: json.dumps(older(one)),
     "no caller": lambda one: re.sub(r"\t\S+\.go:1\t", "\t", as_text(one)),
+    "pasted": lambda one: as_text(one).split("\t", 2)[2],
+    "pasted without its caller": lambda one: as_text(one).split("\t", 3)[3],
+    "pasted with another time": lambda one: "1 Jan 2027 @ 0:00 " + as_text(one).partition("\t")[2],
     "spaces": lambda one: as_text(one).replace("\t", "    "),
 }
 WRAPPINGS = {

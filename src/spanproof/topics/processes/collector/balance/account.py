@@ -13,6 +13,7 @@ from spanproof.topics.processes.collector.balance.holding import (
     Holdings,
     doubt_disk,
     list_unfinished,
+    list_unrestored,
 )
 from spanproof.topics.processes.collector.balance.layout import Layout
 from spanproof.topics.processes.collector.balance.outcomes import list_failures
@@ -51,14 +52,15 @@ def draw_up(paths: Sequence[str], config: Configuration | None, lives: Sequence[
 
 
 def _account_for(life: Life, layout: Layout) -> tuple[list[Entry], Scraped | None]:
-    failures = list_failures(life, layout)
+    failures, unrestored = list_failures(life, layout), list(list_unrestored(life))
     if not (scrape := life.scrape):
         disks = [doubt_disk(one.subject, quote_log(life, one)) for one in life.find("undeleted")]
-        return [*failures, *disks, *list_unfinished(life, layout, None)], None
+        return [*failures, *unrestored, *disks, *list_unfinished(life, layout, None)], None
     flow = Flow(life, scrape, layout, failures)
     holdings = Holdings(life, scrape, layout, flow)
     entries = [
         *failures,
+        *unrestored,
         *holdings.list_entries(failures),
         *list_unfinished(life, layout, holdings),
     ]

@@ -114,7 +114,7 @@ def _of_processor(life: Life, subject: Subject) -> Failure | None:
     if limited.value:
         return Failure("limiter", count_items(limited.value, subject.signal), (limited,))
     n_missing = incoming.value - outgoing.value - filtered.value
-    errors = [quote_log(life, topic) for topic in life.find("unknown", subject)][:1]
+    errors = [quote_log(life, topic) for topic in life.find("unknown", subject)]
     is_reported = errors and _has_returned_error(life, subject.signal)
     # These two pass on every span or record that they do not count as filtered.
     passes_all = subject.name.partition("/")[0] in _WITH_STATEMENTS and subject.signal != "metrics"

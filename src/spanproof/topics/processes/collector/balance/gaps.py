@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from spanproof.findings.durations import plural
 from spanproof.topics.processes.collector.balance.messages import OLDEST, is_timeout
 from spanproof.topics.processes.collector.balance.result import UNITS, Entry, Gap, Logged
-from spanproof.topics.processes.collector.balance.telemetry import Life, Mark, Subject
+from spanproof.topics.processes.collector.balance.telemetry import (
+    Life,
+    Mark,
+    Messages,
+    Subject,
+    Topic,
+)
 from spanproof.topics.processes.collector.catalogue import parse_release
 from spanproof.topics.processes.collector.configuration import Component, Configuration
 from spanproof.topics.processes.collector.problems import listed
@@ -32,16 +39,17 @@ def list_gaps(
 ) -> Iterator[Gap]:
     if is_contradicted:
         yield Gap(
-            "the real pipelines: the log's warnings do not fit the configured processors",
+            "the log's warnings do not fit the configured processors, so the real pipelines differ",
             "give the configuration that this Collector ran with, and its unfiltered log",
             uncertain=True,
         )
+    yield from _of_other_errors(lives, entries)
+    yield from _of_other_counters(lives)
     yield from _of_scrapes(lives)
     yield from _of_logs(lives)
     yield from _of_releases(lives)
     yield from _of_timeouts(lives)
     yield from _of_undeleted(lives)
-    yield from _of_other_errors(lives, entries)
     yield from _of_printed_spans(config, lives)
     yield Gap(
         "a request that is too large or malformed for its receiver is in no counter and no log",
@@ -113,11 +121,44 @@ def _of_undeleted(lives: Sequence[Life]) -> Iterator[Gap]:
 
 def _of_other_errors(lives: Sequence[Life], entries: Sequence[Entry]) -> Iterator[Gap]:
     cited = {one.first for entry in entries for one in entry.evidence if isinstance(one, Logged)}
-    errors = (said for life in lives for said in life.find("unknown").values())
-    if others := [said for said in errors if Mark(said.path, said.line) not in cited]:
-        n_lines, first = sum(said.n_lines for said in others), others[0]
-        place = f"{first.path}:{first.line}"
-        yield Gap(f"the effect of {plural(n_lines, 'other error')}, such as {place}: {first.error}")
+    errors: dict[bool, list[Messages]] = {True: [], False: []}  # by whether they may mean a loss
+    for life in lives:
+        for topic, said in (life.find("unknown") | life.find("harmless")).items():
+            if Mark(said.path, said.line) not in cited:
+                errors[_may_mean_loss(life, topic)].append(said)
+    if errors[True]:
+        message = f"data may be lost by {_quote_errors(errors[True], 'unknown message')}"
+        yield Gap(message, "fix what the message names, and check a later log", uncertain=True)
+    if errors[False]:
+        yield Gap(f"the effect of {_quote_errors(errors[False], 'other error')}")
+
+
+def _may_mean_loss(life: Life, topic: Topic) -> bool:
+    """A processor may log an error and go on, which its counters then show."""
+    if topic.kind == "harmless":
+        return False
+    scrape, subject = life.scrape, topic.subject
+    is_counted = life.has_start and not life.messages[topic].is_recent
+    if not (scrape and is_counted and scrape.has("incoming", subject)):
+        return True
+    n_passed = scrape.count("outgoing", subject) + scrape.count("filtered", subject)
+    return n_passed < scrape.count("incoming", subject)
+
+
+def _quote_errors(errors: Sequence[Messages], noun: str) -> str:
+    n_lines, first = sum(said.n_lines for said in errors), errors[0]
+    return f"{plural(n_lines, noun)}, such as {first.path}:{first.line}: {first.error}"
+
+
+def _of_other_counters(lives: Sequence[Life]) -> Iterator[Gap]:
+    counts = Counter[str]()
+    for scrape in (life.scrape for life in lives if life.scrape):
+        for series, n in scrape.values.items():
+            if n and series.name == "discarded":
+                counts[scrape.spellings[series]] += n
+    for metric, n in counts.items():
+        hint = "look that counter up in the documentation of its component"
+        yield Gap(f"data may be lost, because {metric} is {n:,}", hint, uncertain=True)
 
 
 def _list_abandoning(lives: Sequence[Life]) -> Iterator[Subject]:
@@ -189,7 +230,7 @@ def _of_strangers(config: Configuration, lives: Sequence[Life]) -> Iterator[Gap]
     strangers = sorted(one for one in ran if _is_stranger(one, config))
     if strangers:
         yield Gap(
-            f"the pipelines of {listed(strangers)}, which the configuration does not use",
+            f"the configuration does not use {listed(strangers)}, so the real pipelines differ",
             "give the configuration that this Collector ran with",
             uncertain=True,
         )

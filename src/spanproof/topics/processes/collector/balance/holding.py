@@ -17,11 +17,13 @@ from spanproof.topics.processes.collector.balance.result import (
     Counted,
     Entry,
     Evidence,
+    Fate,
     Restarted,
     count_items,
 )
 from spanproof.topics.processes.collector.balance.telemetry import (
     Life,
+    MessageKind,
     Messages,
     Scrape,
     Subject,
@@ -30,6 +32,13 @@ from spanproof.topics.processes.collector.balance.telemetry import (
 from spanproof.topics.processes.collector.configuration import Configuration
 
 COLLECTOR: Final = Subject("Collector", "", "")
+_OF_STORAGE: Final[dict[MessageKind, tuple[Fate, str]]] = {
+    "abandoned": ("lost", "abandoned"),
+    "unrestored": ("lost", "unrestored"),
+    "unretrieved": ("lost", "unrestored"),
+    "unfetched": ("doubtful", "unfetched"),
+}
+_OF_DISK: Final[tuple[MessageKind, ...]] = ("undeleted", *_OF_STORAGE)
 _FILLING: Final = 0.5  # of its capacity; a queue that is this full is named without another sign
 _GROWTH_MIN: Final = 10  # requests; the consumers alone can hold that many, by default
 _REQUEST_ITEMS: Final = 512  # the SDKs' largest batch; early on, one request is a large share
@@ -47,6 +56,7 @@ class Holdings:
         for processor in self._layout.list_subjects("processor"):
             yield from self._of_selection(processor)
             yield from self._of_evictions(processor)
+            yield from self._of_large_traces(processor)
             yield from self._of_groups(processor)
         for exporter in self._layout.list_subjects("exporter"):
             yield from self._of_disk(exporter)
@@ -83,9 +93,11 @@ class Holdings:
             for one in self._layout.list_holders(exporter)
         )
 
-    def _count_traces(self, sampler: Subject) -> list[int]:
-        names = ("traces_seen", "traces_decided", "traces_evicted")
-        return [self._scrape.count(name, sampler) for name in names]
+    def _count_traces(self, sampler: Subject) -> tuple[int, int, int]:
+        """Those seen, decided and evicted. The sampler does not count a large one as decided."""
+        names = ("traces_seen", "traces_decided", "traces_oversized", "traces_evicted")
+        n_seen, n_decided, n_large, n_evicted = (self._scrape.count(one, sampler) for one in names)
+        return n_seen, n_decided + n_large, n_evicted
 
     def _of_selection(self, processor: Subject) -> Iterator[Entry]:
         n, signal = self._flow.count_dropped(processor), processor.signal
@@ -115,6 +127,12 @@ class Holdings:
             )
         else:
             yield Entry("lost", sampler, "evicted", Amount(n_evicted, "trace"), evidence)
+
+    def _of_large_traces(self, sampler: Subject) -> Iterator[Entry]:
+        """No policy has seen them (contrib, tailsamplingprocessor/processor.go)."""
+        if n := self._scrape.count("traces_oversized", sampler):
+            evidence = self._cite(sampler, "traces_oversized")
+            yield Entry("lost", sampler, "large_trace", Amount(n, "trace"), evidence)
 
     def _of_groups(self, grouper: Subject) -> Iterator[Entry]:
         """With `emit_strategy: service`, it passes on what it evicts (contrib, processor.go)."""
@@ -153,7 +171,8 @@ class Holdings:
         """Too much is missing to be in flight, and the exporter holds nothing."""
         scrape, flow = self._scrape, self._flow
         is_idle = not (scrape.count("queue_size", exporter) or scrape.count("in_flight", exporter))
-        is_explained = self._life.find("undeleted", exporter) or not flow.is_exact(exporter)
+        has_bad_disk = any(self._life.find(kind, exporter) for kind in _OF_DISK)
+        is_explained = has_bad_disk or not flow.is_exact(exporter)
         if not (is_idle and scrape.has("sent", exporter)) or is_explained:
             return
         n_missing = self._count_reached(exporter) or 0
@@ -199,7 +218,7 @@ class Holdings:
         if not (recent or is_filling or self._has_grown(exporter)):
             return
         evidence: list[Evidence] = [*self._cite(exporter, "queue_size", "queue_capacity")]
-        evidence += (quote_log(life, topic) for topic in recent[:1])
+        evidence += (quote_log(life, topic) for topic in recent)
         amount = self._count_waiting(exporter)
         yield Entry("held", exporter, "retrying" if recent else "behind", amount, tuple(evidence))
 
@@ -264,6 +283,18 @@ def doubt_disk(exporter: Subject, logged: Evidence) -> Entry:
     return Entry(
         "doubtful", exporter, "skipped", count_items(0, exporter.signal, "at_least"), (logged,)
     )
+
+
+def list_unrestored(life: Life) -> Iterator[Entry]:
+    """The requests that a stored queue did not get back from its disk."""
+    for kind, (fate, cause) in _OF_STORAGE.items():
+        for topic, said in life.find(kind).items():
+            if kind == "unfetched" and life.find("undeleted", topic.subject):
+                continue  # they are the ones that a full disk made it skip
+            is_exact = kind == "unrestored" and kind not in life.sampled
+            n = {"unrestored": said.n_items, "unretrieved": said.n_lines}.get(kind, 0)
+            amount = Amount(n, "request", "exactly" if is_exact else "at_least")
+            yield Entry(fate, topic.subject, cause, amount, (quote_log(life, topic),))
 
 
 def list_unfinished(life: Life, layout: Layout, holdings: Holdings | None) -> Iterator[Entry]:

@@ -156,7 +156,7 @@ class Layout:
         rejections = {topic.cause for topic in life.find("rejected", subject)}
         has_gauge = life.scrape and life.scrape.has("queue_capacity", subject)
         is_queue_on_disk = "disk_full" in rejections and self._may_have_queue(subject)
-        if life.find("stored", subject) or is_queue_on_disk:
+        if life.find("stored", subject) or life.find("abandoned", subject) or is_queue_on_disk:
             return "stored"
         if not (has_gauge or life.find("dropped", subject) or rejections & {*_QUEUE_CAUSES}):
             return "none"

@@ -2,24 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from typing import Final
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from mimetypes import guess_type
 
-from spanproof.errors import TraceError
 from spanproof.formats.collector_files import File, read_lines
 from spanproof.guards.text import ERRORS
 from spanproof.topics.processes.collector.balance.account import draw_up
-from spanproof.topics.processes.collector.balance.log import LogReader
+from spanproof.topics.processes.collector.balance.log import TOPICS_MAX, LogReader
 from spanproof.topics.processes.collector.balance.result import Balance, Gap
-from spanproof.topics.processes.collector.balance.scrape import ScrapeReader, group_by_process
-from spanproof.topics.processes.collector.balance.telemetry import NAMELESS, Life, Scrape, Subject
+from spanproof.topics.processes.collector.balance.scrape import (
+    SCRAPES_MAX,
+    ScrapeReader,
+    group_by_process,
+)
+from spanproof.topics.processes.collector.balance.telemetry import (
+    NAMELESS,
+    Exit,
+    Life,
+    Scrape,
+    Subject,
+)
 from spanproof.topics.processes.collector.catalogue import parse_release
 from spanproof.topics.processes.collector.configuration import Configuration
 from spanproof.topics.processes.collector.loading import load
-from spanproof.topics.processes.collector.mistakes import find_broken_graph
+from spanproof.topics.processes.collector.mistakes import find_broken_graph, mistakes
 from spanproof.topics.processes.lts.sources import ModelError
-
-_SCRAPES_MAX: Final = 1000
 
 
 def read_balance(files: Sequence[File], told: Callable[[str], None]) -> Balance:
@@ -29,35 +36,63 @@ def read_balance(files: Sequence[File], told: Callable[[str], None]) -> Balance:
     scraped = group_by_process(scrapes)
     uptimes = {life.instance: life.scrapes[-1].uptime_s for life in scraped if life.instance}
     logs = [file for file in files if file.kind in ("log", "text")]
-    lives = _match(scraped, _read_logs(logs, uptimes, gaps, told))
+    reader = _read_logs(logs, uptimes, gaps, told)
+    lives = _match(scraped, reader.lives)
     config = next(
         (_read_config(one, lives, gaps) for one in files if one.kind == "configuration"), None
     )
+    gaps += (_leave_out(file) for file in files if file.kind == "other")
+    has_run = bool(lives) and not reader.exits
+    gaps[:0] = [*_of_exits(reader.exits.values()), *_of_obstacles(config, has_run=has_run)]
     if config:
         _apply_settings(config, lives)
         for processor in NAMELESS:
             _name_processor(processor, config, scrapes)
-    balance = draw_up([file.name for file in files], config, lives)
+    balance = draw_up(
+        [*dict.fromkeys(one.name for one in files if one.kind != "other")], config, lives
+    )
     balance.gaps = sorted([*gaps, *balance.gaps], key=lambda gap: not gap.uncertain)
     return balance
 
 
-def _read_chunks(file: File) -> Iterator[bytes]:
-    try:
-        yield from read_lines(file.path)
-    except OSError as error:
-        raise TraceError(error.strerror or str(error), "", "check the path", file.name) from None
-    except TraceError as error:
-        raise TraceError(error.found, error.place, "fetch it again", file.name) from None
+def _leave_out(file: File) -> Gap:
+    """What is no text may be an archive or a journal, but a picture is neither."""
+    if (guess_type(file.name)[0] or "").startswith("image/"):
+        return Gap(f"{file.name} was left out, because it is a picture")
+    return Gap(
+        f"{file.name} was left out, because it cannot be read as text",
+        "unpack it if it holds a log or metrics, or else name only the other files",
+        uncertain=True,
+    )
+
+
+def _of_exits(exits: Iterable[Exit]) -> Iterator[Gap]:
+    for one in exits:
+        what = "did not shut down in order" if one.is_at_shutdown else "did not start"
+        message = f"the Collector {what} at {one.mark.path}:{one.mark.line}: {one.error}"
+        yield Gap(message, "fix what the error names, and start it again", uncertain=True)
+
+
+def _of_obstacles(config: Configuration | None, *, has_run: bool) -> Iterator[Gap]:
+    """What `spanproof collector` says against a start, unless the other files refute it."""
+    if not config or has_run:
+        return
+    doubts = (note for note in config.notes if note.may_not_start)
+    for one in (*mistakes(config), *doubts):
+        message = f"the configuration may not start: {one.place}: {one.message}"
+        yield Gap(message, one.help, uncertain=True)
 
 
 def _read_scrapes(file: File, gaps: list[Gap]) -> list[Scrape]:
     reader = ScrapeReader(file.name)
-    for chunk in _read_chunks(file):
+    for chunk in read_lines(file):
         reader.take(chunk.decode(errors=ERRORS).splitlines(keepends=True))
-        if len(reader.scrapes) > _SCRAPES_MAX:
-            hint = "give the last one or two of each Collector"
-            raise TraceError(f"more than {_SCRAPES_MAX:,} scrapes", "", hint, file.name)
+        if len(reader.scrapes) > SCRAPES_MAX:
+            message = (
+                f"{file.name} has more than {SCRAPES_MAX:,} scrapes, and the rest was not read"
+            )
+            gaps.append(Gap(message, "give the last one or two of each Collector", uncertain=True))
+            return reader.scrapes[:SCRAPES_MAX]
     if reader.n_broken_lines or not all(one.is_whole for one in reader.scrapes):
         message = f"{file.name} is cut off or damaged, so counters may be missing"
         gaps.append(Gap(message, "scrape again", uncertain=True))
@@ -66,28 +101,36 @@ def _read_scrapes(file: File, gaps: list[Gap]) -> list[Scrape]:
 
 def _read_logs(
     files: Sequence[File], uptimes: dict[str, float], gaps: list[Gap], told: Callable[[str], None]
-) -> list[Life]:
+) -> LogReader:
     """As one log, since a process can go on in the next file, or be replaced there."""
     reader = LogReader(uptimes)
-    for file in sorted(files, key=_find_first_time) if files[1:] else files:
+    ordered = sorted(files, key=_find_first_time) if files[1:] else files
+    for file in ordered:
         n_bytes, n_before = 0, reader.n_messages
-        reader.begin(file.name)
-        for chunk in _read_chunks(file):
+        reader.begin(file.name, is_last=file is ordered[-1])
+        for chunk in read_lines(file):
             n_bytes += len(chunk)
             told(f"reading the log: {n_bytes // 10**6:,} MB")
             reader.take(chunk)
         if reader.n_messages == n_before:  # a quiet Collector writes nothing
             message = f"{file.name} has no message about a Collector's data, start or end"
-            gaps.append(Gap(message, uncertain=bool(n_bytes) and file.kind == "text"))
-    if broken := reader.broken:
-        message = f"the message at {broken.path}:{broken.line}, which is cut off or in another form"
-        gaps.append(Gap(message, "save the log as the Collector wrote it", uncertain=True))
-    return reader.lives
+            is_mistaken = file.kind == "text" and not file.is_found  # it was named as a log
+            gaps.append(Gap(message, uncertain=bool(n_bytes) and is_mistaken))
+    if mark := reader.broken:
+        message = f"the message at {mark.path}:{mark.line} is cut off or in another form"
+        gaps.insert(0, Gap(message, "save the log as the Collector wrote it", uncertain=True))
+    if mark := reader.overflow:
+        message = (
+            f"a process has more than {TOPICS_MAX:,} kinds of message, so the one at "
+            f"{mark.path}:{mark.line} and later new ones were not counted"
+        )
+        gaps.append(Gap(message, "give a shorter part of the log", uncertain=True))
+    return reader
 
 
 def _find_first_time(file: File) -> float:
     reader = LogReader({})
-    for chunk in _read_chunks(file):
+    for chunk in read_lines(file):
         reader.take(chunk)
         if reader.n_messages:
             break
@@ -97,19 +140,35 @@ def _find_first_time(file: File) -> float:
 def _match(scraped: Sequence[Life], logged: Sequence[Life]) -> list[Life]:
     """By instance id. Where one side has none, a single scraped process is the log's last one."""
     lives = list(logged)
+    partners = _pair_nameless(scraped, logged)
     for process in scraped:
         free = [one for one in reversed(logged) if not one.scrapes]
         same = [one for one in free if one.instance and one.instance == process.instance]
         if not same and len(scraped) == 1:
             same = [one for one in free[:1] if not (one.instance and process.instance)]
-        if same:
-            same[0].scrapes, same[0].version = process.scrapes, same[0].version or process.version
+        if own := next(iter(same), partners.get(process)):
+            own.scrapes, own.version = process.scrapes, own.version or process.version
         else:
             lives.append(process)
     with_scrapes = [life for life in lives if life.scrapes]
     for life in with_scrapes[:-1]:  # a log that goes on shows a replica
         life.has_successor = life.has_ended or not life.is_logged
     return lives
+
+
+def _pair_nameless(scraped: Sequence[Life], logged: Sequence[Life]) -> dict[Life, Life]:
+    """Older logs have no ids. Pairs in the order of their failures count no loss twice."""
+    if len(scraped) != len(logged) or any(life.instance for life in logged):
+        return {}
+    by_failures = (sorted(lives, key=_count_failures) for lives in (scraped, logged))
+    return dict(zip(*by_failures, strict=True))
+
+
+def _count_failures(life: Life) -> int:
+    if life.scrape:
+        counts = life.scrape.values.items()
+        return sum(n for one, n in counts if one.name in ("send_failed", "enqueue_failed"))
+    return sum(said.n_items for said in (life.find("dropped") | life.find("rejected")).values())
 
 
 def _read_config(file: File, lives: Sequence[Life], gaps: list[Gap]) -> Configuration | None:

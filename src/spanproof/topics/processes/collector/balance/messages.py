@@ -2,17 +2,16 @@
 
 In core: exporter/exporterhelper/internal, the two OTLP exporters, processor/batchprocessor,
 internal/memorylimiter, otelcol/collector.go and service/service.go. In contrib:
-processor/tailsamplingprocessor, exporter/prometheusremotewriteexporter, pkg/stanza/adapter and
-internal/coreinternal/consumerretry.
+processor/tailsamplingprocessor, exporter/prometheusremotewriteexporter, pkg/stanza/adapter,
+extension/storage/filestorage and internal/coreinternal/consumerretry.
 """
 
 from __future__ import annotations
 
 import re
-from functools import lru_cache
 from typing import Final, Literal
 
-from spanproof.topics.processes.collector.balance.telemetry import MessageKind
+from spanproof.topics.processes.collector.balance.telemetry import MessageKind, Subject
 
 LineKind = MessageKind | Literal["start", "reloading", "stopping", "stopped"]
 
@@ -33,6 +32,16 @@ BEGINNINGS: Final[dict[str, LineKind]] = {
     "Failed to split request": "unsplit",
     "Memory usage is above soft limit. Refusing data": "limited",
     "Error deleting item from queue": "undeleted",
+    # These are of queue/persistent_queue.go, which counts none of them in a metric.
+    "Failed getting metadata, starting with new ones": "abandoned",
+    "Failed getting read/write index, starting with new ones": "abandoned",  # older releases
+    "Errors occurred while moving items for dispatching back to queue": "unrestored",
+    "Failed unmarshalling item": "unrestored",
+    "Failed retrieving items left by consumers": "unretrieved",
+    "Failed retrieving item": "unfetched",  # also if only the list of such items is out of date
+    "Failed to dispatch item": "unfetched",
+    "Database corruption detected": "unknown",  # these two warnings do not say whose file it was
+    "panic during on_start compaction": "unknown",
     "Loaded queue metadata": "stored",
     "Initializing new persistent queue": "stored",
     "Config updated, restart service": "reloading",
@@ -41,6 +50,21 @@ BEGINNINGS: Final[dict[str, LineKind]] = {
     "Starting ": "start",  # only with a version; the name of the program follows
     "Traces": "printed",
 }
+_HARMLESS: Final = (
+    "Error scraping ",  # nothing was collected (core, scraper/scraperhelper)
+    "OpenTelemetry internal telemetry error",
+    "Error closing the storage client",
+    "Error writing queue size to storage",  # these two only concern the gauge, in older releases
+    "Failed to read the queue size snapshot",
+    "Config watch failed",  # a shutdown follows
+    "error found during service initialization",  # with these three, it does not start
+    "Failed to start component",
+    "Failed to start extension",
+    "kafka records export failed",  # the error is returned, and counted (contrib, kafkaexporter)
+    "failed to commit offsets",  # the records come again (contrib, kafkareceiver)
+    "compaction failure",  # the old file stays (contrib, filestorage)
+)
+_DISCARDING: Final = re.compile(r"(?i)\b(?:drop(?:s|ped|ping)?|discard(?:s|ed|ing)?)\b")
 # The retry sender wraps the backend's error, which may quote any error of another Collector.
 _WRAPPERS: Final = {
     "interrupted due to shutdown": "shutdown",
@@ -66,7 +90,17 @@ _TIMEOUT: Final = re.compile(r"DeadlineExceeded|deadline exceeded|Client\.Timeou
 _UNSPLIT: Final = re.compile(r"dropping items: (\d{1,18})")
 
 
-@lru_cache(maxsize=1024)
+def classify_other(level: str, message: str, subject: Subject) -> MessageKind | None:
+    """A message that is not known may mean a loss, unless something says that it cannot."""
+    if level == "warn":
+        is_discarding = _DISCARDING.search(message) and "deprecated" not in message
+        return "unknown" if is_discarding else None
+    if level not in ("error", "fatal"):
+        return None
+    is_beside_data = subject.role == "extension" and "storage" not in subject.name
+    return "harmless" if is_beside_data or message.startswith(_HARMLESS) else "unknown"
+
+
 def find_cause(kind: MessageKind, error: str) -> str:
     """The cause as the model names it; "" where the kind of message has none."""
     if kind == "retried":

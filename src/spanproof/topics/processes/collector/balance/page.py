@@ -191,7 +191,7 @@ def _write_entry(entry: Entry, balance: Balance) -> Iterator[str]:
     line = text.find_line(entry, balance)
     place = f'<span class="soft">line {line}:</span> ' if line else ""
     yield f"<h3>{place}{_show(text.describe(entry))}</h3>"
-    yield from (f"<p><code>{_show(text.cite(one))}</code></p>" for one in entry.evidence)
+    yield from (f"<p><code>{_show(line)}</code></p>" for line in text.cite_first(entry))
     yield from _write_help(entry.help, counts=entry.fate in LOSSES)
 
 

@@ -26,6 +26,9 @@ _IN_QUEUE: Final = (
 _BELOW_DISK: Final = (
     "free disk space, and set sending_queue: {sizer: bytes, queue_size: …} well below it"
 )
+_REPAIR: Final = (
+    "check the storage's disk for errors and free space, and let the queue drain before an upgrade"
+)
 _ENDLESS: Final = "set retry_on_failure: {enabled: true, max_elapsed_time: 0}"
 _RECEIVER_RETRIES: Final = f"{_ENDLESS} on the receiver"
 _GIVE_LOG: Final = "the errors in the log of that time name the cause, unless sampling hides them"
@@ -40,6 +43,10 @@ _GENERAL: Final = {  # by cause; they need no configuration
     "limiter": "put memory_limiter first in the pipeline, before any processor that holds data",
     "disk_full": _BELOW_DISK,
     "skipped": _BELOW_DISK,
+    "abandoned": _REPAIR,
+    "unrestored": _REPAIR,
+    "unfetched": _REPAIR,
+    "large_trace": "raise maximum_trace_size_bytes, or set it to 0, which keeps traces of any size",
     "unwritable": "free disk space; the file exporter can limit its files with rotation",
     "throttled": (
         "start the Collector with --feature-gates=exporter.prometheusremotewritexporter.RetryOn429"

@@ -13,7 +13,6 @@ from spanproof.topics.processes.collector.configuration import Configuration
 Fate = Literal["lost", "doubtful", "refused", "rerouted", "duplicated", "held", "dropped"]
 Bound = Literal["exactly", "at_least", "at_most"]
 UNITS: Final = {"traces": "span", "metrics": "metric point", "logs": "log record"}
-_EVIDENCE_MAX: Final = 4
 
 
 class Amount(NamedTuple):
@@ -97,7 +96,7 @@ class Entry:
 
     def plus(self, other: Entry) -> Entry:
         """The same in another process."""
-        evidence = (*self.evidence, *other.evidence)[:_EVIDENCE_MAX]
+        evidence = (*self.evidence, *other.evidence)
         n_later = self.n_later + other.n_later
         return replace(
             self, amount=self.amount.plus(other.amount), evidence=evidence, n_later=n_later
@@ -132,7 +131,10 @@ COLUMNS: Final = ("accepted", "delivered", "held", "refused", "dropped", "lost")
 
 
 class Gap(NamedTuple):
-    """Something that the files do not show. Without it, a pass may be `uncertain`."""
+    """Something that the files do not show. Without it, a pass may be `uncertain`.
+
+    The message is then a sentence, which can lead the report.
+    """
 
     message: str
     help: str = ""

@@ -253,5 +253,7 @@ def _count_held(way: _Way, process: Scraped) -> Cell:
 
 
 def _may_pass_for_held(entry: Entry) -> bool:
-    """What is only perhaps lost is not subtracted from what the exporter was offered."""
+    """Lost requests, and what is only perhaps lost, are not subtracted from the items offered."""
+    if entry.cause in ("unrestored", "unfetched"):
+        return True
     return entry.fate == "doubtful" and (entry.cause == "skipped" or bool(entry.holders))

@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import math
 import re
+from bisect import insort
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from spanproof.guards.repeats import repeat_possessively
 from spanproof.topics.processes.collector.balance.telemetry import (
     DELTA_CONVERTER,
     TAIL_SAMPLER,
@@ -21,11 +23,13 @@ from spanproof.topics.processes.collector.balance.telemetry import (
     Subject,
 )
 
+_VALUE: Final = repeat_possessively(r'[^"\\]++|\\.')
+_LABELS: Final = repeat_possessively(rf'[\s,]*+"?[\w./-]++"?="{_VALUE}"')
 _SAMPLE: Final = re.compile(  # a time or an exemplar may follow
-    r'\s*+(otelcol[\w.]++|target_info)(?:\{((?:[^"}]|"(?:[^"\\]|\\.)*")*)\})?\s++(\S++)'
+    rf"(otelcol[\w.]{{1,200}}+|target_info)(?:\{{({_LABELS})[\s,]*+\}})?\s++(\S++)"
 )
 _QUOTED_NAME: Final = re.compile(r'^\{"(otelcol[\w.]++)",? ?')
-_LABEL: Final = re.compile(r'"?([\w.]++)"?="((?:[^"\\]|\\.)*)"')
+_LABEL: Final = re.compile(rf'[\s,]*+"?([\w./-]++)"?="({_VALUE})"')
 _ESCAPE: Final = re.compile(r'\\(["\\])')
 _SUFFIX: Final = re.compile(r"(?:__\w+?_|_seconds|_ratio)?(?:_total)?$")
 _SIGNALS: Final = {
@@ -57,6 +61,7 @@ _NAMES: Final = {  # after otelcol_, and without the signal
     "processor_tail_sampling_new_trace_id_received": "traces_seen",
     "processor_tail_sampling_global_count_traces_sampled": "traces_decided",
     "processor_tail_sampling_sampling_trace_dropped_too_early": "traces_evicted",
+    "processor_tail_sampling_traces_dropped_too_large": "traces_oversized",
     "processor_groupbytrace_traces_evicted": "groups_evicted",
     "processor_groupbytrace_num_traces_in_memory": "groups_held",
     "exporter_sent": "sent",
@@ -71,9 +76,18 @@ _OF_SAMPLER: Final = {  # it has no label for its name
     "processor_probabilistic_sampler_count_logs_sampled": "logs",
     "processor_probabilistic_sampler_count_traces_sampled": "traces",
 }
+# Any other counter with such a name may count lost data, as those of Kafka's receiver do.
+_DISCARDING: Final = re.compile(
+    r"dropped|_drops|discarded|send_failed|enqueue_failed|unmarshal_failed|parse_failures"
+    r"|encoding_error|partial_returns|policy_evaluation_error"
+)
+_NO_LOSS: Final = re.compile(  # a choice, the edges of a graph, and the keys of a cache
+    r"adaptive_tail_sampling_traces_dropped|servicegraph_dropped|dropped_keys"
+)
 _OF_CONVERTER: Final = "deltatocumulative_datapoints"
 _BY_PREFIX: Final = {"traces": TAIL_SAMPLER, "groups": TRACE_GROUPER}
 _GAUGES: Final = ("queue_size", "queue_capacity", "in_flight", "batchers", "groups_held")
+SCRAPES_MAX: Final = 5000  # in one file; a damaged one may begin a scrape in each line
 _COUNT_MAX: Final = 2**63
 
 
@@ -89,6 +103,8 @@ class ScrapeReader:
 
     def take(self, lines: Iterable[str]) -> None:
         for written in lines:
+            if len(self.scrapes) > SCRAPES_MAX:
+                return
             line = _QUOTED_NAME.sub(r"\1{", written.lstrip())
             is_cut = line.startswith("otelcol") and line[-1] not in "\r\n"  # perhaps in a number
             if not is_cut and (sample := _SAMPLE.match(line)):
@@ -142,10 +158,13 @@ def _name_series(name: str, labels: dict[str, str]) -> Iterator[Series]:
     if name in _OF_SAMPLER or name == _OF_CONVERTER:
         yield from _name_by_label(name, labels)
         return
+    whole = name
     signal = labels.get("data_type") or labels.get("otel_signal", "")
     if name not in _NAMES and (counted := _OF_SIGNAL.fullmatch(name)):
         name, signal = counted[1], _SIGNALS[counted[2]] or signal
     if not (short := _NAMES.get(name)):
+        if _DISCARDING.search(whole) and not _NO_LOSS.search(whole):
+            yield Series("discarded", Subject("", whole, ""))
         return
     role = name.partition("_")[0]
     signal = "metrics" if short == "untranslated" else signal
@@ -168,16 +187,20 @@ def _name_by_label(name: str, labels: dict[str, str]) -> Iterator[Series]:
 def group_by_process(scrapes: Iterable[Scrape]) -> list[Life]:
     """Scrapes of one process have its instance id, and counters that never fall."""
     lives: list[Life] = []
+    by_instance: dict[str, list[Life]] = {}
     for scrape in scrapes:
-        life = next((one for one in lives if _belongs(scrape, one)), None)
+        same = by_instance.setdefault(scrape.instance, [])
+        life = next((one for one in same if _belongs(scrape, one)), None)
         if not life:
             lives.append(life := Life(scrape.instance, scrape.version))
-        life.scrapes = sorted([*life.scrapes, scrape], key=lambda one: one.uptime_s)
+            same.append(life)
+        insort(life.scrapes, scrape, key=lambda one: one.uptime_s)
     return lives
 
 
 def _belongs(scrape: Scrape, life: Life) -> bool:
+    """Without an id, a counter that has vanished shows another process too."""
     earlier, later = sorted([life.scrapes[-1], scrape], key=lambda one: one.uptime_s)
+    absent = 0 if later.is_whole and not later.instance else math.inf
     counters = (series for series in earlier.values if series.name not in _GAUGES)
-    has_fallen = any(later.values.get(one, math.inf) < earlier.values[one] for one in counters)
-    return scrape.instance == life.instance and not has_fallen
+    return all(later.values.get(one, absent) >= earlier.values[one] for one in counters)

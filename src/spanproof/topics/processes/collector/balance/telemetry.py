@@ -20,9 +20,15 @@ MessageKind = Literal[
     "limited",  # a memory limiter began to refuse data
     "undeleted",  # a stored queue could not write to its disk
     "stored",  # a stored queue started, and its items are those that it found on disk
+    "abandoned",  # a stored queue could not read its index, and started empty
+    "unrestored",  # it deleted requests that were in flight at the last end, and lost them
+    "unretrieved",  # the same for all such requests, without their number
+    "unfetched",  # it did not find a request, which may have been sent before
     "printed",  # the debug exporter's summary of a request of spans
-    "unknown",  # any other error
+    "harmless",  # an error that concerns no data which the Collector has taken
+    "unknown",  # any other error, or a warning that speaks of discarding
 ]
+OF_STORAGE: Final[tuple[MessageKind, ...]] = ("abandoned", "unrestored", "unretrieved", "unfetched")
 
 
 class Subject(NamedTuple):
@@ -99,6 +105,17 @@ class Mark(NamedTuple):
 
     path: str
     line: int
+
+
+class Exit(NamedTuple):
+    """The error with which a Collector gave up, and which it printed outside its log's format."""
+
+    mark: Mark
+    error: str
+
+    @property
+    def is_at_shutdown(self) -> bool:
+        return self.error.startswith("failed to shutdown")
 
 
 @dataclass(slots=True, eq=False)

@@ -7,7 +7,6 @@ from typing import Final
 
 from spanproof.findings.durations import plural
 from spanproof.findings.printable import abridge
-from spanproof.findings.verdicts import Verdict
 from spanproof.topics.processes.collector.balance.holding import COLLECTOR
 from spanproof.topics.processes.collector.balance.result import (
     COLUMNS,
@@ -44,6 +43,10 @@ _BECAUSE: Final = {  # {of} names the origin, if the sentence is about another c
     "disk_full": "the disk of the queue{of} was full",
     "unwritable": "there was no room for the output{of}",
     "skipped": "the queue could not write to its disk, and skipped requests",
+    "abandoned": "its stored queue could not read its index, and started empty",
+    "unrestored": "its stored queue could not restore those that were in flight at the last end",
+    "unfetched": "its stored queue could not find or read them",
+    "large_trace": "they were larger than maximum_trace_size_bytes",
     "limiter": "memory was above the limit{of}",
     "deadline": "callers gave up while they waited for the queue or the backend{of}",
     "retry_exhausted": "the backend{of} failed for longer than the retries last",
@@ -77,6 +80,7 @@ _ENDINGS: Final = {
 _BOUNDS: Final = {"exactly": "", "at_least": "at least ", "at_most": "up to "}
 _SIGNS: Final = {"exactly": "", "at_least": "≥", "at_most": "≤"}
 _NAMED_MAX: Final = 3  # entries in the first line
+_CITED_MAX: Final = 4  # lines of evidence for one entry
 _ERROR_MAX: Final = 300
 
 
@@ -101,9 +105,8 @@ def write_headline(balance: Balance) -> str:
     if worst := _add_causes(balance.having("lost")) or balance.having("doubtful"):
         return _list_first([_summarise(entry) + _name_destination(entry) for entry in worst])
     notable = [_summarise(entry) for entry in balance.entries if entry.fate != "dropped"]
-    found = "the files show no loss"
-    if balance.verdict is Verdict.UNKNOWN:
-        found += ", but the check is incomplete (see below)"
+    reasons = (abridge(gap.message, 2 * _ERROR_MAX) for gap in balance.gaps if gap.uncertain)
+    found = next(reasons, "the files show no loss")
     return f"{found}; {_list_first(notable)}" if notable else found
 
 
@@ -200,9 +203,15 @@ def find_line(entry: Entry, balance: Balance) -> int | None:
 def _write_entry(entry: Entry, balance: Balance) -> Iterator[str]:
     line = find_line(entry, balance)
     yield f"line {line}: {describe(entry)}" if line else describe(entry)
-    yield from (f"  {cite(one)}" for one in entry.evidence)
+    yield from (f"  {line}" for line in cite_first(entry))
     if entry.help:
         yield f"  {label_advice(counts=entry.fate in LOSSES)}: {entry.help}"
+
+
+def cite_first(entry: Entry) -> Iterator[str]:
+    yield from map(cite, entry.evidence[:_CITED_MAX])
+    if n_more := len(entry.evidence[_CITED_MAX:]):
+        yield f"and {n_more:,} more, which --format json lists"
 
 
 def cite(evidence: Evidence) -> str:
